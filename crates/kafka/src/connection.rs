@@ -183,8 +183,8 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
                 starting = None;
                 started.ok().and_then(Result::err).map(Closed::from)
             }
-            Some(answer) = running.next(), if !running.is_empty() => {
-                gather(answer, &mut running, &mut outbox)
+            Some(response) = running.next(), if !running.is_empty() => {
+                gather(response, &mut running, &mut outbox)
             }
             received = &mut receiving => {
                 let now = Instant::now();
@@ -206,14 +206,14 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
                         reader = Some(back);
                         let arrived = traffic.arrived(incoming.api(), bytes);
                         let started = if incoming.is_large() {
-                            let (answer, started) = offload::start(session, incoming, held);
+                            let (response, started) = offload::start(session, incoming, held);
                             starting = Some(started);
-                            Ok(keep_until_answered(answer, None, arrived))
+                            Ok(keep_until_response(response, None, arrived))
                         } else {
                             api::start(session, incoming, &mut held, &mut noted)
-                                .map(|answer| keep_until_answered(answer, Some(held), arrived))
+                                .map(|response| keep_until_response(response, Some(held), arrived))
                         };
-                        started.map(|answer| running.push_back(answer)).err().map(Closed::from)
+                        started.map(|response| running.push_back(response)).err().map(Closed::from)
                     }
                 }
             }
@@ -268,13 +268,13 @@ async fn write_or_hang_up<W: AsyncWrite + Unpin>(
 
 /// Moves a response into the outbox, together with the following ones that are ready too.
 fn gather(
-    answer: Response,
+    response: Response,
     running: &mut FuturesOrdered<BoxFuture<'static, Response>>,
     outbox: &mut Outbox,
 ) -> Option<Closed> {
-    let mut next = Some(answer);
-    while let Some(answer) = next {
-        match answer {
+    let mut next = Some(response);
+    while let Some(response) = next {
+        match response {
             Response::Frame { pieces, hold, .. } => outbox.push(pieces, hold),
             Response::Nothing => {}
             Response::Close => {
@@ -303,16 +303,16 @@ async fn receive<R: AsyncRead + Unpin>(
     Ok(Some((Received { incoming, bytes, held }, reader)))
 }
 
-fn keep_until_answered(
-    answer: BoxFuture<'static, Response>,
+fn keep_until_response(
+    response: BoxFuture<'static, Response>,
     held: Option<Held>,
     arrived: InFlightRequest,
 ) -> BoxFuture<'static, Response> {
     async move {
-        let answer = answer.await;
-        arrived.record_response(&answer);
+        let response = response.await;
+        arrived.record_response(&response);
         drop(held);
-        answer
+        response
     }
     .boxed()
 }

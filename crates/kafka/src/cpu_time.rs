@@ -25,7 +25,7 @@ pub(crate) fn charged(
     let mut pending = begin()?;
     let mut spent = since(before);
     Ok(async move {
-        let mut answer = poll_fn(|context| {
+        let mut response = poll_fn(|context| {
             let before = processor_time();
             let polled = pending.poll_unpin(context);
             spent += since(before);
@@ -33,8 +33,8 @@ pub(crate) fn charged(
         })
         .await;
         quota.charge_time(spent);
-        answer.name_throttle_time(envelope, quota.throttle_time_ms());
-        answer
+        response.name_throttle_time(envelope, quota.throttle_time_ms());
+        response
     }
     .boxed())
 }

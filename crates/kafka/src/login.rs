@@ -128,9 +128,9 @@ pub(crate) async fn log_in<U: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unp
         } else {
             let request = request(frame)?;
             if request.envelope.api() != ApiKey::SaslAuthenticate {
-                let asked = request.envelope.api();
+                let requested = request.envelope.api();
                 return Err(AuthenticationFailed::without_user(format!(
-                    "the client requested {asked:?} instead"
+                    "the client requested {requested:?} instead"
                 )));
             }
             (request.decode::<SaslAuthenticateRequest>()?.auth_bytes, Some(request.envelope))
@@ -168,7 +168,7 @@ async fn after_versions<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
         let incoming = Incoming::parse(next_frame(reader).await?)?;
         stats.record(&incoming, Instant::now());
         match api::versions(node, &incoming)? {
-            Some(answer) => write(writer, answer).await?,
+            Some(response) => write(writer, response).await?,
             None => return served(incoming),
         }
     }
@@ -187,8 +187,8 @@ async fn shake_hands<W: AsyncWrite + Unpin>(
             request.envelope.api()
         )));
     }
-    let asked = request.decode::<SaslHandshakeRequest>()?.mechanism;
-    let found = mechanisms.iter().find(|mechanism| mechanism.name() == &*asked);
+    let requested = request.decode::<SaslHandshakeRequest>()?.mechanism;
+    let found = mechanisms.iter().find(|mechanism| mechanism.name() == &*requested);
     let error = if found.is_some() { 0 } else { ResponseError::UnsupportedSaslMechanism.code() };
     if found.is_none() {
         sleep(DELAY).await;
@@ -197,7 +197,7 @@ async fn shake_hands<W: AsyncWrite + Unpin>(
     let response = SaslHandshakeResponse::default().with_error_code(error).with_mechanisms(names.collect());
     write(writer, Response::encode(request.envelope, &response)).await?;
     let rejected =
-        || AuthenticationFailed::without_user(format!("the mechanism {:?} is not enabled", &*asked));
+        || AuthenticationFailed::without_user(format!("the mechanism {:?} is not enabled", &*requested));
     Ok((*found.ok_or_else(rejected)?, request.envelope.version == 0))
 }
 
@@ -227,7 +227,7 @@ async fn reply<W: AsyncWrite + Unpin>(
     message: String,
     lifetime: Duration,
 ) -> Result<(), Closed> {
-    let answer = if let Some(envelope) = envelope {
+    let reply = if let Some(envelope) = envelope {
         let response = SaslAuthenticateResponse::default()
             .with_error_message(Some(StrBytes::default()))
             .with_auth_bytes(message.into())
@@ -237,7 +237,7 @@ async fn reply<W: AsyncWrite + Unpin>(
         let length = i32::try_from(message.len()).unwrap_or(i32::MAX).to_be_bytes();
         Response::of(vec![Bytes::copy_from_slice(&length), message.into()])
     };
-    write(writer, answer).await
+    write(writer, reply).await
 }
 
 /// Reports the authentication failure to the client after a delay. Sends nothing if the client should retry.
@@ -258,8 +258,8 @@ async fn reject<W: AsyncWrite + Unpin>(
     Closed::LogIn(rejected)
 }
 
-async fn write<W: AsyncWrite + Unpin>(writer: &mut W, answer: Response) -> Result<(), Closed> {
-    let Response::Frame { pieces, .. } = answer else { return Err(Closed::ByRequest) };
+async fn write<W: AsyncWrite + Unpin>(writer: &mut W, response: Response) -> Result<(), Closed> {
+    let Response::Frame { pieces, .. } = response else { return Err(Closed::ByRequest) };
     let written: io::Result<()> = async {
         writer.write_all(&pieces.concat()).await?;
         writer.flush().await

@@ -82,11 +82,11 @@ pub(crate) fn start<B: Backend>(
     let (session, account) = (Arc::clone(session), Arc::clone(&session.account));
     let handler = async move {
         match api::start(&session, incoming, &mut held, &mut RecordedTopics::default()) {
-            Ok(answer) => {
+            Ok(response) => {
                 drop(started.send(Ok(())));
-                let answer = answer.await;
+                let response = response.await;
                 drop(held);
-                answer
+                response
             }
             Err(malformed) => {
                 drop(started.send(Err(malformed)));
@@ -95,13 +95,13 @@ pub(crate) fn start<B: Backend>(
         }
     };
     let mut handler = Offloaded::new(handler.boxed());
-    let answer = async move {
+    let response = async move {
         loop {
-            if let (Poll::Ready(answer), _) = handler.poll(account.large_request_thread().await).await {
-                return answer;
+            if let (Poll::Ready(response), _) = handler.poll(account.large_request_thread().await).await {
+                return response;
             }
             handler.woken().await;
         }
     };
-    (answer.boxed(), is_started)
+    (response.boxed(), is_started)
 }

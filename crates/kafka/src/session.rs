@@ -51,7 +51,7 @@ pub(crate) struct Session<B: Backend> {
     pub(crate) share_sessions: OpenedSessions,
     last_turn: Mutex<Option<oneshot::Receiver<()>>>,
     /// The client's leader or coordinator look-ups since this node became isolated.
-    asked_while_cut_off: AtomicU32,
+    lookups_while_isolated: AtomicU32,
 }
 
 impl<B: Backend> Drop for Session<B> {
@@ -95,7 +95,7 @@ impl<B: Backend> Session<B> {
         let identity = Identity { principal: format!("User:{user}").into(), host };
         let (conn, last_turn) = (Arc::default(), Mutex::default());
         let throttle = Arc::new(throttle);
-        let asked_while_cut_off = AtomicU32::new(0);
+        let lookups_while_isolated = AtomicU32::new(0);
         Self {
             node,
             listener: Arc::clone(&stats.listener),
@@ -109,7 +109,7 @@ impl<B: Backend> Session<B> {
             fetches: Arc::default(),
             share_sessions: OpenedSessions::default(),
             last_turn,
-            asked_while_cut_off,
+            lookups_while_isolated,
         }
     }
 
@@ -118,10 +118,12 @@ impl<B: Backend> Session<B> {
     /// An isolated node may have stale metadata, while the others do not. librdkafka would never try them: it
     /// keeps using the broker that it last sent to. So after a few such requests the connection ends as at a
     /// shutdown, with every request completed, and the client tries another broker.
-    pub(crate) fn asks_any_broker(&self) {
+    pub(crate) fn note_lookup(&self) {
         if !self.node.is_cut_off() {
-            self.asked_while_cut_off.store(0, Ordering::Relaxed);
-        } else if self.asked_while_cut_off.fetch_add(1, Ordering::Relaxed) + 1 >= MAX_LOOKUPS_WHILE_ISOLATED {
+            self.lookups_while_isolated.store(0, Ordering::Relaxed);
+        } else if self.lookups_while_isolated.fetch_add(1, Ordering::Relaxed) + 1
+            >= MAX_LOOKUPS_WHILE_ISOLATED
+        {
             self.shutdown.cancel();
         }
     }

@@ -49,12 +49,12 @@ pub(super) fn incremental<B: Backend>(
     envelope: Envelope,
     request: IncrementalAlterConfigsRequest,
 ) -> Pending {
-    let asked = request.resources.into_iter().map(|resource| ResourceChange {
+    let requested = request.resources.into_iter().map(|resource| ResourceChange {
         kind: resource.resource_type,
         name: resource.resource_name,
         change: operations(resource.configs),
     });
-    let altered = alter(session, rights, asked.collect(), request.validate_only);
+    let altered = alter(session, rights, requested.collect(), request.validate_only);
     later_confirmed(
         &session.node,
         envelope,
@@ -78,12 +78,12 @@ pub(super) fn replacing<B: Backend>(
     envelope: Envelope,
     request: AlterConfigsRequest,
 ) -> Pending {
-    let asked = request.resources.into_iter().map(|resource| ResourceChange {
+    let requested = request.resources.into_iter().map(|resource| ResourceChange {
         kind: resource.resource_type,
         name: resource.resource_name,
         change: entries(resource.configs),
     });
-    let altered = alter(session, rights, asked.collect(), request.validate_only);
+    let altered = alter(session, rights, requested.collect(), request.validate_only);
     later_confirmed(
         &session.node,
         envelope,
@@ -106,26 +106,29 @@ pub(super) fn replacing<B: Backend>(
 fn alter<B: Backend>(
     session: &Session<B>,
     rights: &Rights,
-    asked: Vec<ResourceChange>,
+    requested: Vec<ResourceChange>,
     validate_only: bool,
 ) -> BoxFuture<'static, Vec<ResourceResult>> {
-    let twice = repeated(asked.iter().map(|asked| (asked.kind, asked.name.clone())));
+    let twice = repeated(requested.iter().map(|requested| (requested.kind, requested.name.clone())));
     let mut changes = Vec::new();
-    let mut checked = Vec::with_capacity(asked.len());
-    for ResourceChange { kind, name, change } in each_once(asked, |asked| (asked.kind, asked.name.clone())) {
+    let mut checked = Vec::with_capacity(requested.len());
+    for ResourceChange { kind, name, change } in
+        each_once(requested, |requested| (requested.kind, requested.name.clone()))
+    {
         let change = if twice.contains(&(kind, name.clone())) {
             Err(invalid("each resource must appear at most once"))
         } else {
             to_make(rights, kind, &name, change)
         };
-        let asked_of_node = change.map(|change| change.map(|change| changes.push(change)));
-        checked.push((kind, name, asked_of_node));
+        let submitted = change.map(|change| change.map(|change| changes.push(change)));
+        checked.push((kind, name, submitted));
     }
     let altered = session.node.alter_configs(session.identity.clone(), changes, validate_only);
     let respond = move |altered: Vec<Result<(), Failure>>| {
         let mut altered = altered.into_iter();
-        let results = checked.into_iter().map(|(kind, name, asked_of_node)| {
-            let result = asked_of_node.and_then(|asked| asked.map_or(Ok(()), |()| next_result(&mut altered)));
+        let results = checked.into_iter().map(|(kind, name, submitted)| {
+            let result =
+                submitted.and_then(|requested| requested.map_or(Ok(()), |()| next_result(&mut altered)));
             ResourceResult { kind, name, result }
         });
         results.collect()

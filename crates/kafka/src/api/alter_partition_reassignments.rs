@@ -29,11 +29,11 @@ pub(super) fn start<B: Backend>(
     for topic in request.topics {
         let found = session.node.topic(&topic.name);
         let mut partitions = Vec::with_capacity(topic.partitions.len());
-        for asked in topic.partitions {
-            let partition = asked.partition_index;
+        for requested in topic.partitions {
+            let partition = requested.partition_index;
             let known = found.clone().filter(|topic| topic.partition(partition).is_some());
             let result = known.ok_or_else(unknown_partition).map(|topic| {
-                let replicas = asked.replicas.map(|ids| ids.into_iter().map(|id| id.0).collect());
+                let replicas = requested.replicas.map(|ids| ids.into_iter().map(|id| id.0).collect());
                 changes.push(Reassign { topic, partition, replicas });
             });
             partitions.push((partition, result));

@@ -36,7 +36,7 @@ pub(super) fn finalized_features(node: &impl Backend) -> impl Iterator<Item = (&
     FEATURES.into_iter().filter(|(name, _)| *name != SHARE_VERSION || node.has_share_groups())
 }
 
-pub(super) fn answer(node: &impl Backend, request: &Request) -> Result<Response, Malformed> {
+pub(super) fn handle(node: &impl Backend, request: &Request) -> Result<Response, Malformed> {
     let error = match software_error(request.envelope.version, &request.decode()?) {
         None => destination_error(node, request)?,
         error => error,

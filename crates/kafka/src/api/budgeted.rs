@@ -15,23 +15,23 @@ use super::{
 };
 
 /// For a response whose size is proportional to its request. It is encoded within the request's own share.
-pub(super) fn after_encoding<B: Backend>(session: &Session<B>, answer: Pending) -> Pending {
+pub(super) fn after_encoding<B: Backend>(session: &Session<B>, response: Pending) -> Pending {
     let ((before, turn), account) = (session.turn(), Arc::clone(&session.account));
     async move {
-        let mut answer = answer.await;
-        let bytes = answer.bytes();
-        let Response::Frame { hold, .. } = &mut answer else {
+        let mut response = response.await;
+        let bytes = response.bytes();
+        let Response::Frame { hold, .. } = &mut response else {
             // Nothing is written, so the next response has to wait for the previous one.
             before.over().await;
-            return answer;
+            return response;
         };
         let mut share = None;
         if bytes > SMALL && !hold.is_budgeted() {
             before.over().await;
-            share = Some(account.answer(bytes).await);
+            share = Some(account.response(bytes).await);
         }
         hold.add(share, turn);
-        answer
+        response
     }
     .boxed()
 }
@@ -50,13 +50,13 @@ pub(super) fn before_encoding<B: Backend, R: Encodable + Send>(
         let mut share = None;
         if bytes > SMALL {
             before.over().await;
-            share = Some(account.answer(bytes).await);
+            share = Some(account.response(bytes).await);
         }
-        let mut answer = Response::encode(envelope, &response);
-        if let Response::Frame { hold, .. } = &mut answer {
+        let mut encoded = Response::encode(envelope, &response);
+        if let Response::Frame { hold, .. } = &mut encoded {
             hold.add(share, turn);
         }
-        answer
+        encoded
     }
     .boxed()
 }

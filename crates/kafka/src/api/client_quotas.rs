@@ -111,8 +111,8 @@ pub(super) fn alter<B: Backend>(
     later(
         envelope,
         altered.map(|altered| {
-            let results = planned.into_iter().map(|(asked, changes)| {
-                let entry = alter_client_quotas_response::EntryData::default().with_entity(echo(asked));
+            let results = planned.into_iter().map(|(requested, changes)| {
+                let entry = alter_client_quotas_response::EntryData::default().with_entity(echo(requested));
                 let Err(failure) = changes.and_then(|_| altered.clone()) else { return entry };
                 let (code, message) = failed(failure);
                 entry.with_error_code(code).with_error_message(message)
@@ -122,17 +122,17 @@ pub(super) fn alter<B: Backend>(
     )
 }
 
-pub(super) fn echo(asked: RequestedEntity) -> Vec<alter_client_quotas_response::EntityData> {
+pub(super) fn echo(requested: RequestedEntity) -> Vec<alter_client_quotas_response::EntityData> {
     let part = |part: alter_client_quotas_request::EntityData| {
         alter_client_quotas_response::EntityData::default()
             .with_entity_type(part.entity_type)
             .with_entity_name(part.entity_name)
     };
-    asked.into_iter().map(part).collect()
+    requested.into_iter().map(part).collect()
 }
 
-fn entity(asked: &[alter_client_quotas_request::EntityData]) -> Result<Entity, Failure> {
-    let parts = asked
+fn entity(requested: &[alter_client_quotas_request::EntityData]) -> Result<Entity, Failure> {
+    let parts = requested
         .iter()
         .map(|part| (part.entity_type.to_string(), part.entity_name.as_ref().map(ToString::to_string)));
     Entity::new(parts).map_err(|error| invalid(&error.to_string()))

@@ -31,15 +31,15 @@ pub(super) fn heartbeat<B: Backend>(
     rights: &Rights,
     client: Client,
     envelope: Envelope,
-    asked: ConsumerGroupHeartbeatRequest,
+    request: ConsumerGroupHeartbeatRequest,
 ) -> Pending {
-    let mut topics = asked.subscribed_topic_names.iter().flatten();
-    let denial = if !rights.may_group(Operation::Read, &asked.group_id) {
+    let mut topics = request.subscribed_topic_names.iter().flatten();
+    let denial = if !rights.may_group(Operation::Read, &request.group_id) {
         ResponseError::GroupAuthorizationFailed
     } else if topics.any(|topic| !rights.may_topic(Operation::Describe, topic)) {
         ResponseError::TopicAuthorizationFailed
     } else {
-        return before_encoding(session, envelope, session.node.call_coordinator(client, asked));
+        return before_encoding(session, envelope, session.node.call_coordinator(client, request));
     };
     now(Response::encode(envelope, &ConsumerGroupHeartbeatResponse::default().with_error_code(denial.code())))
 }
@@ -50,14 +50,14 @@ pub(super) fn describe<B: Backend>(
     rights: Rights,
     client: Client,
     envelope: Envelope,
-    mut asked: ConsumerGroupDescribeRequest,
+    mut request: ConsumerGroupDescribeRequest,
 ) -> Pending {
-    let wants_operations = asked.include_authorized_operations;
-    let groups = each_once(asked.group_ids, Clone::clone);
+    let wants_operations = request.include_authorized_operations;
+    let groups = each_once(request.group_ids, Clone::clone);
     let (groups, rejected) =
         rights.divide(Operation::Describe, ResourceType::Group, groups, |group| group.as_str());
-    asked.group_ids = groups;
-    let described = session.node.call_coordinator(client, asked);
+    request.group_ids = groups;
+    let described = session.node.call_coordinator(client, request);
     let failed = |group, error: ResponseError| {
         DescribedGroup::default().with_group_id(group).with_error_code(error.code())
     };

@@ -59,7 +59,7 @@ pub(super) fn start<B: Backend>(
             let mut created = created.into_iter();
             let results = checked.into_iter().map(|(name, result)| {
                 let result = result.and_then(|partitions| {
-                    let created = created.next().unwrap_or_else(|| Err(unanswered()));
+                    let created = created.next().unwrap_or_else(|| Err(missing_result()));
                     created.inspect_err(|_| mutations.give_back(partitions))
                 });
                 let may_see_configs = rights.could_topic(Operation::DescribeConfigs, &name);
@@ -125,7 +125,7 @@ fn check(topic: CreatableTopic, is_repeated: bool, may_create: bool) -> Result<N
 }
 
 /// The error if the backend returns fewer results than it was given topics.
-fn unanswered() -> Failure {
+fn missing_result() -> Failure {
     Failure::new(
         ResponseError::UnknownServerError,
         "no result was returned for the topic: see the broker's log",

@@ -23,7 +23,7 @@ use super::{
 /// Kafka's value for a time in a response with an error.
 const NO_TIME: i64 = -1;
 
-pub(super) fn answer<B: Backend>(session: &Session<B>, request: &Request) -> Result<Response, Malformed> {
+pub(super) fn handle<B: Backend>(session: &Session<B>, request: &Request) -> Result<Response, Malformed> {
     let envelope = request.envelope;
     let Identity { principal, .. } = &session.identity;
     let (kind, name) = principal.split_once(':').unwrap_or_default();
@@ -34,9 +34,9 @@ pub(super) fn answer<B: Backend>(session: &Session<B>, request: &Request) -> Res
     };
     Ok(match envelope.api() {
         ApiKey::CreateDelegationToken => {
-            let asked: CreateDelegationTokenRequest = request.decode()?;
-            let owner = asked.owner_principal_name.filter(|owner| !owner.is_empty());
-            let owner_kind = asked.owner_principal_type.filter(|_| owner.is_some());
+            let decoded: CreateDelegationTokenRequest = request.decode()?;
+            let owner = decoded.owner_principal_name.filter(|owner| !owner.is_empty());
+            let owner_kind = decoded.owner_principal_type.filter(|_| owner.is_some());
             let mut response = CreateDelegationTokenResponse::default()
                 .with_error_code(error.code())
                 .with_principal_type(owner_kind.unwrap_or_else(|| text(kind)))

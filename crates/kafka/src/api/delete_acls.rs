@@ -36,9 +36,12 @@ pub(super) fn start<B: Backend>(
         return now(Response::encode(envelope, &DeleteAclsResponse::default().with_filter_results(results)));
     }
     let mut sound = Vec::new();
-    let checked: Vec<Result<(), Failure>> =
-        request.filters.into_iter().map(|asked| filter(asked).map(|filter| sound.push(filter))).collect();
-    let asked = sound.len();
+    let checked: Vec<Result<(), Failure>> = request
+        .filters
+        .into_iter()
+        .map(|requested| filter(requested).map(|filter| sound.push(filter)))
+        .collect();
+    let requested = sound.len();
     let deleted = session.node.delete_acls(session.identity.clone(), sound);
     later(
         envelope,
@@ -46,7 +49,7 @@ pub(super) fn start<B: Backend>(
             // The filters succeed or fail together.
             let deleted: Vec<_> = match deleted {
                 Ok(deleted) => deleted.into_iter().map(Ok).collect(),
-                Err(failure) => vec![Err(failure); asked],
+                Err(failure) => vec![Err(failure); requested],
             };
             let mut deleted = deleted.into_iter();
             let results = checked.into_iter().map(|sound| sound.and_then(|()| next_result(&mut deleted)));
@@ -55,15 +58,15 @@ pub(super) fn start<B: Backend>(
     )
 }
 
-fn filter(asked: DeleteAclsFilter) -> Result<Filter, Failure> {
+fn filter(requested: DeleteAclsFilter) -> Result<Filter, Failure> {
     let wire = WireFilter {
-        resource_type: asked.resource_type_filter,
-        resource_name: asked.resource_name_filter.map(|name| name.to_string()),
-        pattern_type: asked.pattern_type_filter,
-        principal: asked.principal_filter.map(|principal| principal.to_string()),
-        host: asked.host_filter.map(|host| host.to_string()),
-        operation: asked.operation,
-        permission_type: asked.permission_type,
+        resource_type: requested.resource_type_filter,
+        resource_name: requested.resource_name_filter.map(|name| name.to_string()),
+        pattern_type: requested.pattern_type_filter,
+        principal: requested.principal_filter.map(|principal| principal.to_string()),
+        host: requested.host_filter.map(|host| host.to_string()),
+        operation: requested.operation,
+        permission_type: requested.permission_type,
     };
     wire.try_into().map_err(|error| Failure::new(ResponseError::InvalidRequest, format!("{error}")))
 }

@@ -41,16 +41,16 @@ pub(super) fn start<B: Backend>(
     request: DeleteRecordsRequest,
 ) -> Pending {
     let timeout = write_timeout(request.timeout_ms);
-    let (asked, rejected) =
+    let (requested, rejected) =
         rights.divide(Operation::Delete, ResourceType::Topic, request.topics, |topic| &topic.name);
     let rejected: Vec<_> = rejected.into_iter().map(reject).collect();
-    let topics: Vec<_> = without_repetitions(asked)
+    let topics: Vec<_> = without_repetitions(requested)
         .into_iter()
         .map(|topic| {
             let found = session.node.topic(&topic.name);
-            let partitions = topic.partitions.into_iter().map(|asked| {
-                let (index, offset) = (asked.partition_index, asked.offset);
-                let deleted = match check(found.clone(), &asked) {
+            let partitions = topic.partitions.into_iter().map(|requested| {
+                let (index, offset) = (requested.partition_index, requested.offset);
+                let deleted = match check(found.clone(), &requested) {
                     // Boxed, so that only the partitions that exist take the memory of a deletion.
                     Ok(topic) => Either::Left(
                         session
@@ -81,7 +81,7 @@ fn without_repetitions(mut topics: Vec<DeleteRecordsTopic>) -> Vec<DeleteRecords
     for topic in topics.iter_mut().rev() {
         let seen = seen.entry(topic.name.clone()).or_default();
         topic.partitions.reverse();
-        topic.partitions.retain(|asked| seen.insert(asked.partition_index));
+        topic.partitions.retain(|requested| seen.insert(requested.partition_index));
         topic.partitions.reverse();
     }
     topics.retain(|topic| !topic.partitions.is_empty());
@@ -90,21 +90,22 @@ fn without_repetitions(mut topics: Vec<DeleteRecordsTopic>) -> Vec<DeleteRecords
 
 fn reject(topic: DeleteRecordsTopic) -> DeleteRecordsTopicResult {
     let rejection = Err(ResponseError::TopicAuthorizationFailed);
-    let partitions = topic.partitions.iter().map(|asked| respond(asked.partition_index, rejection)).collect();
+    let partitions =
+        topic.partitions.iter().map(|requested| respond(requested.partition_index, rejection)).collect();
     DeleteRecordsTopicResult::default().with_name(topic.name).with_partitions(partitions)
 }
 
 /// Checks everything that does not need the leader.
 fn check(
     topic: Option<Arc<TopicInfo>>,
-    asked: &DeleteRecordsPartition,
+    requested: &DeleteRecordsPartition,
 ) -> Result<Arc<TopicInfo>, ResponseError> {
-    let known = topic.filter(|topic| topic.partition(asked.partition_index).is_some());
+    let known = topic.filter(|topic| topic.partition(requested.partition_index).is_some());
     let topic = known.ok_or(ResponseError::UnknownTopicOrPartition)?;
     if topic.internal {
         return Err(ResponseError::InvalidTopicException);
     }
-    if asked.offset < HIGH_WATERMARK {
+    if requested.offset < HIGH_WATERMARK {
         return Err(ResponseError::OffsetOutOfRange);
     }
     Ok(topic)

@@ -37,23 +37,23 @@ pub(super) fn start<B: Backend>(
     let version = envelope.version;
     let by_name =
         request.topic_names.into_iter().map(|name| DeleteTopicState::default().with_name(Some(name)));
-    let asked: Vec<DeleteTopicState> = by_name.chain(request.topics).collect();
+    let requested: Vec<DeleteTopicState> = by_name.chain(request.topics).collect();
     let key = |topic: &DeleteTopicState| (topic.name.clone(), topic.topic_id);
-    let twice = repeated(asked.iter().map(key));
-    let mut asked = each_once(asked, key);
+    let twice = repeated(requested.iter().map(key));
+    let mut requested = each_once(requested, key);
     let may_delete_all = rights.could_cluster(Operation::Delete);
-    let refs: Vec<Result<(TopicRef, usize), Failure>> = asked
+    let refs: Vec<Result<(TopicRef, usize), Failure>> = requested
         .iter_mut()
-        .map(|asked| {
-            let topic = topic_ref(asked)?;
-            if twice.contains(&key(asked)) {
+        .map(|requested| {
+            let topic = topic_ref(requested)?;
+            if twice.contains(&key(requested)) {
                 return Err(Failure::new(
                     ResponseError::InvalidRequest,
                     "each topic must appear at most once",
                 ));
             }
             if !may_delete_all {
-                judge(&*session.node, rights, asked)?;
+                judge(&*session.node, rights, requested)?;
             }
             let partitions = partitions(&*session.node, &topic);
             mutations.take(partitions)?;
@@ -68,11 +68,11 @@ pub(super) fn start<B: Backend>(
         envelope,
         deleted.map(move |deleted| {
             let mut deleted = deleted.into_iter();
-            let results = asked.into_iter().zip(refs).map(|(asked, topic)| {
+            let results = requested.into_iter().zip(refs).map(|(requested, topic)| {
                 let result = topic.and_then(|(_, partitions)| {
                     next_result(&mut deleted).inspect_err(|_| mutations.give_back(partitions))
                 });
-                respond(version, asked, result)
+                respond(version, requested, result)
             });
             let results = results.collect();
             DeleteTopicsResponse::default()
@@ -90,10 +90,10 @@ fn partitions<B: Backend>(node: &B, topic: &TopicRef) -> usize {
     known.map_or(0, |topic| topic.partitions.len())
 }
 
-fn topic_ref(asked: &DeleteTopicState) -> Result<TopicRef, Failure> {
-    match (&asked.name, asked.topic_id.is_nil()) {
+fn topic_ref(requested: &DeleteTopicState) -> Result<TopicRef, Failure> {
+    match (&requested.name, requested.topic_id.is_nil()) {
         (Some(name), true) => Ok(TopicRef::Name(name.to_string())),
-        (None, false) => Ok(TopicRef::Id(asked.topic_id)),
+        (None, false) => Ok(TopicRef::Id(requested.topic_id)),
         _ => Err(Failure::new(ResponseError::InvalidRequest, "name each topic either by name or by id")),
     }
 }
@@ -103,14 +103,14 @@ fn topic_ref(asked: &DeleteTopicState) -> Result<TopicRef, Failure> {
 ///
 /// For a client that may only see the topic, a missing topic is reported here. The node could find a topic of
 /// that name that has just been created, and delete it.
-fn judge<B: Backend>(node: &B, rights: &Rights, asked: &mut DeleteTopicState) -> Result<(), Failure> {
+fn judge<B: Backend>(node: &B, rights: &Rights, requested: &mut DeleteTopicState) -> Result<(), Failure> {
     let may = |operation, name: &str| rights.may_topic(operation, name);
-    let Some(name) = &asked.name else {
-        let topic = node.topic_by_id(asked.topic_id).ok_or(ResponseError::UnknownTopicId)?;
+    let Some(name) = &requested.name else {
+        let topic = node.topic_by_id(requested.topic_id).ok_or(ResponseError::UnknownTopicId)?;
         if may(Operation::Delete, &topic.name) {
             return Ok(());
         }
-        asked.name =
+        requested.name =
             rights.could_topic(Operation::Describe, &topic.name).then(|| TopicName(text(&*topic.name)));
         return Err(rejection(ResourceType::Topic));
     };
@@ -128,7 +128,7 @@ fn judge<B: Backend>(node: &B, rights: &Rights, asked: &mut DeleteTopicState) ->
 
 fn respond(
     version: i16,
-    asked: DeleteTopicState,
+    requested: DeleteTopicState,
     result: Result<DeletedTopic, Failure>,
 ) -> DeletableTopicResult {
     /// Errors have a message from this version on.
@@ -141,10 +141,11 @@ fn respond(
             .with_topic_id(deleted.id),
         Err(failure) => {
             let (code, message) = failed(failure);
-            let name = if version < NULL_NAMES { Some(asked.name.unwrap_or_default()) } else { asked.name };
+            let name =
+                if version < NULL_NAMES { Some(requested.name.unwrap_or_default()) } else { requested.name };
             DeletableTopicResult::default()
                 .with_name(name)
-                .with_topic_id(asked.topic_id)
+                .with_topic_id(requested.topic_id)
                 .with_error_code(code)
                 .with_error_message(message.filter(|_| version >= ERROR_MESSAGES))
         }

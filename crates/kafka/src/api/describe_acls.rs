@@ -16,7 +16,7 @@ use super::{
     text,
 };
 
-pub(super) fn answer<B: Backend>(
+pub(super) fn handle<B: Backend>(
     session: &Session<B>,
     rights: &Rights,
     envelope: Envelope,

@@ -23,7 +23,7 @@ use super::{
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
-pub(super) fn answer<B: Backend>(
+pub(super) fn handle<B: Backend>(
     session: &Session<B>,
     rights: &Rights,
     envelope: Envelope,

@@ -50,15 +50,16 @@ pub(super) fn start<B: Backend>(
         types: envelope.version >= 3,
     };
     // `1`, `01` and `+1` are the same broker.
-    let name = |asked: &DescribeConfigsResource| {
-        let broker = asked.resource_name.parse::<i32>().ok().filter(|_| asked.resource_type == BROKER);
-        (asked.resource_type, broker.ok_or_else(|| asked.resource_name.clone()))
+    let name = |requested: &DescribeConfigsResource| {
+        let broker =
+            requested.resource_name.parse::<i32>().ok().filter(|_| requested.resource_type == BROKER);
+        (requested.resource_type, broker.ok_or_else(|| requested.resource_name.clone()))
     };
-    let asked = each_once(request.resources, name);
-    let known: Vec<Result<ConfigResource, Failure>> = asked
+    let requested = each_once(request.resources, name);
+    let known: Vec<Result<ConfigResource, Failure>> = requested
         .iter()
-        .map(|asked| {
-            let resource = config_resource(asked.resource_type, &asked.resource_name)?;
+        .map(|requested| {
+            let resource = config_resource(requested.resource_type, &requested.resource_name)?;
             judge(rights, Operation::DescribeConfigs, &resource)?;
             if let ConfigResource::Topic(name) = &resource {
                 check_name(name)?;
@@ -73,9 +74,9 @@ pub(super) fn start<B: Backend>(
         envelope,
         described.map(move |described| {
             let mut described = described.into_iter();
-            let results = asked.into_iter().zip(known).map(|(asked, known)| {
+            let results = requested.into_iter().zip(known).map(|(requested, known)| {
                 let entries = known.and_then(|_| next_result(&mut described));
-                respond(detail, asked, entries)
+                respond(detail, requested, entries)
             });
             DescribeConfigsResponse::default().with_results(results.collect())
         }),
@@ -84,12 +85,12 @@ pub(super) fn start<B: Backend>(
 
 fn respond(
     detail: Detail,
-    asked: DescribeConfigsResource,
+    requested: DescribeConfigsResource,
     entries: Result<Vec<ConfigEntry>, Failure>,
 ) -> DescribeConfigsResult {
     let result = DescribeConfigsResult::default()
-        .with_resource_type(asked.resource_type)
-        .with_resource_name(asked.resource_name);
+        .with_resource_type(requested.resource_type)
+        .with_resource_name(requested.resource_name);
     match entries {
         Err(failure) => {
             let (code, message) = failed(failure);
@@ -97,7 +98,8 @@ fn respond(
         }
         Ok(entries) => {
             // Null or an empty list requests all keys.
-            let keys: HashSet<StrBytes> = asked.configuration_keys.unwrap_or_default().into_iter().collect();
+            let keys: HashSet<StrBytes> =
+                requested.configuration_keys.unwrap_or_default().into_iter().collect();
             let wanted = |entry: &ConfigEntry| keys.is_empty() || keys.contains(entry.name.as_bytes());
             let entries = entries.into_iter().filter(wanted).map(|entry| respond_entry(detail, entry));
             result.with_configs(entries.collect())

@@ -61,13 +61,13 @@ pub(super) fn start<B: Backend>(
         }
     };
     let all = request.topic_partitions.is_none();
-    let asked = match request.topic_partitions {
+    let requested = match request.topic_partitions {
         Some(topics) => named(session, topics),
         None => every_partition(session),
     };
     let mut possible = Vec::new();
-    let mut checked = Vec::with_capacity(asked.len());
-    for RequestedTopic { name, topic, partitions } in asked {
+    let mut checked = Vec::with_capacity(requested.len());
+    for RequestedTopic { name, topic, partitions } in requested {
         let results = partitions.into_iter().map(|partition| {
             let result = check(election, topic.as_ref().and_then(|topic| topic.partition(partition)));
             if let (Ok(()), Some(topic)) = (&result, &topic) {
@@ -100,21 +100,21 @@ pub(super) fn start<B: Backend>(
 /// Returns the partitions that the request names, each once.
 fn named<B: Backend>(session: &Session<B>, topics: Vec<TopicPartitions>) -> Vec<RequestedTopic> {
     let mut seen: HashMap<TopicName, HashSet<i32>> = HashMap::new();
-    let asked = topics.into_iter().map(|TopicPartitions { topic: name, mut partitions, .. }| {
+    let requested = topics.into_iter().map(|TopicPartitions { topic: name, mut partitions, .. }| {
         let seen = seen.entry(name.clone()).or_default();
         partitions.retain(|partition| seen.insert(*partition));
         RequestedTopic { topic: session.node.topic(&name), name, partitions }
     });
-    asked.collect()
+    requested.collect()
 }
 
 fn every_partition<B: Backend>(session: &Session<B>) -> Vec<RequestedTopic> {
-    let asked = session.node.topics().into_iter().map(|topic| RequestedTopic {
+    let requested = session.node.topics().into_iter().map(|topic| RequestedTopic {
         name: TopicName(text(&*topic.name)),
         partitions: topic.partitions.iter().map(|partition| partition.index).collect(),
         topic: Some(topic),
     });
-    asked.collect()
+    requested.collect()
 }
 
 /// Checks everything that does not need an election.

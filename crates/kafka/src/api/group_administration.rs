@@ -30,14 +30,14 @@ pub(super) fn describe<B: Backend>(
     rights: Rights,
     client: Client,
     envelope: Envelope,
-    mut asked: DescribeGroupsRequest,
+    mut request: DescribeGroupsRequest,
 ) -> Pending {
-    let wants_operations = asked.include_authorized_operations;
-    let groups = each_once(asked.groups, Clone::clone);
+    let wants_operations = request.include_authorized_operations;
+    let groups = each_once(request.groups, Clone::clone);
     let (groups, rejected) =
         rights.divide(Operation::Describe, ResourceType::Group, groups, |group| group.as_str());
-    asked.groups = groups;
-    let described = session.node.call_coordinator(client, asked);
+    request.groups = groups;
+    let described = session.node.call_coordinator(client, request);
     later(
         envelope,
         described.map(move |mut response| {
@@ -57,9 +57,9 @@ pub(super) fn list<B: Backend>(
     rights: Rights,
     client: Client,
     envelope: Envelope,
-    asked: ListGroupsRequest,
+    request: ListGroupsRequest,
 ) -> Pending {
-    let listed = session.node.call_coordinator(client, asked);
+    let listed = session.node.call_coordinator(client, request);
     later(
         envelope,
         listed.map(move |mut response| {
@@ -79,13 +79,13 @@ pub(super) fn delete<B: Backend>(
     rights: &Rights,
     client: Client,
     envelope: Envelope,
-    mut asked: DeleteGroupsRequest,
+    mut request: DeleteGroupsRequest,
 ) -> Pending {
-    let groups = each_once(asked.groups_names, Clone::clone);
+    let groups = each_once(request.groups_names, Clone::clone);
     let (groups, rejected) =
         rights.divide(Operation::Delete, ResourceType::Group, groups, |group| group.as_str());
-    asked.groups_names = groups;
-    let deleted = session.node.call_coordinator(client, asked);
+    request.groups_names = groups;
+    let deleted = session.node.call_coordinator(client, request);
     let reject = |group| DeletableGroupResult::default().with_group_id(group).with_error_code(DENIED);
     later(
         envelope,

@@ -52,23 +52,23 @@ pub(super) fn commit<B: Backend>(
     rights: &Rights,
     client: Client,
     envelope: Envelope,
-    mut asked: OffsetCommitRequest,
+    mut request: OffsetCommitRequest,
 ) -> Pending {
-    if !rights.may_group(Operation::Read, &asked.group_id) {
-        let topics = asked.topics.into_iter().map(|topic| not_committed(topic, GROUP_DENIED)).collect();
+    if !rights.may_group(Operation::Read, &request.group_id) {
+        let topics = request.topics.into_iter().map(|topic| not_committed(topic, GROUP_DENIED)).collect();
         return now(Response::encode(envelope, &OffsetCommitResponse::default().with_topics(topics)));
     }
     let (node, mut ids) = (Arc::clone(&session.node), TopicIds::new(envelope.version >= TOPIC_IDS));
-    let unknown = asked.topics.extract_if(.., |topic| !ids.resolve(&*node, &mut topic.name));
+    let unknown = request.topics.extract_if(.., |topic| !ids.resolve(&*node, &mut topic.name));
     let unknown: Vec<_> = unknown.map(|topic| not_committed(topic, UNKNOWN_ID)).collect();
-    for topic in &mut asked.topics {
+    for topic in &mut request.topics {
         topic.topic_id = ids.get(&topic.name).unwrap_or_default();
     }
     let (topics, rejected) =
-        rights.divide(Operation::Read, ResourceType::Topic, asked.topics, |topic| &topic.name);
-    asked.topics = topics;
+        rights.divide(Operation::Read, ResourceType::Topic, request.topics, |topic| &topic.name);
+    request.topics = topics;
     let rejected: Vec<_> = rejected.into_iter().map(|topic| not_committed(topic, TOPIC_DENIED)).collect();
-    let committed = session.node.call_coordinator(client, asked);
+    let committed = session.node.call_coordinator(client, request);
     later_confirmed(
         &session.node,
         envelope,
@@ -90,7 +90,7 @@ pub(super) fn commit<B: Backend>(
 fn not_committed(topic: OffsetCommitRequestTopic, code: i16) -> OffsetCommitResponseTopic {
     let partition =
         |index| OffsetCommitResponsePartition::default().with_partition_index(index).with_error_code(code);
-    let partitions = topic.partitions.iter().map(|asked| partition(asked.partition_index)).collect();
+    let partitions = topic.partitions.iter().map(|requested| partition(requested.partition_index)).collect();
     OffsetCommitResponseTopic::default().with_name(topic.name).with_partitions(partitions)
 }
 
@@ -99,19 +99,19 @@ pub(super) fn delete<B: Backend>(
     rights: &Rights,
     client: Client,
     envelope: Envelope,
-    mut asked: OffsetDeleteRequest,
+    mut request: OffsetDeleteRequest,
 ) -> Pending {
-    if !rights.may_group(Operation::Delete, &asked.group_id) {
+    if !rights.may_group(Operation::Delete, &request.group_id) {
         let response = OffsetDeleteResponse::default().with_error_code(GROUP_DENIED);
         return now(Response::encode(envelope, &response));
     }
     let (topics, rejected) =
-        rights.divide(Operation::Read, ResourceType::Topic, asked.topics, |topic| &topic.name);
+        rights.divide(Operation::Read, ResourceType::Topic, request.topics, |topic| &topic.name);
     let (topics, unknown) = known(&*session.node, topics);
-    asked.topics = topics;
+    request.topics = topics;
     let others = rejected.into_iter().map(|topic| not_deleted(topic, TOPIC_DENIED));
     let others: Vec<_> = others.chain(unknown.into_iter().map(|topic| not_deleted(topic, UNKNOWN))).collect();
-    let deleted = session.node.call_coordinator(client, asked);
+    let deleted = session.node.call_coordinator(client, request);
     later_confirmed(
         &session.node,
         envelope,
@@ -135,7 +135,7 @@ fn known<B: Backend>(
         let found = node.topic(&topic.name);
         let is_there = |index| found.as_ref().is_some_and(|found| found.partition(index).is_some());
         let (there, gone): (Vec<_>, Vec<_>) =
-            topic.partitions.into_iter().partition(|asked| is_there(asked.partition_index));
+            topic.partitions.into_iter().partition(|requested| is_there(requested.partition_index));
         let of = |partitions| {
             OffsetDeleteRequestTopic::default().with_name(topic.name.clone()).with_partitions(partitions)
         };
@@ -152,7 +152,7 @@ fn known<B: Backend>(
 fn not_deleted(topic: OffsetDeleteRequestTopic, code: i16) -> OffsetDeleteResponseTopic {
     let partition =
         |index| OffsetDeleteResponsePartition::default().with_partition_index(index).with_error_code(code);
-    let partitions = topic.partitions.iter().map(|asked| partition(asked.partition_index)).collect();
+    let partitions = topic.partitions.iter().map(|requested| partition(requested.partition_index)).collect();
     OffsetDeleteResponseTopic::default().with_name(topic.name).with_partitions(partitions)
 }
 
@@ -161,12 +161,12 @@ pub(super) fn fetch<B: Backend>(
     rights: Rights,
     client: Client,
     envelope: Envelope,
-    asked: OffsetFetchRequest,
+    request: OffsetFetchRequest,
 ) -> Pending {
     if envelope.version >= GROUPS {
-        fetch_groups(session, rights, client, envelope, asked)
+        fetch_groups(session, rights, client, envelope, request)
     } else {
-        fetch_group(session, rights, client, envelope, asked)
+        fetch_group(session, rights, client, envelope, request)
     }
 }
 
@@ -175,26 +175,26 @@ fn fetch_group<B: Backend>(
     rights: Rights,
     client: Client,
     envelope: Envelope,
-    mut asked: OffsetFetchRequest,
+    mut request: OffsetFetchRequest,
 ) -> Pending {
-    if !rights.may_group(Operation::Describe, &asked.group_id) {
+    if !rights.may_group(Operation::Describe, &request.group_id) {
         let response = OffsetFetchResponse::default();
         let response = if envelope.version >= GROUP_ERRORS {
             response.with_error_code(GROUP_DENIED)
         } else {
-            let topics = asked.topics.unwrap_or_default().into_iter();
+            let topics = request.topics.unwrap_or_default().into_iter();
             response.with_topics(topics.map(|topic| not_fetched(topic, GROUP_DENIED)).collect())
         };
         return now(Response::encode(envelope, &response));
     }
     let mut rejected = Vec::new();
-    asked.topics = asked.topics.map(|topics| {
+    request.topics = request.topics.map(|topics| {
         let (topics, others) =
             rights.divide(Operation::Describe, ResourceType::Topic, topics, |topic| &topic.name);
         rejected = others.into_iter().map(|topic| not_fetched(topic, TOPIC_DENIED)).collect();
         topics
     });
-    let fetched = session.node.call_coordinator(client, asked);
+    let fetched = session.node.call_coordinator(client, request);
     later(
         envelope,
         fetched.map(move |mut response| {
@@ -223,7 +223,7 @@ fn not_fetched(topic: OffsetFetchRequestTopic, code: i16) -> OffsetFetchResponse
 /// The source of the response for one group of the request.
 enum GroupOutcome {
     /// The coordinator.
-    Asked(Withheld),
+    Forwarded(Withheld),
     Rejected(OffsetFetchResponseGroup),
 }
 
@@ -232,30 +232,32 @@ fn fetch_groups<B: Backend>(
     rights: Rights,
     client: Client,
     envelope: Envelope,
-    mut asked: OffsetFetchRequest,
+    mut request: OffsetFetchRequest,
 ) -> Pending {
     let mut allowed = Vec::new();
-    let mut answers = Vec::with_capacity(asked.groups.len());
-    for mut group in each_once(asked.groups, |group| group.group_id.clone()) {
+    let mut outcomes = Vec::with_capacity(request.groups.len());
+    for mut group in each_once(request.groups, |group| group.group_id.clone()) {
         if !rights.may_group(Operation::Describe, &group.group_id) {
             let rejection = OffsetFetchResponseGroup::default().with_group_id(group.group_id);
-            answers.push(GroupOutcome::Rejected(rejection.with_error_code(GROUP_DENIED)));
+            outcomes.push(GroupOutcome::Rejected(rejection.with_error_code(GROUP_DENIED)));
             continue;
         }
         let withheld = Withheld::take(&*session.node, &rights, envelope.version, &mut group);
-        answers.push(GroupOutcome::Asked(withheld));
+        outcomes.push(GroupOutcome::Forwarded(withheld));
         allowed.push(group);
     }
-    asked.groups = allowed;
+    request.groups = allowed;
     let node = Arc::clone(&session.node);
-    let fetched = session.node.call_coordinator(client, asked);
+    let fetched = session.node.call_coordinator(client, request);
     later(
         envelope,
         fetched.map(move |response| {
             let mut fetched = response.groups.into_iter();
-            let groups = answers.into_iter().filter_map(|answer| match answer {
+            let groups = outcomes.into_iter().filter_map(|outcome| match outcome {
                 GroupOutcome::Rejected(rejection) => Some(rejection),
-                GroupOutcome::Asked(withheld) => Some(withheld.complete(&*node, &rights, fetched.next()?)),
+                GroupOutcome::Forwarded(withheld) => {
+                    Some(withheld.complete(&*node, &rights, fetched.next()?))
+                }
             });
             let groups = groups.collect();
             OffsetFetchResponse::default().with_groups(groups)

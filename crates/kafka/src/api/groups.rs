@@ -42,57 +42,59 @@ pub(super) fn start<B: Backend>(
     let may_join = |group: &str| rights.may_group(Operation::Read, group);
     Ok(match envelope.api() {
         ApiKey::JoinGroup => {
-            let asked: JoinGroupRequest = request.decode()?;
-            if !may_join(&asked.group_id) {
+            let decoded: JoinGroupRequest = request.decode()?;
+            if !may_join(&decoded.group_id) {
                 return Ok(reject(envelope, &rejected_join(version)));
             }
-            before_encoding(session, envelope, node.call_coordinator(client, asked))
+            before_encoding(session, envelope, node.call_coordinator(client, decoded))
         }
         ApiKey::SyncGroup => {
-            let asked: SyncGroupRequest = request.decode()?;
-            if !may_join(&asked.group_id) {
-                return Ok(reject(envelope, &rejected_sync(version, &asked)));
+            let decoded: SyncGroupRequest = request.decode()?;
+            if !may_join(&decoded.group_id) {
+                return Ok(reject(envelope, &rejected_sync(version, &decoded)));
             }
-            before_encoding(session, envelope, node.call_coordinator(client, asked))
+            before_encoding(session, envelope, node.call_coordinator(client, decoded))
         }
         ApiKey::Heartbeat => {
-            let asked: HeartbeatRequest = request.decode()?;
-            if !may_join(&asked.group_id) {
+            let decoded: HeartbeatRequest = request.decode()?;
+            if !may_join(&decoded.group_id) {
                 return Ok(reject(envelope, &HeartbeatResponse::default().with_error_code(DENIED)));
             }
-            later(envelope, node.call_coordinator(client, asked))
+            later(envelope, node.call_coordinator(client, decoded))
         }
         ApiKey::LeaveGroup => {
-            let asked: LeaveGroupRequest = request.decode()?;
-            if !may_join(&asked.group_id) {
+            let decoded: LeaveGroupRequest = request.decode()?;
+            if !may_join(&decoded.group_id) {
                 return Ok(reject(envelope, &LeaveGroupResponse::default().with_error_code(DENIED)));
             }
-            later(envelope, node.call_coordinator(client, asked))
+            later(envelope, node.call_coordinator(client, decoded))
         }
         ApiKey::ConsumerGroupHeartbeat => {
             consumer_groups::heartbeat(session, &rights, client, envelope, request.decode()?)
         }
         ApiKey::ConsumerGroupDescribe => {
-            let asked = request.decode()?;
+            let decoded = request.decode()?;
             query::run(session, move |session| {
-                consumer_groups::describe(session, rights, client, envelope, asked)
+                consumer_groups::describe(session, rights, client, envelope, decoded)
             })
         }
         ApiKey::OffsetCommit => offsets::commit(session, &rights, client, envelope, request.decode()?),
         ApiKey::OffsetFetch => {
-            let asked = request.decode()?;
-            query::run(session, move |session| offsets::fetch(session, rights, client, envelope, asked))
+            let decoded = request.decode()?;
+            query::run(session, move |session| offsets::fetch(session, rights, client, envelope, decoded))
         }
         ApiKey::OffsetDelete => offsets::delete(session, &rights, client, envelope, request.decode()?),
         ApiKey::DescribeGroups => {
-            let asked = request.decode()?;
+            let decoded = request.decode()?;
             query::run(session, move |session| {
-                administration::describe(session, rights, client, envelope, asked)
+                administration::describe(session, rights, client, envelope, decoded)
             })
         }
         ApiKey::ListGroups => {
-            let asked = request.decode()?;
-            query::run(session, move |session| administration::list(session, rights, client, envelope, asked))
+            let decoded = request.decode()?;
+            query::run(session, move |session| {
+                administration::list(session, rights, client, envelope, decoded)
+            })
         }
         ApiKey::DeleteGroups => administration::delete(session, &rights, client, envelope, request.decode()?),
         _ => return share::start(session, rights, request),
@@ -112,10 +114,10 @@ fn rejected_join(version: i16) -> JoinGroupResponse {
 }
 
 /// As in Kafka, a missing protocol is reported before the client's missing rights.
-fn rejected_sync(version: i16, asked: &SyncGroupRequest) -> SyncGroupResponse {
+fn rejected_sync(version: i16, request: &SyncGroupRequest) -> SyncGroupResponse {
     /// The protocol's type and name are required from this version on (KIP-559).
     const NAMES_PROTOCOL: i16 = 5;
-    let is_named = asked.protocol_type.is_some() && asked.protocol_name.is_some();
+    let is_named = request.protocol_type.is_some() && request.protocol_name.is_some();
     let code = if version >= NAMES_PROTOCOL && !is_named {
         ResponseError::InconsistentGroupProtocol.code()
     } else {

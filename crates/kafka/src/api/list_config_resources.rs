@@ -19,7 +19,7 @@ use super::{
 /// The codes of all resource types: topic, broker, broker logger, client metrics and group.
 const TYPES: [i8; 5] = [TOPIC, BROKER, 8, CLIENT_METRICS, GROUP];
 
-pub(super) fn answer<B: Backend>(
+pub(super) fn handle<B: Backend>(
     session: &Session<B>,
     envelope: Envelope,
     request: &ListConfigResourcesRequest,

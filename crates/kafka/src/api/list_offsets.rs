@@ -40,17 +40,17 @@ pub(super) fn start<B: Backend>(
 ) -> Pending {
     let version = envelope.version;
     let read_committed = request.isolation_level == 1;
-    let (asked, rejected) =
+    let (requested, rejected) =
         rights.divide(Operation::Describe, ResourceType::Topic, request.topics, |topic| &topic.name);
     let rejected: Vec<_> = rejected.into_iter().map(|topic| reject(version, topic)).collect();
     let mut occurrences: HashMap<TopicName, HashMap<i32, u32>> = HashMap::new();
-    for topic in &asked {
+    for topic in &requested {
         let of_topic = occurrences.entry(topic.name.clone()).or_default();
         for partition in &topic.partitions {
             *of_topic.entry(partition.partition_index).or_default() += 1;
         }
     }
-    let topics: Vec<_> = asked
+    let topics: Vec<_> = requested
         .into_iter()
         .map(|topic| {
             let found = session.node.topic(&topic.name);
@@ -90,7 +90,8 @@ pub(super) fn start<B: Backend>(
 
 fn reject(version: i16, topic: ListOffsetsTopic) -> ListOffsetsTopicResponse {
     let rejection = Err(ResponseError::TopicAuthorizationFailed);
-    let partitions = topic.partitions.iter().map(|asked| respond(version, asked.partition_index, rejection));
+    let partitions =
+        topic.partitions.iter().map(|requested| respond(version, requested.partition_index, rejection));
     ListOffsetsTopicResponse::default().with_partitions(partitions.collect()).with_name(topic.name)
 }
 

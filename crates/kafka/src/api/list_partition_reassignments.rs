@@ -15,7 +15,7 @@ use super::{
     partitions_by_topic, text,
 };
 
-pub(super) fn answer<B: Backend>(
+pub(super) fn handle<B: Backend>(
     session: &Session<B>,
     envelope: Envelope,
     request: &ListPartitionReassignmentsRequest,
@@ -26,9 +26,11 @@ pub(super) fn answer<B: Backend>(
     listed.retain(Reassignment::is_in_progress);
     // Null requests all.
     if let Some(topics) = &request.topics {
-        let asked =
+        let requested =
             partitions_by_topic(topics.iter().map(|topic| (&**topic.name, &*topic.partition_indexes)));
-        listed.retain(|one| asked.get(&*one.topic).is_some_and(|asked| asked.contains(&one.partition)));
+        listed.retain(|one| {
+            requested.get(&*one.topic).is_some_and(|requested| requested.contains(&one.partition))
+        });
     }
     let topics = listed.chunk_by(|one, next| one.topic == next.topic).map(respond_topic);
     Response::encode(envelope, &ListPartitionReassignmentsResponse::default().with_topics(topics.collect()))

@@ -38,9 +38,11 @@ pub(super) fn describe<B: Backend>(
     let described = session.node.log_dir().map(move |mut dir| {
         // Null requests all.
         if let Some(topics) = &request.topics {
-            let asked = partitions_by_topic(topics.iter().map(|topic| (&**topic.topic, &*topic.partitions)));
-            dir.replicas
-                .retain(|one| asked.get(&*one.topic).is_some_and(|asked| asked.contains(&one.partition)));
+            let requested =
+                partitions_by_topic(topics.iter().map(|topic| (&**topic.topic, &*topic.partitions)));
+            dir.replicas.retain(|one| {
+                requested.get(&*one.topic).is_some_and(|requested| requested.contains(&one.partition))
+            });
         }
         let topics = dir.replicas.chunk_by(|one, next| one.topic == next.topic).map(respond_topic);
         let result = DescribeLogDirsResult::default()
@@ -73,9 +75,9 @@ pub(super) fn alter<B: Backend>(
         let held = partitions_by_topic(
             dir.replicas.iter().map(|one| (&*one.topic, slice::from_ref(&one.partition))),
         );
-        let results = request.dirs.into_iter().flat_map(|asked| {
-            let is_ours = *asked.path == *dir.path;
-            asked.topics.into_iter().map(move |topic| (is_ours, topic))
+        let results = request.dirs.into_iter().flat_map(|requested| {
+            let is_ours = *requested.path == *dir.path;
+            requested.topics.into_iter().map(move |topic| (is_ours, topic))
         });
         let results = results.map(|(is_ours, topic)| respond_move(&held, is_ours, topic));
         AlterReplicaLogDirsResponse::default().with_results(results.collect())

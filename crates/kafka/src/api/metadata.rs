@@ -68,13 +68,14 @@ pub(super) fn start<B: Backend>(
         respond(&cluster, topics.collect(), cluster_operations)
     };
 
-    let Some(asked) = asked_topics(version, request.topics) else {
+    let Some(requested) = requested_topics(version, request.topics) else {
         let is_seen = |topic: &Arc<TopicInfo>| rights.could_topic(Operation::Describe, &topic.name);
         let topics = node.topics().into_iter().filter(is_seen).map(TopicLookup::Found).collect();
         return now(Response::encode(envelope, &respond(&node, topics)));
     };
     let may_create = node.settings().auto_create_topics && request.allow_auto_topic_creation;
-    let topics: Vec<_> = asked.into_iter().map(|topic| look_up(&*node, &rights, version, topic)).collect();
+    let topics: Vec<_> =
+        requested.into_iter().map(|topic| look_up(&*node, &rights, version, topic)).collect();
     if !topics
         .iter()
         .any(|topic| matches!(topic, TopicLookup::Failed { error, .. } if is_unknown(error.code())))
@@ -140,7 +141,7 @@ async fn create_missing<B: Backend>(
 
 /// Returns the topics of the request, each once, or `None` for all topics. Version 0 has no null, and
 /// requests all topics by an empty list.
-fn asked_topics(
+fn requested_topics(
     version: i16,
     topics: Option<Vec<MetadataRequestTopic>>,
 ) -> Option<Vec<MetadataRequestTopic>> {
@@ -149,8 +150,13 @@ fn asked_topics(
     Some(each_once(topics, |topic| (topic.topic_id, topic.name.clone().filter(|_| topic.topic_id.is_nil()))))
 }
 
-fn look_up<B: Backend>(node: &B, rights: &Rights, version: i16, asked: MetadataRequestTopic) -> TopicLookup {
-    let MetadataRequestTopic { name, topic_id: id, .. } = asked;
+fn look_up<B: Backend>(
+    node: &B,
+    rights: &Rights,
+    version: i16,
+    requested: MetadataRequestTopic,
+) -> TopicLookup {
+    let MetadataRequestTopic { name, topic_id: id, .. } = requested;
     let fail = |name, error| TopicLookup::Failed { name, id, error };
     if !id.is_nil() {
         return match node.topic_by_id(id) {

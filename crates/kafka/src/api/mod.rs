@@ -114,10 +114,10 @@ pub(crate) fn start<B: Backend>(
         Incoming::ApiVersionsTooNew { correlation } => return Ok(now(api_versions::too_new(correlation))),
     };
     let quota = session.quota(Key::RequestPercentage, &request);
-    let answer = charged(quota, request.envelope, || begin(session, &request, held, noted))?;
+    let response = charged(quota, request.envelope, || begin(session, &request, held, noted))?;
     let may_be_large = request.weight() >= MANY_ELEMENTS
         && !matches!(request.envelope.api(), ApiKey::Fetch | ApiKey::ShareFetch);
-    Ok(if may_be_large { budgeted::after_encoding(session, answer) } else { answer })
+    Ok(if may_be_large { budgeted::after_encoding(session, response) } else { response })
 }
 
 fn begin<B: Backend>(
@@ -131,10 +131,10 @@ fn begin<B: Backend>(
     if let Access::Cluster(operation) = envelope.served.access
         && !rights.may_cluster(operation)
     {
-        return unauthorized::answer(request, operation).map(now);
+        return unauthorized::handle(request, operation).map(now);
     }
     if matches!(envelope.api(), ApiKey::Metadata | ApiKey::FindCoordinator | ApiKey::InitProducerId) {
-        session.asks_any_broker();
+        session.note_lookup();
     }
     Ok(match envelope.api() {
         ApiKey::Produce => {
@@ -166,7 +166,7 @@ fn begin<B: Backend>(
         ApiKey::OffsetForLeaderEpoch => {
             offset_for_leader_epoch::start(session, &rights, envelope, request.decode()?)
         }
-        ApiKey::ApiVersions => now(api_versions::answer(&*session.node, request)?),
+        ApiKey::ApiVersions => now(api_versions::handle(&*session.node, request)?),
         ApiKey::InitProducerId => init_producer_id::start(session, &rights, envelope, &request.decode()?),
         ApiKey::CreateTopics => {
             let mutations = Mutations::of(session, request, 6);
@@ -198,7 +198,7 @@ fn begin<B: Backend>(
         ApiKey::AlterConfigs => alter_configs::replacing(session, &rights, envelope, request.decode()?),
         ApiKey::AlterReplicaLogDirs => log_dirs::alter(session, envelope, request.decode()?),
         ApiKey::DescribeCluster => {
-            now(describe_cluster::answer(session, &rights, envelope, &request.decode()?))
+            now(describe_cluster::handle(session, &rights, envelope, &request.decode()?))
         }
         ApiKey::FindCoordinator => find_coordinator::start(session, &rights, envelope, request.decode()?),
         ApiKey::Metadata => {
@@ -222,7 +222,7 @@ fn begin<B: Backend>(
         ApiKey::ListPartitionReassignments => {
             let request = request.decode()?;
             query::run(session, move |session| {
-                now(list_partition_reassignments::answer(session, envelope, &request))
+                now(list_partition_reassignments::handle(session, envelope, &request))
             })
         }
         ApiKey::SaslHandshake => now(sasl::handshake(envelope)),
@@ -240,7 +240,7 @@ fn begin<B: Backend>(
         ApiKey::DescribeAcls => {
             let request = request.decode()?;
             query::run(session, move |session| {
-                now(describe_acls::answer(session, &rights, envelope, request))
+                now(describe_acls::handle(session, &rights, envelope, request))
             })
         }
         ApiKey::CreateAcls => create_acls::start(session, &rights, envelope, request.decode()?),
@@ -259,8 +259,8 @@ fn begin_cluster_request<B: Backend>(
         ApiKey::AddRaftVoter => now(raft_voters::add(session, envelope, &request.decode()?)),
         ApiKey::RemoveRaftVoter => now(raft_voters::remove(session, envelope, &request.decode()?)),
         ApiKey::DescribeQuorum => describe_quorum::start(session, envelope, request.decode()?),
-        ApiKey::UpdateFeatures => now(update_features::answer(&*session.node, envelope, request.decode()?)),
-        ApiKey::UnregisterBroker => now(unregister_broker::answer(session, envelope, &request.decode()?)),
+        ApiKey::UpdateFeatures => now(update_features::handle(&*session.node, envelope, request.decode()?)),
+        ApiKey::UnregisterBroker => now(unregister_broker::handle(session, envelope, &request.decode()?)),
         ApiKey::GetTelemetrySubscriptions => {
             now(telemetry::subscriptions(session, envelope, &request.decode()?))
         }
@@ -268,13 +268,13 @@ fn begin_cluster_request<B: Backend>(
         ApiKey::ListConfigResources => {
             let request = request.decode()?;
             query::run(session, move |session| {
-                now(list_config_resources::answer(session, envelope, &request))
+                now(list_config_resources::handle(session, envelope, &request))
             })
         }
         ApiKey::CreateDelegationToken
         | ApiKey::RenewDelegationToken
         | ApiKey::ExpireDelegationToken
-        | ApiKey::DescribeDelegationToken => now(delegation_tokens::answer(session, request)?),
+        | ApiKey::DescribeDelegationToken => now(delegation_tokens::handle(session, request)?),
         _ => return transactions::start(session, rights, request),
     })
 }
@@ -286,7 +286,7 @@ fn begin_cluster_request<B: Backend>(
 pub(crate) fn versions(node: &impl Backend, incoming: &Incoming) -> Result<Option<Response>, Malformed> {
     match incoming {
         Incoming::Request(request) if request.envelope.api() == ApiKey::ApiVersions => {
-            api_versions::answer(node, request).map(Some)
+            api_versions::handle(node, request).map(Some)
         }
         Incoming::Request(_) => Ok(None),
         Incoming::ApiVersionsTooNew { correlation } => Ok(Some(api_versions::too_new(*correlation))),
@@ -294,8 +294,8 @@ pub(crate) fn versions(node: &impl Backend, incoming: &Incoming) -> Result<Optio
 }
 
 /// Returns a response that is ready.
-fn now(answer: Response) -> Pending {
-    futures::future::ready(answer).boxed()
+fn now(response: Response) -> Pending {
+    futures::future::ready(response).boxed()
 }
 
 /// Encodes a response as soon as it is ready.

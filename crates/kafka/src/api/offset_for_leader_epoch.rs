@@ -31,14 +31,14 @@ pub(super) fn start<B: Backend>(
     request: OffsetForLeaderEpochRequest,
 ) -> Pending {
     // Brokers may query every topic.
-    let (asked, rejected) = if rights.could_cluster(Operation::ClusterAction) {
+    let (requested, rejected) = if rights.could_cluster(Operation::ClusterAction) {
         (request.topics, Vec::new())
     } else {
         rights.divide(Operation::Describe, ResourceType::Topic, request.topics, |topic| &topic.topic)
     };
     let rejected: Vec<_> = rejected.into_iter().map(reject).collect();
     let (mut topics, mut partitions) = (Vec::new(), Vec::new());
-    for topic in asked {
+    for topic in requested {
         let found = session.node.topic(&topic.topic);
         partitions
             .extend(topic.partitions.into_iter().map(|partition| (topics.len(), found.clone(), partition)));
@@ -63,21 +63,22 @@ pub(super) fn start<B: Backend>(
 async fn look_up<B: Backend>(
     node: &B,
     topic: Option<Arc<TopicInfo>>,
-    asked: &OffsetForLeaderPartition,
+    requested: &OffsetForLeaderPartition,
 ) -> Result<EpochEnd, ResponseError> {
     let topic = topic.ok_or(ResponseError::UnknownTopicOrPartition)?;
     node.offset_for_leader_epoch(
         topic,
-        asked.partition,
-        epoch(asked.current_leader_epoch),
-        asked.leader_epoch,
+        requested.partition,
+        epoch(requested.current_leader_epoch),
+        requested.leader_epoch,
     )
     .await
 }
 
 fn reject(topic: OffsetForLeaderTopic) -> OffsetForLeaderTopicResult {
     let rejection = Err(ResponseError::TopicAuthorizationFailed);
-    let partitions = topic.partitions.iter().map(|asked| respond(asked.partition, rejection)).collect();
+    let partitions =
+        topic.partitions.iter().map(|requested| respond(requested.partition, rejection)).collect();
     OffsetForLeaderTopicResult::default().with_topic(topic.topic).with_partitions(partitions)
 }
 

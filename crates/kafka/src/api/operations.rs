@@ -5,29 +5,29 @@ use chronik_acl::{CLUSTER_NAME, Operation, ResourceType};
 use super::super::rights::Rights;
 
 /// The value if the client did not request the operations.
-const NOT_ASKED: i32 = i32::MIN;
+const NOT_REQUESTED: i32 = i32::MIN;
 
 /// Returns what the client may do with a topic, if it requested that.
-pub(super) fn on_topic(rights: &Rights, asked: bool, topic: &str) -> i32 {
-    if !asked {
-        return NOT_ASKED;
+pub(super) fn on_topic(rights: &Rights, requested: bool, topic: &str) -> i32 {
+    if !requested {
+        return NOT_REQUESTED;
     }
     rights.operations(ResourceType::Topic, topic)
 }
 
 /// Returns what the client may do with a group, if it requested that.
-pub(super) fn on_group(rights: &Rights, asked: bool, group: &str) -> i32 {
-    if !asked {
-        return NOT_ASKED;
+pub(super) fn on_group(rights: &Rights, requested: bool, group: &str) -> i32 {
+    if !requested {
+        return NOT_REQUESTED;
     }
     rights.operations(ResourceType::Group, group)
 }
 
 /// Returns what the client may do with the cluster, if it requested that. A client that may not describe the
 /// cluster gets 0.
-pub(super) fn on_cluster(rights: &Rights, asked: bool) -> i32 {
-    if !asked {
-        return NOT_ASKED;
+pub(super) fn on_cluster(rights: &Rights, requested: bool) -> i32 {
+    if !requested {
+        return NOT_REQUESTED;
     }
     if !rights.could_cluster(Operation::Describe) {
         return 0;

@@ -20,22 +20,22 @@ pub(super) fn run<B: Backend>(
     query: impl FnOnce(&Session<B>) -> Pending + Send + 'static,
 ) -> Pending {
     let (before, turn) = session.turn();
-    let (session, asked) = (Arc::clone(session), Arc::clone(session));
+    let (session, for_query) = (Arc::clone(session), Arc::clone(session));
     async move {
         before.over().await;
-        let mut handler = Offloaded::new(async move { query(&asked).await }.boxed());
+        let mut handler = Offloaded::new(async move { query(&for_query).await }.boxed());
         loop {
             // Any poll may produce the response, which then holds this share until it gets its share of the
             // response budget.
             let permit = session.account.query().await;
             let (polled, spent) = handler.poll(session.account.thread().await).await;
             session.throttle.charge_time_elsewhere(spent);
-            if let Poll::Ready(mut answer) = polled {
-                let share = session.account.answer(answer.bytes()).await;
-                if let Response::Frame { hold, .. } = &mut answer {
+            if let Poll::Ready(mut response) = polled {
+                let share = session.account.response(response.bytes()).await;
+                if let Response::Frame { hold, .. } = &mut response {
                     hold.add(Some(share), turn);
                 }
-                return answer;
+                return response;
             }
             drop(permit);
             handler.woken().await;

@@ -65,33 +65,34 @@ pub(super) fn list<B: Backend>(
     session: &Session<B>,
     rights: Rights,
     envelope: Envelope,
-    asked: ListTransactionsRequest,
+    request: ListTransactionsRequest,
 ) -> Pending {
     let node = Arc::clone(&session.node);
     later(envelope, async move {
         let _listing = LISTING.acquire().await;
         let all = node.list_transactions().await;
         let reject = |error: ResponseError| ListTransactionsResponse::default().with_error_code(error.code());
-        all.and_then(|all| select(&rights, asked, all)).unwrap_or_else(reject)
+        all.and_then(|all| select(&rights, request, all)).unwrap_or_else(reject)
     })
 }
 
 fn select(
     rights: &Rights,
-    asked: ListTransactionsRequest,
+    request: ListTransactionsRequest,
     all: Vec<TransactionInfo>,
 ) -> Result<ListTransactionsResponse, ResponseError> {
-    let pattern = asked.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
+    let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
     let compile = |pattern| whole(pattern, all.iter().map(|one| one.id.len()).sum());
     let pattern =
         pattern.map(|pattern| compile(pattern).ok_or(ResponseError::InvalidRegularExpression)).transpose()?;
-    let states: HashSet<&str> = asked.state_filters.iter().map(|state| &**state).collect();
-    let producers: HashSet<ProducerId> = asked.producer_id_filters.into_iter().collect();
+    let states: HashSet<&str> = request.state_filters.iter().map(|state| &**state).collect();
+    let producers: HashSet<ProducerId> = request.producer_id_filters.into_iter().collect();
     let now_ms = now_ms();
     let is_wanted = |one: &TransactionInfo| {
         (states.is_empty() || states.contains(&*one.state))
             && (producers.is_empty() || producers.contains(&ProducerId(one.producer.id)))
-            && (asked.duration_filter < 0 || now_ms.saturating_sub(one.started_ms) > asked.duration_filter)
+            && (request.duration_filter < 0
+                || now_ms.saturating_sub(one.started_ms) > request.duration_filter)
             && rights.could(Operation::Describe, ResourceType::TransactionalId, &one.id)
             && pattern.as_ref().is_none_or(|pattern| pattern.is_match(&one.id))
     };
@@ -101,7 +102,7 @@ fn select(
             .with_producer_id(ProducerId(one.producer.id))
             .with_transaction_state(text(one.state))
     });
-    let unknown = asked.state_filters.iter().filter(|state| !STATES.contains(&state.as_str())).cloned();
+    let unknown = request.state_filters.iter().filter(|state| !STATES.contains(&state.as_str())).cloned();
     Ok(ListTransactionsResponse::default()
         .with_transaction_states(listed.collect())
         .with_unknown_state_filters(unknown.collect()))
@@ -118,7 +119,7 @@ pub(super) fn describe<B: Backend>(
     session: &Session<B>,
     rights: Rights,
     envelope: Envelope,
-    asked: DescribeTransactionsRequest,
+    request: DescribeTransactionsRequest,
 ) -> Pending {
     let node = Arc::clone(&session.node);
     later(envelope, async move {
@@ -135,7 +136,7 @@ pub(super) fn describe<B: Backend>(
             };
             state.with_transactional_id(id)
         };
-        let states = stream::iter(each_once(asked.transactional_ids, Clone::clone)).map(describe);
+        let states = stream::iter(each_once(request.transactional_ids, Clone::clone)).map(describe);
         DescribeTransactionsResponse::default()
             .with_transaction_states(states.buffered(CONCURRENT_CONFIRMATIONS).collect().await)
     })
@@ -163,7 +164,7 @@ pub(super) fn describe_producers<B: Backend>(
     session: &Session<B>,
     rights: &Rights,
     envelope: Envelope,
-    asked: DescribeProducersRequest,
+    request: DescribeProducersRequest,
 ) -> Pending {
     let state = |known: ProducerInfo| {
         ProducerState::default()
@@ -174,7 +175,7 @@ pub(super) fn describe_producers<B: Backend>(
             .with_coordinator_epoch(known.coordinator_epoch)
             .with_current_txn_start_offset(known.open_since)
     };
-    let topics = each_once(asked.topics, |topic| topic.name.clone()).into_iter().map(|topic| {
+    let topics = each_once(request.topics, |topic| topic.name.clone()).into_iter().map(|topic| {
         let allowed = check_name(&topic.name).map_err(|failure| failure.error).and_then(|()| {
             let may = rights.may_topic(Operation::Read, &topic.name);
             may.then_some(()).ok_or(ResponseError::TopicAuthorizationFailed)
@@ -196,13 +197,13 @@ pub(super) fn write_markers<B: Backend>(
     session: &Session<B>,
     rights: &Rights,
     envelope: Envelope,
-    asked: WriteTxnMarkersRequest,
+    request: WriteTxnMarkersRequest,
 ) -> Pending {
     let may = rights.could_cluster(Operation::Alter) || rights.may_cluster(Operation::ClusterAction);
     let (node, by) = (Arc::clone(&session.node), session.identity.clone());
     later(envelope, async move {
         let mut response = WriteTxnMarkersResponse::default();
-        for marker in asked.markers {
+        for marker in request.markers {
             let producer = ProducerIdentity { id: marker.producer_id.0, epoch: marker.producer_epoch };
             let mut result = WritableTxnMarkerResult::default().with_producer_id(marker.producer_id);
             for topic in marker.topics {

@@ -51,18 +51,18 @@ pub(super) fn start<B: Backend>(
             administration::write_markers(session, &rights, envelope, request.decode()?)
         }
         ApiKey::DescribeProducers => {
-            let asked = request.decode()?;
+            let decoded = request.decode()?;
             query::run(session, move |session| {
-                administration::describe_producers(session, &rights, envelope, asked)
+                administration::describe_producers(session, &rights, envelope, decoded)
             })
         }
         ApiKey::DescribeTransactions => {
-            let asked = request.decode()?;
-            query::run(session, move |session| administration::describe(session, rights, envelope, asked))
+            let decoded = request.decode()?;
+            query::run(session, move |session| administration::describe(session, rights, envelope, decoded))
         }
         ApiKey::ListTransactions => {
-            let asked = request.decode()?;
-            query::run(session, move |session| administration::list(session, rights, envelope, asked))
+            let decoded = request.decode()?;
+            query::run(session, move |session| administration::list(session, rights, envelope, decoded))
         }
         _ => return groups::start(session, rights, request),
     })
@@ -93,12 +93,12 @@ pub(super) fn understood<T>(
 }
 
 /// Waits for the coordinator's response, if it was called.
-fn answer_of<T>(
+fn coordinator_response<T>(
     envelope: Envelope,
-    asked: Result<impl Future<Output = Result<T, ResponseError>>, ResponseError>,
+    call: Result<impl Future<Output = Result<T, ResponseError>>, ResponseError>,
 ) -> impl Future<Output = Result<T, ResponseError>> {
-    match asked {
-        Ok(answer) => Either::Left(answer.map(move |answer| understood(envelope, answer))),
+    match call {
+        Ok(response) => Either::Left(response.map(move |response| understood(envelope, response))),
         Err(error) => Either::Right(ready(Err(error))),
     }
 }
@@ -108,14 +108,16 @@ fn add_partitions<B: Backend>(
     node: &Arc<B>,
     rights: &Rights,
     envelope: Envelope,
-    asked: AddPartitionsToTxnRequest,
+    request: AddPartitionsToTxnRequest,
 ) -> Pending {
-    let id = asked.v3_and_below_transactional_id.to_string();
-    let producer =
-        ProducerIdentity { id: asked.v3_and_below_producer_id.0, epoch: asked.v3_and_below_producer_epoch };
+    let id = request.v3_and_below_transactional_id.to_string();
+    let producer = ProducerIdentity {
+        id: request.v3_and_below_producer_id.0,
+        epoch: request.v3_and_below_producer_epoch,
+    };
     let allowed = may_write(rights, &id);
     let (mut attempted, mut partitions, mut topics) = (allowed, BTreeSet::new(), Vec::new());
-    for topic in asked.v3_and_below_topics {
+    for topic in request.v3_and_below_topics {
         let may = |name: &str| rights.may_topic(Operation::Write, name);
         // A marker would be written to the partition, and clients do not write to internal topics.
         let writable = |found: Arc<TopicInfo>| {
@@ -154,22 +156,22 @@ fn add_partitions<B: Backend>(
         });
         AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(topics.collect())
     };
-    later_confirmed(node, envelope, answer_of(envelope, added).map(respond))
+    later_confirmed(node, envelope, coordinator_response(envelope, added).map(respond))
 }
 
 fn add_offsets<B: Backend>(
     node: &B,
     rights: &Rights,
     envelope: Envelope,
-    asked: &AddOffsetsToTxnRequest,
+    request: &AddOffsetsToTxnRequest,
 ) -> Pending {
-    let (id, group) = (asked.transactional_id.to_string(), asked.group_id.to_string());
-    let producer = ProducerIdentity { id: asked.producer_id.0, epoch: asked.producer_epoch };
+    let (id, group) = (request.transactional_id.to_string(), request.group_id.to_string());
+    let producer = ProducerIdentity { id: request.producer_id.0, epoch: request.producer_epoch };
     let added = may_commit_offsets(rights, &id, &group)
         .map(|()| node.add_to_transaction(id, producer, Addition::Offsets(group)));
     let respond =
         |added: Result<(), _>| AddOffsetsToTxnResponse::default().with_error_code(code(added.err()));
-    later(envelope, answer_of(envelope, added).map(respond))
+    later(envelope, coordinator_response(envelope, added).map(respond))
 }
 
 fn commit_offsets<B: Backend>(
@@ -177,20 +179,20 @@ fn commit_offsets<B: Backend>(
     rights: &Rights,
     client: Client,
     envelope: Envelope,
-    mut asked: TxnOffsetCommitRequest,
+    mut request: TxnOffsetCommitRequest,
 ) -> Pending {
     /// Topics are named by id from this version on (KIP-1319).
     const TOPIC_IDS: i16 = 6;
-    if let Err(error) = may_commit_offsets(rights, &asked.transactional_id, &asked.group_id) {
-        let topics = asked.topics.into_iter().map(|topic| not_committed(topic, error)).collect();
+    if let Err(error) = may_commit_offsets(rights, &request.transactional_id, &request.group_id) {
+        let topics = request.topics.into_iter().map(|topic| not_committed(topic, error)).collect();
         return now(Response::encode(envelope, &TxnOffsetCommitResponse::default().with_topics(topics)));
     }
     let (metadata, mut ids) = (Arc::clone(node), TopicIds::new(envelope.version >= TOPIC_IDS));
-    let unknown = asked.topics.extract_if(.., |topic| !ids.resolve(&*metadata, &mut topic.name));
+    let unknown = request.topics.extract_if(.., |topic| !ids.resolve(&*metadata, &mut topic.name));
     let unknown: Vec<_> = unknown.map(|topic| not_committed(topic, ResponseError::UnknownTopicId)).collect();
     let rejected;
-    (asked.topics, rejected) =
-        rights.divide(Operation::Read, ResourceType::Topic, asked.topics, |topic| &topic.name);
+    (request.topics, rejected) =
+        rights.divide(Operation::Read, ResourceType::Topic, request.topics, |topic| &topic.name);
     let rejected =
         rejected.into_iter().map(|topic| not_committed(topic, ResponseError::TopicAuthorizationFailed));
     let respond = move |mut response: TxnOffsetCommitResponse| {
@@ -205,29 +207,31 @@ fn commit_offsets<B: Backend>(
         response.topics.extend(unknown);
         response
     };
-    later_confirmed(node, envelope, node.call_coordinator(client, asked).map(respond))
+    later_confirmed(node, envelope, node.call_coordinator(client, request).map(respond))
 }
 
 fn not_committed(topic: TxnOffsetCommitRequestTopic, error: ResponseError) -> TxnOffsetCommitResponseTopic {
     let rejected = TxnOffsetCommitResponsePartition::default().with_error_code(error.code());
-    let partitions =
-        topic.partitions.iter().map(|asked| rejected.clone().with_partition_index(asked.partition_index));
+    let partitions = topic
+        .partitions
+        .iter()
+        .map(|requested| rejected.clone().with_partition_index(requested.partition_index));
     TxnOffsetCommitResponseTopic::default().with_partitions(partitions.collect()).with_name(topic.name)
 }
 
-fn end<B: Backend>(node: &B, rights: &Rights, envelope: Envelope, asked: &EndTxnRequest) -> Pending {
+fn end<B: Backend>(node: &B, rights: &Rights, envelope: Envelope, request: &EndTxnRequest) -> Pending {
     /// The producer speaks `transaction.version` 2 from this version on.
     const TRANSACTIONS_2: i16 = 5;
     let is_version_2 = envelope.version >= TRANSACTIONS_2;
-    let transaction = InTransaction { id: asked.transactional_id.as_str().into(), is_version_2 };
-    let producer = ProducerIdentity { id: asked.producer_id.0, epoch: asked.producer_epoch };
+    let transaction = InTransaction { id: request.transactional_id.as_str().into(), is_version_2 };
+    let producer = ProducerIdentity { id: request.producer_id.0, epoch: request.producer_epoch };
     let ended = may_write(rights, &transaction.id)
-        .map(|()| node.end_transaction(transaction, producer, asked.committed));
+        .map(|()| node.end_transaction(transaction, producer, request.committed));
     let respond = move |ended: Result<ProducerIdentity, ResponseError>| match ended {
         Ok(next) if is_version_2 => {
             EndTxnResponse::default().with_producer_id(ProducerId(next.id)).with_producer_epoch(next.epoch)
         }
         other => EndTxnResponse::default().with_error_code(code(other.err())),
     };
-    later(envelope, answer_of(envelope, ended).map(respond))
+    later(envelope, coordinator_response(envelope, ended).map(respond))
 }

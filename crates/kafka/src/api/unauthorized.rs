@@ -39,7 +39,7 @@ use super::{
 /// # Errors
 /// If the body is not valid for its message, or this function has no error response for the API. The
 /// connection then ends.
-pub(super) fn answer(request: &Request, operation: Operation) -> Result<Response, Malformed> {
+pub(super) fn handle(request: &Request, operation: Operation) -> Result<Response, Malformed> {
     let envelope = request.envelope;
     let code = rejection(ResourceType::Cluster).error.code();
     let message = Some(text(format!("The request needs {operation} permission.")));
@@ -65,15 +65,15 @@ pub(super) fn answer(request: &Request, operation: Operation) -> Result<Response
             Response::encode(envelope, &response)
         }
         ApiKey::CreateAcls => {
-            let asked: CreateAclsRequest = request.decode()?;
+            let decoded: CreateAclsRequest = request.decode()?;
             let result = AclCreationResult::default().with_error_code(code).with_error_message(message);
-            let results = vec![result; asked.creations.len()];
+            let results = vec![result; decoded.creations.len()];
             Response::encode(envelope, &CreateAclsResponse::default().with_results(results))
         }
         ApiKey::DeleteAcls => {
-            let asked: DeleteAclsRequest = request.decode()?;
+            let decoded: DeleteAclsRequest = request.decode()?;
             let result = DeleteAclsFilterResult::default().with_error_code(code).with_error_message(message);
-            let results = vec![result; asked.filters.len()];
+            let results = vec![result; decoded.filters.len()];
             Response::encode(envelope, &DeleteAclsResponse::default().with_filter_results(results))
         }
         ApiKey::DescribeClientQuotas => {
@@ -84,9 +84,9 @@ pub(super) fn answer(request: &Request, operation: Operation) -> Result<Response
             Response::encode(envelope, &quotas(request.decode()?, code, message.as_ref()))
         }
         ApiKey::DescribeUserScramCredentials => {
-            let asked: DescribeUserScramCredentialsRequest = request.decode()?;
+            let decoded: DescribeUserScramCredentialsRequest = request.decode()?;
             let result = DescribeUserScramCredentialsResult::default().with_error_code(code);
-            let results = vec![result; asked.users.unwrap_or_default().len()];
+            let results = vec![result; decoded.users.unwrap_or_default().len()];
             let response = DescribeUserScramCredentialsResponse::default().with_error_code(code);
             Response::encode(envelope, &response.with_results(results))
         }
@@ -120,11 +120,11 @@ pub(super) fn answer(request: &Request, operation: Operation) -> Result<Response
 }
 
 fn quotas(
-    asked: AlterClientQuotasRequest,
+    request: AlterClientQuotasRequest,
     code: i16,
     message: Option<&StrBytes>,
 ) -> AlterClientQuotasResponse {
-    let entries = asked.entries.into_iter().map(|entry| {
+    let entries = request.entries.into_iter().map(|entry| {
         alter_client_quotas_response::EntryData::default()
             .with_entity(client_quotas::echo(entry.entity))
             .with_error_code(code)
@@ -135,12 +135,12 @@ fn quotas(
 
 /// The response has each user once.
 fn passwords(
-    asked: AlterUserScramCredentialsRequest,
+    request: AlterUserScramCredentialsRequest,
     code: i16,
     message: Option<&StrBytes>,
 ) -> AlterUserScramCredentialsResponse {
-    let deleted = asked.deletions.into_iter().map(|deletion| deletion.name);
-    let users: BTreeSet<_> = deleted.chain(asked.upsertions.into_iter().map(|set| set.name)).collect();
+    let deleted = request.deletions.into_iter().map(|deletion| deletion.name);
+    let users: BTreeSet<_> = deleted.chain(request.upsertions.into_iter().map(|set| set.name)).collect();
     let result = |user| {
         AlterUserScramCredentialsResult::default()
             .with_user(user)
@@ -150,8 +150,8 @@ fn passwords(
     AlterUserScramCredentialsResponse::default().with_results(users.into_iter().map(result).collect())
 }
 
-fn log_dirs(asked: AlterReplicaLogDirsRequest, code: i16) -> AlterReplicaLogDirsResponse {
-    let results = asked.dirs.into_iter().flat_map(|dir| dir.topics).map(|topic| {
+fn log_dirs(request: AlterReplicaLogDirsRequest, code: i16) -> AlterReplicaLogDirsResponse {
+    let results = request.dirs.into_iter().flat_map(|dir| dir.topics).map(|topic| {
         let partition = |index: i32| {
             AlterReplicaLogDirPartitionResult::default().with_partition_index(index).with_error_code(code)
         };
@@ -162,8 +162,8 @@ fn log_dirs(asked: AlterReplicaLogDirsRequest, code: i16) -> AlterReplicaLogDirs
     AlterReplicaLogDirsResponse::default().with_results(results.collect())
 }
 
-fn elections(asked: ElectLeadersRequest, code: i16, message: Option<&StrBytes>) -> ElectLeadersResponse {
-    let results = asked.topic_partitions.unwrap_or_default().into_iter().map(|topic| {
+fn elections(request: ElectLeadersRequest, code: i16, message: Option<&StrBytes>) -> ElectLeadersResponse {
+    let results = request.topic_partitions.unwrap_or_default().into_iter().map(|topic| {
         let partition = |index: i32| {
             PartitionResult::default()
                 .with_partition_id(index)
@@ -178,12 +178,12 @@ fn elections(asked: ElectLeadersRequest, code: i16, message: Option<&StrBytes>) 
 }
 
 fn changes(
-    asked: AlterPartitionReassignmentsRequest,
+    request: AlterPartitionReassignmentsRequest,
     code: i16,
     message: Option<StrBytes>,
 ) -> AlterPartitionReassignmentsResponse {
-    let may_change_factor = asked.allow_replication_factor_change;
-    let topics = asked.topics.into_iter().map(|topic| {
+    let may_change_factor = request.allow_replication_factor_change;
+    let topics = request.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.into_iter().map(|partition| {
             ReassignablePartitionResponse::default()
                 .with_partition_index(partition.partition_index)
@@ -201,11 +201,11 @@ fn changes(
 }
 
 fn reassignments(
-    asked: ListPartitionReassignmentsRequest,
+    request: ListPartitionReassignmentsRequest,
     code: i16,
     message: Option<StrBytes>,
 ) -> ListPartitionReassignmentsResponse {
-    let topics = asked.topics.unwrap_or_default().into_iter().map(|topic| {
+    let topics = request.topics.unwrap_or_default().into_iter().map(|topic| {
         let partition = |index: i32| OngoingPartitionReassignment::default().with_partition_index(index);
         OngoingTopicReassignment::default()
             .with_name(topic.name)

@@ -10,7 +10,7 @@ use super::{
     text,
 };
 
-pub(super) fn answer<B: Backend>(
+pub(super) fn handle<B: Backend>(
     session: &Session<B>,
     envelope: Envelope,
     request: &UnregisterBrokerRequest,

@@ -17,7 +17,7 @@ use super::{
     failed,
 };
 
-pub(super) fn answer(node: &impl Backend, envelope: Envelope, request: UpdateFeaturesRequest) -> Response {
+pub(super) fn handle(node: &impl Backend, envelope: Envelope, request: UpdateFeaturesRequest) -> Response {
     // A feature that is not finalized has level 0.
     let level =
         |name: &str| finalized_features(node).find(|(known, _)| *known == name).map_or(0, |(_, level)| level);

@@ -37,11 +37,11 @@ pub(super) fn describe<B: Backend>(
     request: DescribeUserScramCredentialsRequest,
 ) -> Response {
     let users: BTreeMap<String, CredentialInfos> = session.node.users().into_iter().collect();
-    let asked = request.users.unwrap_or_default();
-    let results = if asked.is_empty() {
+    let requested = request.users.unwrap_or_default();
+    let results = if requested.is_empty() {
         users.into_iter().map(|(user, known)| respond(&user, Ok(known))).collect()
     } else {
-        let names: Vec<String> = asked.into_iter().map(|user| user.name.to_string()).collect();
+        let names: Vec<String> = requested.into_iter().map(|user| user.name.to_string()).collect();
         let twice = repeated(names.iter());
         let one_by_one = names.iter().collect::<BTreeSet<_>>().into_iter();
         let find = |name: &String| match users.get(name) {

@@ -219,7 +219,7 @@ impl Account {
     }
 
     /// Waits for budget for a response of this many bytes.
-    pub(crate) async fn answer(&self, bytes: usize) -> Share {
+    pub(crate) async fn response(&self, bytes: usize) -> Share {
         self.budget.responses.take(bytes, &self.address.responses).await
     }
 

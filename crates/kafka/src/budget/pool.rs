@@ -202,10 +202,10 @@ mod tests {
     #[test]
     fn what_is_more_than_there_is_waits_for_all_that_is_common_and_no_longer() {
         let pool = BudgetPool::new(100);
-        let nobody = pool.allowance();
-        assert_eq!(take(&pool, 1_000, &nobody).unwrap().amount(), 75);
-        let one = take(&pool, 1, &nobody);
-        assert!(take(&pool, 1_000, &nobody).is_none());
+        let unused = pool.allowance();
+        assert_eq!(take(&pool, 1_000, &unused).unwrap().amount(), 75);
+        let one = take(&pool, 1, &unused);
+        assert!(take(&pool, 1_000, &unused).is_none());
         drop(one);
         assert_eq!(pool.left(), 100);
     }

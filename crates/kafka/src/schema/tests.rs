@@ -47,7 +47,7 @@ fn every_request_of_a_correct_client_passes_in_every_version() {
 }
 
 #[test]
-fn bytes_behind_the_last_field_are_ignored() {
+fn bytes_after_the_last_field_are_ignored() {
     for sample in SAMPLES.iter() {
         let (api, version) = (sample.served.api, sample.version);
         let longer = [&sample.body[..], &[0, 0xFF, 7]].concat();
@@ -110,7 +110,7 @@ fn a_request_cut_short_anywhere_is_rejected() {
 }
 
 #[test]
-fn five_bytes_cannot_ask_for_two_billion_topics() {
+fn five_bytes_cannot_request_two_billion_topics() {
     let error = check(ApiKey::Metadata, 0, &[0x7F, 0xFF, 0xFF, 0xFF, 0]).unwrap_err();
     assert_eq!(error, Malformed::Truncated { field: "topics", needed: 0x7FFF_FFFF, left: 1 });
     let error = check(ApiKey::Metadata, 9, &[0xFF, 0xFF, 0xFF, 0xFF, 0x0F]).unwrap_err();
@@ -127,7 +127,7 @@ fn a_frame_full_of_tiny_elements_is_rejected() {
 }
 
 #[test]
-fn a_frame_full_of_partitions_that_each_have_an_answer_is_rejected() {
+fn a_frame_full_of_partitions_that_each_have_a_response_is_rejected() {
     for (count, passes) in [(MAX_ELEMENTS - 1, true), (MAX_ELEMENTS, false)] {
         // One topic, which is an element too, of so many partitions; no timeout.
         let mut body = vec![0, 0, 0, 1, 0, 1, b'a'];

@@ -67,7 +67,7 @@ impl Conversation {
     }
 
     /// Returns the node's response to a frame.
-    pub(crate) async fn answer(&mut self, frame: Bytes) -> Result<Response, Malformed> {
+    pub(crate) async fn respond(&mut self, frame: Bytes) -> Result<Response, Malformed> {
         let account = &self.session.account;
         let mut held = account.hold(account.reservation(0), 0).await;
         let incoming = Incoming::parse(frame)?;
@@ -77,12 +77,12 @@ impl Conversation {
 
 /// Whether a client can make sense of the response to this frame: its length is right, and only a Produce
 /// request, which may want no response, has none.
-pub(crate) fn is_sound(answer: &Response, frame: &[u8]) -> bool {
-    match answer {
+pub(crate) fn is_sound(response: &Response, frame: &[u8]) -> bool {
+    match response {
         Response::Frame { pieces, .. } => {
-            let answer = pieces.concat();
-            let length = answer.first_chunk().map(|length| i32::from_be_bytes(*length));
-            length.and_then(|length| usize::try_from(length).ok()) == answer.len().checked_sub(4)
+            let response = pieces.concat();
+            let length = response.first_chunk().map(|length| i32::from_be_bytes(*length));
+            length.and_then(|length| usize::try_from(length).ok()) == response.len().checked_sub(4)
         }
         Response::Nothing | Response::Close => frame.starts_with(&[0, ApiKey::Produce as u8]),
     }
@@ -98,13 +98,13 @@ pub async fn send(bytes: &[u8], permissions: Option<&str>) -> usize {
     let mut conversation = Conversation::with(node);
     let account = Arc::clone(&conversation.session.account);
     let mut reader = FrameReader::new(bytes, 1 << 20, Duration::from_secs(1), account);
-    let mut answered = 0;
+    let mut responses = 0;
     while let Ok(Some(frame)) = reader.next().await {
-        let Ok(answer) = conversation.answer(frame.bytes.clone()).await else { break };
-        assert!(is_sound(&answer, &frame.bytes), "no client can read {answer:?}");
-        answered += 1;
+        let Ok(response) = conversation.respond(frame.bytes.clone()).await else { break };
+        assert!(is_sound(&response, &frame.bytes), "no client can read {response:?}");
+        responses += 1;
     }
-    answered
+    responses
 }
 
 /// Returns a request of every API in every version that is served, each with its length in front.

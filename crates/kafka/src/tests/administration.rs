@@ -81,7 +81,7 @@ async fn a_reassignment_that_changes_nothing_but_the_order_is_not_listed() {
 }
 
 #[tokio::test]
-async fn each_reassignment_of_a_request_has_its_own_answer() {
+async fn each_reassignment_of_a_request_has_its_own_result() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for version in 0..=1 {
@@ -109,7 +109,7 @@ async fn reassignments_are_listed_of_all_partitions_or_of_those_named() {
     connection.call(4, &created).await;
     connection.call(0, &reassign(0, "topic", &[(2, Some(&[2])), (0, Some(&[2, 3]))])).await;
     connection.call(0, &reassign(0, "another", &[(0, Some(&[1]))])).await;
-    let mut ask = async |topics: Option<&[(&str, &[i32])]>| {
+    let mut call = async |topics: Option<&[(&str, &[i32])]>| {
         let response = connection.call(0, &list(topics)).await;
         listed(&response)
             .into_iter()
@@ -119,10 +119,10 @@ async fn reassignments_are_listed_of_all_partitions_or_of_those_named() {
     let owned = |topics: &[(&str, &[i32])]| {
         topics.iter().map(|(name, partitions)| ((*name).to_owned(), partitions.to_vec())).collect::<Vec<_>>()
     };
-    assert_eq!(ask(None).await, owned(&[("another", &[0]), ("topic", &[0, 2])]));
-    assert_eq!(ask(Some(&[])).await, owned(&[]));
+    assert_eq!(call(None).await, owned(&[("another", &[0]), ("topic", &[0, 2])]));
+    assert_eq!(call(Some(&[])).await, owned(&[]));
     let named: &[(&str, &[i32])] = &[("topic", &[2, 1, 2]), ("unknown", &[0]), ("topic", &[9])];
-    assert_eq!(ask(Some(named)).await, owned(&[("topic", &[2])]));
+    assert_eq!(call(Some(named)).await, owned(&[("topic", &[2])]));
 }
 
 /// Topics, partitions and error codes.
@@ -276,7 +276,7 @@ async fn records_are_deleted_up_to_an_offset_or_the_high_watermark() {
     let out_of_range = ResponseError::OffsetOutOfRange.code();
     let elsewhere = ResponseError::NotLeaderOrFollower.code();
     for version in 0..=2 {
-        let asked = [(0, 1), (0, -1), (0, 3), (0, -2), (ELSEWHERE, 0), (9, 0)];
+        let requested = [(0, 1), (0, -1), (0, 3), (0, -2), (ELSEWHERE, 0), (9, 0)];
         let expected = [
             (0, 1, 0),
             (0, 2, 0),
@@ -285,8 +285,8 @@ async fn records_are_deleted_up_to_an_offset_or_the_high_watermark() {
             (ELSEWHERE, -1, elsewhere),
             (9, -1, UNKNOWN),
         ];
-        for (asked, expected) in asked.into_iter().zip(expected) {
-            let response = connection.call(version, &delete_records_of("topic", &[asked])).await;
+        for (requested, expected) in requested.into_iter().zip(expected) {
+            let response = connection.call(version, &delete_records_of("topic", &[requested])).await;
             assert_eq!(deleted(&response), [expected]);
         }
         let twice = connection.call(version, &delete_records_of("topic", &[(0, 3), (0, -1)])).await;

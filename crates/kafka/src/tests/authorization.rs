@@ -16,7 +16,7 @@ use super::{client::Running, fake::TOPIC_ID, samples::*};
 const TOPIC_DENIED: i16 = ResponseError::TopicAuthorizationFailed.code();
 const UNKNOWN: i16 = ResponseError::UnknownTopicOrPartition.code();
 const UNKNOWN_ID: i16 = ResponseError::UnknownTopicId.code();
-const NOT_ASKED: i32 = i32::MIN;
+const NOT_REQUESTED: i32 = i32::MIN;
 
 #[tokio::test]
 async fn a_request_for_everything_returns_what_the_client_may_see_and_hides_the_rest() {
@@ -60,7 +60,7 @@ async fn offsets_are_fetched_for_topics_that_the_client_may_see() {
 }
 
 #[tokio::test]
-async fn the_node_is_not_asked_for_what_the_client_may_not_have() {
+async fn the_node_is_not_called_for_what_the_client_may_not_have() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     running.node.acls().allow("");
@@ -96,7 +96,7 @@ async fn metadata_returns_of_a_hidden_topic_only_what_the_client_knows() {
     let [topic] = &connection.call(13, &by_name("topic")).await.topics[..] else { panic!("one topic") };
     assert_eq!((topic.error_code, topic.name.as_deref().map(|name| &**name)), (TOPIC_DENIED, Some("topic")));
     assert_eq!((topic.topic_id, topic.partitions.len()), (Uuid::nil(), 0));
-    assert_eq!(topic.topic_authorized_operations, NOT_ASKED);
+    assert_eq!(topic.topic_authorized_operations, NOT_REQUESTED);
 
     let by_id = |id| Some(vec![MetadataRequestTopic::default().with_name(None).with_topic_id(id)]);
     for (id, code) in [(TOPIC_ID, TOPIC_DENIED), (Uuid::from_u128(5), UNKNOWN_ID)] {
@@ -104,7 +104,7 @@ async fn metadata_returns_of_a_hidden_topic_only_what_the_client_knows() {
             panic!("one topic")
         };
         assert_eq!((topic.error_code, &topic.name, topic.topic_id), (code, &None, id));
-        assert_eq!(topic.topic_authorized_operations, NOT_ASKED);
+        assert_eq!(topic.topic_authorized_operations, NOT_REQUESTED);
     }
 }
 
@@ -113,8 +113,8 @@ async fn a_topic_that_may_not_be_created_is_not_created() {
     let running = Running::new().await;
     running.node.acls().allow("DESCRIBE TOPIC new");
     let mut connection = running.connect().await;
-    let asked = by_name("new").with_allow_auto_topic_creation(true);
-    assert_eq!(connection.call(13, &asked).await.topics[0].error_code, TOPIC_DENIED);
+    let requested = by_name("new").with_allow_auto_topic_creation(true);
+    assert_eq!(connection.call(13, &requested).await.topics[0].error_code, TOPIC_DENIED);
     // It may see that there is none.
     assert_eq!(connection.call(13, &by_name("new")).await.topics[0].error_code, UNKNOWN);
 }
@@ -140,12 +140,12 @@ async fn clients_get_their_authorized_operations() {
     assert_eq!(pages.topics[0].topic_authorized_operations, READ | DESCRIBE);
     let groups = connection.call(6, &describe_groups(6)).await;
     let returned: Vec<_> = groups.groups.iter().map(|g| (&**g.group_id, g.authorized_operations)).collect();
-    assert_eq!(returned, [("other", NOT_ASKED), ("group", DESCRIBE)]);
+    assert_eq!(returned, [("other", NOT_REQUESTED), ("group", DESCRIBE)]);
 
     running.node.acls().allow("CREATE CLUSTER");
     assert_eq!(connection.call(2, &describe_cluster(2)).await.cluster_authorized_operations, 0);
-    let unasked = describe_cluster(2).with_include_cluster_authorized_operations(false);
-    assert_eq!(connection.call(2, &unasked).await.cluster_authorized_operations, NOT_ASKED);
+    let without_operations = describe_cluster(2).with_include_cluster_authorized_operations(false);
+    assert_eq!(connection.call(2, &without_operations).await.cluster_authorized_operations, NOT_REQUESTED);
 }
 
 #[tokio::test]
@@ -166,13 +166,13 @@ async fn a_client_that_deletes_a_topic_learns_its_name_and_existence_only_if_it_
         (id(TOPIC_ID), "DESCRIBE TOPIC topic", (TOPIC_DENIED, Some("topic"), TOPIC_ID)),
         (id(TOPIC_ID), "DELETE TOPIC topic", (0, Some("topic"), TOPIC_ID)),
     ];
-    for (asked, allowed, expected) in cases {
+    for (requested, allowed, expected) in cases {
         running.node.acls().allow(allowed);
-        let request = DeleteTopicsRequest::default().with_topics(vec![asked.clone()]);
+        let request = DeleteTopicsRequest::default().with_topics(vec![requested.clone()]);
         let response = connection.call(6, &request).await;
         let topic = &response.responses[0];
         let returned = (topic.error_code, topic.name.as_ref().map(|name| &***name), topic.topic_id);
-        assert_eq!(returned, expected, "{asked:?} of who may {allowed:?}");
+        assert_eq!(returned, expected, "{requested:?} of who may {allowed:?}");
     }
 }
 

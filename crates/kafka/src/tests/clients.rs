@@ -18,8 +18,8 @@ async fn producers_and_consumers_are_known_by_name_and_address() {
 
     let mut rejected = produce(9);
     rejected.topic_data[0].name = topic_name("unknown");
-    let answer = producer.call(9, &rejected).await;
-    let code = answer.responses[0].partition_responses[0].error_code;
+    let response = producer.call(9, &rejected).await;
+    let code = response.responses[0].partition_responses[0].error_code;
     assert_eq!(code, ResponseError::UnknownTopicOrPartition.code());
     assert_eq!(recent(), []);
 

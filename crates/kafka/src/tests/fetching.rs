@@ -139,7 +139,7 @@ async fn a_partition_that_is_named_twice_is_read_once() {
 }
 
 #[tokio::test]
-async fn the_broker_limits_an_answer_whatever_the_client_asks() {
+async fn the_broker_limits_a_response_whatever_the_client_requests() {
     let settings = Settings { fetch_max_bytes: 2 * SIZE, ..Settings::default() };
     let node = Fake::with_settings(settings);
     let running = Running::with(node, crate::Limits::default()).await;
@@ -167,7 +167,7 @@ async fn a_fetch_waits_until_it_has_enough() {
 }
 
 #[tokio::test]
-async fn a_fetch_that_waited_long_enough_is_answered_with_what_there_is() {
+async fn a_fetch_that_waited_long_enough_returns_what_there_is() {
     let (_running, mut connection) = with_batches(&[10]).await;
     let request = fetch(11).with_min_bytes(1 << 20).with_max_wait_ms(30);
     let started = std::time::Instant::now();
@@ -179,33 +179,33 @@ async fn a_fetch_that_waited_long_enough_is_answered_with_what_there_is() {
 #[tokio::test]
 async fn errors_are_returned_at_once() {
     let (_running, mut connection) = with_batches(&[10]).await;
-    let mut ask = async |version: i16, change: fn(&mut FetchRequest)| {
+    let mut call = async |version: i16, change: fn(&mut FetchRequest)| {
         let mut request = fetch(version).with_min_bytes(1 << 20).with_max_wait_ms(i32::MAX);
         change(&mut request);
         code(&connection.call(version, &request).await, 0)
     };
     assert_eq!(
-        ask(12, |r| r.topics[0].topic = super::samples::topic_name("unknown")).await,
+        call(12, |r| r.topics[0].topic = super::samples::topic_name("unknown")).await,
         ResponseError::UnknownTopicOrPartition.code()
     );
     assert_eq!(
-        ask(13, |r| r.topics[0].topic_id = Uuid::from_u128(99)).await,
+        call(13, |r| r.topics[0].topic_id = Uuid::from_u128(99)).await,
         ResponseError::UnknownTopicId.code()
     );
     assert_eq!(
-        ask(12, |r| r.topics[0].partitions[0].partition = 77).await,
+        call(12, |r| r.topics[0].partitions[0].partition = 77).await,
         ResponseError::UnknownTopicOrPartition.code()
     );
     assert_eq!(
-        ask(12, |r| r.topics[0].partitions[0].fetch_offset = 77).await,
+        call(12, |r| r.topics[0].partitions[0].fetch_offset = 77).await,
         ResponseError::OffsetOutOfRange.code()
     );
     assert_eq!(
-        ask(9, |r| r.topics[0].partitions[0].current_leader_epoch = 4).await,
+        call(9, |r| r.topics[0].partitions[0].current_leader_epoch = 4).await,
         ResponseError::FencedLeaderEpoch.code()
     );
     assert_eq!(
-        ask(9, |r| r.topics[0].partitions[0].current_leader_epoch = 6).await,
+        call(9, |r| r.topics[0].partitions[0].current_leader_epoch = 6).await,
         ResponseError::UnknownLeaderEpoch.code()
     );
 }
@@ -224,7 +224,7 @@ async fn a_divergence_is_returned_at_once() {
 }
 
 #[tokio::test]
-async fn a_fetch_of_nothing_is_answered_at_once() {
+async fn a_fetch_of_nothing_returns_at_once() {
     let (_running, mut connection) = with_batches(&[]).await;
     let request = fetch_of(16, &[]).with_max_wait_ms(i32::MAX);
     let response = connection.call(16, &request).await;

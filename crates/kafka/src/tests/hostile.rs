@@ -94,7 +94,7 @@ async fn malformed_frames_end_the_connection_and_leave_the_server_running() {
 }
 
 #[tokio::test]
-async fn what_was_asked_before_the_malformed_frame_is_still_answered() {
+async fn requests_before_the_malformed_frame_are_still_served() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     let mut bytes = BytesMut::from(&frame(7, 3, &api_versions(3))[..]);
@@ -180,7 +180,7 @@ async fn a_frame_that_stops_arriving_gives_its_budget_back() {
 }
 
 #[tokio::test]
-async fn a_frame_that_stops_arriving_gives_its_budget_back_also_behind_unread_responses() {
+async fn a_frame_that_stops_arriving_gives_its_budget_back_also_after_unread_responses() {
     let limits = Limits {
         frame_timeout: Duration::from_millis(500),
         drain_timeout: Duration::from_millis(50),
@@ -229,7 +229,7 @@ async fn a_request_larger_than_one_read_arrives_whole() {
 }
 
 #[tokio::test]
-async fn a_client_that_does_not_read_its_answers_stops_being_read() {
+async fn a_client_that_does_not_read_its_responses_stops_being_read() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     running.node.append(batch(&vec![7; 1 << 20]));
@@ -245,7 +245,7 @@ async fn a_client_that_does_not_read_its_answers_stops_being_read() {
 }
 
 #[tokio::test]
-async fn produce_without_acks_has_no_answer() {
+async fn produce_without_acks_has_no_response() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     connection.send(9, &produce(9).with_acks(0)).await;
@@ -257,14 +257,14 @@ async fn produce_without_acks_has_no_answer() {
 async fn produce_without_acks_that_fails_closes_the_connection() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
-    let asking = connection.send(9, &produce(9)).await;
+    let correlation_id = connection.send(9, &produce(9)).await;
     connection.send(9, &produce_of(9, &[(ELSEWHERE, batch(b"lost"))]).with_acks(0)).await;
-    connection.receive::<ProduceRequest>(9, asking).await;
+    connection.receive::<ProduceRequest>(9, correlation_id).await;
     assert!(connection.is_closed().await);
 }
 
 #[tokio::test]
-async fn api_versions_above_the_maximum_is_answered_in_version_0_with_the_table() {
+async fn api_versions_above_the_maximum_returns_the_table_in_version_0() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for version in [6, 99, i16::MAX, -1] {

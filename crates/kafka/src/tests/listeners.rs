@@ -107,9 +107,9 @@ async fn a_certificate_says_who_the_client_is() {
         assert!(is(&running, &mut connection, principal).await, "{principal}");
     }
     // The first certificate matches no mapping rule, and the second is from another CA.
-    let nobody = authority.issue_to(&[(name.clone(), "nobody")]);
+    let unmapped = authority.issue_to(&[(name.clone(), "nobody")]);
     let untrusted = Authority::default().issue_to(&[(name, "alice")]);
-    for own in [nobody, untrusted] {
+    for own in [unmapped, untrusted] {
         let mut connection = running.connect().await.secured_as(Some(&own), &authority).await;
         let _ = connection.stream.write_all(&frame(1, 3, &api_versions(3))).await;
         assert!(soon(connection.stream.read_i32()).await.is_err());

@@ -39,8 +39,11 @@ async fn a_client_that_has_logged_in_is_served() {
     for message in [SECRET, "alice\0alice\0wonderland", "\0k1\0secret"] {
         let mut connection = running.connect().await;
         connection.call(3, &api_versions(3)).await;
-        let answer = say(&mut connection, "PLAIN", message).await;
-        assert_eq!((answer.error_code, &*answer.auth_bytes, answer.session_lifetime_ms), (0, &[][..], 0));
+        let response = say(&mut connection, "PLAIN", message).await;
+        assert_eq!(
+            (response.error_code, &*response.auth_bytes, response.session_lifetime_ms),
+            (0, &[][..], 0)
+        );
         let payload = vec![7; 200_000];
         connection.call::<ProduceRequest>(9, &produce_of(9, &[(0, batch(&payload))])).await;
         // There is nothing more to log in for.
@@ -63,27 +66,27 @@ async fn old_clients_send_the_messages_of_the_mechanism_as_they_are() {
 }
 
 #[tokio::test]
-async fn a_wrong_password_and_a_user_who_does_not_exist_are_answered_alike() {
+async fn a_wrong_password_and_a_user_who_does_not_exist_get_the_same_response() {
     let running = guarded().await;
     for message in ["\0alice\0wrong", "\0nobody\0wonderland", "\0k1\0wrong"] {
         let mut connection = running.connect().await;
-        let answer = say(&mut connection, "PLAIN", message).await;
-        assert_eq!(answer.error_code, ResponseError::SaslAuthenticationFailed.code());
+        let response = say(&mut connection, "PLAIN", message).await;
+        assert_eq!(response.error_code, ResponseError::SaslAuthenticationFailed.code());
         let words = "Authentication failed: Invalid username or password";
-        assert_eq!(answer.error_message.as_deref(), Some(words));
+        assert_eq!(response.error_message.as_deref(), Some(words));
         assert!(connection.is_closed().await);
     }
     let mut shapes = Vec::new();
     for user in ["alice", "nobody"] {
         let mut connection = running.connect().await;
-        let answer = say(&mut connection, "SCRAM-SHA-256", &format!("n,,n={user},r=abc")).await;
-        assert_eq!(answer.error_code, 0);
-        let challenge = String::from_utf8(answer.auth_bytes.to_vec()).unwrap();
+        let response = say(&mut connection, "SCRAM-SHA-256", &format!("n,,n={user},r=abc")).await;
+        assert_eq!(response.error_code, 0);
+        let challenge = String::from_utf8(response.auth_bytes.to_vec()).unwrap();
         shapes.push(challenge.split(',').map(|part| part[..2].to_owned()).collect::<Vec<_>>());
         assert!(challenge.ends_with(",i=4096"), "{challenge}");
         let proof = format!("c=biws,{},p=AAAA", challenge.split(',').next().unwrap());
-        let answer = connection.call(2, &authenticate(&proof)).await;
-        assert_eq!(answer.error_code, ResponseError::SaslAuthenticationFailed.code());
+        let response = connection.call(2, &authenticate(&proof)).await;
+        assert_eq!(response.error_code, ResponseError::SaslAuthenticationFailed.code());
     }
     assert_eq!(shapes[0], shapes[1]);
 }
@@ -92,9 +95,9 @@ async fn a_wrong_password_and_a_user_who_does_not_exist_are_answered_alike() {
 async fn a_mechanism_that_the_listener_does_not_have_is_rejected_with_those_that_it_has() {
     let running = guarded().await;
     let mut connection = running.connect().await;
-    let answer = connection.call(1, &shake_hands_for("GSSAPI")).await;
-    assert_eq!(answer.error_code, ResponseError::UnsupportedSaslMechanism.code());
-    assert_eq!(answer.mechanisms.iter().map(|m| &**m).collect::<Vec<_>>(), ["SCRAM-SHA-256", "PLAIN"]);
+    let response = connection.call(1, &shake_hands_for("GSSAPI")).await;
+    assert_eq!(response.error_code, ResponseError::UnsupportedSaslMechanism.code());
+    assert_eq!(response.mechanisms.iter().map(|m| &**m).collect::<Vec<_>>(), ["SCRAM-SHA-256", "PLAIN"]);
     assert!(connection.is_closed().await);
 }
 
@@ -121,10 +124,10 @@ async fn an_unauthenticated_client_gets_nothing_else() {
 async fn a_silent_unauthenticated_client_is_disconnected_soon() {
     let running = guarded().await;
     let mut silent = running.connect().await;
-    let asked = tokio::time::Instant::now();
+    let started = tokio::time::Instant::now();
     let mut bytes = Vec::new();
     silent.stream.read_to_end(&mut bytes).await.unwrap();
-    assert!(bytes.is_empty() && asked.elapsed() <= Duration::from_secs(11), "{:?}", asked.elapsed());
+    assert!(bytes.is_empty() && started.elapsed() <= Duration::from_secs(11), "{:?}", started.elapsed());
 }
 
 /// A listener on which a SASL session lasts this long.
@@ -142,16 +145,16 @@ async fn a_client_logs_in_again_on_the_same_connection() {
     let running = guarded_for(Duration::from_mins(10)).await;
     let mut connection = running.connect().await;
     for _ in 0..2 {
-        let answer = say(&mut connection, "PLAIN", SECRET).await;
-        assert_eq!((answer.error_code, answer.session_lifetime_ms), (0, 600_000));
+        let response = say(&mut connection, "PLAIN", SECRET).await;
+        assert_eq!((response.error_code, response.session_lifetime_ms), (0, 600_000));
         // This frame is larger than a client may send before it has logged in.
         let payload = vec![7; 200_000];
         connection.call::<ProduceRequest>(9, &produce_of(9, &[(0, batch(&payload))])).await;
     }
     // Earlier requests are answered first.
-    let asked = connection.send(12, &metadata(12)).await;
+    let correlation_id = connection.send(12, &metadata(12)).await;
     let again = connection.send(1, &shake_hands_for("PLAIN")).await;
-    connection.receive::<MetadataRequest>(12, asked).await;
+    connection.receive::<MetadataRequest>(12, correlation_id).await;
     assert_eq!(connection.receive::<SaslHandshakeRequest>(1, again).await.error_code, 0);
     assert_eq!(connection.call(0, &authenticate(SECRET)).await.error_code, 0);
     connection.call(12, &metadata(12)).await;
@@ -171,13 +174,13 @@ async fn a_log_in_by_token_counts_as_long_as_the_token() {
     let mut connection = running.connect().await;
     let message = |token: &str| format!("n,,\u{1}auth=Bearer {token}\u{1}\u{1}");
     for _ in 0..2 {
-        let answer = say(&mut connection, "OAUTHBEARER", &message("token-of-alice")).await;
-        assert_eq!((answer.error_code, answer.session_lifetime_ms), (0, 60_000));
+        let response = say(&mut connection, "OAUTHBEARER", &message("token-of-alice")).await;
+        assert_eq!((response.error_code, response.session_lifetime_ms), (0, 60_000));
         connection.call(12, &metadata(12)).await;
     }
     for rejected in ["token-of-bob", "forged"] {
-        let answer = say(&mut connection, "OAUTHBEARER", &message(rejected)).await;
-        assert_eq!(answer.error_code, ResponseError::SaslAuthenticationFailed.code());
+        let response = say(&mut connection, "OAUTHBEARER", &message(rejected)).await;
+        assert_eq!(response.error_code, ResponseError::SaslAuthenticationFailed.code());
         assert!(connection.is_closed().await);
         connection = running.connect().await;
         say(&mut connection, "OAUTHBEARER", &message("token-of-alice")).await;
@@ -189,16 +192,16 @@ async fn a_connection_stays_with_its_user_and_its_mechanism() {
     let running = guarded_for(Duration::from_mins(10)).await;
     let mut connection = running.connect().await;
     say(&mut connection, "PLAIN", SECRET).await;
-    let answer = say(&mut connection, "PLAIN", "\0bob\0builder").await;
-    assert_eq!(answer.error_code, ResponseError::SaslAuthenticationFailed.code());
-    assert_eq!(answer.error_message.as_deref(), Some("this connection belongs to the user \"alice\""));
+    let response = say(&mut connection, "PLAIN", "\0bob\0builder").await;
+    assert_eq!(response.error_code, ResponseError::SaslAuthenticationFailed.code());
+    assert_eq!(response.error_message.as_deref(), Some("this connection belongs to the user \"alice\""));
     assert!(connection.is_closed().await);
 
     let mut connection = running.connect().await;
     say(&mut connection, "PLAIN", SECRET).await;
-    let answer = connection.call(1, &shake_hands_for("SCRAM-SHA-256")).await;
-    assert_eq!(answer.error_code, ResponseError::UnsupportedSaslMechanism.code());
-    assert_eq!(answer.mechanisms.iter().map(|m| &**m).collect::<Vec<_>>(), ["PLAIN"]);
+    let response = connection.call(1, &shake_hands_for("SCRAM-SHA-256")).await;
+    assert_eq!(response.error_code, ResponseError::UnsupportedSaslMechanism.code());
+    assert_eq!(response.mechanisms.iter().map(|m| &**m).collect::<Vec<_>>(), ["PLAIN"]);
     assert!(connection.is_closed().await);
 }
 

@@ -2,7 +2,6 @@
 
 mod acls;
 mod administration;
-mod answers;
 mod authorization;
 mod client;
 mod clients;
@@ -20,6 +19,7 @@ mod mutated;
 mod newer_versions;
 mod order;
 mod quotas;
+mod responses;
 mod secrecy;
 mod share_groups;
 mod sharing;

@@ -26,9 +26,9 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(3_000))]
 
     #[test]
-    fn a_request_with_changed_bytes_is_answered_or_rejected(frame in frame()) {
+    fn a_request_with_changed_bytes_is_served_or_rejected(frame in frame()) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
-        let answer = runtime.block_on(Conversation::with(Fake::new()).answer(frame.clone()));
-        prop_assert!(answer.is_err() || answer.is_ok_and(|answer| is_sound(&answer, &frame)));
+        let response = runtime.block_on(Conversation::with(Fake::new()).respond(frame.clone()));
+        prop_assert!(response.is_err() || response.is_ok_and(|response| is_sound(&response, &frame)));
     }
 }

@@ -25,7 +25,7 @@ use crate::{
 async fn send(node: &Arc<Fake>, key: i16, body: Bytes) -> Bytes {
     let served = served(key).unwrap();
     let sample = Sample { served, version: served.max, body };
-    let response = Conversation::with(node.clone()).answer(sample.frame(&sample.body).freeze()).await;
+    let response = Conversation::with(node.clone()).respond(sample.frame(&sample.body).freeze()).await;
     let Ok(Response::Frame { pieces, .. }) = response else { panic!("{response:?}") };
     Bytes::from(pieces.concat()).slice(8..)
 }

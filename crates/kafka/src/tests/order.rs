@@ -17,19 +17,19 @@ use crate::Limits;
 const FOREVER: i32 = i32::MAX;
 
 #[tokio::test]
-async fn what_comes_behind_a_waiting_fetch_runs_at_once_and_is_answered_behind_it() {
+async fn a_request_after_a_waiting_fetch_runs_at_once_and_gets_its_response_in_order() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     let fetching = connection.send(16, &fetch(16).with_max_wait_ms(FOREVER)).await;
     let describing = connection.send(12, &metadata(12)).await;
     let producing = connection.send(9, &produce(9)).await;
-    let asking = connection.send(3, &api_versions(3)).await;
+    let correlation_id = connection.send(3, &api_versions(3)).await;
     // The Fetch waits for the records of the Produce request behind it.
     let fetched = connection.receive::<FetchRequest>(16, fetching).await;
     assert_eq!(fetched.responses[0].partitions[0].high_watermark, 1);
     connection.receive::<MetadataRequest>(12, describing).await;
     connection.receive::<ProduceRequest>(9, producing).await;
-    connection.receive::<ApiVersionsRequest>(3, asking).await;
+    connection.receive::<ApiVersionsRequest>(3, correlation_id).await;
 }
 
 #[tokio::test]
@@ -67,7 +67,7 @@ async fn produces_reach_the_node_in_the_order_in_which_they_were_sent() {
 }
 
 #[tokio::test]
-async fn a_request_that_arrives_byte_by_byte_is_answered() {
+async fn a_request_that_arrives_byte_by_byte_is_served() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for byte in frame(1, 3, &api_versions(3)) {
@@ -78,7 +78,7 @@ async fn a_request_that_arrives_byte_by_byte_is_answered() {
 }
 
 #[tokio::test]
-async fn two_waiting_fetches_are_answered_one_after_the_other() {
+async fn two_waiting_fetches_are_served_one_after_the_other() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     let first = connection.send(12, &fetch(12).with_max_wait_ms(FOREVER)).await;
@@ -130,7 +130,7 @@ async fn a_connection_reads_no_further_while_its_limit_of_running_requests_is_re
 }
 
 #[tokio::test]
-async fn stopping_answers_what_runs_and_ends_every_connection() {
+async fn stopping_completes_running_requests_and_ends_every_connection() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     let mut idle = running.connect().await;
@@ -162,10 +162,10 @@ async fn connections_beyond_the_limit_wait_for_a_place() {
     let mut first = running.connect().await;
     first.call(3, &api_versions(3)).await;
     let mut second = running.connect().await;
-    let asking = second.send(3, &api_versions(3)).await;
+    let correlation_id = second.send(3, &api_versions(3)).await;
     first.call(3, &api_versions(3)).await;
     drop(first);
-    second.receive::<ApiVersionsRequest>(3, asking).await;
+    second.receive::<ApiVersionsRequest>(3, correlation_id).await;
 }
 
 #[tokio::test]

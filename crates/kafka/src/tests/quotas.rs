@@ -62,7 +62,7 @@ async fn wait_out_throttle(throttle_time_ms: i32) {
 }
 
 #[tokio::test]
-async fn a_producer_is_answered_at_once_and_its_next_request_is_read_when_it_has_waited() {
+async fn a_producer_gets_its_response_at_once_and_its_next_request_is_read_when_it_has_waited() {
     let _still = stop_time();
     let running = limited("producer_byte_rate").await;
     let mut greedy = running.connect().await;
@@ -72,14 +72,14 @@ async fn a_producer_is_answered_at_once_and_its_next_request_is_read_when_it_has
     assert_eq!(throttled.responses[0].partition_responses[0].error_code, 0);
     assert!(throttled.throttle_time_ms >= 2_000, "{throttled:?}");
 
-    let asked = greedy.send(12, &metadata(12)).await;
+    let correlation_id = greedy.send(12, &metadata(12)).await;
     // Another client id has a limit of its own, which is none here.
     let mut other = running.connect().await;
     other.send_bytes(&frame_of("other", 1, 9, &produce_of(9, &[(0, batch(&vec![7; 3 * AT_ONCE]))]))).await;
     assert_eq!(other.receive::<ProduceRequest>(9, 1).await.throttle_time_ms, 0);
     greedy.stream.try_read(&mut [0]).expect_err("it is not read");
     wait_out_throttle(throttled.throttle_time_ms).await;
-    greedy.receive::<MetadataRequest>(12, asked).await;
+    greedy.receive::<MetadataRequest>(12, correlation_id).await;
     assert!(running.traffic.report().throttled_ms > 0);
 }
 
@@ -188,10 +188,10 @@ async fn a_client_over_its_request_quota_gets_the_throttle_time_in_every_respons
         let mut connection = running.connect().await;
         connection.send_bytes(&(frame.len() as i32).to_be_bytes()).await;
         connection.send_bytes(&frame).await;
-        let mut answer = connection.receive_frame().await.unwrap();
+        let mut reply = connection.receive_frame().await.unwrap();
         let header = sample.served.api.response_header_version(sample.version);
-        ResponseHeader::decode(&mut answer, header).unwrap();
-        let response = ResponseKind::decode(sample.served.api, &mut answer, sample.version).unwrap();
+        ResponseHeader::decode(&mut reply, header).unwrap();
+        let response = ResponseKind::decode(sample.served.api, &mut reply, sample.version).unwrap();
         if format!("{response:?}").contains("throttle_time_ms: 0") {
             unthrottled.entry(format!("{:?}", sample.served.api)).or_default().push(sample.version);
         }
@@ -290,13 +290,13 @@ async fn what_cannot_be_set_is_rejected_by_itself_with_the_reason() {
     twice.entries.extend(set_quota(&[("user", Some("fine"))], "consumer_byte_rate", Some(5.0)).entries);
     twice.entries.drain(..5);
     let rejected = ResponseError::InvalidRequest.code();
-    let answer = connection.call(1, &twice).await;
-    assert!(answer.entries.iter().all(|entry| entry.error_code == rejected), "{answer:?}");
+    let response = connection.call(1, &twice).await;
+    assert!(response.entries.iter().all(|entry| entry.error_code == rejected), "{response:?}");
     for is_made in [false, true] {
-        let answer = connection.call(1, &request.clone().with_validate_only(!is_made)).await;
-        let codes: Vec<_> = answer.entries.iter().map(|entry| entry.error_code).collect();
+        let response = connection.call(1, &request.clone().with_validate_only(!is_made)).await;
+        let codes: Vec<_> = response.entries.iter().map(|entry| entry.error_code).collect();
         assert_eq!(codes, [rejected, rejected, rejected, rejected, rejected, 0]);
-        assert!(answer.entries[..5].iter().all(|entry| entry.error_message.is_some()));
+        assert!(response.entries[..5].iter().all(|entry| entry.error_message.is_some()));
         let described = connection.call(1, &describe_client_quotas(1)).await;
         assert_eq!(quota_lines(&described).len(), usize::from(is_made));
     }

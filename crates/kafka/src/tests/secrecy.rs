@@ -23,8 +23,8 @@ fn renamed(bytes: &[u8], from: &[u8], to: &[u8]) -> Vec<u8> {
 }
 
 /// Returns the bytes of the response, or `None` if the connection ends.
-async fn answered(node: Arc<Fake>, sample: &Sample, body: &[u8]) -> Option<Vec<u8>> {
-    match Conversation::with(node).answer(sample.frame(body).freeze()).await.expect("the request is sound") {
+async fn response_bytes(node: Arc<Fake>, sample: &Sample, body: &[u8]) -> Option<Vec<u8>> {
+    match Conversation::with(node).respond(sample.frame(body).freeze()).await.expect("the request is sound") {
         Response::Frame { pieces, .. } => Some(pieces.concat()),
         Response::Nothing | Response::Close => None,
     }
@@ -38,8 +38,8 @@ async fn leaking_apis(node: impl Fn() -> Arc<Fake>) -> BTreeSet<i16> {
         for (name, other) in NAMES {
             absent = renamed(&absent, name, other);
         }
-        let of_existing = answered(node(), sample, &sample.body).await;
-        let mut of_absent = answered(node(), sample, &absent).await;
+        let of_existing = response_bytes(node(), sample, &sample.body).await;
+        let mut of_absent = response_bytes(node(), sample, &absent).await;
         for (name, other) in NAMES {
             of_absent = of_absent.map(|bytes| renamed(&bytes, other, name));
         }

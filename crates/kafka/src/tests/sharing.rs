@@ -81,10 +81,10 @@ async fn a_client_that_is_gone_is_not_waited_for_though_more_of_what_it_sent_is_
 async fn no_wait_is_longer_than_half_a_minute() {
     let running = Running::new().await;
     let mut patient = running.connect().await;
-    let asked = Instant::now();
+    let sent_at = Instant::now();
     patient.send(16, &fetch(16).with_max_wait_ms(FOREVER)).await;
     patient.stream.readable().await.unwrap();
-    assert_eq!(asked.elapsed().as_secs(), 30);
+    assert_eq!(sent_at.elapsed().as_secs(), 30);
     let response = patient.receive::<FetchRequest>(16, 1).await;
     assert_eq!(response.responses[0].partitions[0].error_code, 0);
 }

@@ -43,7 +43,7 @@ struct Authenticator {
 
 impl Authenticator {
     /// Returns whether authentication succeeds.
-    async fn answers(&self, client: DuplexStream) -> bool {
+    async fn authenticates(&self, client: DuplexStream) -> bool {
         let (reading, mut writing) = tokio::io::split(client);
         let account = self.budget.open(Ipv4Addr::LOCALHOST.into()).unwrap();
         let mut reader = FrameReader::new(reading, login::MAX_FRAME, login::TIME, account);
@@ -74,17 +74,17 @@ async fn knock(mut authenticator: DuplexStream, random: &mut StdRng) {
         if authenticator.write_all(&mistaken(&said, random)).await.is_err() {
             return;
         }
-        let Some(answer) = answer(&mut authenticator).await else { return };
-        heard = answer;
+        let Some(response) = read_response(&mut authenticator).await else { return };
+        heard = response;
     }
 }
 
 /// Reads a response, or returns `None` if the node closes the connection.
-async fn answer(authenticator: &mut DuplexStream) -> Option<Vec<u8>> {
+async fn read_response(authenticator: &mut DuplexStream) -> Option<Vec<u8>> {
     let length = authenticator.read_i32().await.ok()?;
-    let mut answer = vec![0; length as usize];
-    authenticator.read_exact(&mut answer).await.ok()?;
-    Some(answer)
+    let mut response = vec![0; length as usize];
+    authenticator.read_exact(&mut response).await.ok()?;
+    Some(response)
 }
 
 /// Returns the nonce of the server's challenge, or an empty text if there is none.
@@ -127,9 +127,9 @@ fn resident_memory() -> usize {
 }
 
 #[tokio::test(start_paused = true)]
-async fn failed_authentications_leave_nothing_behind() {
-    let asked = std::env::var("CHRONIK_STRANGERS").ok().map(|visits| visits.parse().unwrap());
-    let visits: u64 = asked.unwrap_or(VISITS);
+async fn failed_authentications_leak_no_memory() {
+    let requested = std::env::var("CHRONIK_STRANGERS").ok().map(|visits| visits.parse().unwrap());
+    let visits: u64 = requested.unwrap_or(VISITS);
     let (authority, folder) = (Authority::default(), Folder::default());
     let fake = Fake::new();
     fake.add_user("alice", ScramMechanism::Sha256, "wonderland");
@@ -150,10 +150,10 @@ async fn failed_authentications_leave_nothing_behind() {
             client.shutdown().await.unwrap();
             assert!(Arc::clone(&authenticator.tls).accept(server).await.is_err());
         } else {
-            let (is_in, ()) = tokio::join!(authenticator.answers(server), knock(client, &mut random));
+            let (is_in, ()) = tokio::join!(authenticator.authenticates(server), knock(client, &mut random));
             came_in += u64::from(is_in);
         }
-        if asked.is_some() && (visit + 1) % (visits / 10) == 0 {
+        if requested.is_some() && (visit + 1) % (visits / 10) == 0 {
             let now = resident_memory();
             println!("{} visits, {came_in} came in, {now} bytes resident", visit + 1);
             settled = if settled == 0 { now } else { settled };

@@ -30,18 +30,18 @@ const ENTRY_BYTES: usize = 512;
 
 pub(super) struct Topic {
     /// The name in the request; empty if the request names topics by id.
-    pub(super) asked: TopicName,
+    pub(super) requested_name: TopicName,
     pub(super) id: Uuid,
     pub(super) found: Result<Arc<TopicInfo>, ResponseError>,
 }
 
 impl Topic {
     pub(super) fn named(&self, by_id: bool) -> Named<'_> {
-        if by_id { Named::Id(self.id) } else { Named::Name(&self.asked) }
+        if by_id { Named::Id(self.id) } else { Named::Name(&self.requested_name) }
     }
 
     pub(super) fn name(&self) -> &str {
-        self.found.as_ref().map_or(&*self.asked, |found| &found.name)
+        self.found.as_ref().map_or(&*self.requested_name, |found| &found.name)
     }
 }
 
@@ -108,9 +108,9 @@ impl Selection {
                 .get(&(name.clone(), id))
                 .copied()
                 .unwrap_or_else(|| self.add_topic(&name, id));
-            for asked in &partitions {
-                let (read, next) = (read_request(asked, now), self.partitions.len());
-                let index = *self.indexes.entry((topic, asked.partition)).or_insert(next);
+            for requested in &partitions {
+                let (read, next) = (read_request(requested, now), self.partitions.len());
+                let index = *self.indexes.entry((topic, requested.partition)).or_insert(next);
                 if let Some(known) = self.partitions.get_mut(index) {
                     known.read = read;
                 } else {
@@ -133,10 +133,14 @@ impl Selection {
 
     fn add_topic(&mut self, name: &TopicName, id: Uuid) -> usize {
         // Copied, so that the request's frame can be freed.
-        let asked = TopicName(StrBytes::from_string(name.as_str().to_owned()));
-        self.name_bytes += asked.len();
-        self.topic_indexes.insert((asked.clone(), id), self.topics.len());
-        self.topics.push(Topic { asked, id, found: Err(ResponseError::UnknownTopicOrPartition) });
+        let requested = TopicName(StrBytes::from_string(name.as_str().to_owned()));
+        self.name_bytes += requested.len();
+        self.topic_indexes.insert((requested.clone(), id), self.topics.len());
+        self.topics.push(Topic {
+            requested_name: requested,
+            id,
+            found: Err(ResponseError::UnknownTopicOrPartition),
+        });
         self.topics.len() - 1
     }
 
@@ -159,8 +163,8 @@ impl Selection {
         for (_, partition) in
             before.partitions.into_iter().enumerate().filter(|(index, _)| !removed.contains(index))
         {
-            let Topic { asked, id, .. } = &before.topics[partition.topic];
-            let topic = *new_topics[partition.topic].get_or_insert_with(|| self.add_topic(asked, *id));
+            let Topic { requested_name: requested, id, .. } = &before.topics[partition.topic];
+            let topic = *new_topics[partition.topic].get_or_insert_with(|| self.add_topic(requested, *id));
             self.indexes.insert((topic, partition.read.partition), self.partitions.len());
             self.due.push(self.partitions.len());
             self.partitions.push(Partition { topic, is_due: true, ..partition });
@@ -221,14 +225,14 @@ impl Selection {
 }
 
 /// Returns the fields of a partition. The others are those of the whole request, and are set for each read.
-fn read_request(asked: &FetchPartition, now: Instant) -> ReadRequest {
+fn read_request(requested: &FetchPartition, now: Instant) -> ReadRequest {
     ReadRequest {
-        partition: asked.partition,
-        offset: asked.fetch_offset,
-        max_bytes: bytes(asked.partition_max_bytes),
+        partition: requested.partition,
+        offset: requested.fetch_offset,
+        max_bytes: bytes(requested.partition_max_bytes),
         at_least_one_batch: false,
-        current_leader_epoch: epoch(asked.current_leader_epoch),
-        last_fetched_epoch: epoch(asked.last_fetched_epoch),
+        current_leader_epoch: epoch(requested.current_leader_epoch),
+        last_fetched_epoch: epoch(requested.last_fetched_epoch),
         read_committed: false,
         older_until: now,
     }

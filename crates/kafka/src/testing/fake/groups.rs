@@ -38,14 +38,14 @@ use crate::{
 const OFFSET: i64 = 42;
 
 /// A request that the fake has a response to.
-trait Answered: Request<Response: Send + 'static> {
+trait FakeRequest: Request<Response: Send + 'static> {
     /// The API, as [`Fake::groups`](super::Fake::groups) reports it.
     const NAME: &str;
 
-    fn answer(self, version: i16) -> Self::Response;
+    fn respond(self, version: i16) -> Self::Response;
 }
 
-impl<R: Answered> GroupApi<R> for Node {
+impl<R: FakeRequest> GroupApi<R> for Node {
     fn call_coordinator(
         &self,
         client: Client,
@@ -53,14 +53,14 @@ impl<R: Answered> GroupApi<R> for Node {
     ) -> impl Future<Output = R::Response> + Send + 'static {
         let version = client.api_version;
         self.0.note(client, version, R::NAME);
-        ready(request.answer(version))
+        ready(request.respond(version))
     }
 }
 
-impl Answered for JoinGroupRequest {
+impl FakeRequest for JoinGroupRequest {
     const NAME: &str = "join";
 
-    fn answer(self, _: i16) -> JoinGroupResponse {
+    fn respond(self, _: i16) -> JoinGroupResponse {
         let protocol = self.protocols.first().map(|protocol| protocol.name.clone()).unwrap_or_default();
         JoinGroupResponse::default()
             .with_generation_id(1)
@@ -69,38 +69,38 @@ impl Answered for JoinGroupRequest {
     }
 }
 
-impl Answered for SyncGroupRequest {
+impl FakeRequest for SyncGroupRequest {
     const NAME: &str = "sync";
 
-    fn answer(self, _: i16) -> SyncGroupResponse {
+    fn respond(self, _: i16) -> SyncGroupResponse {
         let assignment = self.assignments.first().map(|first| first.assignment.clone());
         SyncGroupResponse::default().with_assignment(assignment.unwrap_or_default())
     }
 }
 
-impl Answered for HeartbeatRequest {
+impl FakeRequest for HeartbeatRequest {
     const NAME: &str = "heartbeat";
 
-    fn answer(self, _: i16) -> HeartbeatResponse {
+    fn respond(self, _: i16) -> HeartbeatResponse {
         HeartbeatResponse::default().with_error_code(ResponseError::RebalanceInProgress.code())
     }
 }
 
-impl Answered for LeaveGroupRequest {
+impl FakeRequest for LeaveGroupRequest {
     const NAME: &str = "leave";
 
-    fn answer(self, _: i16) -> LeaveGroupResponse {
+    fn respond(self, _: i16) -> LeaveGroupResponse {
         LeaveGroupResponse::default().with_error_code(ResponseError::UnknownMemberId.code())
     }
 }
 
-impl Answered for OffsetCommitRequest {
+impl FakeRequest for OffsetCommitRequest {
     const NAME: &str = "commit";
 
-    fn answer(self, _: i16) -> OffsetCommitResponse {
+    fn respond(self, _: i16) -> OffsetCommitResponse {
         let topics = self.topics.into_iter().map(|topic| {
             let partition = |index| OffsetCommitResponsePartition::default().with_partition_index(index);
-            let partitions = topic.partitions.iter().map(|asked| partition(asked.partition_index));
+            let partitions = topic.partitions.iter().map(|requested| partition(requested.partition_index));
             OffsetCommitResponseTopic::default().with_name(topic.name).with_partitions(partitions.collect())
         });
         OffsetCommitResponse::default().with_topics(topics.collect())
@@ -112,18 +112,19 @@ fn fetched(topics: Option<Vec<(TopicName, Vec<i32>)>>) -> Vec<(TopicName, Vec<i3
     topics.unwrap_or_else(|| vec![(topic_name("secret"), vec![0]), (topic_name("topic"), vec![0])])
 }
 
-impl Answered for OffsetFetchRequest {
+impl FakeRequest for OffsetFetchRequest {
     const NAME: &str = "fetch";
 
-    fn answer(self, version: i16) -> OffsetFetchResponse {
+    fn respond(self, version: i16) -> OffsetFetchResponse {
         if version < 8 {
-            let asked = self.topics.map(|t| t.into_iter().map(|t| (t.name, t.partition_indexes)).collect());
+            let requested =
+                self.topics.map(|t| t.into_iter().map(|t| (t.name, t.partition_indexes)).collect());
             let partition = |index| {
                 OffsetFetchResponsePartition::default()
                     .with_partition_index(index)
                     .with_committed_offset(OFFSET)
             };
-            let topics = fetched(asked).into_iter().map(|(name, partitions)| {
+            let topics = fetched(requested).into_iter().map(|(name, partitions)| {
                 let partitions = partitions.into_iter().map(partition).collect();
                 OffsetFetchResponseTopic::default().with_name(name).with_partitions(partitions)
             });
@@ -133,8 +134,9 @@ impl Answered for OffsetFetchRequest {
             OffsetFetchResponsePartitions::default().with_partition_index(index).with_committed_offset(OFFSET)
         };
         let groups = self.groups.into_iter().map(|group| {
-            let asked = group.topics.map(|t| t.into_iter().map(|t| (t.name, t.partition_indexes)).collect());
-            let topics = fetched(asked).into_iter().map(|(name, partitions)| {
+            let requested =
+                group.topics.map(|t| t.into_iter().map(|t| (t.name, t.partition_indexes)).collect());
+            let topics = fetched(requested).into_iter().map(|(name, partitions)| {
                 let partitions = partitions.into_iter().map(partition).collect();
                 OffsetFetchResponseTopics::default().with_name(name).with_partitions(partitions)
             });
@@ -144,42 +146,42 @@ impl Answered for OffsetFetchRequest {
     }
 }
 
-impl Answered for OffsetDeleteRequest {
+impl FakeRequest for OffsetDeleteRequest {
     const NAME: &str = "delete offsets";
 
-    fn answer(self, _: i16) -> OffsetDeleteResponse {
+    fn respond(self, _: i16) -> OffsetDeleteResponse {
         let topics = self.topics.into_iter().map(|topic| {
             let partition = |index| OffsetDeleteResponsePartition::default().with_partition_index(index);
-            let partitions = topic.partitions.iter().map(|asked| partition(asked.partition_index));
+            let partitions = topic.partitions.iter().map(|requested| partition(requested.partition_index));
             OffsetDeleteResponseTopic::default().with_name(topic.name).with_partitions(partitions.collect())
         });
         OffsetDeleteResponse::default().with_topics(topics.collect())
     }
 }
 
-impl Answered for DescribeGroupsRequest {
+impl FakeRequest for DescribeGroupsRequest {
     const NAME: &str = "describe";
 
-    fn answer(self, _: i16) -> DescribeGroupsResponse {
+    fn respond(self, _: i16) -> DescribeGroupsResponse {
         let described = |group| DescribedGroup::default().with_group_id(group).with_group_state(s("Stable"));
         DescribeGroupsResponse::default().with_groups(self.groups.into_iter().map(described).collect())
     }
 }
 
-impl Answered for ConsumerGroupHeartbeatRequest {
+impl FakeRequest for ConsumerGroupHeartbeatRequest {
     const NAME: &str = "consumer heartbeat";
 
-    fn answer(self, _: i16) -> ConsumerGroupHeartbeatResponse {
+    fn respond(self, _: i16) -> ConsumerGroupHeartbeatResponse {
         ConsumerGroupHeartbeatResponse::default()
             .with_member_id(Some(self.member_id))
             .with_member_epoch(self.member_epoch)
     }
 }
 
-impl Answered for ConsumerGroupDescribeRequest {
+impl FakeRequest for ConsumerGroupDescribeRequest {
     const NAME: &str = "consumer describe";
 
-    fn answer(self, _: i16) -> ConsumerGroupDescribeResponse {
+    fn respond(self, _: i16) -> ConsumerGroupDescribeResponse {
         let topic = consumer::TopicPartitions::default()
             .with_topic_name(topic_name("topic"))
             .with_partitions(vec![0]);
@@ -193,18 +195,18 @@ impl Answered for ConsumerGroupDescribeRequest {
     }
 }
 
-impl Answered for ShareGroupHeartbeatRequest {
+impl FakeRequest for ShareGroupHeartbeatRequest {
     const NAME: &str = "share heartbeat";
 
-    fn answer(self, _: i16) -> ShareGroupHeartbeatResponse {
+    fn respond(self, _: i16) -> ShareGroupHeartbeatResponse {
         ShareGroupHeartbeatResponse::default().with_member_id(Some(self.member_id))
     }
 }
 
-impl Answered for ShareGroupDescribeRequest {
+impl FakeRequest for ShareGroupDescribeRequest {
     const NAME: &str = "share describe";
 
-    fn answer(self, _: i16) -> ShareGroupDescribeResponse {
+    fn respond(self, _: i16) -> ShareGroupDescribeResponse {
         let topic = share::TopicPartitions::default().with_topic_name(topic_name("topic"));
         let member = share::Member::default()
             .with_assignment(share::Assignment::default().with_topic_partitions(vec![topic]));
@@ -214,28 +216,28 @@ impl Answered for ShareGroupDescribeRequest {
     }
 }
 
-impl Answered for ListGroupsRequest {
+impl FakeRequest for ListGroupsRequest {
     const NAME: &str = "list";
 
-    fn answer(self, _: i16) -> ListGroupsResponse {
+    fn respond(self, _: i16) -> ListGroupsResponse {
         let listed = |group: &str| ListedGroup::default().with_group_id(GroupId(s(group)));
         ListGroupsResponse::default().with_groups(["group", "other"].map(listed).to_vec())
     }
 }
 
-impl Answered for DeleteGroupsRequest {
+impl FakeRequest for DeleteGroupsRequest {
     const NAME: &str = "delete";
 
-    fn answer(self, _: i16) -> DeleteGroupsResponse {
+    fn respond(self, _: i16) -> DeleteGroupsResponse {
         let deleted = |group| DeletableGroupResult::default().with_group_id(group);
         DeleteGroupsResponse::default().with_results(self.groups_names.into_iter().map(deleted).collect())
     }
 }
 
-impl Answered for TxnOffsetCommitRequest {
+impl FakeRequest for TxnOffsetCommitRequest {
     const NAME: &str = "commit in a transaction";
 
-    fn answer(self, _: i16) -> TxnOffsetCommitResponse {
+    fn respond(self, _: i16) -> TxnOffsetCommitResponse {
         let topics = self
             .topics
             .into_iter()

@@ -80,22 +80,22 @@ async fn clients_cannot_produce_to_internal_topics() {
 async fn produce_rejects_what_the_protocol_forbids() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
-    let mut ask = async |version: i16, change: fn(&mut ProduceRequest)| {
+    let mut call = async |version: i16, change: fn(&mut ProduceRequest)| {
         let mut request = produce(version);
         change(&mut request);
         produced(&connection.call(version, &request).await).error_code
     };
-    assert_eq!(ask(9, |r| r.acks = 2).await, ResponseError::InvalidRequiredAcks.code());
+    assert_eq!(call(9, |r| r.acks = 2).await, ResponseError::InvalidRequiredAcks.code());
     assert_eq!(
-        ask(9, |r| r.topic_data[0].name = topic_name("unknown")).await,
+        call(9, |r| r.topic_data[0].name = topic_name("unknown")).await,
         ResponseError::UnknownTopicOrPartition.code()
     );
     assert_eq!(
-        ask(13, |r| r.topic_data[0].topic_id = Uuid::from_u128(99)).await,
+        call(13, |r| r.topic_data[0].topic_id = Uuid::from_u128(99)).await,
         ResponseError::UnknownTopicId.code()
     );
     assert_eq!(
-        ask(9, |r| r.topic_data[0].partition_data[0].records = None).await,
+        call(9, |r| r.topic_data[0].partition_data[0].records = None).await,
         ResponseError::InvalidRecord.code()
     );
     let zstd = |r: &mut ProduceRequest| {
@@ -103,12 +103,12 @@ async fn produce_rejects_what_the_protocol_forbids() {
         records[22] = 4;
         r.topic_data[0].partition_data[0].records = Some(records.into());
     };
-    assert_eq!(ask(6, zstd).await, ResponseError::UnsupportedCompressionType.code());
+    assert_eq!(call(6, zstd).await, ResponseError::UnsupportedCompressionType.code());
     assert_eq!(running.node.produced().len(), 0);
-    assert_eq!(ask(7, zstd).await, 0);
+    assert_eq!(call(7, zstd).await, 0);
 }
 
-fn asks_for(names: &[&str]) -> Vec<MetadataRequestTopic> {
+fn request_topics(names: &[&str]) -> Vec<MetadataRequestTopic> {
     names.iter().map(|name| MetadataRequestTopic::default().with_name(Some(topic_name(name)))).collect()
 }
 
@@ -138,7 +138,7 @@ async fn metadata_returns_brokers_controller_and_partitions() {
 }
 
 #[tokio::test]
-async fn a_client_that_goes_on_asking_a_node_that_is_cut_off_is_answered_and_sent_away() {
+async fn a_client_that_keeps_querying_an_isolated_node_gets_a_response_and_is_disconnected() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     let cut_off = |is| running.node.is_cut_off.store(is, Ordering::Relaxed);
@@ -157,7 +157,7 @@ async fn a_client_that_goes_on_asking_a_node_that_is_cut_off_is_answered_and_sen
 }
 
 #[tokio::test]
-async fn metadata_of_all_topics_is_asked_by_null_or_in_version_0_by_an_empty_list() {
+async fn metadata_of_all_topics_is_requested_by_null_or_in_version_0_by_an_empty_list() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for version in 0..=13 {
@@ -171,7 +171,7 @@ async fn metadata_of_all_topics_is_asked_by_null_or_in_version_0_by_an_empty_lis
 }
 
 #[tokio::test]
-async fn metadata_by_id_is_answered_from_version_12_on() {
+async fn metadata_by_id_is_served_from_version_12_on() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     let by_id = |id| Some(vec![MetadataRequestTopic::default().with_name(None).with_topic_id(id)]);
@@ -197,19 +197,19 @@ async fn metadata_creates_missing_topics_where_both_sides_allow_it() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     let names = ["topic", "new", "new", "not/valid", FORBIDDEN];
-    let asking = metadata(4).with_topics(Some(asks_for(&names)));
-    let rejected = connection.call(4, &asking.clone().with_allow_auto_topic_creation(false)).await;
+    let request = metadata(4).with_topics(Some(request_topics(&names)));
+    let rejected = connection.call(4, &request.clone().with_allow_auto_topic_creation(false)).await;
     let errors = |response: &kafka_protocol::messages::MetadataResponse| {
         response.topics.iter().map(|topic| topic.error_code).collect::<Vec<_>>()
     };
     let unknown = ResponseError::UnknownTopicOrPartition.code();
     let invalid = ResponseError::InvalidTopicException.code();
     assert_eq!(errors(&rejected), [0, unknown, invalid, unknown]);
-    let created = connection.call(4, &asking.with_allow_auto_topic_creation(true)).await;
+    let created = connection.call(4, &request.with_allow_auto_topic_creation(true)).await;
     assert_eq!(errors(&created), [0, 0, invalid, ResponseError::PolicyViolation.code()]);
     assert_eq!(created.topics[1].partitions.len(), 1);
     // Before version 4 a client cannot forbid the creation of topics.
-    let created = connection.call(0, &metadata(0).with_topics(Some(asks_for(&["newer"])))).await;
+    let created = connection.call(0, &metadata(0).with_topics(Some(request_topics(&["newer"])))).await;
     assert_eq!(errors(&created), [0]);
 }
 
@@ -218,7 +218,7 @@ async fn metadata_creates_nothing_where_the_broker_does_not_allow_it() {
     let node = Fake::with_settings(Settings { auto_create_topics: false, ..Settings::default() });
     let running = Running::with(node, Limits::default()).await;
     let mut connection = running.connect().await;
-    let response = connection.call(1, &metadata(1).with_topics(Some(asks_for(&["new"])))).await;
+    let response = connection.call(1, &metadata(1).with_topics(Some(request_topics(&["new"])))).await;
     assert_eq!(response.topics[0].error_code, ResponseError::UnknownTopicOrPartition.code());
 }
 
@@ -254,7 +254,7 @@ async fn list_offsets_knows_the_special_timestamps_of_each_version() {
 }
 
 #[tokio::test]
-async fn create_topics_checks_each_topic_and_answers_all_in_order() {
+async fn create_topics_checks_each_topic_and_returns_all_in_order() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     let topic = |name: &str| {
@@ -297,7 +297,7 @@ async fn create_topics_checks_each_topic_and_answers_all_in_order() {
 }
 
 #[tokio::test]
-async fn names_of_any_length_are_answered_in_every_version() {
+async fn names_of_any_length_get_a_response_in_every_version() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     let long = "x".repeat(i16::MAX as usize);
@@ -339,7 +339,7 @@ async fn delete_topics_goes_by_name_or_id() {
 }
 
 #[tokio::test]
-async fn create_partitions_answers_each_topic() {
+async fn create_partitions_returns_a_result_for_each_topic() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for version in 0..=3 {
@@ -350,7 +350,7 @@ async fn create_partitions_answers_each_topic() {
 }
 
 #[tokio::test]
-async fn describe_configs_shows_what_is_asked_and_never_a_secret() {
+async fn describe_configs_shows_what_is_requested_and_never_a_secret() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for version in 1..=4 {
@@ -415,7 +415,7 @@ async fn describe_topic_partitions_goes_page_by_page() {
 }
 
 #[tokio::test]
-async fn find_coordinator_answers_one_key_or_many() {
+async fn find_coordinator_serves_one_key_or_many() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for version in 0..=6 {
