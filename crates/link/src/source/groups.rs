@@ -42,7 +42,7 @@ type Row<'r> = (&'r str, i32, i64, &'r Option<StrBytes>, i16);
 impl Source {
     /// Lists the groups that a broker coordinates.
     pub async fn groups(&self, broker: i32) -> Result<Vec<SourceGroup>, SourceError> {
-        let response = self.ask(broker, |version| (version, ListGroupsRequest::default())).await?;
+        let response = self.call(broker, |version| (version, ListGroupsRequest::default())).await?;
         SourceError::check(response.error_code)?;
         let groups = response.groups.iter().map(|group| SourceGroup {
             name: group.group_id.as_str().to_owned(),
@@ -94,7 +94,7 @@ impl Source {
             };
             (version, request.with_groups(groups.iter().map(group).collect()))
         };
-        let response = self.ask_throttled(broker, request, |response| response.throttle_time_ms).await?;
+        let response = self.call_throttled(broker, request, |response| response.throttle_time_ms).await?;
         if is_single.into_inner() {
             let rows = response.topics.iter().flat_map(|topic| {
                 let (name, all) = (topic.name.as_str(), topic.partitions.iter());

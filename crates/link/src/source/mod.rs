@@ -152,17 +152,17 @@ impl Source {
     }
 
     /// Sends a request to a broker. `build` gets the newest version that both sides know, and may choose an older one.
-    async fn ask<R: Request>(
+    async fn call<R: Request>(
         &self,
         broker: i32,
         build: impl Fn(i16) -> (i16, R),
     ) -> Result<R::Response, SourceError> {
-        self.ask_throttled(broker, build, |_| 0).await
+        self.call_throttled(broker, build, |_| 0).await
     }
 
-    /// Like [`Source::ask`], and waits for the throttle time of the response. The broker reads nothing from the
+    /// Like [`Source::call`], and waits for the throttle time of the response. The broker reads nothing from the
     /// connection in that time, so no other request may get it.
-    async fn ask_throttled<R: Request>(
+    async fn call_throttled<R: Request>(
         &self,
         broker: i32,
         build: impl Fn(i16) -> (i16, R),
@@ -171,11 +171,11 @@ impl Source {
         let address = self.state.lock().brokers.get(&broker).cloned();
         let address =
             address.ok_or_else(|| SourceError::new(format_args!("the source's broker {broker} is down")))?;
-        let response = self.ask_at(&address, self.take_idle(&address), &build, throttle_ms).await;
+        let response = self.call_at(&address, self.take_idle(&address), &build, throttle_ms).await;
         response.map_err(|failure| SourceError::failed(&address, &failure))
     }
 
-    /// Like [`Source::ask`], for the first broker that responds.
+    /// Like [`Source::call`], for the first broker that responds.
     async fn call_any<R: Request>(
         &self,
         build: impl Fn(i16) -> (i16, R),
@@ -196,13 +196,13 @@ impl Source {
             untried.retain(|other| *other != at);
             // If the caller gives up on a silent broker, the next call begins with another.
             self.state.lock().first = at + 1;
-            match self.ask_at(&addresses[at], Some(broker), &build, |_| 0).await {
+            match self.call_at(&addresses[at], Some(broker), &build, |_| 0).await {
                 Err(failure) if !matches!(failure, Failure::Refused(_)) => {
                     errors.push(SourceError::failed(&addresses[at], &failure));
                 }
-                answer => {
+                response => {
                     self.state.lock().first = at;
-                    return answer.map_err(|failure| SourceError::failed(&addresses[at], &failure));
+                    return response.map_err(|failure| SourceError::failed(&addresses[at], &failure));
                 }
             }
         }
@@ -243,7 +243,7 @@ impl Source {
     }
 
     /// Sends a request over the `idle` connection, or over a new one.
-    async fn ask_at<R: Request>(
+    async fn call_at<R: Request>(
         &self,
         address: &str,
         mut idle: Option<Broker>,
@@ -256,15 +256,15 @@ impl Source {
                 Some(broker) => broker,
                 None => Broker::greet(address, &self.security, CALLER).await?,
             };
-            let answer = match broker.version::<R>().map(build) {
+            let response = match broker.version::<R>().map(build) {
                 Ok((version, request)) => broker.call(version, &request).await,
                 Err(failure) => Err(failure),
             };
-            let throttle = Duration::from_millis(answer.as_ref().map_or(0, throttle_ms).max(0) as u64);
+            let throttle = Duration::from_millis(response.as_ref().map_or(0, throttle_ms).max(0) as u64);
             if !throttle.is_zero() {
                 sleep(throttle.min(MAX_THROTTLE)).await;
             }
-            match answer {
+            match response {
                 Ok(_) if throttle > MAX_THROTTLE => {}
                 // Brokers close connections that are idle, or whose SASL session has expired.
                 Err(Failure::Closed) if was_idle => continue,
@@ -277,7 +277,7 @@ impl Source {
                 }
                 Err(_) => drop(self.state.lock().idle.remove(address)),
             }
-            return answer;
+            return response;
         }
     }
 }

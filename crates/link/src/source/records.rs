@@ -110,7 +110,7 @@ impl Source {
             (version, fetch_request(version, partitions, options))
         };
         let sent = Instant::now();
-        let response = self.ask_throttled(broker, request, |response| response.throttle_time_ms).await;
+        let response = self.call_throttled(broker, request, |response| response.throttle_time_ms).await;
         let all = response.iter().flat_map(|it| &it.responses).flat_map(|topic| &topic.partitions);
         let bytes: usize = all.filter_map(|data| data.records.as_ref()).map(Bytes::len).sum();
         {
@@ -191,12 +191,12 @@ impl Source {
         for place in places {
             by_broker.entry(place.leader.broker).or_default().push(place);
         }
-        let asked = by_broker.iter().map(|(broker, places)| self.offsets_at(*broker, places, which));
-        let answers: BTreeMap<_, _> = by_broker.keys().zip(join_all(asked).await).collect();
+        let calls = by_broker.iter().map(|(broker, places)| self.offsets_at(*broker, places, which));
+        let responses: BTreeMap<_, _> = by_broker.keys().zip(join_all(calls).await).collect();
         let result = |place: &Place| {
-            let answer =
-                answers.get(&place.leader.broker).map(Result::as_ref).transpose().map_err(Clone::clone)?;
-            let found = answer.and_then(|answer| answer.get(&*place.topic)?.get(&place.partition));
+            let response =
+                responses.get(&place.leader.broker).map(Result::as_ref).transpose().map_err(Clone::clone)?;
+            let found = response.and_then(|response| response.get(&*place.topic)?.get(&place.partition));
             let &(code, offset) =
                 found.ok_or_else(|| SourceError::new("the source left out the partition"))?;
             SourceError::check(code)?;
@@ -237,7 +237,7 @@ impl Source {
             (version, request)
         };
         let mut found: HashMap<String, HashMap<_, _>> = HashMap::new();
-        for topic in self.ask(broker, request).await?.topics {
+        for topic in self.call(broker, request).await?.topics {
             let partitions =
                 topic.partitions.iter().map(|it| (it.partition_index, (it.error_code, it.offset)));
             found.entry(topic.name.as_str().to_owned()).or_default().extend(partitions);

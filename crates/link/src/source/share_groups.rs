@@ -32,7 +32,7 @@ impl Source {
         let request =
             |version| (version, DescribeShareGroupOffsetsRequest::default().with_groups(vec![all.clone()]));
         let response =
-            self.ask_throttled(group.coordinator, request, |response| response.throttle_time_ms).await?;
+            self.call_throttled(group.coordinator, request, |response| response.throttle_time_ms).await?;
         let described = response.groups.first().ok_or_else(left_out)?;
         SourceError::check(described.error_code)?;
         let mut offsets = Vec::new();
@@ -55,7 +55,7 @@ impl Source {
         let request =
             |version| (version, DescribeConfigsRequest::default().with_resources(vec![resource.clone()]));
         let response =
-            self.ask_throttled(group.coordinator, request, |response| response.throttle_time_ms).await?;
+            self.call_throttled(group.coordinator, request, |response| response.throttle_time_ms).await?;
         let described = response.results.first().ok_or_else(left_out)?;
         SourceError::check(described.error_code)
             .map_err(|error| SourceError { message: format!("DescribeConfigs: {error}"), ..error })?;

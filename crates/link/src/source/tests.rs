@@ -105,7 +105,7 @@ async fn a_slow_response_may_take_longer_than_the_timeout_but_a_trickle_may_not(
 async fn a_throttled_connection_is_not_used_by_another_request() {
     let source = source(&["freezing"]);
     source.state.lock().brokers.insert(1, "freezing".into());
-    let throttled = source.ask_throttled(1, |version| (version, ApiVersionsRequest::default()), |_| 20_000);
+    let throttled = source.call_throttled(1, |version| (version, ApiVersionsRequest::default()), |_| 20_000);
     let other = async {
         sleep(Duration::from_secs(1)).await;
         timed_request(&source).await
