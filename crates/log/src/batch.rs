@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn sequences_wrap_to_zero_behind_the_greatest() {
+    fn sequences_wrap_to_zero_after_the_greatest() {
         assert_eq!(advance_sequence(5, 3), 8);
         assert_eq!(advance_sequence(i32::MAX, 0), i32::MAX);
         assert_eq!(advance_sequence(i32::MAX, 1), 0);

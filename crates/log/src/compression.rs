@@ -159,11 +159,11 @@ fn read_xerial(rest: &mut &[u8], max: usize, out: &mut Vec<u8>) -> Result<bool, 
     if let Some(stream) = rest.strip_prefix(XERIAL_MAGIC) {
         *rest = stream.get(XERIAL_VERSIONS..).ok_or_else(cut_off)?;
     } else {
-        let (length, behind) = rest.split_first_chunk::<4>().ok_or_else(cut_off)?;
-        let (block, behind) =
-            behind.split_at_checked(u32::from_be_bytes(*length) as usize).ok_or_else(cut_off)?;
+        let (length, after) = rest.split_first_chunk::<4>().ok_or_else(cut_off)?;
+        let (block, after) =
+            after.split_at_checked(u32::from_be_bytes(*length) as usize).ok_or_else(cut_off)?;
         append_snappy_block(block, max, out)?;
-        *rest = behind;
+        *rest = after;
     }
     Ok(!rest.is_empty())
 }
@@ -281,7 +281,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_zstd_frame_cannot_ask_for_a_window_of_terabytes() {
+    fn a_zstd_frame_cannot_demand_a_window_of_terabytes() {
         let max = 1 << 20;
         let eight_mebibytes = expand(Codec::Zstd, &zstd_bomb(13 << 3, 100), max).unwrap_err();
         assert_eq!(eight_mebibytes, BatchError::Expanded { codec: Codec::Zstd, max });

@@ -58,8 +58,8 @@ impl EpochTable {
 
     /// The epoch of the record at `offset`, if the table reaches back to it.
     pub fn epoch_of(&self, offset: i64) -> Option<i32> {
-        let behind = self.starts.partition_point(|start| start.offset <= offset);
-        Some(self.starts.get(behind.checked_sub(1)?)?.epoch)
+        let after = self.starts.partition_point(|start| start.offset <= offset);
+        Some(self.starts.get(after.checked_sub(1)?)?.epoch)
     }
 
     /// Serves `OffsetForLeaderEpoch`: returns the greatest known epoch that is not above `epoch`, and the
@@ -76,9 +76,9 @@ impl EpochTable {
         if epoch == latest.epoch {
             return Some((epoch, end_offset));
         }
-        let behind = self.starts.partition_point(|start| start.epoch <= epoch);
-        let end = self.starts.get(behind)?.offset;
-        let floor = behind.checked_sub(1).and_then(|at| self.starts.get(at));
+        let after = self.starts.partition_point(|start| start.epoch <= epoch);
+        let end = self.starts.get(after)?.offset;
+        let floor = after.checked_sub(1).and_then(|at| self.starts.get(at));
         Some((floor.map_or(epoch, |start| start.epoch), end))
     }
 
@@ -199,7 +199,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_answers_as_if_it_knew_the_epoch_of_every_record(
+        fn lookups_behave_as_if_the_epoch_of_every_record_were_stored(
             runs in proptest::collection::vec((0i32..4, 1usize..5), 1..20),
             cut in any::<prop::sample::Index>(),
         ) {
@@ -211,9 +211,9 @@ mod tests {
             }
             let log_start = cut.index(records.len());
             epochs.truncate_prefix(log_start as i64);
-            for asked in 0..=epoch + 1 {
-                let answer = epochs.end_offset_for(asked, records.len() as i64);
-                prop_assert_eq!(answer, model_end(&records, log_start, asked), "epoch {}", asked);
+            for requested in 0..=epoch + 1 {
+                let response = epochs.end_offset_for(requested, records.len() as i64);
+                prop_assert_eq!(response, model_end(&records, log_start, requested), "epoch {}", requested);
             }
             for (offset, epoch) in records.iter().enumerate().skip(log_start) {
                 prop_assert_eq!(epochs.epoch_of(offset as i64), Some(*epoch));

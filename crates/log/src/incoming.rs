@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_of_which_the_topic_asks_nothing_is_not_copied() {
+    fn a_batch_of_which_the_topic_requires_nothing_is_not_copied() {
         let batch = sent();
         let (stored, _) = prepare(batch.clone(), &Rules::default()).unwrap();
         assert_eq!((stored.as_ptr(), stored.len()), (batch.as_ptr(), batch.len()));

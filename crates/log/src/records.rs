@@ -152,8 +152,8 @@ impl<'a> Iterator for Records<'a> {
 
 fn read_record<'a>(rest: &mut &'a [u8], header: &BatchHeader) -> Result<Record<'a>, &'static str> {
     let length = usize::try_from(read_varint(rest)?).map_err(|_| "its length is negative")?;
-    let (mut body, behind) = rest.split_at_checked(length).ok_or("it is longer than the batch")?;
-    *rest = behind;
+    let (mut body, after) = rest.split_at_checked(length).ok_or("it is longer than the batch")?;
+    *rest = after;
     take_byte(&mut body)?; // attributes: none are assigned
     let timestamp_delta = read_varlong(&mut body)?;
     let offset_delta = read_varint(&mut body)?;

@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_behind_a_record_of_the_future_waits_for_it() {
+    fn what_follows_a_record_of_the_future_waits_for_it() {
         assert_eq!(due(AGE, &[1, 5_000, 1]), Some(1));
     }
 
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn no_less_than_the_bytes_asked_for_remain() {
+    fn no_less_than_the_configured_bytes_remain() {
         let keep = |bytes| due(Retention { ms: None, bytes: Some(bytes) }, &[1, 2, 3, 4]);
         assert_eq!(keep(2 * INTERVAL_BYTES), Some(2));
         assert_eq!(keep(2 * INTERVAL_BYTES + 1), Some(1));
@@ -209,7 +209,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_log_starts_behind_where_it_did_and_not_beyond_its_end(
+        fn the_log_start_advances_but_not_beyond_the_end(
             batches in any_log(),
             retention in any_retention(),
             start in any::<prop::sample::Index>(),
@@ -232,7 +232,7 @@ mod tests {
         }
 
         #[test]
-        fn by_size_the_bytes_asked_for_remain_and_no_interval_more(
+        fn by_size_the_configured_bytes_remain_and_no_interval_more(
             batches in any_log(),
             keep in 0u64..12_000_000,
         ) {

@@ -327,7 +327,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_lookup_never_points_behind_the_first_match(
+        fn a_lookup_never_points_beyond_the_first_match(
             batches in any_log(),
             batch_bytes in 1u64..100_000,
             cut in any::<prop::sample::Index>(),

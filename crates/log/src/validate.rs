@@ -368,7 +368,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_flipped_bit_behind_the_crc_is_noticed(at in any::<prop::sample::Index>(), bit in 0u8..8) {
+        fn any_flipped_bit_after_the_crc_is_noticed(at in any::<prop::sample::Index>(), bit in 0u8..8) {
             let mut batch = valid();
             let at = CRC_START - 4 + at.index(batch.len() - CRC_START + 4);
             batch[at] ^= 1 << bit;

@@ -37,7 +37,7 @@ fn sequences_must_follow_one_another() {
 }
 
 #[test]
-fn sequences_wrap_behind_the_greatest() {
+fn sequences_wrap_after_the_greatest() {
     let producers = after(&[batch(0, i32::MAX - 1, i32::MAX)]);
     assert_eq!(producers.check(&batch(0, 0, 2)), Verdict::Accept);
     assert_eq!(producers.check(&batch(0, 1, 2)), Verdict::OutOfOrder { expected: 0 });

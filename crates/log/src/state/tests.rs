@@ -131,7 +131,7 @@ fn a_duplicate_that_reached_the_log_is_counted() {
 }
 
 #[test]
-fn the_log_start_goes_forward_only_and_not_behind_the_high_watermark() {
+fn the_log_start_goes_forward_only_and_not_beyond_the_high_watermark() {
     let mut state = PartitionState::new();
     state.apply(&entry(at(1, 1), 0, 2, &[batch(&[10, 20], None)])).unwrap();
     assert_eq!(state.advance_log_start(1), 1);
@@ -251,7 +251,7 @@ fn a_state_of_version_1_is_read_with_intervals_as_small_as_they_can_be() {
 }
 
 #[test]
-fn a_state_that_goes_on_behind_its_end_is_rejected() {
+fn a_state_that_goes_on_beyond_its_end_is_rejected() {
     let sound = state_of_version_1();
     let with = |at: usize, value: u8| {
         let mut state = sound.clone();

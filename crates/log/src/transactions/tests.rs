@@ -30,7 +30,7 @@ fn a_marker_is_read_as_it_was_written_and_records_are_no_marker() {
 }
 
 #[test]
-fn only_a_registered_batch_opens_a_transaction_and_not_behind_its_marker() {
+fn only_a_registered_batch_opens_a_transaction_and_not_after_its_marker() {
     let mut known = Participant::default();
     assert!(!known.takes_batch(0, None));
     assert!(known.takes_batch(0, Some(1)));
@@ -59,7 +59,7 @@ fn a_marker_that_comes_again_does_not_end_the_next_transaction() {
 }
 
 #[test]
-fn a_transaction_that_has_grown_since_the_coordinators_were_asked_is_not_abandoned() {
+fn a_transaction_that_has_grown_since_the_coordinators_were_queried_is_not_abandoned() {
     let abandoned = NewMarker::Abandoned { producer_id: 7, last_batch: 4 };
     let mut known = Participant::default();
     known.record_batch(0, 4);
@@ -84,7 +84,7 @@ fn neither_time_nor_a_crowd_lets_the_producer_of_an_open_transaction_be_forgotte
 }
 
 #[test]
-fn cleaning_keeps_the_committed_value_and_not_the_aborted_one_behind_it() {
+fn cleaning_keeps_the_committed_value_and_not_the_aborted_one_after_it() {
     let end = |outcome, serial| marker(7, 0, outcome, serial).encode(1);
     let log = [batch(7, 0, 1), end(Outcome::Commit, 1), batch(7, 1, 1), end(Outcome::Abort, 2)];
     let mut state = PartitionState::new();
