@@ -51,7 +51,7 @@ fn bindings_are_created_and_deleted_and_a_repeated_proposal_does_nothing() {
 }
 
 #[test]
-fn who_keeps_the_lists_can_tell_whether_they_have_changed() {
+fn a_holder_of_the_lists_can_detect_whether_they_have_changed() {
     let mut image = image();
     image.apply(creation(&["a"])).unwrap();
     let known = image.acls().clone();

@@ -63,7 +63,7 @@ fn a_newcomer_needs_an_invitation_and_uses_it_up() {
 }
 
 #[test]
-fn a_broker_that_invites_itself_needs_nobody() {
+fn a_broker_that_invites_itself_needs_no_operator() {
     let mut image = cluster(1);
     image.apply(invite(2)).unwrap();
     assert_eq!(incarnation(&mut image, register_as(2, 1, Standing::SelfInvited)), 2);
@@ -251,12 +251,12 @@ fn a_broker_has_further_listeners_until_another_directory_takes_its_slot() {
     assert_eq!(refusal(&mut image, listen(2, "host1", 9092)), "address_taken");
     assert_eq!(refusal(&mut image, listen(7, "outside7", 9094)), "unknown_node");
 
-    let told = |image: &MetadataImage, listener: &str| {
+    let advertised = |image: &MetadataImage, listener: &str| {
         image.broker(1).unwrap().kafka(listener).map(ToString::to_string)
     };
     image.apply(register(1)).expect("it is started again");
-    assert_eq!(told(&image, "outside").as_deref(), Some("outside1:9094"));
-    assert_eq!(told(&image, chronik_util::DEFAULT_LISTENER).as_deref(), Some("host1:9092"));
+    assert_eq!(advertised(&image, "outside").as_deref(), Some("outside1:9094"));
+    assert_eq!(advertised(&image, chronik_util::DEFAULT_LISTENER).as_deref(), Some("host1:9092"));
     image.apply(register_as(1, 2, Standing::Member)).expect("its disk is replaced");
-    assert_eq!(told(&image, "outside"), None);
+    assert_eq!(advertised(&image, "outside"), None);
 }

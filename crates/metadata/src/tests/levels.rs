@@ -132,7 +132,7 @@ fn this_build_knows_the_level_of_everything_that_it_writes() {
 }
 
 #[test]
-fn the_level_is_in_the_snapshot_and_can_be_told_without_reading_the_rest() {
+fn the_level_is_in_the_snapshot_and_can_be_read_without_the_rest() {
     let mut image = cluster_of(&[range(1, 2)]);
     image.apply(raise(2)).unwrap();
     let snapshot = serde_json::to_vec(&image).unwrap();

@@ -70,7 +70,7 @@ fn a_move_that_is_no_longer_wanted_cannot_end_the_one_that_is() {
 }
 
 #[test]
-fn asking_for_what_is_there_changes_nothing() {
+fn requesting_what_is_there_changes_nothing() {
     let mut image = settled();
     let before = image.clone();
     assert_eq!(image.apply(moves(&[move_to(1, &[1, 2, 3])])), Ok(Outcome::MovesStarted { groups: vec![] }));
@@ -271,7 +271,7 @@ fn planned(image: &MetadataImage, to: &[BrokerId]) -> Command {
 }
 
 /// As an operator asks for it.
-fn asked(to: &[BrokerId]) -> Command {
+fn operator_move(to: &[BrokerId]) -> Command {
     moves(&[MoveRequest::by_operator(1, to.to_vec())])
 }
 
@@ -283,7 +283,7 @@ fn is_pinned(image: &MetadataImage) -> bool {
 fn a_plan_never_replaces_an_order_that_is_newer() {
     let mut image = settled();
     let plan = planned(&image, &[2]);
-    image.apply(asked(&[1, 2, 4])).unwrap();
+    image.apply(operator_move(&[1, 2, 4])).unwrap();
     assert_eq!(refusal(&mut image, plan.clone()), "stale_move", "while the partition moves");
     let finish = finish(&image, 1);
     image.apply(finish).unwrap();
@@ -304,7 +304,7 @@ fn of_two_plans_from_one_state_the_first_holds_also_if_only_the_order_changes() 
 #[test]
 fn an_order_holds_whatever_is_in_progress() {
     let mut image = settled();
-    let order = asked(&[1, 2, 3]);
+    let order = operator_move(&[1, 2, 3]);
     image.apply(planned(&image, &[2, 4])).unwrap();
     image.apply(order).unwrap();
     assert_eq!((target(&image), leaving(&image, 1)), (vec![(1, 1), (2, 1), (3, 1)], vec![(4, 2)]));
@@ -324,7 +324,7 @@ fn a_renewal_that_comes_twice_makes_one_replica() {
 #[test]
 fn where_an_operator_wants_a_partition_it_is_pinned_until_it_has_to_leave() {
     let mut image = settled();
-    image.apply(asked(&[1, 2, 3])).unwrap();
+    image.apply(operator_move(&[1, 2, 3])).unwrap();
     assert!(is_pinned(&image), "also if it is there already");
     image.apply(planned(&image, &[3, 2, 1])).unwrap();
     assert!(is_pinned(&image), "another order of the same brokers");
@@ -333,10 +333,10 @@ fn where_an_operator_wants_a_partition_it_is_pinned_until_it_has_to_leave() {
 }
 
 #[test]
-fn only_a_rebalance_that_is_asked_for_unpins_and_only_what_it_is_about() {
+fn only_an_operators_rebalance_unpins_and_only_what_it_is_about() {
     let mut image = settled();
     image.apply(explicit("b", 2, &[&[1]])).unwrap();
-    image.apply(asked(&[3, 2, 1])).unwrap();
+    image.apply(operator_move(&[3, 2, 1])).unwrap();
     let of = |topic: &str| OperationKind::Rebalance {
         topics: Some(vec![topic.into()]),
         replication_factor: None,
@@ -354,7 +354,7 @@ fn only_a_rebalance_that_is_asked_for_unpins_and_only_what_it_is_about() {
 #[test]
 fn an_operation_that_is_given_up_turns_back_what_it_moved_and_nothing_else() {
     let mut image = settled();
-    image.apply(asked(&[1, 2, 4])).unwrap();
+    image.apply(operator_move(&[1, 2, 4])).unwrap();
     assert_eq!(image.apply(CANCEL()), Ok(Outcome::MovesCancelled { groups: vec![] }));
     assert_eq!(target(&image), [(1, 1), (2, 1), (4, 2)]);
     let by_operator = Command::CancelMoves { groups: vec![1], by_operator: true };

@@ -229,7 +229,7 @@ fn move_of(group: GroupId, replicas: &[BrokerId]) -> OperationKind {
 }
 
 #[test]
-fn a_move_that_is_asked_for_begins_with_its_operation() {
+fn a_requested_move_begins_with_its_operation() {
     let mut image = cluster(4);
     image.apply(explicit("a", 1, &[&[1, 2, 3]])).unwrap();
     let operation = started(&mut image, move_of(1, &[4, 2, 3]));

@@ -113,7 +113,7 @@ fn a_broker_that_has_come_back_with_another_disk_is_not_given_up_by_an_old_order
 }
 
 #[test]
-fn a_damaged_log_is_given_up_if_that_is_asked_for_and_made_again() {
+fn a_damaged_log_is_given_up_on_request_and_made_again() {
     let mut image = before();
     let request = RecoverRequest { damaged: vec![1], ..from((2, 1), &[1, 2, 4]) };
     let left = RecoverRequest { damaged: vec![], ..request.clone() };

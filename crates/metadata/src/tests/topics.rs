@@ -178,7 +178,7 @@ fn min_insync_replicas_never_exceeds_the_replicas_there_are() {
 }
 
 #[test]
-fn describing_a_topic_tells_where_each_value_comes_from() {
+fn describing_a_topic_reports_where_each_value_comes_from() {
     let mut image = cluster(3);
     image.apply(create("a", 1, 1, 3)).unwrap();
     image.apply(set(1, "min.insync.replicas", Some("3"))).unwrap();
@@ -190,18 +190,21 @@ fn describing_a_topic_tells_where_each_value_comes_from() {
             entry.synonyms.iter().map(|(name, value, source)| format!("{name}={value} {source:?}"));
         (format!("{} {:?}", entry.value, entry.source), synonyms.collect::<Vec<_>>())
     };
-    let told =
+    let value_and_source =
         |value: &str, synonyms: &[&str]| (value.to_owned(), synonyms.iter().map(|s| (*s).into()).collect());
     let own = [
         "min.insync.replicas=3 Topic",
         "min.insync.replicas=2 StaticBroker",
         "min.insync.replicas=1 Default",
     ];
-    assert_eq!(shown("min.insync.replicas"), told("3 Topic", &own));
+    assert_eq!(shown("min.insync.replicas"), value_and_source("3 Topic", &own));
     let of_node = ["message.max.bytes=5 StaticBroker", "message.max.bytes=1048588 Default"];
-    assert_eq!(shown("max.message.bytes"), told("5 StaticBroker", &of_node));
-    assert_eq!(shown("retention.ms"), told("604800000 Default", &["log.retention.ms=604800000 Default"]));
-    assert_eq!(shown("segment.ms"), told("604800000 Default", &[]));
+    assert_eq!(shown("max.message.bytes"), value_and_source("5 StaticBroker", &of_node));
+    assert_eq!(
+        shown("retention.ms"),
+        value_and_source("604800000 Default", &["log.retention.ms=604800000 Default"])
+    );
+    assert_eq!(shown("segment.ms"), value_and_source("604800000 Default", &[]));
 }
 
 #[test]

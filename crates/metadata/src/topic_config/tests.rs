@@ -225,7 +225,7 @@ fn the_values_in_force_are_described() {
 }
 
 #[test]
-fn a_typo_is_told_the_names() {
+fn a_typo_is_rejected_with_the_valid_names() {
     assert!(
         refusal("min.isr", "2")
             .starts_with("unknown topic setting 'min.isr'; the settings are cleanup.policy,")
