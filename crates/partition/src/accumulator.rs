@@ -124,7 +124,7 @@ impl Item {
 
 pub(super) struct Queued {
     pub(super) item: Item,
-    pub(super) answer: Responder,
+    pub(super) responder: Responder,
 }
 
 #[derive(Default)]
@@ -158,7 +158,7 @@ impl LivePartition {
     }
 
     fn enqueue_with(self: &Arc<Self>, item: Item, urgency: Urgency) -> Appending {
-        let (answer, receiver) = oneshot::channel();
+        let (responder, receiver) = oneshot::channel();
         let size = item.bytes();
         let start = {
             let mut inner = self.queue.inner.lock();
@@ -167,18 +167,18 @@ impl LivePartition {
             let leads =
                 |group: &Arc<Group>| group.leads().is_some() && !self.unsettled.load(Ordering::Acquire);
             if self.group.load().as_ref().is_some_and(|group| !leads(group)) {
-                reply(answer, Err(AppendError::NotLeader));
+                reply(responder, Err(AppendError::NotLeader));
                 return receiver;
             }
             if self.node.queued.load(Ordering::Relaxed) + size > MAX_QUEUED {
                 self.drop_abandoned(&mut inner);
                 if self.node.queued.load(Ordering::Relaxed) + size > MAX_QUEUED {
-                    reply(answer, Err(AppendError::Overloaded));
+                    reply(responder, Err(AppendError::Overloaded));
                     return receiver;
                 }
             }
             self.node.queued.fetch_add(size, Ordering::Relaxed);
-            inner.waiting.push_back(Queued { item, answer });
+            inner.waiting.push_back(Queued { item, responder });
             !std::mem::replace(&mut inner.running, true)
         };
         self.node.tick.note_arrival(size, urgency);
@@ -193,7 +193,7 @@ impl LivePartition {
 
     fn drop_abandoned(&self, inner: &mut Inner) {
         inner.waiting.retain(|queued| {
-            let wanted = !queued.answer.is_closed();
+            let wanted = !queued.responder.is_closed();
             if !wanted {
                 self.node.queued.fetch_sub(queued.item.bytes(), Ordering::Relaxed);
             }
@@ -238,7 +238,7 @@ impl LivePartition {
         let bytes = waiting.iter().map(|queued| queued.item.bytes()).sum();
         self.node.queued.fetch_sub(bytes, Ordering::Relaxed);
         for queued in waiting {
-            reply(queued.answer, Err(AppendError::NotLeader));
+            reply(queued.responder, Err(AppendError::NotLeader));
         }
     }
 
@@ -263,8 +263,8 @@ impl LivePartition {
 }
 
 /// Sends the result to a producer. It may have stopped waiting, which is no error.
-pub(super) fn reply(answer: Responder, result: Result<AppendedAt, AppendError>) {
-    let _ = answer.send(result);
+pub(super) fn reply(responder: Responder, result: Result<AppendedAt, AppendError>) {
+    let _ = responder.send(result);
 }
 
 /// Waits until this node's WAL is no longer congested. Other replicas may have faster disks and commit without this

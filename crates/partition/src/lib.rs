@@ -60,7 +60,7 @@ pub use cleaning::{Cleanable, CleanedLog, CleaningLimits};
 pub use deletion::{DeleteError, Expiring};
 pub use expiry::Expired;
 pub use machine::PartitionMachine;
-pub use offsets::Found;
+pub use offsets::TimestampOffset;
 pub use prefix::PrefixError;
 pub use reader::{Isolation, ReadError, Slice};
 pub use remote_log::RemoteLogReader;

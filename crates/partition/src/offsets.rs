@@ -16,7 +16,7 @@ use chronik_util::blocking;
 
 /// An offset and the record there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Found {
+pub struct TimestampOffset {
     /// Offset of the record.
     pub offset: i64,
     /// Its timestamp, in ms since the epoch.
@@ -41,7 +41,10 @@ enum Want {
 
 impl LivePartition {
     /// Returns the first record whose timestamp is at least `target`.
-    pub async fn first_not_before(self: &Arc<Self>, target: i64) -> Result<Option<Found>, ReadError> {
+    pub async fn first_not_before(
+        self: &Arc<Self>,
+        target: i64,
+    ) -> Result<Option<TimestampOffset>, ReadError> {
         let mut from = 0;
         loop {
             let interval = {
@@ -61,7 +64,7 @@ impl LivePartition {
     }
 
     /// Returns the first record with the greatest timestamp (KIP-734).
-    pub async fn newest(self: &Arc<Self>) -> Result<Option<Found>, ReadError> {
+    pub async fn newest(self: &Arc<Self>) -> Result<Option<TimestampOffset>, ReadError> {
         loop {
             match self.try_newest().await {
                 // The records were deleted during the search. The time index is up to date by now.
@@ -96,7 +99,7 @@ impl LivePartition {
         Ok(None)
     }
 
-    async fn try_newest(&self) -> Result<Option<Found>, ReadError> {
+    async fn try_newest(&self) -> Result<Option<TimestampOffset>, ReadError> {
         let (newest, unsure) = {
             let state = self.state.lock();
             let end = state.high_watermark();
@@ -120,7 +123,7 @@ impl LivePartition {
     }
 
     /// The first record with the greatest timestamp, where the time index may have newer ones that are gone.
-    async fn newest_left(&self) -> Result<Option<Found>, ReadError> {
+    async fn newest_left(&self) -> Result<Option<TimestampOffset>, ReadError> {
         let mut spans = {
             let state = self.state.lock();
             let mut start = state.log_start_offset();
@@ -132,13 +135,13 @@ impl LivePartition {
         };
         // The newest first, and of equal ones the first.
         spans.sort_by_key(|(newest, offsets)| (std::cmp::Reverse(*newest), offsets.start));
-        let mut best: Option<Found> = None;
+        let mut best: Option<TimestampOffset> = None;
         for (newest, offsets) in spans {
             if best.is_some_and(|best| Some(best.timestamp) > newest) {
                 break;
             }
             let found = self.search(offsets, Want::Newest).await?;
-            let is_better = |found: &Found| {
+            let is_better = |found: &TimestampOffset| {
                 best.is_none_or(|best| (found.timestamp, -found.offset) > (best.timestamp, -best.offset))
             };
             best = found.filter(is_better).or(best);
@@ -147,8 +150,8 @@ impl LivePartition {
     }
 
     /// Searches the batches that have a record in the interval, leaving out records before its start.
-    async fn search(&self, interval: Range<i64>, want: Want) -> Result<Option<Found>, ReadError> {
-        let mut best: Option<Found> = None;
+    async fn search(&self, interval: Range<i64>, want: Want) -> Result<Option<TimestampOffset>, ReadError> {
+        let mut best: Option<TimestampOffset> = None;
         let mut at = interval.start;
         while at < interval.end {
             let pieces = self.pieces(at..interval.end, STEP).await?;
@@ -192,7 +195,7 @@ impl LivePartition {
     }
 
     /// Searches the records of one batch from the offset `from` on. Nothing is found in a batch that cannot be read.
-    async fn look(&self, batch: Batch, from: i64, want: Want) -> Option<Found> {
+    async fn look(&self, batch: Batch, from: i64, want: Want) -> Option<TimestampOffset> {
         let Batch { bytes, base, leader_epoch } = batch;
         let from = i32::try_from(from.saturating_sub(base)).unwrap_or(i32::MAX);
         let expanding = Arc::clone(&self.node.expanding).acquire_owned().await.ok()?;
@@ -208,7 +211,7 @@ impl LivePartition {
         };
         let (found, _) = blocking::compute(search).await?;
         let (delta, timestamp) = found?;
-        Some(Found { offset: base + i64::from(delta), timestamp, leader_epoch })
+        Some(TimestampOffset { offset: base + i64::from(delta), timestamp, leader_epoch })
     }
 }
 

@@ -64,7 +64,7 @@ impl PendingResponses {
 
     /// Sends the outcome of the entry to all waiters.
     pub(super) fn respond(self, entry: Result<AppendedAt, AppendError>) {
-        for (expected, answer) in self.waiting {
+        for (expected, responder) in self.waiting {
             let at = |at: AppendedAt| {
                 let Expected { base_offset, original_timestamp } = expected?;
                 Ok(AppendedAt {
@@ -73,7 +73,7 @@ impl PendingResponses {
                     ..at
                 })
             };
-            reply(answer, entry.and_then(at));
+            reply(responder, entry.and_then(at));
         }
     }
 }
@@ -85,13 +85,13 @@ pub(super) struct ProposalBuilder<'a> {
     applied: Option<i64>,
     chunks: Vec<Bytes>,
     count: u32,
-    answers: PendingResponses,
+    responses: PendingResponses,
 }
 
 impl<'a> ProposalBuilder<'a> {
     /// Begins an entry that follows these, and adds to them what it admits.
     pub(super) fn after(before: &'a mut Uncommitted) -> Self {
-        Self { before, applied: None, chunks: Vec::new(), count: 0, answers: PendingResponses::default() }
+        Self { before, applied: None, chunks: Vec::new(), count: 0, responses: PendingResponses::default() }
     }
 
     /// Returns the entry's number of records and its body, unless it is empty, and the pending responses.
@@ -100,15 +100,15 @@ impl<'a> ProposalBuilder<'a> {
             0 | 1 => self.chunks.pop().map(Body::One),
             _ => Some(Body::Many(self.chunks.into())),
         };
-        (body.map(|body| (self.count, body)), self.answers)
+        (body.map(|body| (self.count, body)), self.responses)
     }
 
     /// Adds the item to the entry, or responds at once.
-    pub(super) fn admit(&mut self, state: &PartitionState, term: u64, item: Item, answer: Responder) {
+    pub(super) fn admit(&mut self, state: &PartitionState, term: u64, item: Item, responder: Responder) {
         let (Item::Batch(NewBatch { only_in_term, .. }, _) | Item::Marker(_, only_in_term)) = item;
         // A caller that names a term relies on this: once it has stopped waiting, its batch is no longer appended.
-        if only_in_term.is_some_and(|only| only != term || answer.is_closed()) {
-            return reply(answer, Err(AppendError::NotLeader));
+        if only_in_term.is_some_and(|only| only != term || responder.is_closed()) {
+            return reply(responder, Err(AppendError::NotLeader));
         }
         if self.applied.replace(state.high_watermark()) != Some(state.high_watermark()) {
             self.before.forget_applied(state);
@@ -116,10 +116,10 @@ impl<'a> ProposalBuilder<'a> {
         match item {
             Item::Batch(batch, registered) => match self.check_transaction(state, &batch.summary, registered)
             {
-                Ok(()) => self.admit_batch(state, batch, answer),
-                Err(rejected) => reply(answer, Err(rejected)),
+                Ok(()) => self.admit_batch(state, batch, responder),
+                Err(rejected) => reply(responder, Err(rejected)),
             },
-            Item::Marker(marker, _) => self.admit_marker(state, marker, answer),
+            Item::Marker(marker, _) => self.admit_marker(state, marker, responder),
         }
     }
 
@@ -144,7 +144,7 @@ impl<'a> ProposalBuilder<'a> {
         }
     }
 
-    fn admit_batch(&mut self, state: &PartitionState, batch: NewBatch, answer: Responder) {
+    fn admit_batch(&mut self, state: &PartitionState, batch: NewBatch, responder: Responder) {
         let NewBatch { bytes, summary, insists, .. } = batch;
         let sequenced = summary.sequenced();
         let id = summary.producer_id;
@@ -161,10 +161,10 @@ impl<'a> ProposalBuilder<'a> {
         };
         match verdict {
             Verdict::UnknownProducer if !insists => {
-                reply(answer, Err(AppendError::OutOfOrderSequence { expected: 0 }));
+                reply(responder, Err(AppendError::OutOfOrderSequence { expected: 0 }));
             }
             Verdict::Accept | Verdict::UnknownProducer => {
-                let base = self.take(state, bytes, summary.count, answer);
+                let base = self.take(state, bytes, summary.count, responder);
                 if let Some(sequenced) = sequenced {
                     self.before.batches_in_flight.push(sequenced, base, summary.max_timestamp);
                 }
@@ -175,42 +175,44 @@ impl<'a> ProposalBuilder<'a> {
             Verdict::Duplicate { base_offset, timestamp } => {
                 let log_start_offset = state.log_start_offset();
                 reply(
-                    answer,
+                    responder,
                     Ok(AppendedAt { base_offset, log_start_offset, original_timestamp: Some(timestamp) }),
                 );
             }
             Verdict::DuplicateInFlight { base_offset, timestamp } => {
-                self.answers
+                self.responses
                     .waiting
-                    .push((Ok(Expected { base_offset, original_timestamp: Some(timestamp) }), answer));
+                    .push((Ok(Expected { base_offset, original_timestamp: Some(timestamp) }), responder));
             }
             Verdict::OutOfOrder { expected } => {
-                reply(answer, Err(AppendError::OutOfOrderSequence { expected }));
+                reply(responder, Err(AppendError::OutOfOrderSequence { expected }));
             }
-            Verdict::Fenced { epoch } => reply(answer, Err(AppendError::Fenced { epoch })),
+            Verdict::Fenced { epoch } => reply(responder, Err(AppendError::Fenced { epoch })),
         }
     }
 
-    fn admit_marker(&mut self, state: &PartitionState, new: NewMarker, answer: Responder) {
+    fn admit_marker(&mut self, state: &PartitionState, new: NewMarker, responder: Responder) {
         let id = new.producer_id();
         match self.participant(state, id).takes_marker(new) {
             Some(marker) => {
-                let offset = self.take(state, marker.encode(now_ms()), 1, answer);
+                let offset = self.take(state, marker.encode(now_ms()), 1, responder);
                 self.participant_mut(state, id, offset).record_marker(&marker, offset);
             }
             None if self.before.participants.contains_key(&id) => {
-                self.answers.waiting.push((Err(AppendError::Ended), answer));
+                self.responses.waiting.push((Err(AppendError::Ended), responder));
             }
-            None => reply(answer, Err(AppendError::Ended)),
+            None => reply(responder, Err(AppendError::Ended)),
         }
     }
 
     /// Adds a batch of `count` records, and returns its base offset.
-    fn take(&mut self, state: &PartitionState, batch: Bytes, count: u32, answer: Responder) -> i64 {
+    fn take(&mut self, state: &PartitionState, batch: Bytes, count: u32, responder: Responder) -> i64 {
         let base = self.before.end.unwrap_or_else(|| state.high_watermark());
         self.before.end = Some(base + i64::from(count));
-        self.answers.base = base - i64::from(self.count);
-        self.answers.waiting.push((Ok(Expected { base_offset: base, original_timestamp: None }), answer));
+        self.responses.base = base - i64::from(self.count);
+        self.responses
+            .waiting
+            .push((Ok(Expected { base_offset: base, original_timestamp: None }), responder));
         self.count += count;
         self.chunks.push(batch);
         base

@@ -80,7 +80,7 @@ pub(super) async fn next_permit(partition: &LivePartition) -> Option<Permit> {
 
 fn reject(batches: Vec<Queued>, why: AppendError) {
     for queued in batches {
-        reply(queued.answer, Err(why));
+        reply(queued.responder, Err(why));
     }
 }
 
@@ -140,8 +140,8 @@ impl<'a> Proposer<'a> {
             return reject(batches, AppendError::NotLeader);
         }
         let mut builder = ProposalBuilder::after(&mut self.uncommitted);
-        for Queued { item, answer } in batches {
-            builder.admit(&self.partition.state.lock(), self.term, item, answer);
+        for Queued { item, responder } in batches {
+            builder.admit(&self.partition.state.lock(), self.term, item, responder);
         }
         let (entry, responses) = builder.finish();
         let Some((count, body)) = entry else {

@@ -11,7 +11,7 @@ async fn batches_get_consecutive_offsets_in_the_order_of_the_calls() {
     let receivers: Vec<_> = [2, 1, 3].map(|records| node.queue(&batch(records))).into();
     let mut offsets = Vec::new();
     for receiver in receivers {
-        offsets.push(answer(receiver).await);
+        offsets.push(append_result(receiver).await);
     }
     assert_eq!(offsets, [Ok(0), Ok(2), Ok(3)]);
     assert_eq!(node.append(&batch(1)).await, Ok(6));
@@ -19,7 +19,7 @@ async fn batches_get_consecutive_offsets_in_the_order_of_the_calls() {
 }
 
 #[tokio::test]
-async fn an_answered_batch_is_readable_with_its_base_offset_and_leader_epoch() {
+async fn an_acknowledged_batch_is_readable_with_its_base_offset_and_leader_epoch() {
     let node = Node::start().await;
     let (first, second) = (batch(2), batch(1));
     assert_eq!(node.partition.bounds(), (0, 0));
@@ -41,9 +41,9 @@ async fn what_is_queued_during_a_proposal_shares_the_next_entry() {
     until("the first proposal is in flight", || node.partition.node.queued.load(Ordering::Relaxed) == 0)
         .await;
     let others = [2, 3].map(|records| node.queue(&batch(records)));
-    answer(first).await.unwrap();
+    append_result(first).await.unwrap();
     for other in others {
-        answer(other).await.unwrap();
+        append_result(other).await.unwrap();
     }
     let entries: Vec<_> = node.entries().iter().map(|entry| (entry.base, entry.count)).collect();
     assert_eq!(entries, [(0, 1), (1, 5)]);
@@ -54,7 +54,7 @@ async fn an_entry_is_closed_before_it_grows_beyond_a_mebibyte() {
     let node = Node::start().await;
     let receivers = [600, 300, 300, 900].map(|kib| node.queue(&large(kib << 10)));
     for (offset, receiver) in (0..).zip(receivers) {
-        assert_eq!(answer(receiver).await, Ok(offset));
+        assert_eq!(append_result(receiver).await, Ok(offset));
     }
     let counts: Vec<_> = node.entries().iter().map(|entry| entry.count).collect();
     assert_eq!(counts, [2, 1, 1]);
@@ -65,13 +65,13 @@ async fn a_batch_for_another_term_is_rejected_and_takes_no_offset() {
     let node = Node::start().await;
     let before = node.partition.group().unwrap().log().state();
     let stale = node.partition.append(new_batch(&batch(3), Some(node.term() - 1)));
-    assert_eq!(answer(stale).await, Err(AppendError::NotLeader));
+    assert_eq!(append_result(stale).await, Err(AppendError::NotLeader));
     assert_eq!(node.partition.group().unwrap().log().state(), before, "nothing was appended");
 
     let stale = node.partition.append(new_batch(&batch(3), Some(node.term() + 1)));
     let current = node.partition.append(new_batch(&batch(1), Some(node.term())));
-    assert_eq!(answer(stale).await, Err(AppendError::NotLeader));
-    assert_eq!(answer(current).await, Ok(0));
+    assert_eq!(append_result(stale).await, Err(AppendError::NotLeader));
+    assert_eq!(append_result(current).await, Ok(0));
 }
 
 #[tokio::test]
@@ -81,14 +81,14 @@ async fn what_passes_through_the_leader_is_counted_until_it_is_taken_in() {
     node.append(&one).await.unwrap();
     node.append(&other).await.unwrap();
     let stale = node.partition.append(new_batch(&one, Some(node.term() + 1)));
-    assert_eq!(answer(stale).await, Err(AppendError::NotLeader), "and not counted");
+    assert_eq!(append_result(stale).await, Err(AppendError::NotLeader), "and not counted");
     node.partition.count_traffic(1000);
     assert_eq!(node.partition.take_traffic(), (one.len() + other.len() + 1000) as u64);
     assert_eq!(node.partition.take_traffic(), 0);
 
-    let led_by_nobody = lone_partition();
-    led_by_nobody.count_traffic(1000);
-    assert_eq!(led_by_nobody.take_traffic(), 0);
+    let leaderless = lone_partition();
+    leaderless.count_traffic(1000);
+    assert_eq!(leaderless.take_traffic(), 0);
 }
 
 #[tokio::test]
@@ -101,7 +101,7 @@ async fn a_group_that_has_stopped_is_led_elsewhere() {
 #[tokio::test]
 async fn a_partition_that_has_not_started_leads_nothing() {
     let partition = lone_partition();
-    let rejected = answer(partition.append(new_batch(&batch(1), None))).await;
+    let rejected = append_result(partition.append(new_batch(&batch(1), None))).await;
     assert_eq!(rejected, Err(AppendError::NotLeader));
     assert_eq!(partition.ready_term(), None);
 }
@@ -132,5 +132,5 @@ async fn batches_wait_while_the_disk_is_behind() {
     let appended = node.queue(&batch(1));
     tokio::time::sleep(Duration::from_millis(50)).await;
     drop(go_on);
-    assert_eq!(answer(appended).await, Ok(0));
+    assert_eq!(append_result(appended).await, Ok(0));
 }

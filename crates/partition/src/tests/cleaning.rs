@@ -102,7 +102,7 @@ async fn times_are_found_although_their_records_are_gone() {
         builder.push(timestamp, Some(&[key]), Some(b"value"));
         node.append(&builder.finish().unwrap()).await.unwrap();
     }
-    let offset = |found: Option<Found>| found.map(|found| (found.offset, found.timestamp));
+    let offset = |found: Option<TimestampOffset>| found.map(|found| (found.offset, found.timestamp));
     assert_eq!(offset(node.partition.newest().await.unwrap()), Some((1, 900)));
     node.partition.propose_cleaning(4, 0, 1).await.unwrap();
     node.wal.end_file(node.wal.tail_file());

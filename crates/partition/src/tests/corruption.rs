@@ -18,7 +18,7 @@ async fn a_replica_that_cannot_apply_an_entry_serves_nothing_any_more() {
 }
 
 #[tokio::test]
-async fn what_could_not_be_applied_is_met_again_after_a_start_with_all_that_came_behind_it() {
+async fn what_could_not_be_applied_is_met_again_after_a_start_with_all_that_followed_it() {
     let node = Node::start().await;
     node.append(&batch(1)).await.unwrap();
     let (group, term) = (node.partition.group().unwrap(), node.term());

@@ -77,7 +77,7 @@ async fn a_deletion_during_a_proposal_disturbs_neither() {
     for sequence in (2..40).step_by(2) {
         let round = node.queue(&sequenced(9, 0, sequence, 2));
         let (deleted, appended) =
-            tokio::join!(node.partition.propose_log_start(i64::from(sequence) - 1), answer(round));
+            tokio::join!(node.partition.propose_log_start(i64::from(sequence) - 1), append_result(round));
         assert_eq!(deleted, Ok(i64::from(sequence) - 1));
         assert_eq!(appended, Ok(i64::from(sequence)));
     }
@@ -120,7 +120,7 @@ async fn a_log_whose_head_is_purged_serves_the_rest() {
     assert_eq!((log.locate(1).unwrap(), log.locate(3).unwrap().is_some()), (None, true));
     let read = [served(&timed(&[300, 120]), 2, node.epoch()), served(&timed(&[130, 140]), 4, node.epoch())];
     assert_eq!(node.read(3, usize::MAX).await, read.concat());
-    let found = |offset, timestamp| Some(Found { offset, timestamp, leader_epoch: node.epoch() });
+    let found = |offset, timestamp| Some(TimestampOffset { offset, timestamp, leader_epoch: node.epoch() });
     assert_eq!(node.partition.first_not_before(0).await.unwrap(), found(3, 120));
     assert_eq!(node.partition.first_not_before(121).await.unwrap(), found(4, 130));
     assert_eq!(node.partition.first_not_before(141).await.unwrap(), None, "300 is deleted");

@@ -28,7 +28,7 @@ impl Node {
 }
 
 #[tokio::test]
-async fn a_proposal_does_not_wait_for_the_one_before_it_and_its_answer_does() {
+async fn a_proposal_does_not_wait_for_the_one_before_it_and_its_response_does() {
     let node = Node::start().await;
     assert_eq!(node.append(&batch(1)).await, Ok(0));
     let disk = node.hold_disk().await;
@@ -39,12 +39,12 @@ async fn a_proposal_does_not_wait_for_the_one_before_it_and_its_answer_does() {
     }
     assert!(queued.iter_mut().all(|queued| queued.try_recv().is_err()), "nothing is on the disk");
     drop(disk);
-    assert_eq!(futures::future::join_all(queued.into_iter().map(answer)).await, [Ok(1), Ok(3), Ok(5)]);
+    assert_eq!(futures::future::join_all(queued.into_iter().map(append_result)).await, [Ok(1), Ok(3), Ok(5)]);
     assert_eq!(node.entries().len(), 4);
 }
 
 #[tokio::test]
-async fn a_batch_that_is_in_flight_already_is_answered_with_its_offset_once_it_is_committed() {
+async fn a_batch_that_is_in_flight_already_gets_its_offset_once_it_is_committed() {
     let node = Node::start().await;
     assert_eq!(node.append(&batch(5)).await, Ok(0));
     let disk = node.hold_disk().await;
@@ -59,8 +59,8 @@ async fn a_batch_that_is_in_flight_already_is_answered_with_its_offset_once_it_i
     );
     assert!(with_another.try_recv().is_err() && alone.try_recv().is_err());
     drop(disk);
-    let answers = futures::future::join_all([first, with_another, second, alone].map(answer)).await;
-    assert_eq!(answers, [Ok(5), Ok(5), Ok(7), Ok(5)]);
+    let responses = futures::future::join_all([first, with_another, second, alone].map(append_result)).await;
+    assert_eq!(responses, [Ok(5), Ok(5), Ok(7), Ok(5)]);
     assert_eq!(node.partition.bounds().1, 8);
 }
 
@@ -76,13 +76,13 @@ async fn a_marker_that_is_in_flight_counts_for_later_rounds() {
     let end = || node.partition.append_marker(NewMarker::Decided { marker, epoch: 0 }, None);
     let write =
         |sequence| node.partition.append_registered(new_batch(&transactional(9, 0, sequence), None), Some(1));
-    assert_eq!(answer(write(0)).await, Ok(0));
+    assert_eq!(append_result(write(0)).await, Ok(0));
     let disk = node.hold_disk().await;
     let ended = end();
     node.until_in_flight(2).await;
     let mut again = end();
-    assert_eq!(answer(write(1)).await, Err(AppendError::NotRegistered));
+    assert_eq!(append_result(write(1)).await, Err(AppendError::NotRegistered));
     assert!(again.try_recv().is_err(), "no client learns that it has ended before that is committed");
     drop(disk);
-    assert_eq!([answer(ended).await, answer(again).await], [Ok(1), Err(AppendError::Ended)]);
+    assert_eq!([append_result(ended).await, append_result(again).await], [Ok(1), Err(AppendError::Ended)]);
 }

@@ -28,7 +28,7 @@ async fn batches_whose_producer_has_given_up_free_their_memory() {
     node.partition.node.queued.fetch_add(elsewhere, Ordering::Relaxed);
     let late = node.queue(&batch(1));
     node.partition.node.queued.fetch_sub(elsewhere, Ordering::Relaxed);
-    assert_eq!((answer(kept).await, answer(late).await), (Ok(0), Ok(1)));
+    assert_eq!((append_result(kept).await, append_result(late).await), (Ok(0), Ok(1)));
     assert_eq!(node.partition.bounds().1, 2, "the abandoned batch was never written");
 }
 

@@ -32,7 +32,8 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::{
-    AppendError, AppendedAt, Found, LivePartition, NewBatch, PartitionMachine, ReadError, Waiter, Waiting,
+    AppendError, AppendedAt, LivePartition, NewBatch, PartitionMachine, ReadError, TimestampOffset, Waiter,
+    Waiting,
 };
 use chronik_log::{BatchBuilder, Limits, Producers, TimeIndex, Verdict, validate_produce};
 use chronik_raft::liveness::Liveness;
@@ -130,7 +131,7 @@ impl Node {
     }
 
     async fn append(&self, bytes: &Bytes) -> Result<i64, AppendError> {
-        answer(self.queue(bytes)).await
+        append_result(self.queue(bytes)).await
     }
 
     /// The log's entries with records.
@@ -144,16 +145,16 @@ impl Node {
         self.partition.read(offset, max_bytes, true).await.unwrap().pieces.concat()
     }
 
-    fn known(&self) -> Known {
+    fn known(&self) -> DurableState {
         let state = self.partition.state.lock();
         let end = state.high_watermark();
-        Known { end, producers: state.producers().clone(), times: state.times().into_owned() }
+        DurableState { end, producers: state.producers().clone(), times: state.times().into_owned() }
     }
 }
 
 /// The state that must be the same after a restart.
 #[derive(Debug, PartialEq)]
-struct Known {
+struct DurableState {
     end: i64,
     producers: Producers,
     times: TimeIndex,
@@ -172,9 +173,9 @@ async fn until(what: &str, so: impl Fn() -> bool) {
     }
 }
 
-async fn answer(receiver: Receiver<Result<AppendedAt, AppendError>>) -> Result<i64, AppendError> {
-    let answer = tokio::time::timeout(Duration::from_secs(10), receiver).await;
-    answer.expect("an answer within 10 s").unwrap().map(|at| at.base_offset)
+async fn append_result(receiver: Receiver<Result<AppendedAt, AppendError>>) -> Result<i64, AppendError> {
+    let response = tokio::time::timeout(Duration::from_secs(10), receiver).await;
+    response.expect("an answer within 10 s").unwrap().map(|at| at.base_offset)
 }
 
 fn new_batch(bytes: &Bytes, only_in_term: Option<u64>) -> NewBatch {

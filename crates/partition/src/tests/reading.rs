@@ -10,7 +10,7 @@ async fn three_batches() -> (Node, [Vec<u8>; 3]) {
     node.append(&batches[0]).await.unwrap();
     let shared = [node.queue(&batches[1]), node.queue(&batches[2])];
     for receiver in shared {
-        answer(receiver).await.unwrap();
+        append_result(receiver).await.unwrap();
     }
     assert_eq!(node.entries().len(), 2);
     let epoch = node.epoch();
@@ -60,10 +60,11 @@ async fn the_high_watermark_gives_nothing_and_what_is_beyond_is_out_of_range() {
     assert_eq!((end.log_start_offset, end.high_watermark, end.size), (0, 6, 0));
     for offset in [-1, 7, i64::MAX] {
         let error = node.partition.read(offset, usize::MAX, true).await.unwrap_err();
-        let ReadError::OutOfRange { offset: asked, log_start_offset: 0, high_watermark: 6 } = error else {
+        let ReadError::OutOfRange { offset: requested, log_start_offset: 0, high_watermark: 6 } = error
+        else {
             panic!("{error:?}")
         };
-        assert_eq!(asked, offset);
+        assert_eq!(requested, offset);
     }
 }
 

@@ -72,7 +72,7 @@ async fn a_batch_is_either_rejected_by_the_fence_or_prevents_it() {
         tokio::task::yield_now().await;
     }
     let is_fenced = node.partition.fence_if_empty(long);
-    assert_eq!(answer(in_flight).await, if is_fenced { Err(AppendError::NotLeader) } else { Ok(0) });
+    assert_eq!(append_result(in_flight).await, if is_fenced { Err(AppendError::NotLeader) } else { Ok(0) });
     node.partition.unfence();
     assert!(!node.partition.fence_if_empty(long));
     assert_eq!(node.append(&batch(1)).await, Ok(1));

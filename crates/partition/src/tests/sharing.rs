@@ -96,14 +96,14 @@ async fn a_waiting_fetch_is_woken_by_records_by_an_expired_lock_and_by_the_end_o
 async fn aborted_records_and_gaps_are_finished_without_a_delivery() {
     let node = Node::start().await;
     node.partition.skip_to(node.term(), 1_000_000).await.unwrap();
-    answer(node.partition.append_registered(new_batch(&transactional(9, 0, 0), None), Some(1)))
+    append_result(node.partition.append_registered(new_batch(&transactional(9, 0, 0), None), Some(1)))
         .await
         .unwrap();
     node.append(&batch(1)).await.unwrap();
     assert_eq!(node.acquire(fetch("a")).await, [], "the transaction is open");
     let producer = ProducerEpoch { id: 9, epoch: 0 };
     let marker = Marker { producer, outcome: Outcome::Abort, coordinator_epoch: 0, serial: 1 };
-    answer(node.partition.append_marker(NewMarker::Decided { marker, epoch: 0 }, None)).await.unwrap();
+    append_result(node.partition.append_marker(NewMarker::Decided { marker, epoch: 0 }, None)).await.unwrap();
     let delivery = node.partition.acquire_shared(&fetch("a")).await.unwrap();
     assert_eq!(delivery.pieces.concat(), node.read(1_000_001, 1 << 20).await);
     node.ack(1_000_001..1_000_003, Action::Accept).await.unwrap();

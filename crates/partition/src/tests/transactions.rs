@@ -6,7 +6,7 @@ use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
 use super::*;
 
 #[tokio::test]
-async fn a_marker_counts_for_what_is_behind_it_in_its_own_proposal() {
+async fn a_marker_counts_for_what_follows_it_in_its_own_proposal() {
     let node = Node::start().await;
     let producer = ProducerEpoch { id: 9, epoch: 0 };
     let marker = Marker { producer, outcome: Outcome::Abort, coordinator_epoch: 0, serial: 1 };
@@ -14,10 +14,10 @@ async fn a_marker_counts_for_what_is_behind_it_in_its_own_proposal() {
     let write =
         |sequence| node.partition.append_registered(new_batch(&transactional(9, 0, sequence), None), Some(1));
     let [first, ended, late, again] = [write(0), end(), write(1), end()];
-    assert_eq!(answer(again).await, Err(AppendError::Ended));
+    assert_eq!(append_result(again).await, Err(AppendError::Ended));
     assert_eq!(node.partition.last_stable_offset(), 2, "no client learns that before it is committed");
     assert_eq!(
-        [answer(first).await, answer(ended).await, answer(late).await],
+        [append_result(first).await, append_result(ended).await, append_result(late).await],
         [Ok(0), Ok(1), Err(AppendError::NotRegistered)]
     );
     assert_eq!(node.entries().len(), 1);
@@ -30,7 +30,7 @@ async fn the_second_batch_of_a_transaction_does_not_overtake_the_first_in_a_crow
     futures::future::join_all(crowd).await;
     let write =
         |sequence| node.partition.append_registered(new_batch(&transactional(9, 0, sequence), None), Some(1));
-    assert_eq!(answer(write(1)).await, Err(AppendError::OutOfOrderSequence { expected: 0 }));
+    assert_eq!(append_result(write(1)).await, Err(AppendError::OutOfOrderSequence { expected: 0 }));
     let [first, second] = [write(0), write(1)];
-    assert!(answer(first).await.is_ok() && answer(second).await.is_ok());
+    assert!(append_result(first).await.is_ok() && append_result(second).await.is_ok());
 }

@@ -66,5 +66,5 @@ async fn a_fetch_sees_what_it_was_woken_for() {
         let woken = tokio::time::timeout(Duration::from_secs(10), waiter.hits()).await;
         assert_eq!(woken.expect("to be woken within 10 s"), [0]);
     }
-    assert_eq!(answer(appended).await, Ok(0));
+    assert_eq!(append_result(appended).await, Ok(0));
 }
