@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_read_as_they_are_told_and_stored() {
+    fn names_are_read_as_they_are_shown_and_stored() {
         for key in Key::ALL {
             assert_eq!(Key::from_name(key.name()), Some(key));
             assert_eq!(serde_json::to_string(&key).unwrap(), format!("{:?}", key.name()));

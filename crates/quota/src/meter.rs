@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn no_amount_is_too_much_to_tell() {
+    fn no_amount_is_too_large_to_report() {
         let (limit, now) = (limit(f64::MIN_POSITIVE), Instant::now());
         let mut meter = Meter::new(limit, now);
         meter.charge(f64::MAX, limit, now);
@@ -99,7 +99,7 @@ mod tests {
     proptest! {
         /// A client that observes its throttle times gets what the limit allows, and no more.
         #[test]
-        fn who_waits_as_told_is_held_to_the_limit(
+        fn a_client_that_obeys_its_throttle_time_is_held_to_the_limit(
             rate in 0.5..1e9,
             parts in prop::collection::vec((0.0..5.0, 0.0..3.0), 1..60),
         ) {
