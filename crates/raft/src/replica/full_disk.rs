@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lies_before_the_first_records_is_taken_and_nothing_behind_them() {
+    fn what_lies_before_the_first_records_is_taken_and_nothing_after_them() {
         for (counts, taken) in [(&[0, 0, 5, 0][..], 2), (&[5, 0], 0), (&[0, 0], 2), (&[], 0)] {
             let mut some = entries(counts);
             assert_eq!(hold_back_records(&mut some), taken < counts.len(), "{counts:?}");

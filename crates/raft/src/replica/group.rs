@@ -222,12 +222,13 @@ impl Group {
 
     /// The newest membership entry, and whether it is committed.
     fn membership(&self) -> (Arc<StoredMembership>, bool) {
-        let told = self.instance().map(|instance| {
+        let reported = self.instance().map(|instance| {
             instance
                 .metrics(|m| (m.membership_config.clone(), *m.membership_config.log_id() <= m.last_applied))
         });
         // An instance that has just started has not reported any members yet.
-        told.filter(|(stored, _)| stored.log_id().is_some())
+        reported
+            .filter(|(stored, _)| stored.log_id().is_some())
             .unwrap_or_else(|| (self.status.lock().membership.clone(), true))
     }
 
@@ -330,7 +331,7 @@ impl Group {
 
     /// Makes this replica a candidate, unless a quorum still hears a leader (pre-vote).
     pub(crate) fn elect(self: &Arc<Self>) {
-        self.tell(|raft| async move { drop(raft.trigger().elect(true).await) });
+        self.spawn_command(|raft| async move { drop(raft.trigger().elect(true).await) });
     }
 
     /// Makes this replica a candidate even if the lease of the lost leader has not expired yet. openraft gets
@@ -340,7 +341,7 @@ impl Group {
         let Some(vote) = self.vote_followed() else { return self.elect() };
         let from = vote_of(vote.term, vote.leader, true);
         let request = TransferLeaderRequest::new(from, self.me.raw(), None);
-        self.tell(|raft| async move { drop(raft.handle_transfer_leader(request).await) });
+        self.spawn_command(|raft| async move { drop(raft.handle_transfer_leader(request).await) });
     }
 
     /// The greatest term that this leader can [skip to](Self::skip_to_term), so that a recovery from any
@@ -366,7 +367,7 @@ impl Group {
         let mut request = VoteRequest::new(vote, Some(log_id(term, 0)));
         request.leadership_transfer = true;
         let transfer = TransferLeaderRequest::new(vote, self.me.raw(), None);
-        self.tell(|raft| async move {
+        self.spawn_command(|raft| async move {
             if raft.vote(request).await.is_ok_and(|response| response.vote_granted) {
                 drop(raft.handle_transfer_leader(transfer).await);
             }
@@ -389,7 +390,7 @@ impl Group {
     /// Sends one heartbeat to the followers, which tells them that this node leads, and what is committed.
     pub(crate) fn heartbeat(self: &Arc<Self>) {
         if !self.heartbeat_in_steady_state(|to| self.is_available(to)) {
-            self.tell(|raft| async move { drop(raft.trigger().heartbeat().await) });
+            self.spawn_command(|raft| async move { drop(raft.trigger().heartbeat().await) });
         }
     }
 
@@ -408,7 +409,7 @@ impl Group {
     }
 
     /// Wakes the group and gives it a command, without waiting for either.
-    fn tell<F: Future<Output = ()> + Send>(
+    fn spawn_command<F: Future<Output = ()> + Send>(
         self: &Arc<Self>,
         command: impl FnOnce(Raft) -> F + Send + 'static,
     ) {

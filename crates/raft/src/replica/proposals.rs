@@ -85,14 +85,14 @@ impl Group {
     ) -> Result<Reply, ProposeError> {
         let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
         loop {
-            let (responder, answer) = ProgressResponder::<TypeConfig, _>::complete_only();
+            let (responder, reply) = ProgressResponder::<TypeConfig, _>::complete_only();
             let write = instance
                 .raft
                 .write(command.clone())
                 .with_leader(CommittedLeaderId::new(term))
                 .responder(responder);
             write.await.map_err(|e| stopped(e.to_string()))?;
-            match answer.await {
+            match reply.await {
                 Ok(Ok(response)) => return Ok(response.data),
                 Ok(Err(ClientWriteError::ForwardToLeader(forward)))
                     if matches!(forward.reason, ForwardReason::LeaseExpired)
@@ -114,10 +114,10 @@ impl Group {
     /// A busy node would not answer several heartbeats any sooner than one. The heartbeat is therefore only repeated by
     /// a further call, in case this one was lost.
     async fn renew_lease(&self, instance: &Instance) -> Result<(), String> {
-        let asked = TypeConfig::now();
+        let started = TypeConfig::now();
         instance.raft.trigger().heartbeat().await.map_err(|e| e.to_string())?;
         let acked = |m: &openraft::RaftMetrics<TypeConfig>| {
-            m.last_quorum_acked.is_some_and(|at| at.into_inner() >= asked)
+            m.last_quorum_acked.is_some_and(|at| at.into_inner() >= started)
         };
         let wait = instance.raft.wait(Some(self.election_timeout));
         match wait.metrics(|m| m.state != ServerState::Leader || acked(m), "a quorum has answered").await {
@@ -135,14 +135,19 @@ impl Group {
     /// replica of the group is not running.
     pub async fn is_acknowledged_by(self: &Arc<Self>, replica: RaftNodeId) -> bool {
         let Ok(instance) = self.awake().await else { return false };
-        let asked = TypeConfig::now();
+        let started = TypeConfig::now();
         if instance.raft.trigger().heartbeat().await.is_err() {
             return false;
         }
-        let answers = |m: &openraft::RaftMetrics<TypeConfig>| {
+        let has_responded = |m: &openraft::RaftMetrics<TypeConfig>| {
             let last = m.heartbeat.as_ref().and_then(|acked| acked.get(&replica.raw()).copied().flatten());
-            last.is_some_and(|at| at.into_inner() >= asked)
+            last.is_some_and(|at| at.into_inner() >= started)
         };
-        instance.raft.wait(Some(self.election_timeout)).metrics(answers, "the replica answers").await.is_ok()
+        instance
+            .raft
+            .wait(Some(self.election_timeout))
+            .metrics(has_responded, "the replica answers")
+            .await
+            .is_ok()
     }
 }

@@ -98,13 +98,13 @@ impl Group {
         }
         let instance = self.awake_for(Use::Replication).await?;
         // Boxed to keep the future of an `Append` in the steady state small.
-        let mut answer = Box::pin(instance.raft.append_entries(rpc));
+        let mut response = Box::pin(instance.raft.append_entries(rpc));
         // The first poll takes the place in openraft's queue, which tokio's cooperative budget must not put off.
-        let first = futures::poll!(tokio::task::unconstrained(&mut answer));
+        let first = futures::poll!(tokio::task::unconstrained(&mut response));
         drop(in_order);
         match first {
-            Poll::Ready(answer) => answer.map_err(text),
-            Poll::Pending => answer.await.map_err(text),
+            Poll::Ready(response) => response.map_err(text),
+            Poll::Pending => response.await.map_err(text),
         }
     }
 
@@ -112,12 +112,12 @@ impl Group {
         let mut rpc = VoteRequest::new(vote_from_wire(vote.vote).map_err(text)?, id_from_wire(vote.last));
         rpc.leadership_transfer = vote.leadership_transfer;
         let raft = &self.awake().await?.raft;
-        let answer = if vote.pre_vote { raft.pre_vote(rpc).await } else { raft.vote(rpc).await };
-        let answer = answer.map_err(text)?;
+        let response = if vote.pre_vote { raft.pre_vote(rpc).await } else { raft.vote(rpc).await };
+        let response = response.map_err(text)?;
         Ok(Body::VoteReply(wire::VoteReply {
-            vote: Some(vote_to_wire(&answer.vote)),
-            last: answer.last_log_id.as_ref().map(id_to_wire),
-            granted: answer.vote_granted,
+            vote: Some(vote_to_wire(&response.vote)),
+            last: response.last_log_id.as_ref().map(id_to_wire),
+            granted: response.vote_granted,
         }))
     }
 
@@ -131,8 +131,8 @@ impl Group {
         }
         let rpc =
             TransferLeaderRequest::new(from, transfer.to, id_from_wire(transfer.last.filter(|_| !has_all)));
-        let answer = self.awake().await?.raft.handle_transfer_leader(rpc).await.map_err(text)?;
-        Ok(Body::TransferLeaderReply(wire::TransferLeaderReply { accepted: answer.is_ok() }))
+        let response = self.awake().await?.raft.handle_transfer_leader(rpc).await.map_err(text)?;
+        Ok(Body::TransferLeaderReply(wire::TransferLeaderReply { accepted: response.is_ok() }))
     }
 
     async fn handle_snapshot(self: &Arc<Self>, mut message: wire::Snapshot) -> Result<Body, String> {
@@ -143,8 +143,8 @@ impl Group {
         }
         let meta = SnapshotMeta { last_log_id, last_membership };
         let snapshot = Snapshot { meta, snapshot: message.encode_to_vec().into() };
-        let answer = self.awake().await?.raft.install_full_snapshot(vote, snapshot).await.map_err(text)?;
-        Ok(Body::SnapshotReply(wire::SnapshotReply { vote: Some(vote_to_wire(&answer.vote)) }))
+        let response = self.awake().await?.raft.install_full_snapshot(vote, snapshot).await.map_err(text)?;
+        Ok(Body::SnapshotReply(wire::SnapshotReply { vote: Some(vote_to_wire(&response.vote)) }))
     }
 }
 
@@ -176,7 +176,7 @@ mod tests {
     use crate::types::{EntryPayload, log_id};
 
     #[test]
-    fn entries_that_no_leader_can_have_are_told_from_others() {
+    fn entries_that_no_leader_can_have_are_distinguished_from_others() {
         let follow = |prev: Option<(u64, u64)>, ids: &[(u64, u64)], term| {
             let id = |(term, index): (u64, u64)| log_id(term, index);
             let entry = |at: &(u64, u64)| Entry { log_id: id(*at), payload: EntryPayload::Blank };

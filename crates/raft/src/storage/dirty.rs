@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_group_is_told_once_however_much_happens_in_it() {
+    fn each_group_is_reported_once_however_much_happens_in_it() {
         let dirty = Arc::new(DirtySet::default());
         let (one, other) = (dirty.flag(1), dirty.flag(2));
         let _clean = dirty.flag(3);
@@ -130,11 +130,11 @@ mod tests {
         let mut seen = 0;
         while !changing.is_finished() || seen < LAST {
             let ended = changing.is_finished();
-            let told = dirty.take() == Some(vec![1]);
-            if told {
+            let is_reported = dirty.take() == Some(vec![1]);
+            if is_reported {
                 seen = state.load(Ordering::Relaxed);
             }
-            assert!(!ended || told || seen == LAST, "the last change was not told: {seen}");
+            assert!(!ended || is_reported || seen == LAST, "the last change was not told: {seen}");
         }
         changing.join().unwrap();
     }

@@ -172,8 +172,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 /// Purges the log up to and including `upto`. The machine's base must be durable, and must not be older. Durable on return.
 pub(crate) async fn purge(log: &GroupLog, machine: &Machine, upto: LogId) -> io::Result<()> {
     let state = log.state();
-    let behind = upto.index + 1..upto.index + 2;
-    let next = run_blocking(log, |log| log.headers(behind, usize::MAX)).await?.first().copied();
+    let after = upto.index + 1..upto.index + 2;
+    let next = run_blocking(log, |log| log.headers(after, usize::MAX)).await?.first().copied();
     let base_after = match next {
         Some(next) => next.base,
         None if state.last.is_some_and(|last| last.index == upto.index) => state.end,

@@ -86,20 +86,20 @@ mod tests {
     use crate::types::log_id;
 
     #[test]
-    fn a_probe_asks_for_the_entry_that_the_followers_are_expected_to_have() {
+    fn a_probe_checks_for_the_entry_that_the_followers_are_expected_to_have() {
         let dir = tempfile::tempdir().unwrap();
         let (wal, _) = Wal::open(dir.path(), Options::with_file_size(1 << 20)).unwrap();
         let log = wal.group(1);
         let entry = |index| entry_to_wal(Entry { log_id: log_id(1, index), payload: EntryPayload::Blank }, 1);
         log.append((0..2000).map(entry).collect(), Box::new(drop)).unwrap();
-        let asked = |matched, range| {
+        let indexes = |matched, range| {
             let placeholders = Placeholders::up_to(Some(1900), matched).for_follower(&log, range)?;
             Some(placeholders.iter().map(|entry| entry.log_id.index).collect::<Vec<_>>())
         };
-        assert_eq!(asked(Some(1800), 1000..2000), Some(vec![1000, 1800]));
-        assert_eq!(asked(None, 1000..2000), Some(vec![1000, 1299]));
-        assert_eq!(asked(Some(1950), 1000..2000), Some(vec![1000, 1900]), "later entries are not applied");
-        assert_eq!(asked(Some(1800), 1000..1001), Some(vec![1000]));
-        assert_eq!(asked(Some(1950), 1901..2000), None);
+        assert_eq!(indexes(Some(1800), 1000..2000), Some(vec![1000, 1800]));
+        assert_eq!(indexes(None, 1000..2000), Some(vec![1000, 1299]));
+        assert_eq!(indexes(Some(1950), 1000..2000), Some(vec![1000, 1900]), "later entries are not applied");
+        assert_eq!(indexes(Some(1800), 1000..1001), Some(vec![1000]));
+        assert_eq!(indexes(Some(1950), 1901..2000), None);
     }
 }

@@ -43,15 +43,15 @@ async fn only_the_learners_of_partitions_wait_for_the_throttle() {
 }
 
 #[tokio::test]
-async fn a_node_that_is_not_known_is_tried_no_faster_than_openraft_asks_for() {
+async fn an_unknown_node_is_tried_no_faster_than_openraft_requests() {
     let mut to_peer = factory(7, 0).network(RaftNodeId::new(PEER, 1).raw(), Class::Bulk);
     let (messages, input) = futures::channel::mpsc::unbounded();
     let option = RPCOption::new(Duration::from_millis(100));
-    let mut answers = to_peer.stream_append(input, option).await.unwrap();
+    let mut responses = to_peer.stream_append(input, option).await.unwrap();
     // openraft pauses before it gives out the next message. Until then it must hear of no error, or it would try again at once.
-    assert!(futures::poll!(answers.next()).is_pending());
+    assert!(futures::poll!(responses.next()).is_pending());
     let (vote, prev_log_id, entries, leader_commit) = (Vote::new(1, ME as u64), None, Vec::new(), None);
     messages.unbounded_send(AppendEntriesRequest { vote, prev_log_id, entries, leader_commit }).unwrap();
-    assert!(matches!(answers.next().await, Some(Err(RPCError::Unreachable(_)))));
-    assert!(answers.next().await.is_none());
+    assert!(matches!(responses.next().await, Some(Err(RPCError::Unreachable(_)))));
+    assert!(responses.next().await.is_none());
 }

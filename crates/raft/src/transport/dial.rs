@@ -169,7 +169,7 @@ pub(super) enum ErrorKind {
     /// The peer says that this node's data directory is retired.
     Retired,
     /// Something responds but does not accept the stream: another service, node or build.
-    WrongAnswer,
+    WrongResponse,
     Other,
 }
 
@@ -178,8 +178,8 @@ impl ConnectError {
         Self { what, kind: ErrorKind::Other }
     }
 
-    pub fn wrong_answer(what: String) -> Self {
-        Self { what, kind: ErrorKind::WrongAnswer }
+    pub fn wrong_response(what: String) -> Self {
+        Self { what, kind: ErrorKind::WrongResponse }
     }
 }
 
@@ -194,13 +194,13 @@ impl ConnectError {
             Code::PermissionDenied if named == directory.to_string() => {
                 Self { what, kind: ErrorKind::Retired }
             }
-            Code::PermissionDenied => Self::wrong_answer(format!(
+            Code::PermissionDenied => Self::wrong_response(format!(
                 "permission denied ({what}), but not by a node of this cluster: check where the address leads, and \
                  any proxy in between"
             )),
             // The peer is still starting.
             Code::Unavailable => Self::new(what),
-            _ => Self::wrong_answer(what),
+            _ => Self::wrong_response(what),
         }
     }
 
@@ -214,7 +214,7 @@ impl ConnectError {
             kind = match io.map(std::io::Error::kind) {
                 Some(std::io::ErrorKind::ConnectionRefused) => ErrorKind::PortClosed,
                 // The other side does not agree on TLS.
-                Some(std::io::ErrorKind::InvalidData) => ErrorKind::WrongAnswer,
+                Some(std::io::ErrorKind::InvalidData) => ErrorKind::WrongResponse,
                 _ => kind,
             };
             what = cause.to_string();

@@ -218,8 +218,8 @@ pub(super) async fn within<T>(
     timeout: Duration,
     question: impl Future<Output = Result<T, HelloError>>,
 ) -> Result<T, HelloError> {
-    let answer = tokio::time::timeout(timeout, question).await;
-    answer.unwrap_or_else(|_| Err(HelloError::NoResponse(format!("no answer within {timeout:?}"))))
+    let response = tokio::time::timeout(timeout, question).await;
+    response.unwrap_or_else(|_| Err(HelloError::NoResponse(format!("no answer within {timeout:?}"))))
 }
 
 pub(super) async fn client(
@@ -227,7 +227,7 @@ pub(super) async fn client(
     address: &str,
 ) -> Result<PeerClient<tonic::transport::Channel>, HelloError> {
     let error = |ConnectError { what, kind }| match kind {
-        ErrorKind::WrongAnswer => HelloError::NoResponse(what),
+        ErrorKind::WrongResponse => HelloError::NoResponse(what),
         _ => HelloError::NoConnection(format!("{what} at {address}")),
     };
     Ok(PeerClient::new(dialer.connect(address).await.map_err(error)?))

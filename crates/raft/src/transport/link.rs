@@ -96,7 +96,7 @@ impl Responder {
 
 /// A request that is not answered yet.
 struct Pending {
-    answer: Responder,
+    responder: Responder,
     /// When the request was made, if it is one of Raft's. Only those are measured.
     measured_since: Option<Instant>,
 }
@@ -115,7 +115,7 @@ struct Shared {
     silent: bool,
     /// What the other side said at the last attempt to connect, if something answers at the peer's address but does not
     /// take the stream.
-    wrong_answer: Option<String>,
+    wrong_response: Option<String>,
     /// The id of the ping that has no response yet.
     ping: Option<u64>,
     /// Whether a frame has arrived since [`Link::take_has_responded`].
@@ -175,7 +175,7 @@ impl Link {
         self.shared.lock().up
     }
 
-    /// Whether a call would be sent now: see [`Link::answers_calls`].
+    /// Whether a call would be sent now: see [`Link::set_responsive`].
     pub fn accepts_calls(&self) -> bool {
         let shared = self.shared.lock();
         shared.up && !shared.silent
@@ -206,8 +206,8 @@ impl Link {
 
     /// What the other side said at the last attempt to connect, if something answers at the peer's address but does not
     /// take the stream.
-    pub fn wrong_answer(&self) -> Option<String> {
-        self.shared.lock().wrong_answer.clone()
+    pub fn wrong_response(&self) -> Option<String> {
+        self.shared.lock().wrong_response.clone()
     }
 
     /// Waits until the byte budget for unsent messages has capacity for `size` bytes, and reserves it until
@@ -257,7 +257,7 @@ impl Link {
         to: u64,
         body: Body,
         budget: Option<OwnedSemaphorePermit>,
-        answer: Responder,
+        responder: Responder,
     ) -> Result<(), Responder> {
         let is_raft = to != 0;
         let mut shared = self.shared.lock();
@@ -265,12 +265,12 @@ impl Link {
             if is_raft {
                 self.meter.failed();
             }
-            return Err(answer);
+            return Err(responder);
         }
         shared.next_id += 1;
         let id = shared.next_id;
         let measured_since = is_raft.then(Instant::now);
-        shared.pending.insert(id, Pending { answer, measured_since });
+        shared.pending.insert(id, Pending { responder, measured_since });
         // Queued under the lock, so that a link that goes down finds every request either here or in `pending`.
         self.enqueue(Envelope { id, group, to, body: Some(body) }, budget);
         Ok(())
@@ -279,14 +279,14 @@ impl Link {
     /// Sets whether the peer answers, by what is known apart from this stream. While it does not, calls of
     /// higher layers fail at once, also those in flight, so that their callers can turn to another node.
     /// Raft's messages are meant for this peer only, and keep waiting.
-    pub fn answers_calls(&self, answers: bool) {
+    pub fn set_responsive(&self, is_responsive: bool) {
         let mut shared = self.shared.lock();
-        shared.silent = !answers;
-        if answers {
+        shared.silent = !is_responsive;
+        if is_responsive {
             return;
         }
         for (_, call) in shared.pending.extract_if(|_, pending| pending.measured_since.is_none()) {
-            call.answer.send(Err(LinkError::Silent(self.peer)));
+            call.responder.send(Err(LinkError::Silent(self.peer)));
         }
     }
 
@@ -322,15 +322,15 @@ impl Runner {
         let mut last_error = String::new();
         loop {
             match self.target.connect().await {
-                Ok((frames, answers)) => {
+                Ok((frames, responses)) => {
                     pause = RECONNECT_MIN;
                     last_error.clear();
-                    self.exchange_frames(queue, frames, answers).await;
+                    self.exchange_frames(queue, frames, responses).await;
                 }
                 Err(e) => {
-                    self.tell(&e);
-                    self.shared.lock().wrong_answer =
-                        (e.kind == ErrorKind::WrongAnswer).then(|| e.what.clone());
+                    self.report_error(&e);
+                    self.shared.lock().wrong_response =
+                        (e.kind == ErrorKind::WrongResponse).then(|| e.what.clone());
                     if last_error != e.what {
                         info!(peer = self.target.peer, address = %self.target.address, class = %self.target.class, "Failed to connect to peer: {}", e.what);
                         last_error = e.what;
@@ -342,11 +342,11 @@ impl Runner {
         }
     }
 
-    fn tell(&self, e: &ConnectError) {
+    fn report_error(&self, e: &ConnectError) {
         match e.kind {
             ErrorKind::PortClosed => (self.on_event)(LinkEvent::Changed(LinkState::Refused)),
             ErrorKind::Retired => (self.on_event)(LinkEvent::Retired(e.what.clone())),
-            ErrorKind::WrongAnswer | ErrorKind::Other => {}
+            ErrorKind::WrongResponse | ErrorKind::Other => {}
         }
     }
 
@@ -355,23 +355,23 @@ impl Runner {
         &self,
         queue: &mut mpsc::UnboundedReceiver<Outgoing>,
         frames: FrameSender,
-        mut answers: Frames,
+        mut responses: Frames,
     ) {
         {
             let mut shared = self.shared.lock();
-            (shared.up, shared.wrong_answer) = (true, None);
+            (shared.up, shared.wrong_response) = (true, None);
         }
         (self.on_event)(LinkEvent::Changed(LinkState::Up));
         let send = frames
             .run(futures::stream::poll_fn(|cx| queue.poll_recv(cx).map(|first| Some(pack(first?, queue)))));
         let receive = async {
             loop {
-                match answers.try_next().await {
+                match responses.try_next().await {
                     Ok(Some(frame)) => self.deliver(frame),
                     Ok(None) => return,
                     Err(status) => {
                         debug!(peer = self.target.peer, "stream ended: {}", status.message());
-                        self.tell(&ConnectError::refusal(&status, &self.target.directory_id));
+                        self.report_error(&ConnectError::refusal(&status, &self.target.directory_id));
                         return;
                     }
                 }
@@ -400,7 +400,7 @@ impl Runner {
                 Some(_) => self.meter.failed(),
                 None => {}
             }
-            pending.answer.send(result);
+            pending.responder.send(result);
         }
     }
 
@@ -414,11 +414,11 @@ impl Runner {
         if !pending.is_empty() {
             warn!(peer = self.target.peer, class = %self.target.class, unanswered = pending.len(), "connection lost");
         }
-        for (_, Pending { answer, measured_since }) in pending {
+        for (_, Pending { responder, measured_since }) in pending {
             if measured_since.is_some() {
                 self.meter.failed();
             }
-            answer.send(Err(LinkError::Broken(self.target.peer)));
+            responder.send(Err(LinkError::Broken(self.target.peer)));
         }
     }
 }

@@ -103,13 +103,13 @@ impl Pending {
         result
     }
 
-    fn done(&mut self, (answer, load): (Envelope, Load)) -> Envelope {
+    fn done(&mut self, (response, load): (Envelope, Load)) -> Envelope {
         self.bytes = self.bytes.saturating_sub(load.bytes);
         if load.is_call {
             self.calls = self.calls.saturating_sub(1);
             self.call_bytes = self.call_bytes.saturating_sub(load.bytes);
         }
-        answer
+        response
     }
 }
 
@@ -161,7 +161,7 @@ impl Session {
                 },
             }
             if !pending.ready.is_empty() {
-                let frame = collect_answers(&mut pending).await;
+                let frame = collect_responses(&mut pending).await;
                 if pending.drive_during(out.send(Ok(frame))).await.is_err() {
                     return;
                 }
@@ -176,8 +176,8 @@ impl Session {
 
     /// The leader that this node hears, if the message is a pre-vote for another candidate.
     fn current_other_leader(&self, parts: &Parts, group: u64, message: &Body) -> Option<i32> {
-        let asks = matches!(message, Body::Vote(vote) if vote.pre_vote);
-        asks.then(|| parts.events.leader_heard(group))?.filter(|leader| *leader != self.from)
+        let is_pre_vote = matches!(message, Body::Vote(vote) if vote.pre_vote);
+        is_pre_vote.then(|| parts.events.leader_heard(group))?.filter(|leader| *leader != self.from)
     }
 
     /// Whether to read the next frame. This is checked again whenever a request is done. A bulk stream waits for
@@ -217,8 +217,8 @@ impl Session {
                 Box::pin(std::future::ready(Err(refused)))
             }
             Body::Call(call) => {
-                let answer = parts.calls.call(self.from, call.method, call.header, call.body);
-                Box::pin(async move { Ok(Body::CallReply(CallReply { payload: answer.await? })) })
+                let reply = parts.calls.call(self.from, call.method, call.header, call.body);
+                Box::pin(async move { Ok(Body::CallReply(CallReply { payload: reply.await? })) })
             }
             // openraft would only reject a pre-vote during the leader's lease, which expires in an idle group.
             other => match self.current_other_leader(parts, group, &other) {
@@ -246,15 +246,15 @@ impl Session {
     }
 }
 
-async fn collect_answers(pending: &mut Pending) -> Frame {
+async fn collect_responses(pending: &mut Pending) -> Frame {
     let mut envelopes = std::mem::take(&mut pending.ready);
-    let mut size: usize = envelopes.iter().map(size_of_answer).sum();
+    let mut size: usize = envelopes.iter().map(response_size).sum();
     while size < FRAME_BYTES {
         match futures::poll!(pending.work.next()) {
             Poll::Ready(Some(done)) => {
-                let answer = pending.done(done);
-                size += size_of_answer(&answer);
-                envelopes.push(answer);
+                let response = pending.done(done);
+                size += response_size(&response);
+                envelopes.push(response);
             }
             _ => break,
         }
@@ -263,7 +263,7 @@ async fn collect_answers(pending: &mut Pending) -> Frame {
     Frame { envelopes }
 }
 
-fn size_of_answer(envelope: &Envelope) -> usize {
+fn response_size(envelope: &Envelope) -> usize {
     prost::Message::encoded_len(envelope)
 }
 

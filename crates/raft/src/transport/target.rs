@@ -121,7 +121,7 @@ impl Target {
 
     fn agree(&self, response: &MetadataMap) -> Result<(), ConnectError> {
         let protocol = handshake::agree(self.me, PROTOCOLS, self.peer, handshake::protocols(response))
-            .map_err(ConnectError::wrong_answer)?;
+            .map_err(ConnectError::wrong_response)?;
         debug!(peer = self.peer, class = %self.class, protocol, "connected");
         Ok(())
     }
@@ -130,5 +130,5 @@ impl Target {
 async fn first_response<T>(response: impl Future<Output = T>) -> Result<T, ConnectError> {
     tokio::time::timeout(CONNECT_TIMEOUT, response)
         .await
-        .map_err(|_| ConnectError::wrong_answer("it accepted the connection but does not respond".into()))
+        .map_err(|_| ConnectError::wrong_response("it accepted the connection but does not respond".into()))
 }

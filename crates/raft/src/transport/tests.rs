@@ -69,7 +69,7 @@ struct TheirSide {
     /// This node's certificate, if it uses TLS.
     shown: Option<Certificate>,
     requests: Streaming<Frame>,
-    answers: UnboundedSender<Result<Frame, Status>>,
+    responses: UnboundedSender<Result<Frame, Status>>,
 }
 
 impl TheirSide {
@@ -112,17 +112,17 @@ impl Peer for Puppet {
     type LinkStream = UnboundedReceiverStream<Result<Frame, Status>>;
 
     async fn link(&self, request: Request<Streaming<Frame>>) -> Result<Response<Self::LinkStream>, Status> {
-        let (answers, rx) = unbounded_channel();
+        let (responses, rx) = unbounded_channel();
         let (said, shown) = (request.metadata().clone(), listener::certificate(&request));
         if self.manner == Manner::Refusing {
             return Err(retired(MY_DIRECTORY));
         }
         if self.manner == Manner::Forbidding {
             let denied = Status::with_metadata(Code::PermissionDenied, "RBAC: access denied", said.clone());
-            drop(self.streams.send(TheirSide { said, shown, requests: request.into_inner(), answers }));
+            drop(self.streams.send(TheirSide { said, shown, requests: request.into_inner(), responses }));
             return Err(denied);
         }
-        drop(self.streams.send(TheirSide { said, shown, requests: request.into_inner(), answers }));
+        drop(self.streams.send(TheirSide { said, shown, requests: request.into_inner(), responses }));
         let mut response = Response::new(UnboundedReceiverStream::new(rx));
         if self.manner != Manner::Old {
             handshake::advertise_protocols(response.metadata_mut());
@@ -142,7 +142,7 @@ fn link_to(address: &str) -> (Link, UnboundedReceiver<LinkEvent>) {
 }
 
 fn link_by(dialer: Dialer, address: &str) -> (Link, UnboundedReceiver<LinkEvent>) {
-    let (events, told) = unbounded_channel();
+    let (events, received) = unbounded_channel();
     let target = Target {
         me: ME,
         peer: PEER,
@@ -153,15 +153,15 @@ fn link_by(dialer: Dialer, address: &str) -> (Link, UnboundedReceiver<LinkEvent>
         class: Class::Bulk,
     };
     let on_event = Arc::new(move |event| drop(events.send(event)));
-    (Link::start(target, 1 << 20, Arc::default(), on_event, &Handle::current()), told)
+    (Link::start(target, 1 << 20, Arc::default(), on_event, &Handle::current()), received)
 }
 
-async fn next(told: &mut UnboundedReceiver<LinkEvent>) -> Option<LinkEvent> {
-    soon("an event of the link", told.recv()).await
+async fn next(events: &mut UnboundedReceiver<LinkEvent>) -> Option<LinkEvent> {
+    soon("an event of the link", events.recv()).await
 }
 
-async fn is_up(told: &mut UnboundedReceiver<LinkEvent>) {
-    assert_eq!(next(told).await, Some(LinkEvent::Changed(LinkState::Up)));
+async fn is_up(events: &mut UnboundedReceiver<LinkEvent>) {
+    assert_eq!(next(events).await, Some(LinkEvent::Changed(LinkState::Up)));
 }
 
 fn question() -> Body {
@@ -171,8 +171,8 @@ fn question() -> Body {
 #[tokio::test]
 async fn a_link_says_who_it_is_and_what_it_speaks() {
     let (address, mut opened) = Puppet::listen(Manner::Mute).await;
-    let (_link, mut told) = link_to(&address);
-    is_up(&mut told).await;
+    let (_link, mut events) = link_to(&address);
+    is_up(&mut events).await;
     let said = opened.recv().await.unwrap().said;
     let value = |key| handshake::value(&said, key);
     assert_eq!(value("chronik-directory"), MY_DIRECTORY.to_string());
@@ -183,79 +183,79 @@ async fn a_link_says_who_it_is_and_what_it_speaks() {
 
 #[tokio::test]
 async fn a_link_whose_port_is_closed_ends_with_its_last_handle() {
-    let (link, mut told) = link_to(&closed_port().await);
-    assert_eq!(next(&mut told).await, Some(LinkEvent::Changed(LinkState::Refused)));
+    let (link, mut events) = link_to(&closed_port().await);
+    assert_eq!(next(&mut events).await, Some(LinkEvent::Changed(LinkState::Refused)));
     let other = link.clone();
     drop(link);
-    assert!(next(&mut told).await.is_some(), "there is another handle");
+    assert!(next(&mut events).await.is_some(), "there is another handle");
     drop(other);
-    while next(&mut told).await.is_some() {}
+    while next(&mut events).await.is_some() {}
 }
 
 #[tokio::test]
-async fn a_link_that_waits_for_an_answer_to_its_handshake_ends_with_its_last_handle() {
+async fn a_link_that_waits_for_a_response_to_its_handshake_ends_with_its_last_handle() {
     // This listener accepts connections and never sends anything.
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (link, mut told) = link_to(&silent.local_addr().unwrap().to_string());
+    let (link, mut events) = link_to(&silent.local_addr().unwrap().to_string());
     let _connection = soon("a connection", silent.accept()).await.unwrap();
     drop(link);
-    assert_eq!(next(&mut told).await, None);
+    assert_eq!(next(&mut events).await, None);
 }
 
 #[tokio::test]
 async fn a_link_that_waits_for_capacity_on_the_wire_ends_with_its_last_handle() {
     let (address, mut opened) = Puppet::listen(Manner::Deaf).await;
-    let (link, mut told) = link_to(&address);
-    is_up(&mut told).await;
+    let (link, mut events) = link_to(&address);
+    is_up(&mut events).await;
     let _unread = opened.recv().await.unwrap();
-    let unanswered: Vec<_> = (0..64).map(|_| link.request(0, 0, question(), None)).collect();
+    let pending: Vec<_> = (0..64).map(|_| link.request(0, 0, question(), None)).collect();
     drop(link);
-    assert_eq!(next(&mut told).await, None);
-    for answer in unanswered {
-        assert!(matches!(soon("a failure", answer).await, Ok(Err(LinkError::Broken(PEER)))));
+    assert_eq!(next(&mut events).await, None);
+    for response in pending {
+        assert!(matches!(soon("a failure", response).await, Ok(Err(LinkError::Broken(PEER)))));
     }
 }
 
 #[tokio::test]
 async fn a_link_to_an_older_build_does_not_come_up() {
     let (address, mut opened) = Puppet::listen(Manner::Old).await;
-    let (link, mut told) = link_to(&address);
+    let (link, mut events) = link_to(&address);
     for _ in 0..2 {
         soon("a try", opened.recv()).await.unwrap();
     }
-    assert!(!link.is_up() && told.try_recv().is_err());
+    assert!(!link.is_up() && events.try_recv().is_err());
 }
 
 #[tokio::test]
-async fn a_link_tells_that_the_peer_refuses_this_nodes_directory() {
+async fn a_link_reports_that_the_peer_refuses_this_nodes_directory() {
     let gone = Some(LinkEvent::Retired("node 1 was removed".into()));
     let (address, _) = Puppet::listen(Manner::Refusing).await;
-    let (_link, mut told) = link_to(&address);
-    assert_eq!(next(&mut told).await, gone);
+    let (_link, mut events) = link_to(&address);
+    assert_eq!(next(&mut events).await, gone);
 
     let (address, mut opened) = Puppet::listen(Manner::Mute).await;
-    let (_link, mut told) = link_to(&address);
-    is_up(&mut told).await;
+    let (_link, mut events) = link_to(&address);
+    is_up(&mut events).await;
     let theirs = opened.recv().await.unwrap();
-    theirs.answers.send(Err(retired(MY_DIRECTORY))).unwrap();
-    assert_eq!(next(&mut told).await, gone, "also in the middle of a conversation");
+    theirs.responses.send(Err(retired(MY_DIRECTORY))).unwrap();
+    assert_eq!(next(&mut events).await, gone, "also in the middle of a conversation");
 }
 
 #[tokio::test]
 async fn permission_denied_is_no_word_about_this_node_unless_its_directory_is_named() {
     let (address, mut opened) = Puppet::listen(Manner::Forbidding).await;
-    let (_link, mut told) = link_to(&address);
+    let (_link, mut events) = link_to(&address);
     for _ in 0..3 {
         soon("a try", opened.recv()).await.unwrap();
     }
-    assert!(told.try_recv().is_err());
+    assert!(events.try_recv().is_err());
 
     let (address, mut opened) = Puppet::listen(Manner::Mute).await;
-    let (_link, mut told) = link_to(&address);
-    is_up(&mut told).await;
+    let (_link, mut events) = link_to(&address);
+    is_up(&mut events).await;
     let theirs = opened.recv().await.unwrap();
-    theirs.answers.send(Err(retired(Uuid::from_u128(2)))).unwrap();
-    assert_eq!(next(&mut told).await, Some(LinkEvent::Changed(LinkState::Broken)), "another directory");
+    theirs.responses.send(Err(retired(Uuid::from_u128(2)))).unwrap();
+    assert_eq!(next(&mut events).await, Some(LinkEvent::Changed(LinkState::Broken)), "another directory");
 }
 
 #[test]
@@ -283,8 +283,8 @@ impl PeerEvents for Events {
     }
 
     fn retired(&self, peer: i32, reason: &str) {
-        if let Some(told) = &*self.retired.lock() {
-            drop(told.send((peer, reason.to_owned())));
+        if let Some(message) = &*self.retired.lock() {
+            drop(message.send((peer, reason.to_owned())));
         }
     }
 
@@ -325,10 +325,10 @@ async fn what_waits_for_a_peer_fails_when_it_is_disconnected() {
     let (peers, events) = peers();
     peers.connect(PEER, &both_ports(&address));
     let (link, mut sides) = connected(&peers, &mut opened).await;
-    let unanswered = link.request(0, 0, question(), None);
+    let pending = link.request(0, 0, question(), None);
 
     peers.disconnect(PEER);
-    assert!(matches!(soon("a failure", unanswered).await, Ok(Err(LinkError::Broken(PEER)))));
+    assert!(matches!(soon("a failure", pending).await, Ok(Err(LinkError::Broken(PEER)))));
     assert!(matches!(link.request(0, 0, question(), None).await, Ok(Err(LinkError::Down(PEER)))));
     assert!(peers.link(PEER, Class::Bulk).is_none() && peers.ids().is_empty());
     for side in &mut sides {
@@ -339,7 +339,7 @@ async fn what_waits_for_a_peer_fails_when_it_is_disconnected() {
 }
 
 #[tokio::test]
-async fn answers_and_failures_of_rafts_messages_are_counted_and_no_others() {
+async fn responses_and_failures_of_rafts_messages_are_counted_and_no_others() {
     let (address, mut opened) = Puppet::listen(Manner::Mute).await;
     let (peers, _) = peers();
     peers.connect(PEER, &both_ports(&address));
@@ -348,15 +348,15 @@ async fn answers_and_failures_of_rafts_messages_are_counted_and_no_others() {
 
     // Only Raft's messages name a replica that they are meant for.
     let call = link.request(0, 0, question(), None);
-    let [answered, refused, lost] = [0; 3].map(|_| link.request(0, 7, question(), None));
+    let [completed, refused, lost] = [0; 3].map(|_| link.request(0, 7, question(), None));
     for (id, body) in [(1, question()), (2, question()), (3, Body::Failure("no".into()))] {
         let envelope = Envelope { id, group: 0, to: 0, body: Some(body) };
         for side in &sides {
-            side.answers.send(Ok(Frame { envelopes: vec![envelope.clone()] })).unwrap();
+            side.responses.send(Ok(Frame { envelopes: vec![envelope.clone()] })).unwrap();
         }
     }
     assert!(soon("an answer", call).await.unwrap().is_ok());
-    assert!(soon("an answer", answered).await.unwrap().is_ok());
+    assert!(soon("an answer", completed).await.unwrap().is_ok());
     assert!(matches!(soon("a refusal", refused).await, Ok(Err(LinkError::Refused(PEER, _)))));
     peers.disconnect(PEER);
     assert!(matches!(soon("a failure", lost).await, Ok(Err(LinkError::Broken(PEER)))));
@@ -382,11 +382,11 @@ async fn a_peer_that_moved_is_found_at_its_new_address() {
 }
 
 #[tokio::test]
-async fn a_node_is_told_that_its_directory_is_retired() {
+async fn a_node_is_notified_that_its_directory_is_retired() {
     let (address, _) = Puppet::listen(Manner::Refusing).await;
     let (peers, events) = peers();
-    let (tell, mut told) = unbounded_channel();
-    *events.retired.lock() = Some(tell);
+    let (sender, mut received) = unbounded_channel();
+    *events.retired.lock() = Some(sender);
     peers.connect(PEER, &both_ports(&address));
-    assert_eq!(soon("a word", told.recv()).await, Some((PEER, "node 1 was removed".into())));
+    assert_eq!(soon("a word", received.recv()).await, Some((PEER, "node 1 was removed".into())));
 }

@@ -29,15 +29,15 @@ impl HeartbeatQueue {
         Self { timeout, sent: HashMap::new() }
     }
 
-    /// Returns the groups that send a heartbeat now. `unanswered` are all groups that still lack the response
+    /// Returns the groups that send a heartbeat now. `unacknowledged` are all groups that still lack the response
     /// of a returned follower; a group that is not among them has its response, and is forgotten.
-    pub(crate) fn next(&mut self, unanswered: &[GroupId], now: Instant) -> Vec<GroupId> {
+    pub(crate) fn next(&mut self, unacknowledged: &[GroupId], now: Instant) -> Vec<GroupId> {
         let sent = std::mem::take(&mut self.sent);
-        self.sent = unanswered.iter().filter_map(|group| Some((*group, *sent.get(group)?))).collect();
+        self.sent = unacknowledged.iter().filter_map(|group| Some((*group, *sent.get(group)?))).collect();
         let is_patient = |sent: &Instant| now.duration_since(*sent) < self.timeout;
         let in_flight = self.sent.values().filter(|sent| is_patient(sent)).count();
         let mut due: Vec<(Option<Instant>, GroupId)> =
-            unanswered.iter().map(|group| (self.sent.get(group).copied(), *group)).collect();
+            unacknowledged.iter().map(|group| (self.sent.get(group).copied(), *group)).collect();
         due.retain(|(sent, _)| !sent.as_ref().is_some_and(is_patient));
         due.sort_unstable();
         due.truncate(BATCH_LIMIT.saturating_sub(in_flight));
@@ -54,7 +54,7 @@ mod tests {
     const MOMENT: Duration = Duration::from_millis(1);
 
     #[test]
-    fn a_group_sends_one_at_once_and_another_after_a_while_without_an_answer() {
+    fn a_group_sends_one_at_once_and_another_after_a_while_without_a_response() {
         let (mut queue, start) = (HeartbeatQueue::new(TIMEOUT), Instant::now());
         assert_eq!(queue.next(&[7], start), [7]);
         assert!(queue.next(&[7], start + TIMEOUT.saturating_sub(MOMENT)).is_empty());
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_that_was_answered_meanwhile_sends_one_at_once_the_next_time() {
+    fn a_group_that_got_a_response_meanwhile_sends_one_at_once_the_next_time() {
         let (mut queue, start) = (HeartbeatQueue::new(TIMEOUT), Instant::now());
         assert_eq!(queue.next(&[7], start), [7]);
         assert!(queue.next(&[], start).is_empty());
@@ -70,17 +70,17 @@ mod tests {
     }
 
     #[test]
-    fn of_thousands_some_send_at_a_time_and_nobody_is_passed_over() {
+    fn of_thousands_some_send_at_a_time_and_none_is_passed_over() {
         let (mut queue, start) = (HeartbeatQueue::new(TIMEOUT), Instant::now());
-        let unanswered: Vec<GroupId> = (0..1000).collect();
+        let unacknowledged: Vec<GroupId> = (0..1000).collect();
         let mut have_sent: Vec<GroupId> = Vec::new();
         for round in 0..4 {
             let now = start + TIMEOUT * round;
-            have_sent.extend(queue.next(&unanswered, now));
-            assert!(queue.next(&unanswered, now).is_empty(), "nobody has answered");
+            have_sent.extend(queue.next(&unacknowledged, now));
+            assert!(queue.next(&unacknowledged, now).is_empty(), "nobody has answered");
         }
-        have_sent.truncate(unanswered.len());
+        have_sent.truncate(unacknowledged.len());
         have_sent.sort_unstable();
-        assert_eq!(have_sent, unanswered);
+        assert_eq!(have_sent, unacknowledged);
     }
 }

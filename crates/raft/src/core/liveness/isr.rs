@@ -101,11 +101,11 @@ impl IsrRecords {
                 *caught_up = now;
             }
             let is_in_sync = reachable_since(broker).is_some_and(|back| {
-                let answers = match follower.acked {
+                let is_responsive = match follower.acked {
                     Some(sent) => sent >= back,
                     None => led_for <= self.grace && back <= record.led_before,
                 };
-                answers && back <= *caught_up
+                is_responsive && back <= *caught_up
             });
             if is_in_sync && now.duration_since(*caught_up) <= self.lag_max {
                 isr.push(broker);
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_that_is_back_is_in_sync_once_it_has_answered_again() {
+    fn a_follower_that_is_back_is_in_sync_once_it_has_responded_again() {
         let (mut leader, start) = (Leader::new(), Instant::now());
         assert_eq!(leader.look(100, [100, 100], start), [1, 2, 3]);
         (leader.reachable, leader.acked) = (Some(2 * MOMENT), Some(3 * MOMENT));
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_that_leaves_a_new_leader_without_an_answer_is_soon_out() {
+    fn a_follower_that_does_not_respond_to_a_new_leader_is_soon_out() {
         let (mut leader, start) = (Leader::new(), Instant::now());
         leader.acked = None;
         assert_eq!(leader.look(100, [0, 100], start), [1, 2, 3]);
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_leader_gives_no_grace_to_who_came_back_while_nobody_led() {
+    fn a_new_leader_gives_no_grace_to_a_follower_that_came_back_while_there_was_no_leader() {
         let (mut leader, lost) = (Leader::new(), Instant::now());
         let start = lost + GRACE;
         leader.acked = None;

@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn while_nobody_comes_or_goes_every_group_is_due_once_in_eight_heartbeats() {
+    fn while_no_peer_comes_or_goes_every_group_is_due_once_in_eight_heartbeats() {
         let mut schedule = schedule();
         let mut times_due = [0; 20];
         for _ in 0..PARTS {
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn when_a_peer_comes_all_groups_are_due_until_it_had_time_to_answer() {
+    fn when_a_peer_comes_all_groups_are_due_until_it_had_time_to_respond() {
         let mut schedule = schedule();
         assert_eq!(schedule.next(vec![LONG, Some(Duration::ZERO)]), Due::All);
         assert_eq!(schedule.next(vec![LONG, Some(SETTLED / 2)]), Due::All);

@@ -35,7 +35,7 @@ fn a_leader_that_shall_leave_hands_over_first_and_to_the_preferred_one() {
 }
 
 #[test]
-fn when_nobody_stays_the_newcomers_vote_beside_the_others_before_one_of_them_leads() {
+fn when_no_voter_stays_the_newcomers_vote_beside_the_others_before_one_of_them_leads() {
     assert_eq!(step_of(1, &members(&[1], &[2]), &[2], &[]), Step::ChangeVoters(ids(&[1, 2])));
     assert_eq!(step_of(1, &members(&[1, 2], &[]), &[2], &[]), Step::HandOver(vec![id(2)]));
     assert_eq!(step_of(2, &members(&[1, 2], &[]), &[2], &[]), Step::ChangeVoters(ids(&[2])));
@@ -71,7 +71,7 @@ fn a_dead_voter_that_stays_does_not_hold_up_the_change_as_long_as_enough_others_
 }
 
 #[test]
-fn no_change_leaves_fewer_in_sync_than_asked_for() {
+fn no_change_leaves_fewer_in_sync_than_required() {
     let voters = [id(1), id(2), id(4)];
     let goal = Goal { voters: &voters, learners: &BTreeSet::new(), min_in_sync: 3 };
     let step = next_step(id(1), &members(&[1, 2, 3], &[4]), &goal, |r| r != id(2));

@@ -137,7 +137,7 @@ impl Liveness {
                 (false, contact) => warn!(peer = change.peer, ?contact, "lost contact with a node"),
             }
             if let Some(link) = peers.link(change.peer, Class::Control) {
-                link.answers_calls(change.reachable);
+                link.set_responsive(change.reachable);
             }
         }
         if !changes.is_empty() {
@@ -149,10 +149,10 @@ impl Liveness {
     fn route_calls(&self, peers: &Peers, changed: impl IntoIterator<Item = i32>) {
         for peer in changed {
             if let Some(link) = peers.link(peer, Class::Bulk) {
-                link.answers_calls(self.can_replicate(self.me(), peer));
+                link.set_responsive(self.can_replicate(self.me(), peer));
             }
         }
-        self.tell();
+        self.notify_changed();
     }
 
     fn gossip_to_all(&self, peers: &Peers, even_if_nothing_new: bool) {
@@ -164,23 +164,23 @@ impl Liveness {
             if self.inner.progress.loses_responses(peer) {
                 continue;
             }
-            let told = self.inner.contacts.lock().tell(peer, version, Instant::now());
-            if told < version || is_news || even_if_nothing_new {
-                link.notify(METADATA_GROUP, Body::Gossip(self.gossip_to(peer, told, &heard)));
+            let sent_version = self.inner.contacts.lock().note_sent(peer, version, Instant::now());
+            if sent_version < version || is_news || even_if_nothing_new {
+                link.notify(METADATA_GROUP, Body::Gossip(self.gossip_to(peer, sent_version, &heard)));
             }
         }
     }
 
-    fn gossip_to(&self, peer: i32, told: u64, heard: &[i32]) -> Gossip {
+    fn gossip_to(&self, peer: i32, sent_version: u64, heard: &[i32]) -> Gossip {
         let claims = self.inner.claims.read();
         let mut contacts = self.inner.contacts.lock();
         let unheard = contacts.unheard_by(peer, heard, |of| claims.version_of(of));
         Gossip {
-            leaderships: claims.news_since(told),
+            leaderships: claims.news_since(sent_version),
             hears: heard.iter().map(|peer| *peer as u32).collect(),
             // Never 0, which stands for an older build.
             sent_at: self.inner.began.elapsed().as_millis() as u64 + 1,
-            acked_sent_at: contacts.answer_to(peer),
+            acked_sent_at: contacts.last_sent_at(peer),
             hearsay: unheard.into_iter().map(|of| claims.hearsay(of)).collect(),
             room: room_to_wire(self.room(self.inner.me)).into(),
             condition: self.inner.progress.report_of(self.inner.me),
@@ -203,7 +203,7 @@ impl Liveness {
     ) {
         let Some(groups) = self.groups() else { return };
         self.note_contacts(&groups, quiesced);
-        let (mut unanswered, mut left) = (Vec::new(), 0);
+        let (mut unacknowledged, mut left) = (Vec::new(), 0);
         for group in groups.awake(is_due) {
             if groups.note_if_quiesced(&group) {
                 quiesced.add(group.id());
@@ -211,7 +211,7 @@ impl Liveness {
             }
             let look = self.update_isr(&group);
             left += usize::from(look.has_stepped_down);
-            unanswered.extend(look.needs_heartbeat.then(|| group.id()));
+            unacknowledged.extend(look.needs_heartbeat.then(|| group.id()));
         }
         left += self.update_quiesced_isrs(&groups, quiesced);
         if left > 0 {
@@ -220,7 +220,7 @@ impl Liveness {
                 "this node leads these groups and hears no majority of their replicas, cannot commit, or could not transfer leadership: stepping down"
             );
         }
-        for group in heartbeats.next(&unanswered, Instant::now()) {
+        for group in heartbeats.next(&unacknowledged, Instant::now()) {
             if let Some(group) = groups.get(group) {
                 group.heartbeat();
             }
@@ -281,13 +281,14 @@ impl Liveness {
         // A new leader gives the other voters an election timeout to be heard.
         let is_cut_off =
             group.is_abandoned(term) || (!is_heard && group.led_for() > self.inner.timing.election);
-        let must_ask =
+        let must_probe =
             !is_cut_off && group.leads().is_none() && !self.is_followed_again(group, &replication, now);
         let in_reach = || replication.followers.iter().filter(|f| is_in_reach(f.node));
         let has_returned = |f: &Progress| f.acked < reachable_since(f.node.broker());
-        let needs_heartbeat =
-            must_ask || replication.followers.iter().any(has_returned) || group.needs_heartbeat(is_in_reach);
-        if must_ask {
+        let needs_heartbeat = must_probe
+            || replication.followers.iter().any(has_returned)
+            || group.needs_heartbeat(is_in_reach);
+        if must_probe {
             return IsrCheck { has_stepped_down: false, needs_heartbeat, may_change: true };
         }
         if is_cut_off {
@@ -323,7 +324,8 @@ impl Liveness {
         let back =
             |follower: &Progress| self.inner.contacts.lock().reachable_since(follower.node.broker(), now);
         let last_back = voters().filter_map(back).max();
-        let has_answered = |follower: &Progress| last_back.is_some() && follower.acked >= last_back;
-        group.is_majority(|voter| voter == group.me() || voters().any(|f| f.node == voter && has_answered(f)))
+        let has_responded = |follower: &Progress| last_back.is_some() && follower.acked >= last_back;
+        group
+            .is_majority(|voter| voter == group.me() || voters().any(|f| f.node == voter && has_responded(f)))
     }
 }

@@ -324,10 +324,10 @@ impl Liveness {
 
     fn wake(&self) {
         self.inner.wake.notify_one();
-        self.tell();
+        self.notify_changed();
     }
 
-    fn tell(&self) {
+    fn notify_changed(&self) {
         self.inner.generation.fetch_add(1, Ordering::Release);
         self.inner.changed.notify_waiters();
     }
@@ -395,14 +395,14 @@ impl PeerEvents for Liveness {
             let of = broker as i32;
             if of != self.inner.me && !self.is_reachable(of) {
                 self.merge(of, true, leaderships);
-                self.tell();
+                self.notify_changed();
             }
         }
         if hears_others {
             // If the peer no longer hears a leader, a majority may have lost that leader.
             self.wake();
         } else if is_news || new_room {
-            self.tell();
+            self.notify_changed();
         }
     }
 

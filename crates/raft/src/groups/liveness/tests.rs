@@ -40,11 +40,11 @@ async fn chance_follows_from_the_seed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_that_hears_this_node_again_is_told_all_its_claims() {
+async fn a_peer_that_hears_this_node_again_is_sent_all_its_claims() {
     let liveness = liveness(1);
     let known_after = |hears: Vec<u32>| {
         liveness.gossip(PEER, Gossip { hears, ..Gossip::default() });
-        liveness.inner.contacts.lock().tell(PEER, 7, Instant::now())
+        liveness.inner.contacts.lock().note_sent(PEER, 7, Instant::now())
     };
     assert_eq!([vec![1], vec![1, 3], vec![3], vec![1, 3], vec![1, 3]].map(known_after), [0, 7, 7, 0, 7]);
 }

@@ -115,9 +115,9 @@ mod tests {
     async fn next(
         commit_notifications: &mut CommitNotifications<Messages>,
     ) -> Option<(usize, u64, Duration)> {
-        let asked = Instant::now();
+        let started = Instant::now();
         let message = commit_notifications.next().await?;
-        Some((message.entries.len(), message.leader_commit?.index, asked.elapsed()))
+        Some((message.entries.len(), message.leader_commit?.index, started.elapsed()))
     }
 
     #[tokio::test(start_paused = true)]

@@ -113,15 +113,15 @@ impl Network {
     }
 
     async fn request(&self, class: Class, body: Body, option: &RPCOption) -> Result<Body, RpcError> {
-        let answer = self.link(class)?.request(self.of.group, self.target.raw(), body, None);
-        match tokio::time::timeout(option.hard_ttl(), answer).await {
+        let response = self.link(class)?.request(self.of.group, self.target.raw(), body, None);
+        match tokio::time::timeout(option.hard_ttl(), response).await {
             Ok(Ok(Ok(body))) => Ok(body),
             Ok(Ok(Err(e))) => Err(unreachable_peer(&e)),
             Ok(Err(_)) | Err(_) => Err(unreachable_peer(&LinkError::Broken(self.target.broker()))),
         }
     }
 
-    async fn ask_vote(
+    async fn request_vote(
         &self,
         rpc: VoteRequest<TypeConfig>,
         pre_vote: bool,
@@ -213,7 +213,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.ask_vote(rpc, false, &option).await
+        self.request_vote(rpc, false, &option).await
     }
 
     async fn pre_vote(
@@ -221,7 +221,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.ask_vote(rpc, true, &option).await
+        self.request_vote(rpc, true, &option).await
     }
 
     async fn full_snapshot(
@@ -236,12 +236,12 @@ impl RaftNetworkV2<TypeConfig> for Network {
         let message = wire::Snapshot { vote: Some(vote_to_wire(&vote)), ..message };
         self.of.admit(self.target, message.encoded_len()).await;
         self.of.count_sent(&self.link(self.appends)?, self.target, message.encoded_len());
-        let answer = self.request(self.appends, Body::Snapshot(message), &option);
-        let answer = tokio::select! {
-            answer = answer => answer.map_err(StreamingError::from)?,
+        let response = self.request(self.appends, Body::Snapshot(message), &option);
+        let response = tokio::select! {
+            response = response => response.map_err(StreamingError::from)?,
             closed = cancel => return Err(StreamingError::Closed(closed)),
         };
-        match answer {
+        match response {
             Body::SnapshotReply(reply) => {
                 let vote =
                     vote_from_wire(reply.vote).map_err(|e| StreamingError::Network(NetworkError::new(&e)))?;
@@ -293,8 +293,8 @@ struct InFlight {
     /// Whether entries were held back: the peer's disk is full.
     held_back: bool,
     /// Whether the message had placeholders, and only asks whether the peer has the last of them.
-    only_asks: bool,
-    answer: oneshot::Receiver<Result<Body, LinkError>>,
+    is_probe: bool,
+    response: oneshot::Receiver<Result<Body, LinkError>>,
 }
 
 impl<S> Unpin for Pipeline<S> {}
@@ -328,7 +328,7 @@ fn send(
     Box::pin(async move {
         let (Factory { group, liveness, .. }, to, link) =
             (&destination.of, destination.to, &destination.link);
-        let only_asks = placeholders::take_out(&mut rpc);
+        let is_probe = placeholders::take_out(&mut rpc);
         let peer = RaftNodeId::from_raw(to).broker();
         let held_back = wait_for_disk_space(&mut rpc.entries, peer, &**liveness).await;
         let prev = rpc.prev_log_id;
@@ -340,8 +340,8 @@ fn send(
         if !message.entries.is_empty() {
             destination.of.count_sent(link, RaftNodeId::from_raw(to), size);
         }
-        let answer = link.request(*group, to, Body::Append(message), budget);
-        InFlight { prev, last, held_back, only_asks, answer }
+        let response = link.request(*group, to, Body::Append(message), budget);
+        InFlight { prev, last, held_back, is_probe, response }
     })
 }
 
@@ -358,17 +358,17 @@ impl<S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Stream for Pipe
             let done = this.input.is_none() && this.admitting.is_none();
             return if done { Poll::Ready(None) } else { Poll::Pending };
         };
-        let Poll::Ready(answer) = front.answer.poll_unpin(cx) else { return Poll::Pending };
-        let Some(InFlight { prev, last, held_back, only_asks, .. }) = this.in_flight.pop_front() else {
+        let Poll::Ready(response) = front.response.poll_unpin(cx) else { return Poll::Pending };
+        let Some(InFlight { prev, last, held_back, is_probe, .. }) = this.in_flight.pop_front() else {
             return Poll::Ready(None);
         };
-        let result = match answer {
+        let result = match response {
             // Nothing precedes the start of a log, so nothing can conflict there.
             Ok(Ok(body)) => append_reply(body)
                 .and_then(|reply| match reply {
                     AppendEntriesResponse::Conflict if prev.is_none() => Err(unexpected()),
                     // This says nothing of the entry that openraft has asked for, so it has to ask again.
-                    AppendEntriesResponse::Conflict if only_asks => {
+                    AppendEntriesResponse::Conflict if is_probe => {
                         this.destination.of.placeholders.note_behind();
                         Err(malformed(&io::Error::other("the follower lacks older entries")))
                     }

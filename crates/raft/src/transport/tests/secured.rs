@@ -44,17 +44,17 @@ impl Puppet {
 
 /// The reason why no link to the address comes up.
 async fn refusal(dialer: Dialer, address: &str) -> String {
-    let (link, mut told) = link_by(dialer, address);
+    let (link, mut events) = link_by(dialer, address);
     let refused = soon("a refusal", async {
         loop {
-            if let Some(answer) = link.wrong_answer() {
-                return answer;
+            if let Some(response) = link.wrong_response() {
+                return response;
             }
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     });
     let refused = refused.await;
-    assert!(told.try_recv().is_err(), "it was never up");
+    assert!(events.try_recv().is_err(), "it was never up");
     refused
 }
 
@@ -63,16 +63,16 @@ async fn two_nodes_talk_over_tls() {
     let (ours, folder) = (Authority::default(), Folder::default());
     let (address, mut opened) = Puppet::listen_over(&tls(&folder.peer("server", &ours, HERE))).await;
     let client = tls(&folder.peer("client", &ours, &["node1"]));
-    let (link, mut told) = link_by(dialer(&client), &address);
-    is_up(&mut told).await;
+    let (link, mut events) = link_by(dialer(&client), &address);
+    is_up(&mut events).await;
     let mut theirs = opened.recv().await.unwrap();
     assert!(theirs.shown.is_some_and(|certificate| certificate.is_for("node1")));
 
-    let answer = link.request(0, 0, question(), None);
-    let asked = soon("a request", theirs.requests.message()).await.unwrap().unwrap();
-    assert_eq!(asked.envelopes[0].body, Some(question()), "a MiB comes as it was sent");
-    theirs.answers.send(Ok(asked)).unwrap();
-    assert_eq!(soon("an answer", answer).await.unwrap().unwrap(), question());
+    let response = link.request(0, 0, question(), None);
+    let request = soon("a request", theirs.requests.message()).await.unwrap().unwrap();
+    assert_eq!(request.envelopes[0].body, Some(question()), "a MiB comes as it was sent");
+    theirs.responses.send(Ok(request)).unwrap();
+    assert_eq!(soon("an answer", response).await.unwrap().unwrap(), question());
 }
 
 #[tokio::test]
@@ -110,16 +110,16 @@ async fn a_node_that_needs_no_tls_yet_talks_to_one_without_it_either_way() {
     let switching = lenient(&folder.peer("node", &ours, HERE));
     let (with_tls, mut from_older) = Puppet::listen_over(&switching).await;
     let (without, mut from_switching) = Puppet::listen(Manner::Mute).await;
-    let (_older, mut told) = link_to(&with_tls);
-    is_up(&mut told).await;
+    let (_older, mut events) = link_to(&with_tls);
+    is_up(&mut events).await;
     let older_side = from_older.recv().await.unwrap();
     assert!(older_side.shown.is_none());
-    let (_switching, mut told) = link_by(dialer(&switching), &without);
-    is_up(&mut told).await;
+    let (_switching, mut events) = link_by(dialer(&switching), &without);
+    is_up(&mut events).await;
     assert!(from_switching.recv().await.unwrap().shown.is_none());
 
-    let (_both, mut told) = link_by(dialer(&switching), &with_tls);
-    is_up(&mut told).await;
+    let (_both, mut events) = link_by(dialer(&switching), &with_tls);
+    is_up(&mut events).await;
     assert!(from_older.recv().await.unwrap().shown.is_some(), "TLS as soon as both speak it");
 }
 
@@ -137,16 +137,16 @@ async fn a_certificate_that_was_renewed_under_a_link_is_shown_by_the_next_one() 
     let (ours, folder) = (Authority::default(), Folder::default());
     let (address, mut opened) = Puppet::listen_over(&tls(&folder.peer("server", &ours, HERE))).await;
     let client = tls(&folder.peer("client", &ours, &["old"]));
-    let (link, mut told) = link_by(dialer(&client), &address);
-    is_up(&mut told).await;
+    let (link, mut events) = link_by(dialer(&client), &address);
+    is_up(&mut events).await;
     let mut theirs = opened.recv().await.unwrap();
     assert!(theirs.shown.as_ref().is_some_and(|certificate| certificate.is_for("old")));
     folder.peer("client", &ours, &["new"]);
-    let _unanswered = link.request(0, 0, question(), None);
+    let _pending = link.request(0, 0, question(), None);
     soon("a request", theirs.requests.message()).await.unwrap().unwrap();
     // Certificate files are checked once a second. Until then the link comes back with the old certificate.
     while theirs.shown.is_none_or(|certificate| !certificate.is_for("new")) {
-        drop((theirs.requests, theirs.answers));
+        drop((theirs.requests, theirs.responses));
         theirs = soon("another stream", opened.recv()).await.unwrap();
     }
 }
@@ -160,8 +160,8 @@ async fn unauthenticated_peers_that_say_nothing_keep_no_node_waiting() {
     for _ in 0..200 {
         silent.push(TcpStream::connect(&address).await.unwrap());
     }
-    let (_link, mut told) = link_by(dialer(&node), &address);
-    is_up(&mut told).await;
+    let (_link, mut events) = link_by(dialer(&node), &address);
+    is_up(&mut events).await;
     let oldest = &mut silent[0];
     assert_eq!(soon("its end", oldest.read(&mut [0])).await.unwrap(), 0, "it gave way");
 }

@@ -132,15 +132,15 @@ async fn a_directory_that_is_retired_while_it_talks_is_cut_off_at_its_next_sign_
 #[tokio::test]
 async fn a_fresh_node_introduces_itself_to_its_peers_and_a_member_to_everybody() {
     let fresh = serve_alone(service(false)).await;
-    let asker = |id| InitialVoter { id, directory_id: Uuid::nil() };
-    let answer = hello::query(&Dialer::default(), &fresh, asker(PEER)).await.unwrap();
-    assert_eq!((answer.node_id, answer.directory_id, answer.cluster), (ME, MY_DIRECTORY, None));
-    assert_eq!(answer.levels, VersionRange { oldest: 1, newest: 3 });
-    let refused = hello::query(&Dialer::default(), &fresh, asker(3)).await.unwrap_err();
+    let caller = |id| InitialVoter { id, directory_id: Uuid::nil() };
+    let response = hello::query(&Dialer::default(), &fresh, caller(PEER)).await.unwrap();
+    assert_eq!((response.node_id, response.directory_id, response.cluster), (ME, MY_DIRECTORY, None));
+    assert_eq!(response.levels, VersionRange { oldest: 1, newest: 3 });
+    let refused = hello::query(&Dialer::default(), &fresh, caller(3)).await.unwrap_err();
     assert!(matches!(&refused, HelloError::NoResponse(e) if e.contains("does not name node 3")), "{refused}");
 
     let member = serve_alone(service(true)).await;
-    let cluster = hello::query(&Dialer::default(), &member, asker(3)).await.unwrap().cluster.unwrap();
+    let cluster = hello::query(&Dialer::default(), &member, caller(3)).await.unwrap().cluster.unwrap();
     assert_eq!((cluster.formed, cluster.founding_level), (true, 2));
     assert_eq!(cluster.founders, [InitialVoter { id: ME, directory_id: MY_DIRECTORY }]);
 }
@@ -156,8 +156,8 @@ async fn builds_of_different_protocols_do_not_say_hello() {
         Err(HelloError::NoResponse(_))
     ));
 
-    let asks = HelloRequest { node_id: 2, ..HelloRequest::default() };
-    let refused = service(true).hello(Request::new(asks)).await.unwrap_err();
+    let request = HelloRequest { node_id: 2, ..HelloRequest::default() };
+    let refused = service(true).hello(Request::new(request)).await.unwrap_err();
     assert_eq!(refused.code(), Code::FailedPrecondition);
     let joins = JoinRequest { protocol: PROTOCOLS.oldest - 1, ..JoinRequest::default() };
     let reply = service(true).join(Request::new(joins)).await.unwrap().into_inner();

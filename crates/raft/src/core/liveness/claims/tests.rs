@@ -41,7 +41,7 @@ fn a_peer_leads_what_it_claims() {
 }
 
 #[test]
-fn a_later_gossip_of_a_session_tells_only_what_changed() {
+fn a_later_gossip_of_a_session_carries_only_what_changed() {
     let claims = after([(A, true, says(4, &[1, 2])), (A, false, nothing())]);
     assert_eq!(leader(&claims), Some((A, 4)));
     let claims = after([(A, true, says(4, &[1, 2])), (A, false, says(4, &[2]))]);
@@ -121,7 +121,7 @@ fn a_renounced_claim_is_news_but_leads_nothing() {
 }
 
 #[test]
-fn only_its_own_claim_is_this_nodes_to_tell_renounce_or_forget() {
+fn a_node_announces_renounces_or_forgets_only_its_own_claim() {
     let mut claims = after([(A, true, says(4, &[2]))]);
     assert_eq!(claims.news_since(0), nothing());
     assert!(!claims.renounce(GROUP, 4));
@@ -143,7 +143,7 @@ fn what_a_peer_leads_can_be_passed_on() {
 }
 
 #[test]
-fn nothing_is_told_of_a_group_that_has_left() {
+fn nothing_is_announced_of_a_group_that_has_left() {
     let mut claims = Claims::new(ME);
     claims.claim(GROUP, 4, vec![1, 2], Vec::new());
     claims.forget(GROUP);
@@ -163,15 +163,15 @@ fn history() -> impl Strategy<Value = Vec<(i32, bool, Vec<wire::Leadership>)>> {
 /// The claims that the peer has sent in its current session, oldest first.
 fn session_of(peer: i32, history: &[(i32, bool, Vec<wire::Leadership>)]) -> Vec<Leadership> {
     let mut session = Vec::new();
-    for (_, first, told) in history.iter().filter(|(from, ..)| *from == peer) {
+    for (_, first, announced) in history.iter().filter(|(from, ..)| *from == peer) {
         if *first {
             session.clear();
         }
-        session.extend(told.iter().map(|told| Leadership {
+        session.extend(announced.iter().map(|announced| Leadership {
             read_isr: Vec::new(),
             leader: peer,
-            term: told.term,
-            isr: told.isr.iter().map(|b| *b as i32).collect(),
+            term: announced.term,
+            isr: announced.isr.iter().map(|b| *b as i32).collect(),
         }));
     }
     session
@@ -179,13 +179,13 @@ fn session_of(peer: i32, history: &[(i32, bool, Vec<wire::Leadership>)]) -> Vec<
 
 proptest! {
     #[test]
-    fn what_is_known_of_a_peer_was_told_in_its_current_session_and_not_renounced_since(history in history()) {
+    fn what_is_known_of_a_peer_was_announced_in_its_current_session_and_not_renounced_since(history in history()) {
         let claims = after(history.clone());
         if let Some(known) = claims.leadership(GROUP) {
             let session = session_of(known.leader, &history);
-            let told = session.iter().rposition(|said| said == known);
-            prop_assert!(told.is_some(), "{known:?} is of an earlier session");
-            let since = &session[told.unwrap()..];
+            let position = session.iter().rposition(|said| said == known);
+            prop_assert!(position.is_some(), "{known:?} is of an earlier session");
+            let since = &session[position.unwrap()..];
             prop_assert!(!since.iter().any(|said| said.isr.is_empty() && said.term >= known.term));
         }
     }
@@ -193,7 +193,7 @@ proptest! {
     #[test]
     fn the_highest_term_is_known_while_its_leader_stands_by_it(history in history()) {
         let claims = after(history.clone());
-        let highest = history.iter().flat_map(|(_, _, told)| told).map(|l| l.term).max().unwrap();
+        let highest = history.iter().flat_map(|(_, _, announced)| announced).map(|l| l.term).max().unwrap();
         let session = session_of((highest % 3) as i32 + 10, &history);
         let stands_by = session.iter().rfind(|said| said.term == highest).filter(|said| !said.isr.is_empty());
         match stands_by {
@@ -204,25 +204,25 @@ proptest! {
 
     /// Each step claims a group, in a new term or with another ISR, or renounces it. Some steps then send the news to the peer.
     #[test]
-    fn a_peer_that_is_told_only_the_news_knows_all_claims(
+    fn a_peer_that_is_sent_only_the_changes_knows_all_claims(
         steps in prop::collection::vec((0..3u64, any::<bool>(), prop::bool::weighted(0.3), any::<bool>()), 0..40),
     ) {
         let (mut ours, mut theirs) = (Claims::new(ME), Claims::new(A));
         theirs.merge(ME, true, ours.news_since(0));
-        let mut told = ours.version();
-        for (step, (group, alone, renounce, tell)) in (0..).zip(steps) {
+        let mut sent_version = ours.version();
+        for (step, (group, alone, renounce, announce)) in (0..).zip(steps) {
             let term = step / 4;
             if renounce {
                 ours.renounce(group, term);
             } else {
                 ours.claim(group, term, if alone { vec![ME] } else { vec![ME, A] }, Vec::new());
             }
-            if tell {
-                theirs.merge(ME, false, ours.news_since(told));
-                told = ours.version();
+            if announce {
+                theirs.merge(ME, false, ours.news_since(sent_version));
+                sent_version = ours.version();
             }
         }
-        theirs.merge(ME, false, ours.news_since(told));
+        theirs.merge(ME, false, ours.news_since(sent_version));
         for group in 0..3 {
             prop_assert_eq!(theirs.leadership(group), ours.leadership(group));
         }

@@ -62,7 +62,7 @@ struct PeerContact {
     /// When the peer's last gossip arrived; `None` if the peer has never been heard.
     at: Option<Instant>,
     /// When this node sent the newest gossip that the peer has confirmed, or when the peer's session began.
-    answered: Instant,
+    confirmed_at: Instant,
     contact: Contact,
     /// When the contact was last found broken.
     broke: Instant,
@@ -72,13 +72,13 @@ struct PeerContact {
     /// Whether the peer's next gossip is the first of a session.
     fresh_session: bool,
     /// The version of this node's claims that the peer was last sent; 0 if it was sent none on this stream.
-    told: u64,
+    sent_version: u64,
     /// The brokers that the peer hears, as its last gossip said.
     hears: Vec<i32>,
     /// When the peer sent its last gossip, by its own clock.
     sent_at: u64,
     /// For each other broker, the version of its claims that this peer was last sent as relayed claims.
-    told_of: HashMap<i32, u64>,
+    relayed_versions: HashMap<i32, u64>,
     /// How often [`Contacts::changes`] has reported the peer: odd while the peer is reachable.
     reachability_changes: u64,
 }
@@ -87,15 +87,15 @@ impl PeerContact {
     fn never(now: Instant) -> Self {
         Self {
             at: None,
-            answered: now,
+            confirmed_at: now,
             contact: Contact::Good,
             broke: now,
             reachable_since: now,
             fresh_session: true,
-            told: 0,
+            sent_version: 0,
             hears: Vec::new(),
             sent_at: 0,
-            told_of: HashMap::new(),
+            relayed_versions: HashMap::new(),
             reachability_changes: 0,
         }
     }
@@ -117,8 +117,8 @@ impl Contacts {
 
     /// When the contact with the peer was lost, or will be if nothing more is heard of it.
     fn lost_at(&self, heard: &PeerContact) -> Instant {
-        let silent = heard.at.map_or(heard.answered, |at| at + self.election);
-        let deaf = heard.answered + self.election + self.round_trip;
+        let silent = heard.at.map_or(heard.confirmed_at, |at| at + self.election);
+        let deaf = heard.confirmed_at + self.election + self.round_trip;
         let broke = if heard.contact == Contact::Good { deaf } else { heard.broke };
         silent.min(deaf).min(broke)
     }
@@ -174,7 +174,7 @@ impl Contacts {
     pub(crate) fn discount_pause(&mut self, standstill: Duration) {
         for heard in self.peers.values_mut() {
             heard.at = heard.at.map(|at| at + standstill);
-            heard.answered += standstill;
+            heard.confirmed_at += standstill;
         }
     }
 
@@ -195,8 +195,8 @@ impl Contacts {
             LinkState::Up => {
                 heard.reachable_since = now;
                 // What was sent on an earlier stream may not have arrived.
-                heard.told = 0;
-                heard.told_of.clear();
+                heard.sent_version = 0;
+                heard.relayed_versions.clear();
             }
             LinkState::Broken => heard.breaks(Contact::Broken, now),
             LinkState::Refused => heard.breaks(Contact::Refused, now),
@@ -224,8 +224,8 @@ impl Contacts {
             heard.reachable_since = now;
         }
         // Nothing can have reached the peer before its session began.
-        let answered = if first_of_session { Some(now) } else { acked_sent_at };
-        heard.answered = answered.map_or(heard.answered, |at| at.max(heard.answered));
+        let confirmed_at = if first_of_session { Some(now) } else { acked_sent_at };
+        heard.confirmed_at = confirmed_at.map_or(heard.confirmed_at, |at| at.max(heard.confirmed_at));
         heard.at = Some(now);
         heard.contact = Contact::Good;
         heard.hears = hears;
@@ -240,7 +240,7 @@ impl Contacts {
 
     /// When the peer sent its last gossip of this session, by its own clock; 0 if there was none. This node's gossip
     /// returns the value as a confirmation.
-    pub(crate) fn answer_to(&self, peer: i32) -> u64 {
+    pub(crate) fn last_sent_at(&self, peer: i32) -> u64 {
         self.peers.get(&peer).filter(|heard| !heard.fresh_session).map_or(0, |heard| heard.sent_at)
     }
 
@@ -255,24 +255,24 @@ impl Contacts {
     /// Returns the peers whose claims `to` is to be sent as relayed claims. This node hears them and `to`
     /// does not, and `version_of` has changed since `to` was last sent.
     pub(crate) fn unheard_by(&mut self, to: i32, heard: &[i32], version_of: impl Fn(i32) -> u64) -> Vec<i32> {
-        let Some(told) = self.peers.get_mut(&to).filter(|h| h.at.is_some()) else { return Vec::new() };
-        let unheard = heard.iter().copied().filter(|peer| *peer != to && !told.hears.contains(peer));
+        let Some(receiver) = self.peers.get_mut(&to).filter(|h| h.at.is_some()) else { return Vec::new() };
+        let unheard = heard.iter().copied().filter(|peer| *peer != to && !receiver.hears.contains(peer));
         let unheard: Vec<i32> = unheard.collect();
-        told.told_of.retain(|peer, _| unheard.contains(peer));
+        receiver.relayed_versions.retain(|peer, _| unheard.contains(peer));
         unheard
             .into_iter()
-            .filter(|p| told.told_of.insert(*p, version_of(*p)) != Some(version_of(*p)))
+            .filter(|p| receiver.relayed_versions.insert(*p, version_of(*p)) != Some(version_of(*p)))
             .collect()
     }
 
     /// Notes that the peer is about to be sent this node's claims up to `version`. Returns the version that it was sent before.
-    pub(crate) fn tell(&mut self, peer: i32, version: u64, now: Instant) -> u64 {
-        std::mem::replace(&mut self.of(peer, now).told, version)
+    pub(crate) fn note_sent(&mut self, peer: i32, version: u64, now: Instant) -> u64 {
+        std::mem::replace(&mut self.of(peer, now).sent_version, version)
     }
 
     /// Lets the next gossip to the peer have all claims of this node.
     pub(crate) fn resend_all_claims(&mut self, peer: i32, now: Instant) {
-        self.of(peer, now).told = 0;
+        self.of(peer, now).sent_version = 0;
     }
 
     /// Returns the peers that have become reachable or unreachable since the last call.

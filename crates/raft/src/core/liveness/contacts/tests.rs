@@ -7,7 +7,7 @@ const ELECTION: Duration = Duration::from_secs(1);
 const HEARTBEAT: Duration = Duration::from_millis(100);
 const MOMENT: Duration = Duration::from_millis(1);
 
-fn nobody_heard() -> (Contacts, Instant) {
+fn no_peer_heard() -> (Contacts, Instant) {
     (Contacts::new(ELECTION, HEARTBEAT), Instant::now())
 }
 
@@ -17,14 +17,14 @@ fn hears(peers: &[i32], now: Instant) -> PeerContacts {
 }
 
 fn peer_heard() -> (Contacts, Instant) {
-    let (mut contacts, now) = nobody_heard();
+    let (mut contacts, now) = no_peer_heard();
     contacts.heard(PEER, hears(&[], now), now);
     (contacts, now)
 }
 
 #[test]
 fn streams_alone_do_not_show_that_a_peer_lives() {
-    let (mut contacts, now) = nobody_heard();
+    let (mut contacts, now) = no_peer_heard();
     assert!(!contacts.is_alive(PEER, now));
     contacts.link_changed(PEER, LinkState::Up, now);
     contacts.session_started(PEER, now);
@@ -60,7 +60,7 @@ fn a_peer_whose_stream_broke_is_not_alive_until_it_is_heard_again() {
 
 #[test]
 fn a_peer_that_is_heard_and_hears_nothing_is_out_of_reach() {
-    let (mut contacts, start) = nobody_heard();
+    let (mut contacts, start) = no_peer_heard();
     contacts.session_started(PEER, start);
     let nothing = || PeerContacts { acked_sent_at: None, ..PeerContacts::default() };
     let mut now = start;
@@ -88,7 +88,7 @@ fn a_peer_out_of_reach_lives_while_another_says_that_it_hears_it() {
 
 #[test]
 fn what_was_said_of_a_peer_before_it_was_lost_proves_nothing() {
-    let (mut contacts, now) = nobody_heard();
+    let (mut contacts, now) = no_peer_heard();
     contacts.heard(2, hears(&[1, 3], now), now);
     contacts.heard(3, hears(&[1, 2], now), now);
     contacts.link_changed(2, LinkState::Broken, now);
@@ -98,7 +98,7 @@ fn what_was_said_of_a_peer_before_it_was_lost_proves_nothing() {
 }
 
 #[test]
-fn a_node_that_stood_still_itself_has_lost_nobody() {
+fn a_node_that_stood_still_itself_has_lost_no_peer() {
     let (mut contacts, start) = peer_heard();
     let later = start + 10 * ELECTION;
     assert!(!contacts.is_reachable(PEER, later));
@@ -116,8 +116,8 @@ fn whom_a_node_hears_is_news_once() {
 }
 
 #[test]
-fn a_peer_is_told_what_others_lead_that_it_does_not_hear_once_for_each_change() {
-    let (mut contacts, now) = nobody_heard();
+fn a_peer_is_sent_the_claims_of_nodes_that_it_does_not_hear_once_for_each_change() {
+    let (mut contacts, now) = no_peer_heard();
     contacts.heard(3, hears(&[1], now), now);
     assert_eq!(contacts.unheard_by(3, &[2, 3], |_| 5), [2]);
     assert_eq!(contacts.unheard_by(3, &[2, 3], |_| 5), [0; 0]);
@@ -131,7 +131,7 @@ fn a_peer_is_told_what_others_lead_that_it_does_not_hear_once_for_each_change() 
 
 /// Of three voters, this node (1) and another one (3) are alive. This node does not hear the leader (2).
 fn two_of_three(third_hears: &[i32]) -> (Contacts, Instant) {
-    let (mut contacts, now) = nobody_heard();
+    let (mut contacts, now) = no_peer_heard();
     contacts.heard(2, hears(&[1, 3], now), now);
     let later = now + ELECTION;
     contacts.heard(3, hears(third_hears, later), later);
@@ -170,7 +170,7 @@ fn only_a_voter_judges_and_never_a_leader_that_lives() {
 
 #[test]
 fn one_gossip_of_every_session_is_the_first() {
-    let (mut contacts, now) = nobody_heard();
+    let (mut contacts, now) = no_peer_heard();
     contacts.session_started(PEER, now);
     assert_eq!(
         [contacts.heard(PEER, hears(&[], now), now), contacts.heard(PEER, hears(&[], now), now)],
@@ -186,7 +186,7 @@ fn one_gossip_of_every_session_is_the_first() {
 
 #[test]
 fn a_session_goes_on_although_the_peer_was_forgotten_meanwhile() {
-    let (mut contacts, now) = nobody_heard();
+    let (mut contacts, now) = no_peer_heard();
     contacts.session_started(PEER, now);
     assert!(contacts.heard(PEER, hears(&[], now), now));
     contacts.forget(PEER, now);
@@ -196,16 +196,16 @@ fn a_session_goes_on_although_the_peer_was_forgotten_meanwhile() {
 }
 
 #[test]
-fn a_new_link_is_told_everything_again() {
-    let (mut contacts, now) = nobody_heard();
-    assert_eq!([contacts.tell(PEER, 5, now), contacts.tell(PEER, 7, now)], [0, 5]);
+fn a_new_link_is_sent_everything_again() {
+    let (mut contacts, now) = no_peer_heard();
+    assert_eq!([contacts.note_sent(PEER, 5, now), contacts.note_sent(PEER, 7, now)], [0, 5]);
     contacts.link_changed(PEER, LinkState::Up, now);
-    assert_eq!(contacts.tell(PEER, 7, now), 0);
+    assert_eq!(contacts.note_sent(PEER, 7, now), 0);
 }
 
 #[test]
 fn a_peer_is_reachable_once_it_is_heard_and_since_its_link_came_up() {
-    let (mut contacts, now) = nobody_heard();
+    let (mut contacts, now) = no_peer_heard();
     contacts.link_changed(PEER, LinkState::Up, now);
     assert_eq!(contacts.reachable_for(PEER, now), None, "not heard yet");
     contacts.heard(PEER, hears(&[], now + MOMENT), now + MOMENT);
@@ -234,7 +234,7 @@ fn a_peer_that_is_heard_again_before_the_link_to_it_is_up_has_not_been_reachable
 }
 
 #[test]
-fn a_change_is_told_once() {
+fn a_change_is_reported_once() {
     let (mut contacts, now) = peer_heard();
     let lives = Change { peer: PEER, reachable: true, contact: Contact::Good };
     assert_eq!(contacts.changes(now), [lives]);

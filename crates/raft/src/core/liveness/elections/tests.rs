@@ -110,7 +110,7 @@ fn who_voted_for_another_waits_an_election_timeout_for_its_word_and_then_its_tur
 }
 
 #[test]
-fn a_vote_of_long_ago_holds_nobody_up() {
+fn a_vote_of_long_ago_delays_no_candidate() {
     let (mut elections, start) = elections();
     let later = start + ELECTION;
     assert_eq!(elections.candidacy(GROUP, FIRST, true, Some(start), later, 0.5), TAKE_OVER);
