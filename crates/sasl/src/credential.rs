@@ -194,7 +194,12 @@ impl ScramCredential {
 
     /// Returns the `ServerSignature` of RFC 5802, which proves that the broker knows the credential. `None` if the
     /// `ClientProof` does not prove that the client knows a password that is valid at `now_ms`.
-    pub(crate) fn answer_proof(&self, auth_message: &str, proof: &[u8], now_ms: i64) -> Option<hmac::Tag> {
+    pub(crate) fn server_signature(
+        &self,
+        auth_message: &str,
+        proof: &[u8],
+        now_ms: i64,
+    ) -> Option<hmac::Tag> {
         let checked = self
             .both_keys(now_ms)
             .map(|keys| (keys, keys.verify_proof(self.mechanism, auth_message.as_bytes(), proof)));

@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_user_who_does_not_exist_cannot_be_told_from_a_wrong_password() {
+    fn a_user_who_does_not_exist_is_indistinguishable_from_a_wrong_password() {
         let unknown_users = UnknownUsers::new(&[7; 32]);
         let alice = ScramCredential::from_password(
             ScramMechanism::Sha512,

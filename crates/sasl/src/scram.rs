@@ -161,7 +161,7 @@ impl Challenge {
         }
 
         let auth_message = format!("{},{},{without_proof}", self.first.bare, self.message);
-        let signature = self.credential.answer_proof(&auth_message, &proof, now_ms);
+        let signature = self.credential.server_signature(&auth_message, &proof, now_ms);
         let signature = signature.ok_or_else(|| SaslError::wrong_proof(self.first.mechanism))?;
         Ok(format!("v={}", STANDARD.encode(signature)))
     }

@@ -59,7 +59,7 @@ impl std::fmt::Debug for Public {
 }
 
 #[derive(Deserialize)]
-struct Written {
+struct Document {
     keys: Vec<serde_json::Value>,
 }
 
@@ -83,7 +83,7 @@ impl KeySet {
     /// # Errors
     /// The text is not a JWK set, or contains no usable key.
     pub fn parse(json: &[u8]) -> Result<Self, KeySetError> {
-        let Written { keys } = serde_json::from_slice(json)?;
+        let Document { keys } = serde_json::from_slice(json)?;
         if keys.len() > MAX_KEYS {
             return Err(KeySetError::TooMany(keys.len()));
         }

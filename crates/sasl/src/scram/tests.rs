@@ -70,12 +70,12 @@ fn the_example_of_rfc_7677_logs_in() {
         challenge.message(),
         "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"
     );
-    let answer = challenge.finish(
+    let response = challenge.finish(
         b"c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,\
           p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=",
         0,
     );
-    assert_eq!(answer.unwrap(), "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
+    assert_eq!(response.unwrap(), "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
 }
 
 /// The proof and the signature were printed by this program for `python3`:
@@ -94,25 +94,25 @@ fn the_example_of_rfc_7677_logs_in() {
 /// ```
 #[test]
 fn the_same_example_logs_in_with_sha_512() {
-    let answer = challenge(ScramMechanism::Sha512, "n,,").finish(
+    let response = challenge(ScramMechanism::Sha512, "n,,").finish(
         b"c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,\
           p=gMGXRcevScNtxZ6/8lQYpGtnsNAc3mGcmNomv+xnoOMw+3R2xNJdMNnzMlTN8PPC6wdp6dybEmDYXYTxwnYPJQ==",
         0,
     );
     assert_eq!(
-        answer.unwrap(),
+        response.unwrap(),
         "v=ZQnYEgWQMFmmsM8aQMF0nDDCy/AgCzkwk8CmMZYcMg0vSVlKDanekLtifDSeVGT4+5ZxXnJq199RVG2rR7N7Zw=="
     );
 }
 
 #[test]
-fn a_user_without_a_password_cannot_be_told_from_a_wrong_password() {
+fn a_user_without_a_password_is_indistinguishable_from_a_wrong_password() {
     let client_first = "n,,n=user,r=abc";
     let log_in = |credential: Option<&ScramCredential>| {
         let challenge = parse(client_first).unwrap().challenge([9; 17], credential, &unknown_users());
         let server_first = challenge.message().to_owned();
-        let (answer, _) = client_final(ScramMechanism::Sha256, "wrong", client_first, &server_first);
-        (server_first, challenge.finish(answer.as_bytes(), 0))
+        let (response, _) = client_final(ScramMechanism::Sha256, "wrong", client_first, &server_first);
+        (server_first, challenge.finish(response.as_bytes(), 0))
     };
     let (_, wrong_password) = log_in(Some(&credential(ScramMechanism::Sha256, "pencil")));
     assert_eq!(wrong_password, Err(SaslError::wrong_proof(ScramMechanism::Sha256)));
@@ -126,7 +126,7 @@ fn a_user_without_a_password_cannot_be_told_from_a_wrong_password() {
 }
 
 #[test]
-fn the_client_is_answered_by_the_password_that_it_knows() {
+fn the_response_is_signed_with_the_password_that_the_client_knows() {
     for mechanism in ScramMechanism::ALL {
         let client_first = "n,,n=user,r=abc";
         let first = ClientFirst::parse(mechanism, client_first.as_bytes()).unwrap();
@@ -134,7 +134,7 @@ fn the_client_is_answered_by_the_password_that_it_knows() {
         let challenge = first.challenge([9; 17], Some(&both), &unknown_users());
         let log_in = |password, now_ms| {
             let (message, expected) = client_final(mechanism, password, client_first, challenge.message());
-            challenge.clone().finish(message.as_bytes(), now_ms).map(|answer| answer == expected)
+            challenge.clone().finish(message.as_bytes(), now_ms).map(|response| response == expected)
         };
         assert_eq!((log_in("new", 99), log_in("old", 99)), (Ok(true), Ok(true)));
         let refused = Err(SaslError::wrong_proof(mechanism));
@@ -272,7 +272,7 @@ proptest! {
         let challenge = first.challenge(random, Some(&credential(mechanism, &password)), &unknown_users());
         let log_in = |password: &str| {
             let (message, expected) = client_final(mechanism, password, &client_first, challenge.message());
-            challenge.clone().finish(message.as_bytes(), 0).map(|answer| answer == expected)
+            challenge.clone().finish(message.as_bytes(), 0).map(|response| response == expected)
         };
         prop_assert_eq!(log_in(&password), Ok(true));
         prop_assert_eq!(log_in(&(password + &typed)), Err(SaslError::wrong_proof(mechanism)));
