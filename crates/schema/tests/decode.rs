@@ -309,7 +309,7 @@ async fn the_cache_evicts_its_oldest_schema() {
 }
 
 #[tokio::test]
-async fn a_failed_registry_is_not_asked_for_each_schema() {
+async fn a_failed_registry_is_not_queried_for_each_schema() {
     for (status, reason, requests) in [
         (401, "rejected the credentials", 1),
         (307, "redirects", 1),
