@@ -161,7 +161,7 @@ impl Check<'_> {
                 let endpoint = endpoint.clone();
                 self.clients.spawn(async move {
                     tokio::time::sleep(POLL_PAUSE).await;
-                    endpoint.ask(patient::health).await?
+                    endpoint.call(patient::health).await?
                 })
             });
         }

@@ -139,13 +139,13 @@ impl Endpoint {
     }
 
     /// Asks the node. `None`: it has died before the answer.
-    pub async fn ask<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+    pub async fn call<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &self,
         question: impl FnOnce(Node) -> F + Send + 'static,
     ) -> Option<T> {
         let node = self.node.clone();
-        let answer = self.runtime.spawn(async move { question(node).await }).await.ok()?;
-        (!self.life.is_over.load(Ordering::Relaxed)).then_some(answer)
+        let response = self.runtime.spawn(async move { question(node).await }).await.ok()?;
+        (!self.life.is_over.load(Ordering::Relaxed)).then_some(response)
     }
 }
 

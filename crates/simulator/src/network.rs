@@ -554,7 +554,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_listens_and_somebody_closes() {
+    fn a_port_has_no_listener_and_a_peer_closes() {
         let mut wired = Wired::new();
         let refused = wired.runtime.block_on(wired.network.of(2).connect("node-1:9094"));
         assert_eq!(refused.unwrap_err().kind(), io::ErrorKind::ConnectionRefused);

@@ -250,7 +250,7 @@ impl Check {
         F: Future<Output: Send> + Send + 'static,
     {
         let endpoint = self.cluster.machines[&1].endpoint().ok_or("node 1 is down")?;
-        self.wait_for(async move { endpoint.ask(request).await })?
+        self.wait_for(async move { endpoint.call(request).await })?
             .ok_or_else(|| "node 1 does not respond".into())
     }
 

@@ -44,7 +44,7 @@ async fn list_offsets(session: &mut Session, topic: Arc<TopicInfo>, partition: i
     let query = OffsetQuery { partition, spec, current_leader_epoch: None, read_committed: false };
     let (began, name) = (session.now(), name_of(&topic));
     let found =
-        session.ask(&endpoint, async move |node| node.list_offset(&connection, topic, query).await).await;
+        session.call(&endpoint, async move |node| node.list_offset(&connection, topic, query).await).await;
     match found {
         Some(Ok(found)) => {
             let (partition, offset) = (partition as u32, found.offset as u64);
@@ -63,7 +63,7 @@ async fn fetch(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, off
     let (id, endpoint, _) = session.connect(replica)?;
     let request = read_request(partition, offset, 64 << 10);
     let (began, name) = (session.now(), name_of(&topic));
-    let Some(read) = session.ask(&endpoint, async move |node| node.read(topic, request).await).await else {
+    let Some(read) = session.call(&endpoint, async move |node| node.read(topic, request).await).await else {
         session.disconnect(id);
         return None;
     };

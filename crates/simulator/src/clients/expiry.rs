@@ -15,7 +15,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::consumer::{read_request, values};
-use super::producer::{Told, send};
+use super::producer::{SendOutcome, send};
 use super::session::Session;
 use super::table::create;
 use crate::cluster::RETENTION_CHECK;
@@ -122,11 +122,12 @@ pub async fn write(mut session: Session, kind: Kind, model: SharedModel) {
             Some(&replaced.unwrap_or(id).to_be_bytes()),
             Some(&[id.to_be_bytes(), *MARK].concat()),
         );
-        let Told::Appended(offset) = send(&mut session, topic, 0, builder.finish().unwrap_or_default()).await
+        let SendOutcome::Appended(offset) =
+            send(&mut session, topic, 0, builder.finish().unwrap_or_default()).await
         else {
             continue;
         };
-        session.tell(format_args!("has written offset {offset} with the timestamp {timestamp}"));
+        session.trace(format_args!("has written offset {offset} with the timestamp {timestamp}"));
         let (records, due) = (&mut model.lock().records, Due::At(now_ms + LIMIT_MS + SEGMENT_MS));
         let (kept_until_ms, due) = match (kind, replaced.and_then(|id| records.get_mut(&id))) {
             (Kind::Compacted, Some(replaced)) => {
@@ -168,7 +169,7 @@ pub async fn watch(mut session: Session, kind: Kind, model: SharedModel) {
             if let Err(what) = model.judge(kind, &reading) {
                 model
                     .finding
-                    .get_or_insert(format!("In the topic {kind:?} on node {}, {what}.", session.asked));
+                    .get_or_insert(format!("In the topic {kind:?} on node {}, {what}.", session.last_node));
             }
         }
     }
@@ -186,7 +187,7 @@ async fn read(session: &mut Session, kind: Kind) -> Option<Reading> {
             request.older_until = tokio::time::Instant::now() + Duration::from_secs(1);
             node.read(topic, request).await
         };
-        let read = session.ask(&endpoint, read).await?;
+        let read = session.call(&endpoint, read).await?;
         if read.error == Some(ResponseError::OffsetOutOfRange) && read.log_start_offset > reading.end {
             reading.end = read.log_start_offset;
             continue;

@@ -33,13 +33,13 @@ pub async fn run(mut session: Session, topics: usize, patience: Duration) -> Vec
         left = waiting;
         tokio::time::sleep(Duration::from_millis(500)).await;
     }
-    let tell = |(topic, partition)| {
+    let describe = |(topic, partition)| {
         format!(
             "{topic}-{partition} cannot be written or read {} virtual seconds after the last fault.",
             patience.as_secs()
         )
     };
-    left.into_iter().map(tell).collect()
+    left.into_iter().map(describe).collect()
 }
 
 async fn write_and_read(session: &mut Session, topic: &str, partition: i32) -> bool {
@@ -56,7 +56,7 @@ async fn read_whole(session: &mut Session, topic: &str, partition: i32) -> Optio
         let query = OffsetQuery { partition, spec, current_leader_epoch: None, read_committed: false };
         let (topic, connection) = (topic.clone(), connection.clone());
         let found =
-            session.ask(&endpoint, async move |node| node.list_offset(&connection, topic, query).await);
+            session.call(&endpoint, async move |node| node.list_offset(&connection, topic, query).await);
         *end = found.await?.ok()?.offset;
     }
     let [from, to] = ends;
@@ -90,7 +90,7 @@ async fn read_at(
     let (mut next, mut records) = (offsets.start, Vec::new());
     while next < offsets.end {
         let (topic, request) = (topic.clone(), read_request(partition, next, 1 << 20));
-        let read = session.ask(&endpoint, async move |node| node.read(topic, request).await).await?;
+        let read = session.call(&endpoint, async move |node| node.read(topic, request).await).await?;
         let found = values(&read.records, next);
         next = found.last()?.0 as i64 + 1;
         records.extend(found);

@@ -115,7 +115,9 @@ async fn heartbeat(session: &mut Session, standing: &Standing) -> bool {
         .with_group_id(GroupId(text(GROUP)))
         .with_generation_id(standing.generation)
         .with_member_id(standing.id.clone());
-    call_coordinator(session, GROUP, HEARTBEAT, request).await.is_some_and(|answer| answer.error_code == 0)
+    call_coordinator(session, GROUP, HEARTBEAT, request)
+        .await
+        .is_some_and(|response| response.error_code == 0)
 }
 
 async fn leave(session: &mut Session, standing: &mut Standing) {
@@ -137,7 +139,7 @@ async fn commit(session: &mut Session, standing: &Standing, topic: &Name, offset
         partition: partition as u32,
         offset: offset as u64,
     });
-    let answer = call_coordinator(session, GROUP, COMMIT, request).await;
-    let is_done = answer.is_some_and(|answer| answer.topics[0].partitions[0].error_code == 0);
+    let response = call_coordinator(session, GROUP, COMMIT, request).await;
+    let is_done = response.is_some_and(|response| response.topics[0].partitions[0].error_code == 0);
     session.end(begun, if is_done { Outcome::Done } else { Outcome::Unknown }, |_| {});
 }

@@ -230,7 +230,7 @@ impl Clients {
             random: StdRng::seed_from_u64(seed),
             connections: BTreeMap::default(),
             rest: load.rest,
-            asked: 0,
+            last_node: 0,
         }
     }
 

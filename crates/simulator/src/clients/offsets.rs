@@ -48,7 +48,7 @@ pub async fn coordinator_of(session: &mut Session, kind: Coordinated, key: &str)
     let listener: Arc<str> = chronik_util::DEFAULT_LISTENER.into();
     let keys = vec![key.to_owned()];
     let found = async move |node: chronik_broker::Node| node.find_coordinators(listener, kind, keys).await;
-    session.ask(&endpoint, found).await?.into_iter().next()?.ok().map(|broker| broker.id)
+    session.call(&endpoint, found).await?.into_iter().next()?.ok().map(|broker| broker.id)
 }
 
 /// Sends a request to the coordinator of a group. `None`: there was no response.
@@ -65,7 +65,7 @@ where
     let node = coordinator(session, group).await?;
     let (_, endpoint, _) = session.connect(Some(node))?;
     let client = client(session, version);
-    session.ask(&endpoint, async move |node| node.call_coordinator(client, request).await).await
+    session.call(&endpoint, async move |node| node.call_coordinator(client, request).await).await
 }
 
 /// The client of a coordinator.
@@ -116,8 +116,9 @@ async fn commit(
     let (group, partition, offset) = (GROUP.into(), partition as u32, offset as u64);
     let begun = session.begin(Action::CommitOffset { group, generation: None, topic: id, partition, offset });
     let client = client(session, 8);
-    let answer = session.ask(&endpoint, async move |node| node.call_coordinator(client, request).await).await;
-    let code = answer.as_ref().map(|answer| answer.topics[0].partitions[0].error_code);
+    let response =
+        session.call(&endpoint, async move |node| node.call_coordinator(client, request).await).await;
+    let code = response.as_ref().map(|response| response.topics[0].partitions[0].error_code);
     let outcome = match code.map(ResponseError::try_from_code) {
         Some(None) => Outcome::Done,
         // Also "not coordinator": the node may have lost its office while the commit was on its way to the others.
@@ -134,10 +135,11 @@ async fn fetch(session: &mut Session, coordinator: MachineId, topic: &str, id: N
     let Some((node, endpoint, _)) = session.connect(Some(coordinator)) else { return };
     let request = fetch_request(GROUP, topic, partition);
     let (began, client) = (session.now(), client(session, 7));
-    let answer = session.ask(&endpoint, async move |node| node.call_coordinator(client, request).await).await;
-    let Some(answer) = answer else { return session.disconnect(node) };
-    let Some(found) = answer.topics.first().and_then(|topic| topic.partitions.first()) else { return };
-    if answer.error_code == 0 && found.error_code == 0 {
+    let response =
+        session.call(&endpoint, async move |node| node.call_coordinator(client, request).await).await;
+    let Some(response) = response else { return session.disconnect(node) };
+    let Some(found) = response.topics.first().and_then(|topic| topic.partitions.first()) else { return };
+    if response.error_code == 0 && found.error_code == 0 {
         let (group, partition) = (GROUP.into(), partition as u32);
         let offset = u64::try_from(found.committed_offset).ok();
         session.note(began, Outcome::Done, Action::FetchOffset { group, topic: id, partition, offset });

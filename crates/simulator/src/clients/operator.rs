@@ -67,14 +67,14 @@ async fn create(session: &mut Session, name: &str, deletes: bool) {
         configs: Some(("retention.bytes", RETENTION)).filter(|_| deletes).map(setting).into_iter().collect(),
     };
     let created = async move |node: Node| node.create_topics(by, vec![topic], false, TIMEOUT).await;
-    let (outcome, id) = match session.ask(&endpoint, created).await.and_then(|mut results| results.pop()) {
+    let (outcome, id) = match session.call(&endpoint, created).await.and_then(|mut results| results.pop()) {
         Some(Ok(created)) => (Outcome::Done, Some(Name::from(created.id.simple().to_string()))),
         Some(Err(failure)) if failure.error == ResponseError::TopicAlreadyExists => (Outcome::Refused, None),
         _ => (Outcome::Unknown, None),
     };
     session.end(begun, outcome, |action| {
-        if let Action::CreateTopic { id: told, .. } = action {
-            *told = id;
+        if let Action::CreateTopic { id: reported, .. } = action {
+            *reported = id;
         }
     });
     if deletes && let Some(topic) = session.topic(name).await {
@@ -87,7 +87,7 @@ async fn delete(session: &mut Session) {
     let (by, topic) = (session.identity(), TopicRef::Name(PASSING.into()));
     let begun = session.begin(Action::DeleteTopic { topic: PASSING.into() });
     let deleted = async move |node: Node| node.delete_topics(by, vec![topic], TIMEOUT).await;
-    let outcome = match session.ask(&endpoint, deleted).await.and_then(|mut results| results.pop()) {
+    let outcome = match session.call(&endpoint, deleted).await.and_then(|mut results| results.pop()) {
         Some(Ok(_)) => Outcome::Done,
         Some(Err(failure)) if failure.error == ResponseError::UnknownTopicOrPartition => Outcome::Refused,
         _ => Outcome::Unknown,
@@ -98,7 +98,7 @@ async fn delete(session: &mut Session) {
 /// Brings the last one back that was deleted.
 async fn undelete(session: &mut Session) {
     let Some((_, endpoint, _)) = session.connect(None) else { return };
-    let deleted = session.ask(&endpoint, async move |node| node.deleted_topics().await).await;
+    let deleted = session.call(&endpoint, async move |node| node.deleted_topics().await).await;
     let Some(last) = deleted.and_then(Result::ok).and_then(|deleted| deleted.topics.into_iter().next())
     else {
         return;
@@ -108,7 +108,7 @@ async fn undelete(session: &mut Session) {
     let begun = session.begin(Action::CreateTopic { topic: PASSING.into(), id });
     let request = UndeleteTopicRequest::default();
     let outcome = match session
-        .ask(&endpoint, async move |node| node.undelete_topic(last.topic_id, request).await)
+        .call(&endpoint, async move |node| node.undelete_topic(last.topic_id, request).await)
         .await
     {
         Some(Ok(_)) => Outcome::Done,
@@ -127,7 +127,7 @@ async fn delete_records(session: &mut Session, name: &str) {
     let (id, before) = (name_of(&topic), offset as u64);
     let begun = session.begin(Action::DeleteRecords { topic: id, partition: partition as u32, before });
     let deleted = async move |node: Node| node.delete_records(by, topic, partition, offset, TIMEOUT).await;
-    let outcome = match session.ask(&endpoint, deleted).await {
+    let outcome = match session.call(&endpoint, deleted).await {
         Some(Ok(_)) => Outcome::Done,
         Some(Err(ResponseError::OffsetOutOfRange)) => Outcome::Refused,
         _ => Outcome::Unknown,
@@ -142,11 +142,11 @@ pub async fn move_replicas(session: &mut Session, name: &str) {
         return;
     }
     let partition = session.random.random_range(0..topic.partitions.len()) as i32;
-    session.tell(format_args!("moves {name}-{partition} to {brokers:?}"));
+    session.trace(format_args!("moves {name}-{partition} to {brokers:?}"));
     let (by, change) = (session.identity(), Reassign { topic, partition, replicas: Some(brokers) });
     let Some((_, endpoint, _)) = session.connect(None) else { return };
     session
-        .ask(&endpoint, async move |node| node.alter_reassignments(by, vec![change], true, TIMEOUT).await)
+        .call(&endpoint, async move |node| node.alter_reassignments(by, vec![change], true, TIMEOUT).await)
         .await;
 }
 
@@ -154,38 +154,38 @@ pub async fn move_replicas(session: &mut Session, name: &str) {
 async fn choose_read_racks(session: &mut Session, name: String) {
     let count = session.random.random_range(0..5);
     let racks: Vec<String> = session.some_nodes(count).iter().map(|id| format!("rack-{id}")).collect();
-    session.tell(format_args!("gives {name} read replicas in {racks:?}"));
+    session.trace(format_args!("gives {name} read replicas in {racks:?}"));
     let config = [("read.replica.racks".to_owned(), Some(racks.join(",")))].into();
     let request = AlterTopicRequest { config, ..AlterTopicRequest::default() };
     let Some((_, endpoint, _)) = session.connect(None) else { return };
-    session.ask(&endpoint, async move |node| node.alter_topic(name, request).await).await;
+    session.call(&endpoint, async move |node| node.alter_topic(name, request).await).await;
 }
 
 pub async fn transfer_leader(session: &mut Session, name: &str) {
     let partition = session.random.random_range(0..PARTITIONS);
     let to = session.some_nodes(1).pop();
-    session.tell(format_args!("makes {to:?} the leader of {name}-{partition}"));
+    session.trace(format_args!("makes {to:?} the leader of {name}-{partition}"));
     let request = TransferLeaderRequest { to, dry_run: false, reason: None };
     let Some((_, endpoint, _)) = session.connect(None) else { return };
     let name = name.to_owned();
-    session.ask(&endpoint, async move |node| node.transfer_leader(name, partition, request).await).await;
+    session.call(&endpoint, async move |node| node.transfer_leader(name, partition, request).await).await;
 }
 
 /// Drains a node, or lets it lead again.
 async fn drain(session: &mut Session) {
     let Some(node) = session.some_nodes(1).pop() else { return };
     let drained = session.random.random_bool(0.4);
-    session.tell(format_args!("drains node {node}: {drained}"));
+    session.trace(format_args!("drains node {node}: {drained}"));
     let Some((_, endpoint, _)) = session.connect(None) else { return };
     session
-        .ask(&endpoint, async move |endpoint| endpoint.drain(node, drained, DrainRequest::default()).await)
+        .call(&endpoint, async move |endpoint| endpoint.drain(node, drained, DrainRequest::default()).await)
         .await;
 }
 
 async fn rebalance(session: &mut Session) {
-    session.tell(format_args!("rebalances"));
+    session.trace(format_args!("rebalances"));
     let Some((_, endpoint, _)) = session.connect(None) else { return };
-    session.ask(&endpoint, async move |node| node.rebalance(RebalanceRequest::default()).await).await;
+    session.call(&endpoint, async move |node| node.rebalance(RebalanceRequest::default()).await).await;
 }
 
 /// Removes a node, if enough others are left.
@@ -194,10 +194,10 @@ async fn remove_node(session: &mut Session) {
     if nodes.len() <= 3 {
         return;
     }
-    session.tell(format_args!("removes node {}", nodes[0]));
+    session.trace(format_args!("removes node {}", nodes[0]));
     let request = RemoveNodeRequest { node_id: nodes[0], force: false, dry_run: false, reason: None };
     let Some((_, endpoint, _)) = session.connect(None) else { return };
-    session.ask(&endpoint, async move |node| node.remove_node(request).await).await;
+    session.call(&endpoint, async move |node| node.remove_node(request).await).await;
 }
 
 impl Session {

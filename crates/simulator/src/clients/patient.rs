@@ -42,24 +42,24 @@ async fn wait(
     let mut healthy_since = began;
     while healthy_since.elapsed() < steadily {
         sleep(Duration::from_secs(1)).await;
-        let report = ask(&mut session).await;
+        let report = query_health(&mut session).await;
         if report.as_ref().is_some_and(is_healthy) {
             continue;
         }
         healthy_since = Instant::now();
         if began.elapsed() > patience {
-            let told = report.map(|report| report.findings).unwrap_or_default();
-            let told: Vec<String> = told.into_iter().map(|finding| finding.message).collect();
-            return vec![format!("The cluster is not healthy after {} s: {told:?}.", patience.as_secs())];
+            let findings = report.map(|report| report.findings).unwrap_or_default();
+            let findings: Vec<String> = findings.into_iter().map(|finding| finding.message).collect();
+            return vec![format!("The cluster is not healthy after {} s: {findings:?}.", patience.as_secs())];
         }
     }
-    session.tell(format_args!("is told that the cluster is healthy"));
+    session.trace(format_args!("is told that the cluster is healthy"));
     Vec::new()
 }
 
-async fn ask(session: &mut Session) -> Option<HealthReport> {
+async fn query_health(session: &mut Session) -> Option<HealthReport> {
     let (_, endpoint, _) = session.connect(None)?;
-    session.ask(&endpoint, health).await?
+    session.call(&endpoint, health).await?
 }
 
 /// The health of the cluster as a node sees it.

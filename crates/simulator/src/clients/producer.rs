@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const VALUES: u64 = 1 << 40;
 
 /// What became of a request.
-pub enum Told {
+pub enum SendOutcome {
     Appended(i64),
     Refused,
     /// It may have been appended.
@@ -67,11 +67,11 @@ async fn send_once(session: &mut Session, topic: Arc<TopicInfo>, partition: i32,
     };
     let begun = session.begin(produced);
     let (outcome, offset) = match send(session, topic, partition, batch).await {
-        Told::Appended(offset) => (Outcome::Done, Some(offset as u64)),
-        Told::Refused => (Outcome::Refused, None),
-        Told::Perhaps | Told::OutOfSequence => (Outcome::Unknown, None),
+        SendOutcome::Appended(offset) => (Outcome::Done, Some(offset as u64)),
+        SendOutcome::Refused => (Outcome::Refused, None),
+        SendOutcome::Perhaps | SendOutcome::OutOfSequence => (Outcome::Unknown, None),
     };
-    session.end(begun, outcome, |action| tell_offset(action, offset));
+    session.end(begun, outcome, |action| set_offset(action, offset));
     outcome == Outcome::Done
 }
 
@@ -91,7 +91,7 @@ async fn send_surely(
 ) {
     if producer.is_none() {
         let Some((_, endpoint, _)) = session.connect(None) else { return };
-        let Some(Ok(identity)) = session.ask(&endpoint, async |node| node.init_producer_id().await).await
+        let Some(Ok(identity)) = session.call(&endpoint, async |node| node.init_producer_id().await).await
         else {
             return;
         };
@@ -125,16 +125,16 @@ async fn send_surely(
     let (mut outcome, mut offset) = (Outcome::Unknown, None);
     while session.now() < given_up {
         match send(session, topic.clone(), partition, batch.clone()).await {
-            Told::Appended(at) => {
+            SendOutcome::Appended(at) => {
                 (outcome, offset) = (Outcome::Done, Some(at as u64));
                 break;
             }
-            Told::Refused if !may_be_there => {
+            SendOutcome::Refused if !may_be_there => {
                 outcome = Outcome::Refused;
                 break;
             }
-            Told::OutOfSequence => break,
-            Told::Refused | Told::Perhaps => may_be_there = true,
+            SendOutcome::OutOfSequence => break,
+            SendOutcome::Refused | SendOutcome::Perhaps => may_be_there = true,
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
@@ -143,7 +143,7 @@ async fn send_surely(
         Outcome::Refused => {}
         Outcome::Unknown => *producer = None,
     }
-    session.end(begun, outcome, |action| tell_offset(action, offset));
+    session.end(begun, outcome, |action| set_offset(action, offset));
 }
 
 /// Sends a batch again without waiting for its response. The duplicate meets the original in the same
@@ -157,24 +157,24 @@ async fn send_duplicate(
 ) {
     tokio::time::sleep(Duration::from_millis(session.random.random_range(0..40))).await;
     let began = session.now();
-    if let Told::Appended(offset) = send(&mut session, topic, partition, batch).await {
-        tell_offset(&mut produced, Some(offset as u64));
+    if let SendOutcome::Appended(offset) = send(&mut session, topic, partition, batch).await {
+        set_offset(&mut produced, Some(offset as u64));
         session.note(began, Outcome::Done, produced);
     }
 }
 
-fn tell_offset(produced: &mut Action, told: Option<u64>) {
+fn set_offset(produced: &mut Action, reported: Option<u64>) {
     if let Action::Produce { offset, .. } = produced {
-        *offset = told;
+        *offset = reported;
     }
 }
 
-pub async fn send(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, batch: Bytes) -> Told {
+pub async fn send(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, batch: Bytes) -> SendOutcome {
     // Now and then a client asks the wrong node, as after a change that it has not heard of.
     let leader = topic.partitions[partition as usize].leader.filter(|_| session.random.random_bool(0.9));
-    let Some((id, endpoint, connection)) = session.connect(leader) else { return Told::Perhaps };
+    let Some((id, endpoint, connection)) = session.connect(leader) else { return SendOutcome::Perhaps };
     let acks = if session.random.random_bool(0.2) { 1 } else { -1 };
-    let answer = session.ask(&endpoint, async move |node| {
+    let response = session.call(&endpoint, async move |node| {
         node.produce(
             &connection,
             topic,
@@ -184,24 +184,24 @@ pub async fn send(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, 
         )
         .await
     });
-    let Some(outcome) = answer.await else {
+    let Some(outcome) = response.await else {
         session.disconnect(id);
-        return Told::Perhaps;
+        return SendOutcome::Perhaps;
     };
     match outcome.result {
         Ok(appended) => {
             assert!(appended.base_offset >= 0, "node {id} has acknowledged a batch without an offset");
-            Told::Appended(appended.base_offset)
+            SendOutcome::Appended(appended.base_offset)
         }
         Err(failure) => match failure.error {
             ResponseError::NotEnoughReplicas
             | ResponseError::UnknownTopicOrPartition
             | ResponseError::MessageTooLarge
-            | ResponseError::InvalidRecord => Told::Refused,
+            | ResponseError::InvalidRecord => SendOutcome::Refused,
             ResponseError::OutOfOrderSequenceNumber
             | ResponseError::UnknownProducerId
-            | ResponseError::InvalidProducerEpoch => Told::OutOfSequence,
-            _ => Told::Perhaps,
+            | ResponseError::InvalidProducerEpoch => SendOutcome::OutOfSequence,
+            _ => SendOutcome::Perhaps,
         },
     }
 }

@@ -34,7 +34,7 @@ pub async fn observe(mut session: Session, shared: Shared) {
     loop {
         sleep(SECOND).await;
         let Some((_, endpoint, _)) = session.connect(leader) else { continue };
-        let request = endpoint.ask(async |node| node.cluster_snapshot().await);
+        let request = endpoint.call(async |node| node.cluster_snapshot().await);
         if let Ok(Some(Ok(snapshot))) = timeout(3 * SECOND, request).await {
             leader = snapshot.leader;
             shared.lock().snapshot = Some(snapshot);
@@ -67,7 +67,7 @@ pub async fn configure(mut session: Session, settings: BTreeMap<String, Option<S
         session.rest().await;
         let Some((_, endpoint, _)) = session.connect(None) else { continue };
         let (settings, topic) = (settings.clone(), topic.clone());
-        let change = session.ask(&endpoint, async move |node| {
+        let change = session.call(&endpoint, async move |node| {
             node.alter_settings(settings).await.is_ok()
                 && node.alter_topic("topic-0".into(), topic).await.is_ok()
         });

@@ -39,7 +39,7 @@ pub struct Session {
     pub connections: BTreeMap<MachineId, (Endpoint, Connection)>,
     pub rest: Duration,
     /// The node that was asked last.
-    pub asked: MachineId,
+    pub last_node: MachineId,
 }
 
 impl Session {
@@ -79,7 +79,7 @@ impl Session {
         let connection = known.map_or_else(Connection::default, |(_, connection)| connection.clone());
         let endpoint = endpoint.clone();
         drop(endpoints);
-        self.asked = id;
+        self.last_node = id;
         self.connections.insert(id, (endpoint.clone(), connection.clone()));
         Some((id, endpoint, connection))
     }
@@ -90,19 +90,19 @@ impl Session {
     }
 
     /// Asks a node. `None`: there was no answer.
-    pub async fn ask<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+    pub async fn call<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &self,
         endpoint: &Endpoint,
         question: impl FnOnce(Node) -> F + Send + 'static,
     ) -> Option<T> {
-        tokio::time::timeout(PATIENCE, endpoint.ask(question)).await.ok().flatten()
+        tokio::time::timeout(PATIENCE, endpoint.call(question)).await.ok().flatten()
     }
 
     /// Asks any node for a topic.
     pub async fn topic(&mut self, name: &str) -> Option<Arc<TopicInfo>> {
         let (_, endpoint, _) = self.connect(None)?;
         let name = name.to_owned();
-        self.ask(&endpoint, async move |node| node.topic(&name)).await?
+        self.call(&endpoint, async move |node| node.topic(&name)).await?
     }
 
     /// Writes down that a change is asked for. If the client is stopped before the answer, its outcome is
@@ -114,29 +114,36 @@ impl Session {
         PendingChange(history.len() - 1)
     }
 
-    /// Records the response to a change. `told` adds to the action what the answer said.
-    pub fn end(&self, PendingChange(index): PendingChange, outcome: Outcome, told: impl FnOnce(&mut Action)) {
+    /// Records the response to a change. `update` adds to the action what the answer said.
+    pub fn end(
+        &self,
+        PendingChange(index): PendingChange,
+        outcome: Outcome,
+        update: impl FnOnce(&mut Action),
+    ) {
         let (now, mut history) = (self.now(), self.history.lock());
         let operation = &mut history[index];
         (operation.ended, operation.outcome) = (Some(now), outcome);
-        told(&mut operation.action);
+        update(&mut operation.action);
         self.trace.line(
             self.began.elapsed(),
-            format_args!("{}@{} {outcome:?} {:?}", self.name, self.asked, operation.action),
+            format_args!("{}@{} {outcome:?} {:?}", self.name, self.last_node, operation.action),
         );
     }
 
     /// Writes down an operation that ends at this moment.
     pub fn note(&self, began: u64, outcome: Outcome, action: Action) {
         let ended = Some(self.now());
-        self.trace
-            .line(self.began.elapsed(), format_args!("{}@{} {outcome:?} {action:?}", self.name, self.asked));
+        self.trace.line(
+            self.began.elapsed(),
+            format_args!("{}@{} {outcome:?} {action:?}", self.name, self.last_node),
+        );
         let operation = Operation { client: self.name.clone(), began, ended, outcome, action };
         self.history.lock().push(operation);
     }
 
     /// Writes into the trace what the client is about to do.
-    pub fn tell(&self, what: Arguments<'_>) {
+    pub fn trace(&self, what: Arguments<'_>) {
         self.trace.line(self.began.elapsed(), format_args!("{} {what}", self.name));
     }
 

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use rand::RngExt;
 
 use super::consumer::read_request;
-use super::producer::{Told, send};
+use super::producer::{SendOutcome, send};
 use super::session::Session;
 
 const NAME: &str = "table";
@@ -34,14 +34,14 @@ type Value = Option<u64>;
 
 /// What was written under a key.
 #[derive(Debug, Default)]
-pub struct Written {
+pub struct KeyWrites {
     last: Value,
     /// What may have been written, too.
     perhaps: BTreeSet<Value>,
 }
 
 /// What must be in the table, by partition and key.
-pub type Table = Arc<Mutex<BTreeMap<(i32, u8), Written>>>;
+pub type Table = Arc<Mutex<BTreeMap<(i32, u8), KeyWrites>>>;
 
 /// Whether the table has an acknowledged value.
 pub fn has_values(table: &Table) -> bool {
@@ -78,7 +78,9 @@ pub async fn create(session: &mut Session, name: &str, partitions: i32, settings
         configs: settings.iter().copied().map(setting).collect(),
     };
     let by = session.identity();
-    session.ask(&endpoint, async move |node| node.create_topics(by, vec![topic], false, TIMEOUT).await).await;
+    session
+        .call(&endpoint, async move |node| node.create_topics(by, vec![topic], false, TIMEOUT).await)
+        .await;
 }
 
 /// Writes a value, and returns whether it was.
@@ -91,16 +93,16 @@ async fn write(session: &mut Session, table: &Table, partition: i32, key: u8, va
     let batch = builder.finish().unwrap_or_default();
     // Noted before, since the run may end while the client waits.
     let is_news = table.lock().entry((partition, key)).or_default().perhaps.insert(value);
-    let told = send(session, topic, partition, batch).await;
+    let outcome = send(session, topic, partition, batch).await;
     let mut table = table.lock();
     let written = table.entry((partition, key)).or_default();
-    if is_news && !matches!(told, Told::Perhaps) {
+    if is_news && !matches!(outcome, SendOutcome::Perhaps) {
         written.perhaps.remove(&value);
     }
-    if let Told::Appended(_) = told {
+    if let SendOutcome::Appended(_) = outcome {
         written.last = value;
     }
-    matches!(told, Told::Appended(_))
+    matches!(outcome, SendOutcome::Appended(_))
 }
 
 /// Reads the whole table after the last fault. Returns, in whole sentences, what is not as it was written.
@@ -134,8 +136,9 @@ fn compare(table: &Table, partition: i32, found: &BTreeMap<u8, Value>) -> Vec<St
     let wrong = table.iter().filter(|((of, _), _)| *of == partition).filter_map(|((_, key), written)| {
         let value = found.get(key).copied().flatten();
         let is_right = value == written.last || written.perhaps.contains(&value);
-        let tell = || format!("{NAME}-{partition} has {value:?} under the key {key}, which got {written:?}.");
-        (!is_right).then(tell)
+        let describe =
+            || format!("{NAME}-{partition} has {value:?} under the key {key}, which got {written:?}.");
+        (!is_right).then(describe)
     });
     wrong.collect()
 }
@@ -150,12 +153,13 @@ async fn read(session: &mut Session, partition: i32) -> Option<BTreeMap<u8, Valu
         current_leader_epoch: None,
         read_committed: false,
     };
-    let asked = topic.clone();
-    let end = session.ask(&endpoint, async move |node| node.list_offset(&connection, asked, query).await);
+    let requested = topic.clone();
+    let end =
+        session.call(&endpoint, async move |node| node.list_offset(&connection, requested, query).await);
     let (end, mut next, mut values) = (end.await?.ok()?.offset, 0, BTreeMap::new());
     while next < end {
         let (topic, request) = (topic.clone(), read_request(partition, next, 64 << 10));
-        let read = session.ask(&endpoint, async move |node| node.read(topic, request).await).await?;
+        let read = session.call(&endpoint, async move |node| node.read(topic, request).await).await?;
         let bytes = read.records.concat();
         let before = next;
         for (header, range) in batches(&bytes).flatten() {

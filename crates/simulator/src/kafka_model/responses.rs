@@ -100,20 +100,24 @@ impl Kafka {
 
     pub(super) fn list_offsets(&self, broker: i32, request: &ListOffsetsRequest) -> ListOffsetsResponse {
         let topics = request.topics.iter().map(|topic| {
-            let partitions = topic.partitions.iter().map(|asked| {
+            let partitions = topic.partitions.iter().map(|requested| {
                 let response =
-                    ListOffsetsPartitionResponse::default().with_partition_index(asked.partition_index);
-                let offset =
-                    match self.led(broker, &topic.name, asked.partition_index, asked.current_leader_epoch) {
-                        Err(error) => return response.with_error_code(error.code()),
-                        Ok(partition) if asked.timestamp == -4 && self.has(Fault::SlowRemoteStorage) => {
-                            partition.high_watermark()
-                        }
-                        Ok(partition) if matches!(asked.timestamp, -2 | -4) => partition.log_start,
-                        Ok(partition) if request.replica_id.0 != -1 => partition.log.len(),
-                        Ok(partition) if request.isolation_level == 1 => partition.last_stable_offset(),
-                        Ok(partition) => partition.high_watermark(),
-                    };
+                    ListOffsetsPartitionResponse::default().with_partition_index(requested.partition_index);
+                let offset = match self.led(
+                    broker,
+                    &topic.name,
+                    requested.partition_index,
+                    requested.current_leader_epoch,
+                ) {
+                    Err(error) => return response.with_error_code(error.code()),
+                    Ok(partition) if requested.timestamp == -4 && self.has(Fault::SlowRemoteStorage) => {
+                        partition.high_watermark()
+                    }
+                    Ok(partition) if matches!(requested.timestamp, -2 | -4) => partition.log_start,
+                    Ok(partition) if request.replica_id.0 != -1 => partition.log.len(),
+                    Ok(partition) if request.isolation_level == 1 => partition.last_stable_offset(),
+                    Ok(partition) => partition.high_watermark(),
+                };
                 response.with_offset(offset as i64)
             });
             ListOffsetsTopicResponse::default()
@@ -130,16 +134,17 @@ impl Kafka {
         let is_late = self.has(Fault::SlowRemoteStorage) && self.random.random_ratio(3, 4);
         let mut budget = if is_late { 0 } else { request.max_bytes };
         let topics = request.topics.iter().map(|topic| {
-            let partitions = topic.partitions.iter().map(|asked| {
+            let partitions = topic.partitions.iter().map(|requested| {
                 let data = if self.has(Fault::ReadDenied(topic.topic.to_string())) {
                     Err(ResponseError::TopicAuthorizationFailed)
                 } else {
-                    self.led(broker, &topic.topic, asked.partition, asked.current_leader_epoch).and_then(
-                        |partition| partition.read(asked, request.isolation_level == 1, &mut budget),
-                    )
+                    self.led(broker, &topic.topic, requested.partition, requested.current_leader_epoch)
+                        .and_then(|partition| {
+                            partition.read(requested, request.isolation_level == 1, &mut budget)
+                        })
                 };
                 data.unwrap_or_else(|error| PartitionData::default().with_error_code(error.code()))
-                    .with_partition_index(asked.partition)
+                    .with_partition_index(requested.partition)
             });
             FetchableTopicResponse::default()
                 .with_topic(topic.topic.clone())
@@ -244,17 +249,17 @@ impl Kafka {
 impl Partition {
     fn read(
         &self,
-        asked: &FetchPartition,
+        requested: &FetchPartition,
         read_committed: bool,
         budget: &mut i32,
     ) -> Result<PartitionData, ResponseError> {
-        let from = asked.fetch_offset as usize;
+        let from = requested.fetch_offset as usize;
         let data = PartitionData::default()
             .with_log_start_offset(self.log_start as i64)
             .with_high_watermark(self.high_watermark() as i64)
             .with_last_stable_offset(self.last_stable_offset() as i64);
-        let epoch_end = self.log.partition_point(|(_, epoch)| *epoch <= asked.last_fetched_epoch);
-        if asked.last_fetched_epoch >= 0 && epoch_end < from {
+        let epoch_end = self.log.partition_point(|(_, epoch)| *epoch <= requested.last_fetched_epoch);
+        if requested.last_fetched_epoch >= 0 && epoch_end < from {
             return Ok(data.with_diverging_epoch(EpochEndOffset::default().with_end_offset(epoch_end as i64)));
         }
         if !(self.log_start..=self.log.len()).contains(&from) {
@@ -263,7 +268,7 @@ impl Partition {
         let end = if read_committed { self.last_stable_offset() } else { self.high_watermark() };
         let mut records = Vec::new();
         for (batch, _) in &self.log[from..end.max(from)] {
-            if records.len() as i32 >= asked.partition_max_bytes.min(*budget) {
+            if records.len() as i32 >= requested.partition_max_bytes.min(*budget) {
                 break;
             }
             records.extend_from_slice(batch);

@@ -53,7 +53,7 @@ impl Workload {
             sleep(PRECISION).await;
             (self.offsets_if_archived(session).await? == before).then_some((at_ms, before))
         });
-        session.tell(format_args!("has a checkpoint at {at_ms}: {:?} have {offsets:?}", self.topics.keys()));
+        session.trace(format_args!("has a checkpoint at {at_ms}: {:?} have {offsets:?}", self.topics.keys()));
         for (topic, offsets) in self.topics.values_mut().zip(offsets) {
             topic.offsets = offsets;
         }
@@ -92,10 +92,10 @@ impl Workload {
             RestoreRequest { cluster: Some(self.cluster.clone()), follow: true, ..RestoreRequest::default() };
         until!("the standby follows", {
             let request = request.clone();
-            let told = standby
+            let response = standby
                 .call_any(async move |node| node.restore(request, chronik_admin::Requester::default()).await)
                 .await?;
-            told.err().is_none_or(|problem| problem.code == "standby").then_some(())
+            response.err().is_none_or(|problem| problem.code == "standby").then_some(())
         });
         Ok(())
     }
@@ -114,7 +114,7 @@ impl Workload {
                 let (theirs, own) =
                     (primary.offsets(name, Some(topic.id)).await?, standby.offsets(name, None).await);
                 let following = standby.backup().await.and_then(|backup| backup.following);
-                let asks_for_deletion = |trouble: &str| {
+                let requests_deletion = |trouble: &str| {
                     let gave_up = trouble.contains("were undeleted") && self.standby_was_full.load(Relaxed);
                     trouble.contains(&format!("{name}-0: "))
                         && (gave_up || trouble.contains("were compacted"))
@@ -123,9 +123,9 @@ impl Workload {
                     .iter()
                     .flat_map(|following| &following.trouble)
                     .flat_map(|all| all.split("; "))
-                    .any(asks_for_deletion)
+                    .any(requests_deletion)
                 {
-                    standby.tell(format_args!("deletes {name}, as it is told to"));
+                    standby.trace(format_args!("deletes {name}, as it is told to"));
                     let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
                     standby
                         .call_any(async move |node| node.delete_topic(name.to_owned(), request).await)
@@ -154,8 +154,9 @@ impl Workload {
         // The lost cluster has deleted what only earlier checkpoints need, and deletes no more.
         self.checkpoints.retain(|one| one.cluster != self.cluster || date_ms() - one.at_ms < KEPT_MS);
         until!("the standby is promoted", {
-            let told = session.call_any(async |node| node.promote(PromoteRequest::default()).await).await?;
-            told.err().is_none_or(|problem| problem.code == "not_a_standby").then_some(())
+            let response =
+                session.call_any(async |node| node.promote(PromoteRequest::default()).await).await?;
+            response.err().is_none_or(|problem| problem.code == "not_a_standby").then_some(())
         });
         until!("the promoted cluster takes records", {
             let snapshot = session
@@ -164,7 +165,7 @@ impl Workload {
                 .ok()?;
             snapshot.image.restores().next().is_none().then_some(())
         });
-        session.tell(format_args!("is promoted"));
+        session.trace(format_args!("is promoted"));
         for (name, topic) in &mut self.topics {
             let id = until!(format!("the promoted cluster has {name}"), session.agreed_id(name).await?);
             inherit(self.shares.as_ref(), None, topic.id, id);
@@ -235,10 +236,12 @@ impl Workload {
             at_ms,
             ..RestoreRequest::default()
         };
-        let told = restore(session, request).await?;
-        let id = until!(format!("{target} is created by {what}: {told:?}"), session.agreed_id(target).await?);
-        let (offsets, found) = until!(format!("{what} ends: {told:?}"), session.read_all(target, id).await);
-        session.tell(format_args!("has {offsets:?} after {what}: {told:?}"));
+        let response = restore(session, request).await?;
+        let id =
+            until!(format!("{target} is created by {what}: {response:?}"), session.agreed_id(target).await?);
+        let (offsets, found) =
+            until!(format!("{what} ends: {response:?}"), session.read_all(target, id).await);
+        session.trace(format_args!("has {offsets:?} after {what}: {response:?}"));
         let is_expired = at_ms.is_some()
             && cluster == self.cluster
             && date_ms() - checkpoint_ms > KEEP_DELETED.as_millis() as i64;
@@ -252,13 +255,13 @@ impl Workload {
                 until!(format!("{name} has offsets"), session.offsets(name, Some(source.id)).await).1.start
             }
         };
-        if told.missing > 0
+        if response.missing > 0
             || offsets.end != source.offsets.end
             || !(source.offsets.start..=latest_start).contains(&offsets.start)
         {
             return Err(format!(
                 "After {what} there is {offsets:?} with {} missing, and there was {:?}.",
-                told.missing, source.offsets
+                response.missing, source.offsets
             ));
         }
         source.check(offsets.clone(), &found).map_err(|wrong| format!("After {what}, {wrong}."))?;
@@ -279,7 +282,7 @@ impl Workload {
         };
         let bytes = self.store.read_all(&lost).await.map_err(failed)?;
         self.store.delete(vec![lost.clone()]).await.map_err(failed)?;
-        session.tell(format_args!("loses {lost}"));
+        session.trace(format_args!("loses {lost}"));
         self.lost_objects += 1;
         let plan = RestoreRequest {
             topic: Some(name.into()),
@@ -291,8 +294,8 @@ impl Workload {
         let (mut from, mut missing) = (Some(0), 0);
         while let Some(offset) = from {
             let verify = async move |node: Node| node.verify_backup(name.to_owned(), 0, offset).await;
-            let told = until!(format!("{name} is verified"), session.call_any(verify).await?.ok());
-            (from, missing) = (told.next_offset, missing + told.missing);
+            let response = until!(format!("{name} is verified"), session.call_any(verify).await?.ok());
+            (from, missing) = (response.next_offset, missing + response.missing);
         }
         let after = restore(session, plan).await?;
         let (_, now) = until!(format!("{name} has offsets"), session.offsets(name, Some(topic.id)).await);
@@ -352,14 +355,17 @@ impl Workload {
 
 /// Asks for the restore of one topic until there is an answer.
 pub(super) async fn restore(session: &mut Session, request: RestoreRequest) -> Result<RestoredTopic, String> {
-    let told = until!(format!("{request:?} is answered"), {
+    let response = until!(format!("{request:?} is answered"), {
         let request = request.clone();
-        let told = session
+        let response = session
             .call_any(async move |node| node.restore(request, chronik_admin::Requester::default()).await)
             .await?;
-        Some(told).filter(|told| !told.as_ref().is_err_and(|problem| problem.status >= 500))
+        Some(response).filter(|response| !response.as_ref().is_err_and(|problem| problem.status >= 500))
     });
-    let topic =
-        told.map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))?.restored.topics.pop();
+    let topic = response
+        .map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))?
+        .restored
+        .topics
+        .pop();
     topic.ok_or_else(|| format!("{request:?} restores nothing."))
 }

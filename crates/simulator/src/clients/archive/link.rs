@@ -76,7 +76,7 @@ impl Clusters<'_> {
     async fn pause(&mut self, pauses: bool) -> Result<(), String> {
         let pause = move |node: Node| node.pause_link(LINK.into(), ChangeLinkRequest::default(), pauses);
         until!(format!("the link is paused: {pauses}"), self.target.call_any(pause).await?.ok());
-        self.target.tell(format_args!("has paused the link: {pauses}"));
+        self.target.trace(format_args!("has paused the link: {pauses}"));
         Ok(())
     }
 
@@ -95,7 +95,7 @@ impl Clusters<'_> {
 
     /// Deletes a copy, so that the link makes it again.
     async fn delete_copy(&mut self, name: &'static str, why: &str) -> Option<()> {
-        self.target.tell(format_args!("deletes {name}: {why}"));
+        self.target.trace(format_args!("deletes {name}: {why}"));
         let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
         let deleted =
             self.target.call_any(move |node: Node| node.delete_topic(name.to_owned(), request)).await;
@@ -251,7 +251,7 @@ impl Workload {
             }
             (promotion.promoted && promotion.waiting.is_empty()).then_some(Ok(()))
         })?;
-        both.target.tell(format_args!("is promoted"));
+        both.target.trace(format_args!("is promoted"));
         let copied = until!("the group is described", {
             let group = both.target.call_any(|node: Node| node.describe_group(GROUP.into())).await?.ok()?;
             Some(group.partitions.iter().find(|it| it.topic == TABLE).map(|it| it.committed))
@@ -300,7 +300,7 @@ async fn check_epochs(both: &mut Clusters<'_>, name: &str, end: i64) -> Result<(
         async move |node: Node, _, topic| node.offset_for_leader_epoch(topic, 0, None, epoch).await;
     let found = until!(
         format!("a position in {name} is validated"),
-        both.target.ask_leader(name, None, validate).await?.ok()
+        both.target.call_leader(name, None, validate).await?.ok()
     );
     if found.end_offset == end {
         return Ok(());

@@ -34,7 +34,7 @@ impl Workload {
             let request = AlterTopicRequest { config, ..AlterTopicRequest::default() };
             let altered = target.call_any(move |node: Node| node.alter_topic(name.to_owned(), request)).await;
             let is_tiered = altered.is_some_and(|altered| altered.is_ok());
-            target.tell(format_args!("tiers {name}: {is_tiered}"));
+            target.trace(format_args!("tiers {name}: {is_tiered}"));
             self.tiered_copies += u64::from(is_tiered);
         }
     }
@@ -85,7 +85,7 @@ impl Workload {
         let plan = restore(target, request).await?;
         let id = until!(format!("{what} begins: {plan:?}"), target.agreed_id(new_name).await?);
         let (offsets, found) = until!(format!("{what} ends: {plan:?}"), target.read_all(new_name, id).await);
-        target.tell(format_args!("has {offsets:?} after {what}: {plan:?}"));
+        target.trace(format_args!("has {offsets:?} after {what}: {plan:?}"));
         // The log start of a copy that still exists keeps following the source's.
         let latest_start = match at_ms {
             Some(_) => expected.start,

@@ -245,7 +245,7 @@ impl Workload {
             until!(format!("{name} takes a batch"), session.append(name, id, batch.clone(), None).await);
         *sequence += records.len() as i32;
         let base = appended.map_err(|error| format!("{name} has rejected a batch: {error}."))?;
-        session.tell(format_args!("wrote {records:?} at {name}@{base}"));
+        session.trace(format_args!("wrote {records:?} at {name}@{base}"));
         (base..).zip(records).try_for_each(|(offset, record)| self.note(name, offset, record))
     }
 
@@ -293,7 +293,7 @@ impl Workload {
                 })
                 .await
         });
-        session.tell(format_args!("ends {written:?} with commit={commits}: {ended:?}"));
+        session.trace(format_args!("ends {written:?} with commit={commits}: {ended:?}"));
         self.transactional = ended.ok();
         written.retain(|_| commits && ended.is_ok());
         written.into_iter().try_for_each(|(name, offset, record)| self.note(name, offset, record))
@@ -301,7 +301,7 @@ impl Workload {
 
     async fn change_policy(&mut self, session: &mut Session, name: &'static str) -> Result<(), String> {
         let (policy, is_tiered, retention) = POLICIES[self.random.random_range(0..POLICIES.len())];
-        session.tell(format_args!("sets {name} to {policy}, tiered {is_tiered}, retention {retention}"));
+        session.trace(format_args!("sets {name} to {policy}, tiered {is_tiered}, retention {retention}"));
         self.topics.entry(name).and_modify(|topic| topic.was_compacted |= policy != "delete");
         session
             .alter(
@@ -322,8 +322,8 @@ impl Workload {
         let delete = async move |node: Node, _, topic| {
             node.delete_records(by, topic, 0, below, Duration::from_secs(20)).await
         };
-        let deleted = session.ask_leader(name, Some(id), delete).await;
-        session.tell(format_args!("deletes the records of {name} below {below}: {deleted:?}"));
+        let deleted = session.call_leader(name, Some(id), delete).await;
+        session.trace(format_args!("deletes the records of {name} below {below}: {deleted:?}"));
         // A standby whose date is ahead has forgotten the records already.
         if self.has_true_clocks && deleted.is_some_and(|deleted| deleted.is_ok()) && self.random.random() {
             tokio::time::sleep(Duration::from_secs(self.random.random_range(0..30))).await;
@@ -332,7 +332,7 @@ impl Workload {
             let request = UndeleteTopicRequest { records: true, ..UndeleteTopicRequest::default() };
             let undeleted =
                 session.call_any(async move |node| node.undelete_topic(name.to_owned(), request).await).await;
-            session.tell(format_args!("undeletes them: {:?}", undeleted.map(|told| told.is_ok())));
+            session.trace(format_args!("undeletes them: {:?}", undeleted.map(|response| response.is_ok())));
         }
     }
 
@@ -341,7 +341,7 @@ impl Workload {
         let id = self.topics[name].id;
         // A transaction that has not ended in the topic would stay open there for minutes.
         until!(format!("no transaction is open in {name}"), session.offsets(name, Some(id)).await);
-        session.tell(format_args!("deletes {name}"));
+        session.trace(format_args!("deletes {name}"));
         session.delete(name, false).await?;
         let mut is_back = false;
         if self.has_true_clocks && self.random.random() {
@@ -359,7 +359,7 @@ impl Workload {
                 tokio::time::sleep(Duration::from_secs(2)).await;
                 session.agreed_id(name).await.map(|known| known == Some(id))
             });
-            session.tell(format_args!("undeletes {name}: {is_back}"));
+            session.trace(format_args!("undeletes {name}: {is_back}"));
         }
         if !is_back {
             self.topics.remove(name);

@@ -97,7 +97,7 @@ impl Workload {
             let endpoints: Vec<_> = session.endpoints.lock().values().cloned().collect();
             for endpoint in &endpoints {
                 let snapshot =
-                    session.ask(endpoint, async |node| node.cluster_snapshot().await).await?.ok()?;
+                    session.call(endpoint, async |node| node.cluster_snapshot().await).await?.ok()?;
                 let has_all = snapshot.image.group_configs().len() == Group::ALL.len();
                 (has_all && snapshot.image.level() >= SHARE_GROUPS_LEVEL).then_some(())?;
             }
@@ -151,7 +151,7 @@ impl Workload {
                 let over_limit = queue.ledger.check_passed(owed.into_iter(), log.end).map_err(wrong)?;
                 notes.counts.over_limit += over_limit;
             }
-            session.tell(format_args!("has drained {log:?} of {name} ({})", topic.id));
+            session.trace(format_args!("has drained {log:?} of {name} ({})", topic.id));
         }
         Ok(())
     }
@@ -166,7 +166,7 @@ impl Workload {
             format!("group {group:?} is reset in {name}"),
             admin::reset(session, group, name, offset).await
         );
-        session.tell(format_args!("has reset group {group:?} to {offset} of {name} ({})", topic.id));
+        session.trace(format_args!("has reset group {group:?} to {offset} of {name} ({})", topic.id));
         notes.lock().queue(topic.id, group).ledger.rewind(offset);
         Ok(())
     }

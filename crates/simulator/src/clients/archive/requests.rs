@@ -55,11 +55,11 @@ impl Session {
         question: impl FnOnce(Node) -> F + Send + 'static,
     ) -> Option<T> {
         let (_, endpoint, _) = self.connect(None)?;
-        self.ask(&endpoint, question).await
+        self.call(&endpoint, question).await
     }
 
     /// Asks the leader of a topic, if it has this id or none is given.
-    pub(super) async fn ask_leader<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+    pub(super) async fn call_leader<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &mut self,
         name: &str,
         id: Option<Uuid>,
@@ -67,7 +67,7 @@ impl Session {
     ) -> Option<T> {
         let topic = self.topic(name).await.filter(|topic| id.is_none_or(|id| topic.id == id))?;
         let (_, endpoint, connection) = self.connect(Some(topic.partitions.first()?.leader?))?;
-        self.ask(&endpoint, move |node| question(node, connection, topic)).await
+        self.call(&endpoint, move |node| question(node, connection, topic)).await
     }
 
     /// Asks the coordinator of the transactions. `None`: the request must be sent again.
@@ -80,12 +80,12 @@ impl Session {
     ) -> Option<Result<T, ResponseError>> {
         let coordinator = coordinator_of(self, Coordinated::Transaction, TRANSACTIONAL_ID).await?;
         let (_, endpoint, _) = self.connect(Some(coordinator))?;
-        self.ask(&endpoint, question).await.filter(is_final)
+        self.call(&endpoint, question).await.filter(is_final)
     }
 
     /// The id of a topic and its offsets, once no transaction is open in it.
     pub(super) async fn offsets(&mut self, name: &str, id: Option<Uuid>) -> Option<(Uuid, Range<i64>)> {
-        let ask = async |node: Node, connection: Connection, topic: Arc<TopicInfo>| {
+        let call = async |node: Node, connection: Connection, topic: Arc<TopicInfo>| {
             let offset = |spec, read_committed| {
                 let query = OffsetQuery { partition: 0, spec, current_leader_epoch: None, read_committed };
                 node.list_offset(&connection, topic.clone(), query)
@@ -95,7 +95,7 @@ impl Session {
             (offset(OffsetSpec::Latest, false).await.ok()?.offset == stable)
                 .then_some((topic.id, start..stable))
         };
-        self.ask_leader(name, id, ask).await?
+        self.call_leader(name, id, call).await?
     }
 
     /// Sends a batch. `None`: it must be sent again.
@@ -114,7 +114,7 @@ impl Session {
         let produce = async move |node: Node, connection: Connection, topic| {
             node.produce(&connection, topic, 0, batch, options).await
         };
-        let outcome = self.ask_leader(name, Some(id), produce).await?;
+        let outcome = self.call_leader(name, Some(id), produce).await?;
         Some(outcome.result.map(|appended| appended.base_offset).map_err(|failure| failure.error))
             .filter(is_final)
     }
@@ -132,7 +132,7 @@ impl Session {
                 )
                 .await
             };
-            let read = self.ask_leader(name, Some(id), read).await.filter(|read| read.error.is_none())?;
+            let read = self.call_leader(name, Some(id), read).await.filter(|read| read.error.is_none())?;
             let (bytes, from, mut aborting) = (read.records.concat(), next, BTreeSet::new());
             let mut aborted: BTreeMap<i64, i64> =
                 read.aborted.iter().map(|(producer, first)| (*first, *producer)).collect();
@@ -215,7 +215,7 @@ impl Session {
         let endpoints: Vec<_> = self.endpoints.lock().values().cloned().collect();
         let mut ids = BTreeSet::new();
         for endpoint in &endpoints {
-            ids.insert(self.ask(endpoint, async move |node| node.topic(name).map(|topic| topic.id)).await?);
+            ids.insert(self.call(endpoint, async move |node| node.topic(name).map(|topic| topic.id)).await?);
         }
         ids.pop_first().filter(|_| ids.is_empty() && endpoints.len() >= 3)
     }

@@ -45,7 +45,7 @@ async fn fetch_positions(session: &mut Session, member: &Member) {
         if let Some(reader) =
             model.partition(index).readers.get_mut(&member.name).filter(|it| it.since <= sent)
         {
-            session.tell(format_args!("reads partition {index} from {offset}"));
+            session.trace(format_args!("reads partition {index} from {offset}"));
             reader.position = Some(offset);
         }
     }

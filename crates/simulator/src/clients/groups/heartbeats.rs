@@ -29,7 +29,7 @@ pub(super) async fn run(mut session: Session, member: &Member, topic_id: Uuid) {
             continue;
         };
         if let Some(error) = ResponseError::try_from_code(response.error_code) {
-            session.tell(format_args!("gets {error:?} for a heartbeat"));
+            session.trace(format_args!("gets {error:?} for a heartbeat"));
             if !error.is_retriable() {
                 if !member.group.phase().has_failures {
                     let finding =
@@ -99,12 +99,12 @@ async fn send(
         .as_ref()
         .map(|topics| topics.iter().flat_map(|topic| &topic.partitions).collect::<Vec<_>>());
     for _ in 0..attempts {
-        session.tell(format_args!("reports {owned:?} in epoch {}", request.member_epoch));
+        session.trace(format_args!("reports {owned:?} in epoch {}", request.member_epoch));
         let deadline = Instant::now() + timeout;
         let response =
             timeout_at(deadline, call_coordinator(session, member.group.id, 1, request.clone())).await;
         if member.group.phase().has_changes && session.random.random_ratio(1, 5) {
-            session.tell(format_args!("loses the response"));
+            session.trace(format_args!("loses the response"));
             if member.library == Library::Librdkafka {
                 sleep_until(deadline).await;
             }
@@ -121,7 +121,7 @@ fn accept(session: &Session, member: &Member, response: ConsumerGroupHeartbeatRe
     state.must_acknowledge &= !has_reported;
     if let Some(assignment) = response.assignment {
         state.target = assignment.topic_partitions.into_iter().flat_map(|topic| topic.partitions).collect();
-        session.tell(format_args!("is assigned {:?} in epoch {}", state.target, state.epoch));
+        session.trace(format_args!("is assigned {:?} in epoch {}", state.target, state.epoch));
     }
     drop(state);
     if member.library == Library::Java {

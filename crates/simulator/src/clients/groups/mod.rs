@@ -80,7 +80,7 @@ pub async fn consume(mut session: Session, group: Arc<Group>, topic_id: Uuid) {
             library: *group.libraries.choose(&mut session.random).expect("a group has a library"),
             state: Mutex::default(),
         };
-        session.tell(format_args!("starts as {:?}", member.library));
+        session.trace(format_args!("starts as {:?}", member.library));
         let (background, foreground) = (session.fork(), session.fork());
         let ends = async {
             while !(group.phase().has_changes && session.random.random_ratio(1, 40)) {
@@ -122,7 +122,7 @@ impl Member {
             model.partition(*added).readers.insert(self.name.clone(), reader);
         }
         (state.owned, state.must_acknowledge) = (state.target.clone(), true);
-        session.tell(format_args!("owns {:?}", state.owned));
+        session.trace(format_args!("owns {:?}", state.owned));
     }
 
     fn lose_partitions(&self, session: &Session) {

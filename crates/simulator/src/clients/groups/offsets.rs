@@ -60,7 +60,7 @@ pub(super) async fn commit(
     } else {
         commit_directly(session, member, epoch, batch).await
     };
-    session.tell(format_args!("commits {batch:?} in epoch {epoch}: {codes:?}"));
+    session.trace(format_args!("commits {batch:?} in epoch {epoch}: {codes:?}"));
     let mut model = group.model.lock();
     for ((&(index, offset), write), code) in batch.iter().zip(writes).zip(codes.unwrap_or_default()) {
         let outcome = match ResponseError::try_from_code(code) {
@@ -114,7 +114,7 @@ async fn commit_in_transaction(
     let by = match known {
         Some(known) => known,
         None => session
-            .ask(&endpoint, async move |node| node.init_transactions(id, None, TRANSACTION_TIMEOUT_MS).await)
+            .call(&endpoint, async move |node| node.init_transactions(id, None, TRANSACTION_TIMEOUT_MS).await)
             .await?
             .ok()?,
     };
@@ -131,7 +131,7 @@ async fn commit_in_transaction(
     if codes.iter().all(|code| *code == 0) {
         *producer = Some(
             session
-                .ask(&endpoint, async move |node| node.end_transaction(transaction, by, true).await)
+                .call(&endpoint, async move |node| node.end_transaction(transaction, by, true).await)
                 .await?
                 .ok()?,
         );

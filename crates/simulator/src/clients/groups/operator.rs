@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::model::Pause;
 use super::{BACKOFF, Group, PARTITIONS, STRIDE, TOPIC, offsets};
-use crate::clients::producer::{Told, send};
+use crate::clients::producer::{SendOutcome, send};
 use crate::clients::session::Session;
 use crate::clients::table::create;
 
@@ -29,7 +29,7 @@ pub async fn create_topic(mut session: Session) -> Uuid {
             Some(topic) if filled == PARTITIONS => return topic.id,
             Some(topic) => {
                 let result = send(&mut session, topic, filled, batch.clone()).await;
-                filled += i32::from(matches!(result, Told::Appended(_)));
+                filled += i32::from(matches!(result, SendOutcome::Appended(_)));
             }
             None => create(&mut session, TOPIC, PARTITIONS, &[("retention.ms", "-1")]).await,
         }
@@ -69,9 +69,9 @@ async fn pause(session: &mut Session, group: &Group, index: i32, pauses: bool) -
     let ((_, endpoint, _), id) = (session.connect(None)?, group.id.to_owned());
     let (topics, partitions) = (Some(vec![TOPIC.to_owned()]), Some(vec![index]));
     let request = PauseGroupRequest { topics, partitions, ..PauseGroupRequest::default() };
-    session.tell(format_args!("pauses partition {index}: {pauses}"));
+    session.trace(format_args!("pauses partition {index}: {pauses}"));
     group.model.lock().partition(index).pause = Pause::Unknown;
-    session.ask(&endpoint, async move |node| node.pause_group(id, request, pauses).await).await?.ok()?;
+    session.call(&endpoint, async move |node| node.pause_group(id, request, pauses).await).await?.ok()?;
     group.model.lock().partition(index).pause = if pauses { Pause::On } else { Pause::Off };
     Some(())
 }
@@ -84,12 +84,12 @@ async fn reset(session: &mut Session, group: &Group, index: i32, offset: i64) {
     let write = group.model.lock().partition(index).offset.begin(offset, session.now());
     let reset = group.model.lock().partition(index).reset.begin(offset, session.now());
     let outcome =
-        match session.ask(&endpoint, async move |node| node.reset_live_offsets(id, request).await).await {
+        match session.call(&endpoint, async move |node| node.reset_live_offsets(id, request).await).await {
             Some(Ok(_)) => Outcome::Done,
             Some(Err(problem)) if problem.code != "coordinator_unavailable" => Outcome::Refused,
             _ => Outcome::Unknown,
         };
-    session.tell(format_args!("resets partition {index} to {offset}: {outcome:?}"));
+    session.trace(format_args!("resets partition {index} to {offset}: {outcome:?}"));
     let mut model = group.model.lock();
     model.resets += u64::from(outcome == Outcome::Done);
     model.partition(index).offset.end(write, outcome, session.now());

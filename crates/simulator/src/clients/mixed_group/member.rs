@@ -135,7 +135,7 @@ impl Member {
             (true, false) => self.classic_heartbeat().await,
         };
         if let Err(error) = result {
-            self.session.tell(format_args!("of group {GROUP} gets {error:?}"));
+            self.session.trace(format_args!("of group {GROUP} gets {error:?}"));
             self.must_resend = true;
             match error {
                 // Not all nodes are upgraded.
@@ -160,7 +160,7 @@ impl Member {
     }
 
     fn assign(&mut self, partitions: &[i32]) {
-        self.session.tell(format_args!("of group {GROUP} has {partitions:?} in epoch {}", self.epoch));
+        self.session.trace(format_args!("of group {GROUP} has {partitions:?} in epoch {}", self.epoch));
         let new = |partition: i32| Assigned { resets: self.resets[partition as usize], reading: None };
         self.assigned =
             partitions.iter().map(|p| (*p, self.assigned.get(p).copied().unwrap_or(new(*p)))).collect();

@@ -44,8 +44,9 @@ pub async fn resume(session: &mut Session) -> bool {
 /// Returns whether the request was executed or rejected.
 async fn pause(session: &mut Session, request: PauseGroupRequest, pauses: bool) -> bool {
     let Some((_, endpoint, _)) = session.connect(None) else { return false };
-    let result =
-        session.ask(&endpoint, async move |node| node.pause_group(GROUP.into(), request, pauses).await).await;
+    let result = session
+        .call(&endpoint, async move |node| node.pause_group(GROUP.into(), request, pauses).await)
+        .await;
     result
         .is_some_and(|result| result.err().is_none_or(|problem| REJECTIONS.contains(&problem.code.as_str())))
 }
@@ -59,7 +60,7 @@ async fn reset(session: &mut Session, notes: &SharedNotes, partition: i32) {
         ResetOffsetsRequest { topics, partitions, to: ResetTo::Latest, dry_run: false, reason: None };
     notes.lock().resets[index] += 1;
     let result =
-        session.ask(&endpoint, async move |node| node.reset_live_offsets(GROUP.into(), request).await).await;
+        session.call(&endpoint, async move |node| node.reset_live_offsets(GROUP.into(), request).await).await;
     let offset = match result {
         Some(Ok(done)) => done.changes.first().map(|change| change.to),
         Some(Err(problem)) if REJECTIONS.contains(&problem.code.as_str()) => {
@@ -67,6 +68,6 @@ async fn reset(session: &mut Session, notes: &SharedNotes, partition: i32) {
         }
         _ => None,
     };
-    session.tell(format_args!("sets {TOPIC}-{partition} of group {GROUP} to {offset:?}"));
+    session.trace(format_args!("sets {TOPIC}-{partition} of group {GROUP} to {offset:?}"));
     notes.lock().end_reset(index, offset);
 }

@@ -87,12 +87,12 @@ impl Client {
             let (route, is_cut_off) = self.send(self.last_used, request).await.unwrap_or_default();
             self.lookups_while_cut_off = if is_cut_off { self.lookups_while_cut_off + 1 } else { 0 };
             if self.lookups_while_cut_off >= LOOKUPS_WHILE_CUT_OFF {
-                self.turn_away_from(self.session.asked);
+                self.turn_away_from(self.session.last_node);
             }
             if let Some(route) = route {
                 self.routes.insert(role, route);
             } else {
-                self.report(format!("found no {role:?} at node {}", self.session.asked));
+                self.report(format!("found no {role:?} at node {}", self.session.last_node));
                 sleep(BACKOFF).await;
             }
         }
@@ -117,7 +117,7 @@ impl Client {
         };
         let response = tokio::select! {
             biased;
-            response = self.session.ask(&endpoint, move |node| request(node, connection)) => response,
+            response = self.session.call(&endpoint, move |node| request(node, connection)) => response,
             () = times_out => None,
         };
         if response.is_none() {
@@ -133,7 +133,7 @@ impl Client {
     }
 
     fn report(&self, status: String) {
-        self.session.tell(format_args!("{status}"));
+        self.session.trace(format_args!("{status}"));
         self.progress.set_status(&self.session, status);
     }
 }

@@ -30,10 +30,10 @@ pub async fn intervene(client: Client, faulty: MachineId) {
     let subject = if session.random.random() { faulty } else { healthy };
     match session.random.random_range(0..3) {
         0 => {
-            session.tell(format_args!("makes node {subject} the leader of {name}"));
+            session.trace(format_args!("makes node {subject} the leader of {name}"));
             let transfers = (0..PARTITIONS).map(|partition| {
                 let request = TransferLeaderRequest { to: Some(subject), dry_run: false, reason: None };
-                session.ask(&endpoint, async move |node| {
+                session.call(&endpoint, async move |node| {
                     node.transfer_leader(name.into(), partition, request).await
                 })
             });
@@ -41,9 +41,9 @@ pub async fn intervene(client: Client, faulty: MachineId) {
         }
         1 => {
             for drained in [true, false] {
-                session.tell(format_args!("drains node {subject}: {drained}"));
+                session.trace(format_args!("drains node {subject}: {drained}"));
                 session
-                    .ask(&endpoint, async move |node| {
+                    .call(&endpoint, async move |node| {
                         node.drain(subject, drained, DrainRequest::default()).await
                     })
                     .await;
@@ -85,5 +85,5 @@ pub async fn leaders(mut session: Session) -> Leaders {
         }
         leaders
     };
-    session.ask(&endpoint, request).await.unwrap_or_default()
+    session.call(&endpoint, request).await.unwrap_or_default()
 }

@@ -78,7 +78,7 @@ impl Fetcher {
         let Some(mut wire) = Wire::open(&self.endpoint).await else { return };
         while !self.membership.notes.lock().is_stopping && self.poll(&mut wire).await.is_some() {}
         self.unlock(&self.topics);
-        self.session.tell(format_args!("ends its session with node {}", self.holder.node));
+        self.session.trace(format_args!("ends its session with node {}", self.holder.node));
         if self.epoch > 0 && self.session.random.random() {
             self.epoch = CLOSE_EPOCH;
             self.acknowledge(&mut wire, false).await;
@@ -116,7 +116,7 @@ impl Fetcher {
             Some((topic.id, partition.leader_epoch))
         };
         self.endpoint
-            .ask(async move |node| TOPICS.into_iter().filter_map(|it| led(&node, it)).collect())
+            .call(async move |node| TOPICS.into_iter().filter_map(|it| led(&node, it)).collect())
             .await
     }
 
@@ -206,7 +206,7 @@ impl Fetcher {
     fn advance(&mut self, error_code: i16) -> Option<()> {
         self.epoch += 1;
         let Some(error) = ResponseError::try_from_code(error_code) else { return Some(()) };
-        self.session.tell(format_args!("gets {error:?} from node {}", self.holder.node));
+        self.session.trace(format_args!("gets {error:?} from node {}", self.holder.node));
         None
     }
 
@@ -247,7 +247,7 @@ impl Fetcher {
         for (topic, offsets) in acknowledgements {
             let code = code(topic);
             self.session
-                .tell(format_args!("acknowledges {:?} of {topic} at {node}: {code:?}", runs(offsets)));
+                .trace(format_args!("acknowledges {:?} of {topic} at {node}: {code:?}", runs(offsets)));
             let outcome = match code.map(ResponseError::try_from_code) {
                 Some(None) => Outcome::Confirmed,
                 Some(Some(ResponseError::InvalidRecordState)) => Outcome::Refused,
@@ -272,12 +272,12 @@ impl Fetcher {
         let (mut notes, group, node) =
             (self.membership.notes.lock(), self.membership.group, self.holder.node);
         if let Some(error) = ResponseError::try_from_code(partition.error_code) {
-            return self.session.tell(format_args!("gets {error:?} for {topic} at {node}"));
+            return self.session.trace(format_args!("gets {error:?} for {topic} at {node}"));
         }
         let records = records_in(partition.records.as_deref().unwrap_or_default());
         for range in &partition.acquired_records {
             let (offsets, count) = (range.first_offset..=range.last_offset, range.delivery_count);
-            self.session.tell(format_args!(
+            self.session.trace(format_args!(
                 "acquires {offsets:?} of {topic} at {node} in epoch {leader_epoch:?}, delivery {count}"
             ));
             let delivery = Delivery { holder: self.holder.clone(), leader_epoch, count, sent };

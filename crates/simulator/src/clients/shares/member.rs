@@ -34,7 +34,7 @@ pub async fn consume(mut session: Session, group: Group, notes: SharedNotes) {
         if let Ok(Some(assigned)) =
             timeout(HEARTBEAT_TIMEOUT, heartbeat(&mut session, group, &mut epoch)).await
         {
-            session.tell(format_args!("is assigned {assigned:?} in epoch {epoch}"));
+            session.trace(format_args!("is assigned {assigned:?} in epoch {epoch}"));
             *membership.assigned.lock() = assigned;
         }
         fetchers.retain(|_, fetcher| !fetcher.is_finished());
@@ -60,7 +60,7 @@ async fn heartbeat(session: &mut Session, group: Group, epoch: &mut i32) -> Opti
         .with_subscribed_topic_names(Some(TOPICS.map(|name| TopicName(name.into())).into()));
     let response = Wire::to_coordinator(session, group.id()).await?.call(1, &request).await?;
     if let Some(error) = ResponseError::try_from_code(response.error_code) {
-        session.tell(format_args!("has a heartbeat of epoch {epoch} refused: {error:?}"));
+        session.trace(format_args!("has a heartbeat of epoch {epoch} refused: {error:?}"));
         if !error.is_retriable() {
             *epoch = JOIN_EPOCH;
         }

@@ -96,7 +96,7 @@ impl Producer {
         let (id, timeout_ms) = (self.transaction.id.to_string(), TIMEOUT.as_millis() as i32);
         let known = Some(self.me).filter(|me| me.id >= 0 && self.session.random.random());
         let init = move |node: Node, _| async move { node.init_transactions(id, known, timeout_ms).await };
-        let next = self.ask(Step::Init, COORDINATOR, init).await?;
+        let next = self.call(Step::Init, COORDINATOR, init).await?;
         self.go_on_as(next);
         Some(())
     }
@@ -170,7 +170,7 @@ impl Producer {
             return Some(());
         }
         let (id, me) = (self.transaction.id.to_string(), self.me);
-        self.ask(Step::Add, COORDINATOR, move |node, _| async move {
+        self.call(Step::Add, COORDINATOR, move |node, _| async move {
             node.add_to_transaction(id, me, addition).await
         })
         .await
@@ -199,7 +199,7 @@ impl Producer {
                 .map(drop)
                 .map_err(|failure| failure.error)
         };
-        self.ask(Step::Produce, Role::Leader(partition), produce).await
+        self.call(Step::Produce, Role::Leader(partition), produce).await
     }
 
     async fn commit_offset(&mut self, offset: i64) -> Option<()> {
@@ -209,20 +209,20 @@ impl Producer {
             let code = node.call_coordinator(client, request).await.topics[0].partitions[0].error_code;
             ResponseError::try_from_code(code).map_or(Ok(()), Err)
         };
-        self.ask(Step::Offsets, GROUP, commit).await
+        self.call(Step::Offsets, GROUP, commit).await
     }
 
     async fn end(&mut self, by: ProducerIdentity, commits: bool) -> Option<ProducerIdentity> {
         let (transaction, step) =
             (self.transaction.clone(), if commits { Step::Commit } else { Step::Abort });
-        self.ask(step, COORDINATOR, move |node, _| async move {
+        self.call(step, COORDINATOR, move |node, _| async move {
             node.end_transaction(transaction, by, commits).await
         })
         .await
     }
 
     /// Sends a request until it succeeds, or fails permanently.
-    async fn ask<T: Send + 'static, F: Future<Output = Result<T, ResponseError>> + Send + 'static>(
+    async fn call<T: Send + 'static, F: Future<Output = Result<T, ResponseError>> + Send + 'static>(
         &mut self,
         step: Step,
         role: Role,
@@ -235,11 +235,11 @@ impl Producer {
                 let trap = self.trap_at(step).await;
                 self.spring(trap);
                 let request = request.clone();
-                let answer = self.session.ask(&endpoint, move |node| request(node, connection)).await;
-                let error = answer.as_ref().map(|answer| answer.as_ref().err());
-                self.session.tell(format_args!("as {:?} asks node {node} for {step:?}: {error:?}", self.me));
-                match answer {
-                    Some(Ok(answer)) => return Some(answer),
+                let response = self.session.call(&endpoint, move |node| request(node, connection)).await;
+                let error = response.as_ref().map(|response| response.as_ref().err());
+                self.session.trace(format_args!("as {:?} asks node {node} for {step:?}: {error:?}", self.me));
+                match response {
+                    Some(Ok(response)) => return Some(response),
                     Some(Err(error)) if error.is_retriable() => {}
                     Some(Err(_)) => return None,
                     None => self.session.disconnect(node),

@@ -82,7 +82,7 @@ async fn read(
     let (_, endpoint, _) = session.connect(node)?;
     let request = ReadRequest { read_committed: true, ..read_request(partition, offset, max_bytes) };
     let read =
-        session.ask(&endpoint, async move |node| Some(node.read(node.topic(TOPIC)?, request).await)).await?;
+        session.call(&endpoint, async move |node| Some(node.read(node.topic(TOPIC)?, request).await)).await?;
     read.filter(|read| read.error.is_none())
 }
 
@@ -114,8 +114,8 @@ async fn offset_of(session: &mut Session, group: &str, stable: bool) -> Option<i
     let node = coordinator(session, group).await;
     let (_, endpoint, _) = session.connect(node)?;
     let (client, request) = (client(session, 7), fetch_request(group, TOPIC, 0).with_require_stable(stable));
-    let answer =
-        session.ask(&endpoint, async move |node| node.call_coordinator(client, request).await).await?;
-    let found = answer.topics.first()?.partitions.first()?;
+    let response =
+        session.call(&endpoint, async move |node| node.call_coordinator(client, request).await).await?;
+    let found = response.topics.first()?.partitions.first()?;
     (found.error_code == 0).then_some(found.committed_offset)
 }

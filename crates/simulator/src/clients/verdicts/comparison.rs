@@ -90,7 +90,7 @@ impl Operator {
             }
             Some((start as usize, found))
         };
-        self.session.ask(&endpoint, read).await?
+        self.session.call(&endpoint, read).await?
     }
 
     async fn read_offset(&mut self, group: &str, (topic, index): &TopicPartition) -> Option<i64> {

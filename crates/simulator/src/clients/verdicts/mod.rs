@@ -128,18 +128,18 @@ impl Operator {
     /// Lets the source's clients work, and causes a fault. The link may or may not get the time to follow.
     async fn disturb(&mut self) {
         for _ in 0..self.session.random.random_range(1..10) {
-            self.session.tell(format_args!("sees that the source {}", self.kafka.lock().work()));
+            self.session.trace(format_args!("sees that the source {}", self.kafka.lock().work()));
         }
         self.maybe_wait().await;
         self.tally.source_faults += 1;
         if self.session.random.random_ratio(1, 12) {
             let name = self.kafka.lock().next_topic();
-            self.session.tell(format_args!("creates {name} on both sides"));
+            self.session.trace(format_args!("creates {name} on both sides"));
             let request = CreateTopicRequest { topic: name.clone(), ..CreateTopicRequest::default() };
             self.session.call_any(move |node: Node| TopicAdmin::create_topic(&node, request)).await;
             self.kafka.lock().create(&name, 1);
         } else {
-            self.session.tell(format_args!("sees that the source {}", self.kafka.lock().fail()));
+            self.session.trace(format_args!("sees that the source {}", self.kafka.lock().fail()));
         }
         self.maybe_wait().await;
     }
@@ -169,7 +169,7 @@ impl Operator {
     }
 
     async fn delete_topic(&mut self, name: String) {
-        self.session.tell(format_args!("deletes {name}"));
+        self.session.trace(format_args!("deletes {name}"));
         let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
         self.session.call_any(move |node: Node| TopicAdmin::delete_topic(&node, name, request)).await;
     }
@@ -225,7 +225,7 @@ impl Operator {
     async fn check_verification(&mut self) -> Result<Option<LinkVerdict>, String> {
         let Some(verdict) = self.verify().await else { return Ok(None) };
         let LinkVerdict { equal, differences, errors, .. } = &verdict;
-        self.session.tell(format_args!("has verified: {equal} {differences:?} {errors:?}"));
+        self.session.trace(format_args!("has verified: {equal} {differences:?} {errors:?}"));
         *if *equal { &mut self.tally.equal } else { &mut self.tally.not_equal } += 1;
         if *equal && let Some(difference) = self.difference(false).await? {
             return Err(format!("The verification reports equality, but {difference}."));
@@ -251,7 +251,7 @@ impl Operator {
 
     async fn check_promotion(&mut self) -> Result<Option<LinkPromotion>, String> {
         let Some(promotion) = self.promote().await else { return Ok(None) };
-        self.session.tell(format_args!("has promoted: {} {:?}", promotion.promoted, promotion.blockers));
+        self.session.trace(format_args!("has promoted: {} {:?}", promotion.promoted, promotion.blockers));
         *if promotion.promoted { &mut self.tally.promoted } else { &mut self.tally.refused } += 1;
         if promotion.promoted && self.kafka.lock().has_open_transaction() {
             return Err("The promotion has succeeded, but a transaction is open.".into());
