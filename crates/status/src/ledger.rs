@@ -112,11 +112,12 @@ impl Ledger {
     }
 
     /// Fills in the changes that the asking node does not know yet, or everything if its last report is too old.
-    pub fn fill_report(&self, asked: &NodeReportRequest, answer: &mut NodeReport) {
-        let knows_some = asked.life == self.life && (self.forgotten..=self.version).contains(&asked.version);
-        let since = if knows_some { asked.version } else { 0 };
-        (answer.life, answer.version, answer.since) = (self.life, self.version, since);
-        answer.groups = self
+    pub fn fill_report(&self, request: &NodeReportRequest, response: &mut NodeReport) {
+        let knows_some =
+            request.life == self.life && (self.forgotten..=self.version).contains(&request.version);
+        let since = if knows_some { request.version } else { 0 };
+        (response.life, response.version, response.since) = (self.life, self.version, since);
+        response.groups = self
             .groups
             .values()
             .filter(|line| line.version > since)
@@ -124,7 +125,7 @@ impl Ledger {
             .collect();
         let gone = self.gone.iter().filter(|(version, _)| knows_some && *version > since);
         // A group that is led again is in both lists.
-        answer.gone = gone.map(|(_, group)| *group).collect();
+        response.gone = gone.map(|(_, group)| *group).collect();
     }
 }
 
@@ -142,16 +143,16 @@ mod tests {
     }
 
     fn report_since(ledger: &Ledger, version: u64) -> NodeReport {
-        let mut answer = NodeReport::default();
+        let mut response = NodeReport::default();
         ledger.fill_report(
             &NodeReportRequest { life: LIFE, version, ..NodeReportRequest::default() },
-            &mut answer,
+            &mut response,
         );
-        answer
+        response
     }
 
-    fn names(answer: &NodeReport) -> Vec<GroupId> {
-        answer.groups.iter().map(|g| g.group).collect()
+    fn names(response: &NodeReport) -> Vec<GroupId> {
+        response.groups.iter().map(|g| g.group).collect()
     }
 
     #[test]
@@ -176,13 +177,13 @@ mod tests {
         let mut ledger = Ledger::new(LIFE);
         ledger.note(1, Some(seen(1, 10, true)));
         let known = report_since(&ledger, 0).version;
-        let mut answer = NodeReport::default();
+        let mut response = NodeReport::default();
         for (life, version) in [(LIFE + 1, known), (LIFE, known + 1)] {
             ledger.fill_report(
                 &NodeReportRequest { life, version, ..NodeReportRequest::default() },
-                &mut answer,
+                &mut response,
             );
-            assert_eq!((answer.since, names(&answer)), (0, vec![1]));
+            assert_eq!((response.since, names(&response)), (0, vec![1]));
         }
         for group in 100..=100 + GONE as u64 {
             ledger.note(group, Some(seen(group, 1, true)));
@@ -221,17 +222,17 @@ mod tests {
         /// However often it polls, a node that receives deltas ends up with the same state as one that
         /// receives full reports.
         #[test]
-        fn changes_say_the_same_as_everything(looks in looks(), asks in prop::collection::vec(any::<bool>(), 20)) {
+        fn changes_say_the_same_as_everything(looks in looks(), polls in prop::collection::vec(any::<bool>(), 20)) {
             let mut ledger = Ledger::new(LIFE);
             let mut known: Option<MergedReport> = None;
-            for (look, asks) in looks.into_iter().zip(asks) {
+            for (look, polls) in looks.into_iter().zip(polls) {
                 for (group, last) in look {
                     ledger.note(group, last.map(|last| seen(group, last, true)));
                 }
-                if asks {
-                    let mut answer = NodeReport::default();
-                    ledger.fill_report(&MergedReport::request(known.as_ref()), &mut answer);
-                    known = MergedReport::after(known.as_ref(), answer, 0);
+                if polls {
+                    let mut response = NodeReport::default();
+                    ledger.fill_report(&MergedReport::request(known.as_ref()), &mut response);
+                    known = MergedReport::after(known.as_ref(), response, 0);
                     let everything = MergedReport::after(None, report_since(&ledger, 0), 0).unwrap();
                     prop_assert_eq!(&known.as_ref().unwrap().groups, &everything.groups);
                 }

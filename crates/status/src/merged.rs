@@ -63,7 +63,7 @@ mod tests {
         RaftGroupReport { group, last, ..RaftGroupReport::default() }
     }
 
-    fn answer(since: u64, version: u64, groups: Vec<RaftGroupReport>, gone: Vec<GroupId>) -> NodeReport {
+    fn node_report(since: u64, version: u64, groups: Vec<RaftGroupReport>, gone: Vec<GroupId>) -> NodeReport {
         NodeReport { life: 5, since, version, groups, gone, now_ms: 1_000, ..NodeReport::default() }
     }
 
@@ -74,32 +74,33 @@ mod tests {
     #[test]
     fn changes_are_merged_into_the_previous_report() {
         assert_eq!(MergedReport::request(None), NodeReportRequest::default());
-        let first = answer(0, 7, vec![group(1, 10), group(2, 20), group(3, 30)], vec![]);
+        let first = node_report(0, 7, vec![group(1, 10), group(2, 20), group(3, 30)], vec![]);
         let known = MergedReport::after(None, first, 900).unwrap();
         assert_eq!((known.clock_offset_ms, known.node.groups.len()), (100, 0));
         assert_eq!(
             MergedReport::request(Some(&known)),
             NodeReportRequest { life: 5, version: 7, without_groups: false }
         );
-        let changes = answer(7, 9, vec![group(2, 21), group(4, 40)], vec![3]);
+        let changes = node_report(7, 9, vec![group(2, 21), group(4, 40)], vec![3]);
         let next = MergedReport::after(Some(&known), changes, 1_000).unwrap();
         assert_eq!(lasts(&next), BTreeMap::from([(1, 10), (2, 21), (4, 40)]));
         assert!(Arc::ptr_eq(&known.groups[&1], &next.groups[&1]), "nothing new was reported of it");
     }
 
     #[test]
-    fn a_complete_answer_replaces_what_was_known() {
-        let known = MergedReport::after(None, answer(0, 7, vec![group(1, 10)], vec![]), 0).unwrap();
-        let next = MergedReport::after(Some(&known), answer(0, 2, vec![group(2, 20)], vec![]), 0).unwrap();
+    fn a_complete_report_replaces_what_was_known() {
+        let known = MergedReport::after(None, node_report(0, 7, vec![group(1, 10)], vec![]), 0).unwrap();
+        let next =
+            MergedReport::after(Some(&known), node_report(0, 2, vec![group(2, 20)], vec![]), 0).unwrap();
         assert_eq!(lasts(&next), BTreeMap::from([(2, 20)]));
     }
 
     #[test]
     fn changes_of_something_else_are_worth_nothing() {
-        let known = MergedReport::after(None, answer(0, 7, vec![group(1, 10)], vec![]), 0).unwrap();
-        assert_eq!(MergedReport::after(None, answer(7, 8, vec![], vec![]), 0), None);
-        assert_eq!(MergedReport::after(Some(&known), answer(6, 8, vec![], vec![]), 0), None);
-        let other_life = NodeReport { life: 6, ..answer(7, 8, vec![], vec![]) };
+        let known = MergedReport::after(None, node_report(0, 7, vec![group(1, 10)], vec![]), 0).unwrap();
+        assert_eq!(MergedReport::after(None, node_report(7, 8, vec![], vec![]), 0), None);
+        assert_eq!(MergedReport::after(Some(&known), node_report(6, 8, vec![], vec![]), 0), None);
+        let other_life = NodeReport { life: 6, ..node_report(7, 8, vec![], vec![]) };
         assert_eq!(MergedReport::after(Some(&known), other_life, 0), None);
     }
 }

@@ -85,17 +85,18 @@ pub struct Page {
 /// Returns the requested page; `None` if its beginning can no longer be determined.
 pub fn select(partitions: Vec<PartitionView>, selection: &Selection) -> Option<Page> {
     let mut chosen: Vec<PartitionView> =
-        partitions.into_iter().filter(|p| is_asked_for(p, selection)).collect();
+        partitions.into_iter().filter(|p| is_selected(p, selection)).collect();
     chosen.sort_by(|a, b| order(a, b, selection));
     let total = chosen.len();
     let start = match &selection.after {
         Some((topic, number)) => {
             let place = chosen.iter().position(|p| p.topic == *topic && p.partition == *number);
             let by_name = selection.sort == Sort::Name && !selection.reverse;
-            let behind = |p: &PartitionView| (p.topic.as_str(), p.partition) <= (topic.as_str(), *number);
+            let is_up_to_cursor =
+                |p: &PartitionView| (p.topic.as_str(), p.partition) <= (topic.as_str(), *number);
             match place {
                 Some(place) => place + 1,
-                None if by_name => chosen.partition_point(behind),
+                None if by_name => chosen.partition_point(is_up_to_cursor),
                 None => return None,
             }
         }
@@ -107,7 +108,7 @@ pub fn select(partitions: Vec<PartitionView>, selection: &Selection) -> Option<P
     Some(Page { partitions: page, total, last })
 }
 
-fn is_asked_for(partition: &PartitionView, selection: &Selection) -> bool {
+fn is_selected(partition: &PartitionView, selection: &Selection) -> bool {
     selection.topic.as_ref().is_none_or(|topic| *topic == partition.topic)
         && selection
             .node
@@ -245,8 +246,8 @@ mod tests {
 
     #[test]
     fn a_cursor_whose_partition_has_gone_leads_on_by_name_and_nowhere_else() {
-        let behind = |sort| Selection { sort, after: Some(("a".into(), 99)), ..Selection::default() };
-        assert_eq!(names(&select(some(), &behind(Sort::Name)).unwrap()), ["b-0", "c-0"]);
-        assert_eq!(select(some(), &behind(Sort::Lag)), None);
+        let after_cursor = |sort| Selection { sort, after: Some(("a".into(), 99)), ..Selection::default() };
+        assert_eq!(names(&select(some(), &after_cursor(Sort::Name)).unwrap()), ["b-0", "c-0"]);
+        assert_eq!(select(some(), &after_cursor(Sort::Lag)), None);
     }
 }

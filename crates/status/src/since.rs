@@ -107,7 +107,7 @@ mod tests {
     }
 
     /// What a node knows without asking others.
-    fn unasked(mut snapshot: ClusterSnapshot) -> ClusterSnapshot {
+    fn local_only(mut snapshot: ClusterSnapshot) -> ClusterSnapshot {
         snapshot.reports.clear();
         snapshot.missing = snapshot.image.brokers().keys().copied().collect();
         snapshot
@@ -126,8 +126,8 @@ mod tests {
     #[test]
     fn a_later_request_learns_when_a_finding_began() {
         let mut since = Since::default();
-        look(&mut since, 1_000, unasked(cluster_snapshot()));
-        look(&mut since, 3_000, unasked(without_node_3()));
+        look(&mut since, 1_000, local_only(cluster_snapshot()));
+        look(&mut since, 3_000, local_only(without_node_3()));
         let health_report = look(&mut since, 900_000, without_node_3());
         assert_eq!(health_report.since_ms, Some(3_000));
         assert!(
@@ -146,10 +146,10 @@ mod tests {
     }
 
     #[test]
-    fn what_only_other_nodes_know_does_not_end_because_they_were_not_asked() {
+    fn what_only_other_nodes_know_does_not_end_because_they_were_not_polled() {
         let mut since = Since::default();
         assert_eq!(look(&mut since, 1_000, with_a_full_disk()).since_ms, Some(1_000));
-        look(&mut since, 2_000, unasked(cluster_snapshot()));
+        look(&mut since, 2_000, local_only(cluster_snapshot()));
         let mut one_silent = cluster_snapshot();
         one_silent.reports.remove(&2);
         one_silent.missing = vec![2];
@@ -163,7 +163,7 @@ mod tests {
 
     #[test]
     fn a_node_that_is_cut_off_does_not_call_the_cluster_healthy() {
-        let mut alone = unasked(cluster_snapshot());
+        let mut alone = local_only(cluster_snapshot());
         alone.leader = None;
         let mut since = Since::default();
         assert_eq!(look(&mut since, 1_000, alone).verdict, Verdict::Critical);
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_found_without_asking_others_is_known_by_its_code() {
+    fn what_is_found_without_polling_others_is_known_by_its_code() {
         let mut all = without_node_3();
         all.leader = None;
         all.wrong_responses.insert(4, "permission denied".into());
@@ -218,9 +218,9 @@ mod tests {
                 known.clock_offset_ms = 5_000;
             });
         }
-        let asked = health(&all);
-        let found = health(&unasked(all));
-        for finding in asked.findings {
+        let polled = health(&all);
+        let found = health(&local_only(all));
+        for finding in polled.findings {
             let is_found = found.findings.iter().any(|other| other.code == finding.code);
             assert_eq!(is_found, !is_reported_by_nodes(&finding.code), "{}", finding.code);
         }

@@ -291,7 +291,7 @@ mod tests {
     use super::*;
     use crate::samples::{change_known, cluster_snapshot, groups, without_node_3};
 
-    fn answer(snapshot: &ClusterSnapshot, node: BrokerId) -> CanStop {
+    fn verdict_on(snapshot: &ClusterSnapshot, node: BrokerId) -> CanStop {
         can_stop(snapshot, node).unwrap()
     }
 
@@ -299,9 +299,9 @@ mod tests {
     fn reasons(change: impl FnOnce(&mut ClusterSnapshot)) -> Vec<(String, String, String)> {
         let mut snapshot = cluster_snapshot();
         change(&mut snapshot);
-        let answer = answer(&snapshot, 1);
-        assert_eq!(answer.can_stop, answer.reasons.is_empty());
-        let reasons = answer.reasons.into_iter();
+        let verdict = verdict_on(&snapshot, 1);
+        assert_eq!(verdict.can_stop, verdict.reasons.is_empty());
+        let reasons = verdict.reasons.into_iter();
         reasons.map(|r| (r.code, r.objects.join(", "), r.next.unwrap_or_default())).collect()
     }
 
@@ -334,7 +334,7 @@ mod tests {
 
     #[test]
     fn one_node_of_three_that_are_well_can_be_stopped_and_the_others_must_stay_up() {
-        let found = answer(&cluster_snapshot(), 2);
+        let found = verdict_on(&cluster_snapshot(), 2);
         assert_eq!((found.can_stop, found.alive, found.must_stay_up), (true, true, vec![1, 3]));
         assert_eq!(found.next.as_deref(), Some("node drain 2"));
         assert_eq!(can_stop(&cluster_snapshot(), 9), None);
@@ -344,16 +344,16 @@ mod tests {
     fn a_drained_node_is_stopped_as_it_is() {
         let mut snapshot = cluster_snapshot();
         command(&mut snapshot, Command::SetDrained { id: 2, drained: true });
-        assert_eq!(answer(&snapshot, 2).next, None);
+        assert_eq!(verdict_on(&snapshot, 2).next, None);
     }
 
     #[test]
     fn while_one_of_three_is_down_the_others_are_needed_and_it_is_not() {
         let snapshot = without_node_3();
-        let codes: Vec<_> = answer(&snapshot, 1).reasons.into_iter().map(|r| (r.code, r.count)).collect();
+        let codes: Vec<_> = verdict_on(&snapshot, 1).reasons.into_iter().map(|r| (r.code, r.count)).collect();
         let expected = [("no_metadata_leader", 1), ("leaderless_partitions", 3), ("node_down", 1)];
         assert_eq!(codes, expected.map(|(code, count)| (code.to_owned(), count)));
-        let down = answer(&snapshot, 3);
+        let down = verdict_on(&snapshot, 3);
         assert_eq!((down.can_stop, down.alive, down.next), (true, false, None));
     }
 
