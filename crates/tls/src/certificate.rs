@@ -49,14 +49,16 @@ impl Certificate {
 
 /// Returns the host names and IP addresses that a certificate claims, regardless of its issuer.
 pub fn hosts(certificate: &CertificateDer<'_>) -> Vec<String> {
-    let told = |name: GeneralName| match name {
+    let describe = |name: GeneralName| match name {
         GeneralName::DnsName(name) => Some(name.to_string()),
         GeneralName::IpAddress(address) => address_of(address.as_bytes()).map(|ip| ip.to_string()),
         _ => None,
     };
     let parsed = Parsed::from_der(certificate).ok();
     let names = parsed.and_then(|c| c.tbs_certificate().get_extension::<SubjectAltName>().ok().flatten());
-    names.map(|(_, SubjectAltName(names))| names.into_iter().filter_map(told).collect()).unwrap_or_default()
+    names
+        .map(|(_, SubjectAltName(names))| names.into_iter().filter_map(describe).collect())
+        .unwrap_or_default()
 }
 
 fn address_of(bytes: &[u8]) -> Option<IpAddr> {

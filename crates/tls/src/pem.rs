@@ -174,22 +174,22 @@ mod tests {
 
     #[test]
     fn a_file_that_holds_nothing_of_use_is_named_and_not_quoted() {
-        let told = |text: &str| {
+        let describe = |text: &str| {
             let file = file(text);
             let errors = [certificates(file.path()).unwrap_err(), private_key(file.path()).unwrap_err()];
             errors.map(|error| error.to_string().replace(&file.path().display().to_string(), "FILE"))
         };
         assert_eq!(
-            told(EMPTY),
+            describe(EMPTY),
             [
                 "there is no certificate in FILE; check that it is the right file",
                 "there is no private key in FILE; check that it is the right file",
             ]
         );
         for text in [BROKEN, UNENDED] {
-            let told = told(text).join("\n");
-            assert!(told.contains("is not a PEM file"), "{told}");
-            assert!(!told.contains("secret") && !told.contains("c2Vj"), "{told}");
+            let describe = describe(text).join("\n");
+            assert!(describe.contains("is not a PEM file"), "{describe}");
+            assert!(!describe.contains("secret") && !describe.contains("c2Vj"), "{describe}");
         }
     }
 

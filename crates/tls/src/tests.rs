@@ -43,7 +43,7 @@ async fn a_renewed_certificate_is_used_and_a_broken_one_is_not() {
 }
 
 #[tokio::test]
-async fn a_client_that_does_not_speak_tls_is_told_apart() {
+async fn a_client_that_does_not_speak_tls_is_recognised() {
     let port = port(Folder::default().node(&Authority::default()));
     let (mut near, far) = duplex(1 << 10);
     near.write_all(&[0, 0, 0, 30, 0, 18, 0, 3]).await.unwrap();
@@ -52,32 +52,32 @@ async fn a_client_that_does_not_speak_tls_is_told_apart() {
 }
 
 #[test]
-fn files_that_cannot_be_used_are_told_at_the_start() {
+fn files_that_cannot_be_used_are_reported_at_the_start() {
     let (ours, folder) = (Authority::default(), Folder::default());
     let files = folder.node(&ours);
     let folder_name = folder.path().display().to_string();
-    let told = |files: TlsFiles| {
+    let error_of = |files: TlsFiles| {
         Tls::open("a test", files, &[]).err().unwrap().to_string().replace(&folder_name, "DIR")
     };
     let missing = folder.path().join(Path::new("missing.pem"));
     assert_eq!(
-        told(TlsFiles { cert_file: missing, ..files.clone() }),
+        error_of(TlsFiles { cert_file: missing, ..files.clone() }),
         "DIR/missing.pem cannot be read: No such file or directory (os error 2); \
          check the path and its permissions"
     );
     assert_eq!(
-        told(TlsFiles { cert_file: files.key_file.clone(), ..files.clone() }),
+        error_of(TlsFiles { cert_file: files.key_file.clone(), ..files.clone() }),
         "there is no certificate in DIR/node.key; check that it is the right file"
     );
     let other = folder.write("other.key", &ours.issue().1);
-    let unfit = told(TlsFiles { key_file: other, ..files.clone() });
+    let unfit = error_of(TlsFiles { key_file: other, ..files.clone() });
     assert!(
         unfit.starts_with("the private key in DIR/other.key does not match the certificate in DIR/node.pem"),
         "{unfit}"
     );
     let empty = folder.write("empty.pem", "");
     assert_eq!(
-        told(TlsFiles { client_ca_file: Some(empty), ..files }),
+        error_of(TlsFiles { client_ca_file: Some(empty), ..files }),
         "there is no certificate in DIR/empty.pem; check that it is the right file"
     );
 }

@@ -41,15 +41,15 @@ async fn meet(client: &Arc<NodeTls>, server: &Arc<NodeTls>) -> [io::Result<NodeS
             }
         }
     };
-    let asks = async {
+    let connects = async {
         let tcp = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
         let mut stream = client.connect(&HostPort::new("localhost", port), tcp).await?;
         stream.write_all(b"?").await?;
         stream.read_exact(&mut [0]).await?;
         Ok(stream)
     };
-    let (asked, served) = tokio::join!(asks, serves);
-    [asked, served]
+    let (connected, served) = tokio::join!(connects, serves);
+    [connected, served]
 }
 
 fn refused(side: io::Result<NodeStream>) -> String {
@@ -61,7 +61,7 @@ async fn nodes_of_one_authority_know_each_other_by_their_hosts() {
     let (ours, folder) = (Authority::default(), Folder::default());
     let client = node(&folder.peer("client", &ours, &["node1.example.com", "10.0.0.1"]));
     let server = node(&folder.peer("server", &ours, HERE));
-    let [asked, served] = meet(&client, &server).await;
+    let [connected, served] = meet(&client, &server).await;
     let certificate = shown(&served.unwrap()).unwrap();
     assert!(certificate.is_for("node1.example.com") && certificate.is_for("10.0.0.1"));
     assert!(
@@ -70,7 +70,7 @@ async fn nodes_of_one_authority_know_each_other_by_their_hosts() {
             && !certificate.is_for("10.0.0.2")
     );
     assert_eq!(certificate.names(), ["node1.example.com", "10.0.0.1"]);
-    assert!(shown(&asked.unwrap()).unwrap().is_for("localhost"));
+    assert!(shown(&connected.unwrap()).unwrap().is_for("localhost"));
 }
 
 #[tokio::test]
@@ -79,8 +79,8 @@ async fn a_certificate_of_another_authority_or_for_another_host_opens_nothing() 
     let server = folder.peer("server", &ours, HERE);
     for server in [node(&server), lenient(&server)] {
         let mut stranger = folder.peer("stranger", &strange, HERE);
-        let [asked, _] = meet(&lenient(&stranger), &server).await;
-        assert_eq!(refused(asked), "the certificate is signed by an untrusted CA");
+        let [connected, _] = meet(&lenient(&stranger), &server).await;
+        assert_eq!(refused(connected), "the certificate is signed by an untrusted CA");
 
         // It trusts the server, and is not trusted by it.
         stranger.ca_file = folder.write("both.pem", &(ours.pem() + &strange.pem()));
@@ -88,8 +88,8 @@ async fn a_certificate_of_another_authority_or_for_another_host_opens_nothing() 
         assert_eq!(refused(served), "the certificate is signed by an untrusted CA");
     }
     let elsewhere = node(&folder.peer("elsewhere", &ours, &["node3"]));
-    let [asked, _] = meet(&lenient(&folder.peer("client", &ours, HERE)), &elsewhere).await;
-    assert_eq!(refused(asked), "the certificate is not valid for localhost");
+    let [connected, _] = meet(&lenient(&folder.peer("client", &ours, HERE)), &elsewhere).await;
+    assert_eq!(refused(connected), "the certificate is not valid for localhost");
 }
 
 #[tokio::test]
@@ -180,19 +180,19 @@ async fn a_renewed_certificate_is_shown_from_the_next_connection_on() {
 }
 
 #[test]
-fn a_certificate_that_the_others_would_refuse_is_told_at_the_start() {
+fn a_certificate_that_the_others_would_refuse_is_reported_at_the_start() {
     let (ours, folder) = (Authority::default(), Folder::default());
     let config = folder.peer("node", &ours, &["node1"]);
-    let told = |config: &NodeTlsConfig, host: &str| {
+    let error_of = |config: &NodeTlsConfig, host: &str| {
         let refused = NodeTls::open(config, vec!["node1".into(), host.into()]).err().unwrap().to_string();
         refused.replace(&folder.path().display().to_string(), "DIR")
     };
     assert_eq!(
-        told(&config, "10.0.0.1"),
+        error_of(&config, "10.0.0.1"),
         "the other nodes would reject DIR/node.pem: the certificate is not valid for 10.0.0.1; it must be signed by a \
          CA in DIR/node-ca.pem, be valid for server and client use, and contain the host names by which they reach this node"
     );
     let ca_file = folder.write("other.pem", &Authority::default().pem());
-    let refused = told(&NodeTlsConfig { ca_file, ..config }, "node1");
+    let refused = error_of(&NodeTlsConfig { ca_file, ..config }, "node1");
     assert!(refused.contains("the certificate is signed by an untrusted CA"), "{refused}");
 }
