@@ -6,7 +6,7 @@ use chronik_common::admin::{AdminClient, CancelRequest, OperationView, RemoveNod
 use futures::future::{BoxFuture, FutureExt};
 use serde::{Deserialize, Serialize};
 
-use crate::event::{Answer, Question};
+use crate::event::{QueryResult, Question};
 
 /// A change of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,7 +87,7 @@ pub trait Acts: Send + Sync {
     /// Makes the change, and returns its outcome.
     fn perform(&self, act: Act) -> BoxFuture<'_, Result<String, String>>;
     /// Runs a query about the selection; `None` if no result is available now.
-    fn answer(&self, question: Question) -> BoxFuture<'_, Option<Answer>>;
+    fn query(&self, question: Question) -> BoxFuture<'_, Option<QueryResult>>;
 }
 
 impl Acts for AdminClient {
@@ -111,13 +111,13 @@ impl Acts for AdminClient {
         .boxed()
     }
 
-    fn answer(&self, question: Question) -> BoxFuture<'_, Option<Answer>> {
+    fn query(&self, question: Question) -> BoxFuture<'_, Option<QueryResult>> {
         async move {
             match question {
                 Question::Group(name) => {
-                    self.group_description(&name).await.ok().map(|group| Answer::Group(Box::new(group)))
+                    self.group_description(&name).await.ok().map(|group| QueryResult::Group(Box::new(group)))
                 }
-                Question::CanStop(node) => self.can_stop(node).await.ok().map(Answer::CanStop),
+                Question::CanStop(node) => self.can_stop(node).await.ok().map(QueryResult::CanStop),
             }
         }
         .boxed()
@@ -131,16 +131,16 @@ async fn carry_out(client: &AdminClient, act: &Act, dry_run: bool) -> Result<Vec
     let lines = match act {
         Act::TransferLeader { topic, partition, to } => {
             let request = TransferLeaderRequest { to: Some(*to), dry_run, reason };
-            client.transfer_leader(topic, *partition, &request).await.map(|answer| {
-                let from = answer.change.from.map_or("none".into(), |from| format!("node {from}"));
-                vec![format!("leader: {from} -> node {}", answer.change.to), answer.message]
+            client.transfer_leader(topic, *partition, &request).await.map(|response| {
+                let from = response.change.from.map_or("none".into(), |from| format!("node {from}"));
+                vec![format!("leader: {from} -> node {}", response.change.to), response.message]
             })
         }
         Act::Drain(node) => {
-            client.drain(*node, &DrainRequest { dry_run, reason }).await.map(|answer| drained(&answer))
+            client.drain(*node, &DrainRequest { dry_run, reason }).await.map(|response| drained(&response))
         }
         Act::Undrain(node) => {
-            client.undrain(*node, &DrainRequest { dry_run, reason }).await.map(|answer| drained(&answer))
+            client.undrain(*node, &DrainRequest { dry_run, reason }).await.map(|response| drained(&response))
         }
         Act::RemoveNode(node) => {
             let request = RemoveNodeRequest { node_id: *node, force: false, dry_run, reason };
@@ -148,8 +148,8 @@ async fn carry_out(client: &AdminClient, act: &Act, dry_run: bool) -> Result<Vec
         }
         Act::MoveReplicas { topic, partition, replicas } => {
             let request = MoveReplicasRequest { replicas: replicas.clone(), dry_run, reason };
-            let answer = client.move_replicas(topic, *partition, &request).await;
-            answer.map(|view| planned_or_started(&view, dry_run))
+            let response = client.move_replicas(topic, *partition, &request).await;
+            response.map(|view| planned_or_started(&view, dry_run))
         }
         Act::CancelOperation(id) => {
             client.cancel_operation(*id, &CancelRequest { reason }).await.map(|view| vec![started(&view)])
@@ -158,10 +158,13 @@ async fn carry_out(client: &AdminClient, act: &Act, dry_run: bool) -> Result<Vec
     lines.map_err(|error| error.to_string())
 }
 
-fn drained(answer: &DrainAnswer) -> Vec<String> {
-    let mut lines = vec![format!("node {}: {} leaderships will move", answer.node_id, answer.moves_total)];
-    lines.extend(answer.blocked_on.iter().map(|block| format!("! {} stays: {}", block.object, block.reason)));
-    lines.extend(answer.moves.iter().map(|change| {
+fn drained(response: &DrainAnswer) -> Vec<String> {
+    let mut lines =
+        vec![format!("node {}: {} leaderships will move", response.node_id, response.moves_total)];
+    lines.extend(
+        response.blocked_on.iter().map(|block| format!("! {} stays: {}", block.object, block.reason)),
+    );
+    lines.extend(response.moves.iter().map(|change| {
         let from = change.from.map_or("-".into(), |from| from.to_string());
         format!("{}-{}: {from} -> {}", change.topic, change.partition, change.to)
     }));

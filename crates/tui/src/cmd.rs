@@ -46,7 +46,7 @@ pub enum Cmd {
     /// Show only rows with a fault, or all rows again.
     Faults,
     /// Ask for a change of the selection.
-    Ask(Wish),
+    Request(Wish),
     /// Move in the last hour, or in a recording.
     Steer(Steer),
     /// Kill a node of a demonstration, or start it again.
@@ -213,11 +213,11 @@ pub fn of(key: Key, after_g: bool) -> Option<Cmd> {
         Key::Char('s') => Cmd::Sort,
         Key::Char('S') => Cmd::Turn,
         Key::Char('!') => Cmd::Faults,
-        Key::Char('t') => Cmd::Ask(Wish::Transfer),
-        Key::Char('m') => Cmd::Ask(Wish::Move),
-        Key::Char('d') => Cmd::Ask(Wish::Drain),
-        Key::Char('x') => Cmd::Ask(Wish::Remove),
-        Key::Char('c') => Cmd::Ask(Wish::Cancel),
+        Key::Char('t') => Cmd::Request(Wish::Transfer),
+        Key::Char('m') => Cmd::Request(Wish::Move),
+        Key::Char('d') => Cmd::Request(Wish::Drain),
+        Key::Char('x') => Cmd::Request(Wish::Remove),
+        Key::Char('c') => Cmd::Request(Wish::Cancel),
         Key::Char('K') => Cmd::Strike,
         Key::Char(' ' | 'f') => Cmd::Steer(Steer::Pause),
         Key::Char('.') => Cmd::Steer(Steer::Step),

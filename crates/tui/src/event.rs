@@ -4,7 +4,7 @@ use chronik_common::admin::v1;
 use serde::{Deserialize, Serialize};
 
 use crate::act::Act;
-use crate::records::Found;
+use crate::records::SeekResult;
 
 /// Something that happened.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -35,11 +35,12 @@ pub enum Event {
     /// The outcome of a change.
     Done(Result<String, String>),
     /// The result of a query about the selection.
-    Answered(Answer),
+    #[serde(rename = "answered")]
+    QueryFinished(QueryResult),
     /// The response to the request for a record with this number. It cannot be serialised, so that no record is ever
     /// written to a recording.
     #[serde(skip)]
-    Record(u64, Box<Result<Found, String>>),
+    Record(u64, Box<Result<SeekResult, String>>),
 }
 
 /// A query for data that is not in the stream. It is sent while that data is shown.
@@ -55,7 +56,7 @@ pub enum Question {
 /// The response to a [`Question`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Answer {
+pub enum QueryResult {
     /// The response to [`Question::Group`].
     Group(Box<v1::GroupDescription>),
     /// The response to [`Question::CanStop`].

@@ -42,7 +42,7 @@ pub(crate) enum Part {
 fn get(look: Look<'_>, index: usize) -> Option<(&GroupSummary, Option<&GroupDescription>)> {
     let group = look.data.groups().get(index)?;
     // For a past moment only the lag is known.
-    Some((group, look.data.answers.group(&group.group).filter(|_| look.state.is_present())))
+    Some((group, look.data.queries.group(&group.group).filter(|_| look.state.is_present())))
 }
 
 pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>> {

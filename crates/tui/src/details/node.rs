@@ -125,13 +125,13 @@ fn stopping(look: Look<'_>, node: &NodeView) -> Vec<Paragraph> {
     if !look.state.is_present() {
         return vec![said("", DIM, "Not available for past times.".into())];
     }
-    match look.data.answers.can_stop(node.node_id) {
+    match look.data.queries.can_stop(node.node_id) {
         None => vec![said("", DIM, "Querying the cluster.".into())],
-        Some(answer) => description(answer, node),
+        Some(response) => description(response, node),
     }
 }
 
-fn description(answer: &CanStop, node: &NodeView) -> Vec<Paragraph> {
+fn description(response: &CanStop, node: &NodeView) -> Vec<Paragraph> {
     let said = |mark, marked, text: String| Paragraph { mark, marked, text, style: INK };
     let command = |text: &str| Paragraph {
         mark: ">",
@@ -142,25 +142,25 @@ fn description(answer: &CanStop, node: &NodeView) -> Vec<Paragraph> {
     let mut all = Vec::new();
     if !node.alive {
         all.push(said("", DIM, "It is down.".into()));
-    } else if answer.can_stop {
+    } else if response.can_stop {
         all.push(said(
             "ok",
             GOOD,
             "Safe to stop: every partition keeps a leader and enough replicas.".into(),
         ));
     }
-    for reason in &answer.reasons {
+    for reason in &response.reasons {
         let style = if reason.severity == Severity::Critical { BAD_CHIP } else { WARNING };
         all.push(said("!", style, reason.message.clone()));
     }
-    if !answer.must_stay_up.is_empty() {
-        let nodes: Vec<String> = answer.must_stay_up.iter().map(ToString::to_string).collect();
+    if !response.must_stay_up.is_empty() {
+        let nodes: Vec<String> = response.must_stay_up.iter().map(ToString::to_string).collect();
         all.push(said(
             "i",
             DIM,
             format!("While it is stopped these nodes must stay up: {}.", nodes.join(", ")),
         ));
     }
-    all.extend(answer.next.as_deref().map(command));
+    all.extend(response.next.as_deref().map(command));
     all
 }

@@ -98,7 +98,7 @@ fn in_ascii(symbol: &str) -> Option<&'static str> {
 /// Returns the style for the name of a context. It sets the colour of the letters and of the background, so that the
 /// name can be read in light and in dark terminals.
 pub(crate) fn context(colour: Option<Colour>) -> Style {
-    let (behind, letters) = match colour {
+    let (background, letters) = match colour {
         None | Some(Colour::Cyan) => (Color::Cyan, Color::Black),
         Some(Colour::Red) => (Color::Red, Color::White),
         Some(Colour::Green) => (Color::Green, Color::Black),
@@ -106,5 +106,5 @@ pub(crate) fn context(colour: Option<Colour>) -> Style {
         Some(Colour::Blue) => (Color::Blue, Color::White),
         Some(Colour::Magenta) => (Color::Magenta, Color::White),
     };
-    BOLD.bg(behind).fg(letters)
+    BOLD.bg(background).fg(letters)
 }

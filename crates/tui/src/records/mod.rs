@@ -52,7 +52,7 @@ impl std::fmt::Display for PartitionName {
 
 /// The result of a [`Seek`], with the record as it was read or as it is shown.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Found<R = Content> {
+pub struct SeekResult<R = Content> {
     /// The partition that was read.
     pub partition: PartitionName,
     /// The offsets that can be read from it.

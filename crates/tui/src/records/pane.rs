@@ -3,7 +3,7 @@
 use chronik_common::CommandLine;
 
 use super::content::Row;
-use super::{At, Found, PartitionName, Seek};
+use super::{At, PartitionName, Seek, SeekResult};
 
 /// How many steps are remembered while a record is being read, so that a key that is held down does not overshoot.
 const MAX_STEPS: i32 = 8;
@@ -20,7 +20,7 @@ pub struct Pane {
     /// The partition that was last asked for or shown.
     requested: Option<PartitionName>,
     /// The last successful result.
-    pub found: Option<Found>,
+    pub found: Option<SeekResult>,
     /// Why the last request failed.
     pub error: Option<String>,
     /// The rows of the record.
@@ -64,7 +64,7 @@ impl Pane {
     pub(crate) fn take(
         &mut self,
         request: u64,
-        result: Result<Found, String>,
+        result: Result<SeekResult, String>,
         columns: usize,
     ) -> Option<Seek> {
         self.awaited.take_if(|awaited| *awaited == request)?;

@@ -13,7 +13,7 @@ use chronik_common::admin::v1::{
 use chronik_common::admin::{AdminClient, AdminError, stuck_partition};
 use futures::future::try_join_all;
 
-use super::{At, Found, PartitionName, Seek};
+use super::{At, PartitionName, Seek, SeekResult};
 
 /// How many partitions are read at a time in the search for a topic's newest record.
 const PARTITIONS_AT_ONCE: usize = 8;
@@ -47,7 +47,7 @@ fn cause(error: AdminError) -> String {
 }
 
 /// Finds a record.
-pub(crate) async fn seek(source: &impl Source, seek: Seek) -> Result<Found<RecordView>, String> {
+pub(crate) async fn seek(source: &impl Source, seek: Seek) -> Result<SeekResult<RecordView>, String> {
     match seek {
         Seek::Topic(topic) => newest_of_topic(source, &topic).await,
         Seek::Partition(name, at) => Log::open(source, name).await?.seek(at).await,
@@ -56,8 +56,8 @@ pub(crate) async fn seek(source: &impl Source, seek: Seek) -> Result<Found<Recor
 }
 
 /// Reads the last record of a few partitions, asks which others have a later one, and repeats that.
-async fn newest_of_topic(source: &impl Source, topic: &str) -> Result<Found<RecordView>, String> {
-    let time = |found: &Found<RecordView>| found.record.as_ref().map(|record| record.timestamp_ms);
+async fn newest_of_topic(source: &impl Source, topic: &str) -> Result<SeekResult<RecordView>, String> {
+    let time = |found: &SeekResult<RecordView>| found.record.as_ref().map(|record| record.timestamp_ms);
     let (mut newest, mut visited, began_ms) = (None, BTreeSet::new(), chronik_common::now_ms());
     loop {
         let at_ms = newest.as_ref().and_then(time).map(|ms: i64| ms.max(-1).saturating_add(1));
@@ -104,7 +104,7 @@ async fn at_committed_offset(
     source: &impl Source,
     group: &str,
     name: Option<PartitionName>,
-) -> Result<Found<RecordView>, String> {
+) -> Result<SeekResult<RecordView>, String> {
     let detail = source.committed(group).await?;
     let mut partitions = detail.partitions.iter();
     let chosen = match &name {
@@ -176,11 +176,11 @@ impl<'a, S: Source> Log<'a, S> {
         Ok(Self::new(source, &name.topic, &all.topic_id, *offsets))
     }
 
-    fn found(self, record: Option<RecordView>) -> Found<RecordView> {
-        Found { partition: self.name, offsets: self.offsets, record, notes: self.notes }
+    fn found(self, record: Option<RecordView>) -> SeekResult<RecordView> {
+        SeekResult { partition: self.name, offsets: self.offsets, record, notes: self.notes }
     }
 
-    async fn seek(mut self, at: At) -> Result<Found<RecordView>, String> {
+    async fn seek(mut self, at: At) -> Result<SeekResult<RecordView>, String> {
         let Range { start, end } = self.offsets;
         let record = match at {
             At::Oldest => self.first_in(start..end).await?,
@@ -277,7 +277,7 @@ mod tests {
     }
 
     impl Topic {
-        fn seek(&self, wanted: Seek) -> Result<Found<RecordView>, String> {
+        fn seek(&self, wanted: Seek) -> Result<SeekResult<RecordView>, String> {
             seek(self, wanted).now_or_never().unwrap()
         }
     }

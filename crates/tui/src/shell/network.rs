@@ -64,8 +64,8 @@ pub(super) fn act(acts: &Arc<dyn Acts>, action: Action, sender: Sender<Event>) {
                 Event::Planned(act, plan)
             }
             Action::Perform(act) => Event::Done(acts.perform(act).await),
-            Action::Ask(question) => match acts.answer(question).await {
-                Some(answer) => Event::Answered(answer),
+            Action::Query(question) => match acts.query(question).await {
+                Some(result) => Event::QueryFinished(result),
                 // The reducer asks again soon.
                 None => return,
             },

@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use crate::event::Event;
 use crate::records::content::{Content, Decoded};
 use crate::records::seek::seek;
-use crate::records::{Found, Seek};
+use crate::records::{Seek, SeekResult};
 
 /// How long the search for a record may take.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -43,9 +43,9 @@ impl Reader {
     }
 }
 
-async fn read(client: &AdminClient, decoder: Option<&Decoder>, wanted: Seek) -> Result<Found, String> {
+async fn read(client: &AdminClient, decoder: Option<&Decoder>, wanted: Seek) -> Result<SeekResult, String> {
     let found = tokio::time::timeout(TIMEOUT, seek(client, wanted)).await;
-    let Found { partition, offsets, record, notes } = found
+    let SeekResult { partition, offsets, record, notes } = found
         .map_err(|_| format!("no result within {} s; try chronikctl topic consume", TIMEOUT.as_secs()))??;
     let record = match record {
         Some(record) => {
@@ -55,7 +55,7 @@ async fn read(client: &AdminClient, decoder: Option<&Decoder>, wanted: Seek) -> 
         }
         None => None,
     };
-    Ok(Found { partition, offsets, record, notes })
+    Ok(SeekResult { partition, offsets, record, notes })
 }
 
 async fn decode(

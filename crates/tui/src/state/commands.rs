@@ -1,6 +1,6 @@
 //! What the keys do to the state.
 
-use super::dialog::{self, Answer, Wished};
+use super::dialog::{self, DialogOutcome, Wished};
 use super::{Action, Cursor, Dialog, Mode, State};
 use crate::act::Act;
 use crate::cmd::{self, Cmd, Scene, Steer, Wish};
@@ -55,9 +55,9 @@ impl State {
                 }
             },
             Mode::Dialog(dialog) => match dialog.key(key) {
-                Answer::Open => {}
-                Answer::Cancelled => self.mode = Mode::Rows,
-                Answer::Confirmed(act) => {
+                DialogOutcome::Open => {}
+                DialogOutcome::Cancelled => self.mode = Mode::Rows,
+                DialogOutcome::Confirmed(act) => {
                     self.mode = Mode::Rows;
                     self.notice = format!("{} …", act.title());
                     return if self.armed { vec![Action::Perform(act)] } else { Vec::new() };
@@ -131,7 +131,7 @@ impl State {
                 self.choice.faults = !self.choice.faults;
                 self.refresh();
             }
-            Cmd::Ask(wish) => return self.request(wish),
+            Cmd::Request(wish) => return self.request(wish),
             Cmd::Steer(steer) => self.steer(steer),
             Cmd::Strike if self.frozen() => self.notice = HELD.into(),
             Cmd::Strike if self.scene() == Scene::Demo => return self.strike(),

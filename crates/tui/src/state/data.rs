@@ -6,7 +6,7 @@ use chronik_common::admin::v1::{Finding, GroupSummary, NodeView};
 use super::journal::Journal;
 use super::model::Model;
 use super::past::Past;
-use super::questions::Answers;
+use super::questions::QueryCache;
 
 /// The data that views and panels can use.
 #[derive(Debug, Clone, Copy)]
@@ -20,7 +20,7 @@ pub struct Data<'a> {
     /// The moment that is shown, in milliseconds since 1970 by the cluster's clock.
     pub now_ms: i64,
     /// The last query result for the selection.
-    pub answers: &'a Answers,
+    pub queries: &'a QueryCache,
 }
 
 impl<'a> Data<'a> {

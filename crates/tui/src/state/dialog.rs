@@ -23,7 +23,7 @@ pub struct Dialog {
 }
 
 /// The effect of a key on the dialog.
-pub(super) enum Answer {
+pub(super) enum DialogOutcome {
     /// The dialog is still open.
     Open,
     /// The user said no.
@@ -39,25 +39,25 @@ impl Dialog {
 
     /// Takes a key. Enter confirms only if the user has moved the focus to the change, and only if the plan
     /// is on the screen.
-    pub(super) fn key(&mut self, key: Key) -> Answer {
+    pub(super) fn key(&mut self, key: Key) -> DialogOutcome {
         match key {
             Key::Tab | Key::BackTab | Key::Left | Key::Right | Key::Char('h' | 'l') => {
                 self.on_confirm = !self.on_confirm;
-                Answer::Open
+                DialogOutcome::Open
             }
             Key::Down | Key::Char('j') => {
                 let lines = self.plan.as_ref().and_then(|plan| plan.as_ref().ok()).map_or(0, Vec::len);
                 self.scrolled = (self.scrolled + 1).min(lines);
-                Answer::Open
+                DialogOutcome::Open
             }
             Key::Up | Key::Char('k') => {
                 self.scrolled = self.scrolled.saturating_sub(1);
-                Answer::Open
+                DialogOutcome::Open
             }
-            Key::Enter if !self.on_confirm => Answer::Cancelled,
-            Key::Enter if matches!(self.plan, Some(Ok(_))) => Answer::Confirmed(self.act.clone()),
-            Key::Esc | Key::Char('q' | 'n') => Answer::Cancelled,
-            _ => Answer::Open,
+            Key::Enter if !self.on_confirm => DialogOutcome::Cancelled,
+            Key::Enter if matches!(self.plan, Some(Ok(_))) => DialogOutcome::Confirmed(self.act.clone()),
+            Key::Esc | Key::Char('q' | 'n') => DialogOutcome::Cancelled,
+            _ => DialogOutcome::Open,
         }
     }
 }

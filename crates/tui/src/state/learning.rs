@@ -28,8 +28,8 @@ impl State {
                     .learn_before(&past, self.model.cluster.as_ref().map_or(&[], |cluster| &cluster.nodes));
                 return false;
             }
-            Event::Answered(answer) => {
-                self.answers.take(answer, self.now_ms);
+            Event::QueryFinished(result) => {
+                self.queries.take(result, self.now_ms);
                 return false;
             }
             Event::Journal(event) => {
@@ -69,7 +69,7 @@ impl State {
         let Some(replay) = self.replay.take() else { return };
         if jump.from_start {
             (self.model, self.journal) = Default::default();
-            (self.past, self.answers) = Default::default();
+            (self.past, self.queries) = Default::default();
             (self.link, self.lost_at_ms) = (None, None);
             self.caption.clear();
         }

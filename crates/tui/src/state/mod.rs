@@ -41,7 +41,7 @@ use listing::{Choice, list};
 use model::Model;
 use past::Past;
 pub use prompt::Prompt;
-pub use questions::Answers;
+pub use questions::QueryCache;
 pub use replay::{Recording, Replay};
 
 /// How long rows keep their places after a key was pressed, in milliseconds.
@@ -61,7 +61,7 @@ pub enum Action {
     /// Kill a node of a demonstration, or start it again. Without an id, the demonstration chooses the node.
     Strike(Option<i32>),
     /// Ask the server for more about the selection.
-    Ask(Question),
+    Query(Question),
     /// Copy a command to the clipboard, through the terminal.
     Copy(String),
     /// Read a record. The response has the same number.
@@ -113,7 +113,7 @@ pub struct State {
     model: Model,
     journal: Journal,
     past: Past,
-    answers: Answers,
+    queries: QueryCache,
     /// The moment that is shown instead of the present, if there is one.
     held: Option<Box<Held>>,
     /// The view that is shown.
@@ -189,7 +189,7 @@ impl State {
             Some(held) => (&held.model, &held.journal),
             None => (&self.model, &self.journal),
         };
-        Data { model, journal, past: &self.past, now_ms: self.shown_ms(), answers: &self.answers }
+        Data { model, journal, past: &self.past, now_ms: self.shown_ms(), queries: &self.queries }
     }
 
     /// Returns the rows in which keys move the cursor.

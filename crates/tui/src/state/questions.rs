@@ -4,7 +4,7 @@
 use chronik_common::admin::v1::{CanStop, GroupDescription};
 
 use super::State;
-use crate::event::{Answer, Question};
+use crate::event::{QueryResult, Question};
 use crate::screen;
 use crate::views::View;
 
@@ -15,23 +15,23 @@ const OLD_MS: i64 = 15_000;
 
 /// The last query and its result.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Answers {
-    received: Option<Answer>,
+pub struct QueryCache {
+    received: Option<QueryResult>,
     /// When the response came, by the terminal's clock.
     received_ms: i64,
     /// The last query, and when it was sent.
-    asked: Option<(Question, i64)>,
+    last_query: Option<(Question, i64)>,
 }
 
-impl Answers {
-    pub(super) fn take(&mut self, answer: Answer, now_ms: i64) {
-        (self.received, self.received_ms) = (Some(answer), now_ms);
+impl QueryCache {
+    pub(super) fn take(&mut self, result: QueryResult, now_ms: i64) {
+        (self.received, self.received_ms) = (Some(result), now_ms);
     }
 
     /// Returns the partitions and members of a group, if the last response was about that group.
     pub fn group(&self, name: &str) -> Option<&GroupDescription> {
         match &self.received {
-            Some(Answer::Group(group)) if group.summary.group == name => Some(group),
+            Some(QueryResult::Group(group)) if group.summary.group == name => Some(group),
             _ => None,
         }
     }
@@ -39,7 +39,7 @@ impl Answers {
     /// Returns what would happen if a node stopped, if the last response was about that node.
     pub fn can_stop(&self, node: i32) -> Option<&CanStop> {
         match &self.received {
-            Some(Answer::CanStop(answer)) if answer.node_id == node => Some(answer),
+            Some(QueryResult::CanStop(result)) if result.node_id == node => Some(result),
             _ => None,
         }
     }
@@ -49,8 +49,8 @@ impl State {
     /// Returns the query to send now about the selection, if its details are visible. The past cannot be
     /// queried.
     pub(super) fn question(&mut self) -> Option<super::Action> {
-        if !(0..OLD_MS).contains(&(self.now_ms - self.answers.received_ms)) {
-            self.answers.received = None;
+        if !(0..OLD_MS).contains(&(self.now_ms - self.queries.received_ms)) {
+            self.queries.received = None;
         }
         if !screen::shows_details(self) || self.record.is_some() || !self.is_present() || self.stale() {
             return None;
@@ -62,11 +62,11 @@ impl State {
             _ => return None,
         };
         let is_fresh =
-            |(asked, at): &(Question, i64)| *asked == question && (0..FRESH_MS).contains(&(self.now_ms - at));
-        if self.answers.asked.as_ref().is_some_and(is_fresh) {
+            |(last, at): &(Question, i64)| *last == question && (0..FRESH_MS).contains(&(self.now_ms - at));
+        if self.queries.last_query.as_ref().is_some_and(is_fresh) {
             return None;
         }
-        self.answers.asked = Some((question.clone(), self.now_ms));
-        Some(super::Action::Ask(question))
+        self.queries.last_query = Some((question.clone(), self.now_ms));
+        Some(super::Action::Query(question))
     }
 }

@@ -4,7 +4,7 @@ use super::listing::Within;
 use super::{Action, Mode, State};
 use crate::event::Key;
 use crate::records::pane::Pane;
-use crate::records::{At, Found, PartitionName, Seek};
+use crate::records::{At, PartitionName, Seek, SeekResult};
 use crate::screen;
 use crate::views::{Panel, View};
 
@@ -58,7 +58,7 @@ impl State {
         vec![Action::Read(self.record_requests, seek)]
     }
 
-    pub(super) fn take_record(&mut self, request: u64, result: Result<Found, String>) -> Vec<Action> {
+    pub(super) fn take_record(&mut self, request: u64, result: Result<SeekResult, String>) -> Vec<Action> {
         let (columns, _) = screen::record_size(self);
         let next = self.record.as_mut().and_then(|pane| pane.take(request, result, columns));
         self.read(next)

@@ -50,7 +50,7 @@ impl Recording {
                     | Event::Resize(..)
                     | Event::Planned(..)
                     | Event::Done(_)
-                    | Event::Answered(_),
+                    | Event::QueryFinished(_),
                     _,
                 ) => {}
                 (Event::Tick(at_ms), before) => {

@@ -16,7 +16,7 @@ fn enter(state: &mut State) -> Vec<Action> {
 }
 
 /// A dashboard of five nodes: 4 is invited, 5 is being removed.
-fn asking(typed: &str) -> State {
+fn after_typing(typed: &str) -> State {
     let mut state = dashboard(View::Partitions, true);
     let mut nodes = snapshot(0).nodes;
     for (id, is) in [(4, NodeState::Invited), (5, NodeState::Draining)] {
@@ -43,12 +43,12 @@ fn wrong(state: &State) -> Option<&str> {
 
 #[test]
 fn the_nodes_are_named_then_planned_then_confirmed() {
-    let mut state = asking("3,1, 2");
+    let mut state = after_typing("3,1, 2");
     assert_eq!(enter(&mut state), [Action::Plan(to(&[3, 1, 2]))]);
     assert_eq!(enter(&mut state), [], "Cancel has the focus");
     assert_eq!(state.mode, Mode::Rows);
 
-    let mut state = asking("2,3");
+    let mut state = after_typing("2,3");
     enter(&mut state);
     state.on(Event::Planned(to(&[2, 3]), Ok(vec!["the plan".into()])));
     state.on(Event::Key(Key::Tab));
@@ -73,11 +73,11 @@ fn input_that_the_server_would_reject_can_be_corrected() {
         ("1,5", "node 5 is being removed"),
         ("1,2,3", "these are the current replicas"),
     ] {
-        let mut state = asking(typed);
+        let mut state = after_typing(typed);
         assert_eq!(enter(&mut state), [], "{typed}");
         assert_eq!(wrong(&state), Some(why), "{typed}");
     }
-    let mut state = asking("1,9");
+    let mut state = after_typing("1,9");
     enter(&mut state);
     state.on(Event::Key(Key::Backspace));
     assert_eq!(wrong(&state), None);
@@ -88,7 +88,7 @@ fn input_that_the_server_would_reject_can_be_corrected() {
 /// What is typed is text, so no key of it is a command.
 #[test]
 fn it_is_left_with_escape_alone() {
-    let mut state = asking("q1?");
+    let mut state = after_typing("q1?");
     assert!(matches!(state.mode, Mode::Move(_)));
     state.on(Event::Key(Key::Esc));
     assert_eq!(state.mode, Mode::Rows);
@@ -96,7 +96,7 @@ fn it_is_left_with_escape_alone() {
 
 #[test]
 fn it_is_about_the_partition_that_was_selected_whatever_changes_meanwhile() {
-    let mut state = asking("2,3");
+    let mut state = after_typing("2,3");
     let gone_partitions = vec![("orders".into(), 3), ("clicks".into(), 0)];
     state.on(Event::Delta(Box::new(Delta { gone_partitions, ..delta() })));
     assert_eq!(enter(&mut state), [Action::Plan(to(&[2, 3]))]);
@@ -104,7 +104,7 @@ fn it_is_about_the_partition_that_was_selected_whatever_changes_meanwhile() {
 
 #[test]
 fn a_partition_that_moved_or_went_meanwhile_is_seen() {
-    let mut state = asking("2,3");
+    let mut state = after_typing("2,3");
     let mut moved = partition(5);
     moved.replicas = vec![2, 3];
     state.on(Event::Delta(Box::new(Delta { partitions: vec![moved.into()], ..delta() })));
@@ -118,7 +118,7 @@ fn a_partition_that_moved_or_went_meanwhile_is_seen() {
 }
 
 #[test]
-fn only_an_armed_dashboard_asks_and_only_about_a_partition() {
+fn only_an_armed_dashboard_prompts_and_only_about_a_partition() {
     let mut state = dashboard(View::Partitions, false);
     types(&mut state, "m");
     assert_eq!(state.mode, Mode::Rows);
@@ -131,12 +131,12 @@ fn only_an_armed_dashboard_asks_and_only_about_a_partition() {
 #[test]
 fn it_looks_like_this() {
     for (width, height) in [(120, 36), (80, 24), (40, 12)] {
-        let mut state = asking("1,2");
+        let mut state = after_typing("1,2");
         insta::assert_snapshot!(format!("move_{width}x{height}"), screen(&state, width, height));
         types(&mut state, ",9");
         enter(&mut state);
         insta::assert_snapshot!(format!("move_wrong_{width}x{height}"), screen(&state, width, height));
-        let mut state = asking("2,3");
+        let mut state = after_typing("2,3");
         enter(&mut state);
         let plan = [
             "Dry run, nothing is changed: move replicas of orders-5",

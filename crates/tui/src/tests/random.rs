@@ -52,7 +52,7 @@ proptest! {
                 terminal.backend_mut().resize(columns, rows);
             }
             let actions = state.on(event);
-            let only_looks = |action: &Action| matches!(action, Action::Quit | Action::Ask(_) | Action::Copy(_) | Action::Read(..));
+            let only_looks = |action: &Action| matches!(action, Action::Quit | Action::Query(_) | Action::Copy(_) | Action::Read(..));
             prop_assert!(actions.iter().all(only_looks));
             terminal.draw(|frame| screen::draw(&state, theme, frame)).unwrap();
         }

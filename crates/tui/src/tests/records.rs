@@ -6,7 +6,7 @@ use super::fixture::{NOW, dashboard, types};
 use super::screens::screen;
 use crate::event::{Event, Key};
 use crate::records::content::Content;
-use crate::records::{At, Found, PartitionName, Seek};
+use crate::records::{At, PartitionName, Seek, SeekResult};
 use crate::state::{Action, State};
 use crate::views::View;
 
@@ -27,7 +27,7 @@ pub(super) fn response(request: u64, offset: Option<i64>) -> Event {
             RecordHeader { key: "retry".into(), value: None },
         ],
     };
-    let found = Found {
+    let found = SeekResult {
         partition: orders(3),
         offsets: 5..12,
         record: offset.map(|offset| Content::of(&record(offset), None, None)),

@@ -140,7 +140,7 @@ fn the_slope_is_what_a_group_gains_or_loses_a_second() {
 }
 
 #[test]
-fn without_rw_keys_say_so_and_ask_nothing() {
+fn without_rw_keys_say_so_and_request_nothing() {
     let mut state = dashboard(View::Nodes, false);
     assert_eq!(types(&mut state, "d"), []);
     assert!(state.notice.contains("--rw"), "{}", state.notice);

@@ -191,7 +191,7 @@ fn a_share_group_shows_its_records_in_flight() {
     types(&mut state, "/billing");
     state.on(Event::Key(Key::Enter));
     story::stuck(&mut state, story::CATCHING_UP);
-    let mut group = state.data().answers.group("billing").unwrap().clone();
+    let mut group = state.data().queries.group("billing").unwrap().clone();
     group.share = serde_json::from_value(serde_json::json!({
         "delivery_count_limit": 5, "lock_duration_ms": 30_000, "max_record_locks": 2000,
         "partitions": [{
@@ -204,7 +204,7 @@ fn a_share_group_shows_its_records_in_flight() {
         }]
     }))
     .unwrap();
-    state.on(Event::Answered(crate::event::Answer::Group(Box::new(group))));
+    state.on(Event::QueryFinished(crate::event::QueryResult::Group(Box::new(group))));
     insta::assert_snapshot!("share_group", screen(&state, 120, 36));
 }
 
@@ -236,7 +236,7 @@ fn an_unresponsive_server_is_shown_with_the_cause() {
     state.on(Event::Tick(NOW));
     let cause = "http://host1:10001 refused the request: the API key is not known; see chronikctl key list";
     state.on(Event::Link(Link::Lost { cause: cause.into(), retry_ms: 3000 }));
-    insta::assert_snapshot!("no_answer_at_first", screen(&state, 80, 24));
+    insta::assert_snapshot!("no_response_at_first", screen(&state, 80, 24));
     let mut state = story::at(View::Overview, story::HEALTHY);
     state.on(Event::Link(Link::Lost { cause: "no node answers".into(), retry_ms: 3000 }));
     assert!(screen(&state, 160, 45).to_string().contains("chronikctl doctor"));

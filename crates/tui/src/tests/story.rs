@@ -13,7 +13,7 @@ use chronik_common::admin::v1::{
 };
 use chronik_common::admin::{BlockedOn, NodeState, OperationKind, OperationState, OperationView};
 
-use crate::event::{Answer, Event, Link};
+use crate::event::{Event, Link, QueryResult};
 use crate::state::{Context, State};
 use crate::views::View;
 
@@ -106,12 +106,12 @@ pub(super) fn stuck(state: &mut State, moment: i64) {
         members_detail: members.into_iter().enumerate().map(member).collect(),
         partitions: (0..48).map(partition).collect(),
     };
-    state.on(Event::Answered(Answer::Group(Box::new(GroupDescription { detail, share: None }))));
+    state.on(Event::QueryFinished(QueryResult::Group(Box::new(GroupDescription { detail, share: None }))));
 }
 
 /// Adds what the cluster says about stopping node 1.
 pub(super) fn can_stop(state: &mut State) {
-    let answer = CanStop {
+    let response = CanStop {
         node_id: 1,
         can_stop: true,
         is_for_good: false,
@@ -120,7 +120,7 @@ pub(super) fn can_stop(state: &mut State) {
         must_stay_up: vec![2, 3],
         next: Some("node drain 1".into()),
     };
-    state.on(Event::Answered(Answer::CanStop(answer)));
+    state.on(Event::QueryFinished(QueryResult::CanStop(response)));
 }
 
 /// Noise between 0 and 1 that is the same every time.
