@@ -132,8 +132,11 @@ mod tests {
     #[test]
     fn a_percentile_is_near_the_truth_from_a_tenth_of_a_millisecond_to_twenty() {
         for micros in (100..20_000).step_by(10) {
-            let told = after(&[micros; 100]).percentile_since(&after(&[]), 99).unwrap_or_default();
-            assert!(told * 10 >= micros * 9 && told * 10 <= micros * 17, "{told} is told of {micros}");
+            let reported = after(&[micros; 100]).percentile_since(&after(&[]), 99).unwrap_or_default();
+            assert!(
+                reported * 10 >= micros * 9 && reported * 10 <= micros * 17,
+                "{reported} is told of {micros}"
+            );
         }
     }
 

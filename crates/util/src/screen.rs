@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_terminal_obeys_and_what_nobody_sees_is_escaped() {
+    fn control_characters_and_invisible_characters_are_escaped() {
         for (text, shown) in [
             ("\x1b]0;title\x07", r"\u001b]0;title\u0007"),
             ("a\nb\r\tc\0\x7f", r"a\nb\r\tc\u0000\u007f"),
