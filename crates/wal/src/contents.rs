@@ -9,7 +9,7 @@ use super::footer::{self, Form};
 use super::frame::FrameType;
 use super::group::located;
 use super::index::LogIndex;
-use super::scan::{Found, Scanner, read_footer, read_trailer};
+use super::scan::{ScanItem, Scanner, read_footer, read_trailer};
 use super::{GroupId, WalError};
 
 /// What a sealed file holds.
@@ -86,22 +86,22 @@ pub fn scan(file: &WalFile) -> Result<Scanned, WalError> {
     let (mut has_footer, mut has_trailer) = (false, false);
     loop {
         match scanner.next().map_err(io)? {
-            Found::Frame { offset, header } if header.frame == FrameType::Entry => {
+            ScanItem::Frame { offset, header } if header.frame == FrameType::Entry => {
                 if let Some(entry) = located(&header, file.seq, offset) {
                     found.groups.entry(header.group).or_default().push(&entry);
                 }
             }
-            Found::Frame { header, .. } => {
+            ScanItem::Frame { header, .. } => {
                 has_footer |= header.frame == FrameType::Footer;
                 has_trailer |= header.frame == FrameType::Trailer;
             }
-            Found::Corruption { offset, header, .. } => {
+            ScanItem::Corruption { offset, header, .. } => {
                 found.flaws.push((offset, "damaged frames"));
                 if header.is_none_or(|header| header.frame == FrameType::Entry) {
                     found.holes.push(Hole { offset, group: header.map(|header| header.group) });
                 }
             }
-            Found::End { offset, .. } => {
+            ScanItem::End { offset, .. } => {
                 if !has_trailer {
                     found.flaws.push((offset, "the footer is damaged or missing"));
                     // No entry is written behind a footer.

@@ -261,11 +261,11 @@ impl WalFile {
 
     /// Whether a read has found a page of the file that the disk cannot read.
     pub fn is_unreadable_in_part(&self) -> bool {
-        self.is_unreadable_behind(0)
+        self.is_unreadable_after(0)
     }
 
     /// Whether a read has found a page that the disk cannot read and that ends behind `offset`.
-    pub fn is_unreadable_behind(&self, offset: u64) -> bool {
+    pub fn is_unreadable_after(&self, offset: u64) -> bool {
         self.unreadable_end.load(Ordering::Relaxed) > offset
     }
 
@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_cannot_be_allocated_leaves_nothing_behind_but_what_was_there() {
+    fn a_file_that_cannot_be_allocated_leaves_only_what_was_there() {
         // In memory: other file systems fill the disk before they say that it is too small.
         let Ok(dir) = tempfile::tempdir_in("/dev/shm") else { return };
         let path = dir.path().join(file_name(1));

@@ -10,7 +10,7 @@ use super::batch::Batch;
 use super::checkpoint::{self, GroupCheckpoint};
 use super::file::WalFile;
 use super::frame::{FrameType, Header};
-use super::scan::{Found, Rest, Scanner, read_body};
+use super::scan::{Rest, ScanItem, Scanner, read_body};
 use super::{GroupId, GroupState, Shared, WalError};
 
 /// The condition of a file's checkpoint.
@@ -92,7 +92,9 @@ pub fn states(file: &WalFile, groups: &HashSet<GroupId>) -> Result<HashMap<Group
 /// from shortly after. `None` if the log began with these entries, or if the state was not known.
 pub fn state_of_segment(file: &WalFile, group: GroupId) -> Result<Option<Bytes>, WalError> {
     let read = || match Scanner::new(file).next()? {
-        Found::Frame { offset, header } if header.frame == FrameType::AppState && header.group == group => {
+        ScanItem::Frame { offset, header }
+            if header.frame == FrameType::AppState && header.group == group =>
+        {
             read_body(file, offset, &header).map(Some)
         }
         _ => Ok(None),
@@ -108,7 +110,7 @@ fn walk(file: &WalFile, mut group: impl FnMut(u64, &Header) -> io::Result<()>) -
     let mut seen = BTreeSet::new();
     loop {
         match scanner.next()? {
-            Found::Frame { offset, header } => match header.frame {
+            ScanItem::Frame { offset, header } => match header.frame {
                 FrameType::CheckpointHead => {
                     listed = Some(checkpoint::decode_list(&read_body(file, offset, &header)?));
                 }
@@ -122,8 +124,10 @@ fn walk(file: &WalFile, mut group: impl FnMut(u64, &Header) -> io::Result<()>) -
                 }
                 _ => return Ok(Head::Corrupt),
             },
-            Found::Corruption { .. } | Found::End { rest: Rest::Unreadable, .. } => return Ok(Head::Corrupt),
-            Found::End { .. } => return Ok(Head::Torn),
+            ScanItem::Corruption { .. } | ScanItem::End { rest: Rest::Unreadable, .. } => {
+                return Ok(Head::Corrupt);
+            }
+            ScanItem::End { .. } => return Ok(Head::Torn),
         }
     }
 }

@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_entry_voids_what_was_at_its_index_and_behind() {
+    fn a_later_entry_voids_what_was_at_its_index_and_after() {
         let mut index = index_of(&[entry(1, 0, 1, 0, 1), entry(1, 1, 1, 1, 1), entry(1, 2, 1, 2, 1)]);
         index.push(&entry(2, 1, 4, 1, 7));
         assert_eq!(get(&index, 0), Some(entry(1, 0, 1, 0, 1)));

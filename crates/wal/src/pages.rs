@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_within_a_page_that_fails_fills_only_what_was_asked_for() {
+    fn a_read_within_a_page_that_fails_fills_only_what_was_requested() {
         let mut some = [0; 10];
         assert_eq!(read_around(&mut some, PAGE + 5, failing).unwrap(), (10, Some(2 * PAGE)));
         assert_eq!(some, [UNREADABLE; 10]);

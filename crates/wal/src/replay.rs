@@ -15,7 +15,7 @@ use super::file::{PAGE, WalFile};
 use super::frame::{FrameType, Header, frame_len};
 use super::mark::{self, Marked, MarkedState};
 use super::recover::{Corruption, EARLIER, Recovery, TornTail};
-use super::scan::{Found, Rest, Scanner, read_body};
+use super::scan::{Rest, ScanItem, Scanner, read_body};
 use super::{GroupId, WalError};
 
 /// The replay of one file, frame by frame.
@@ -55,17 +55,17 @@ impl<'a, 'b> Replay<'a, 'b> {
         let io = |error| WalError::io("read", &self.file.path)(error);
         loop {
             match scanner.next().map_err(io)? {
-                Found::Frame { offset, header } => {
+                ScanItem::Frame { offset, header } => {
                     self.frame(offset, &header)?;
                     if header.frame == FrameType::Trailer {
                         return Ok(Some(offset + header.frame_len()).filter(|end| *end < self.file.len()));
                     }
                 }
-                Found::Corruption { offset, header, end, next } => {
-                    let behind = scanner.peek(next).map_err(io)?;
-                    self.attribute_corruption(offset, header, end, behind);
+                ScanItem::Corruption { offset, header, end, next } => {
+                    let next_header = scanner.peek(next).map_err(io)?;
+                    self.attribute_corruption(offset, header, end, next_header);
                 }
-                Found::End { offset, rest } => {
+                ScanItem::End { offset, rest } => {
                     self.leave_head();
                     self.end(offset, rest);
                     return Ok(Some(offset));
@@ -180,16 +180,16 @@ impl<'a, 'b> Replay<'a, 'b> {
         }
     }
 
-    /// The bytes between `offset` and `end` are corrupt; `behind` is the next frame, if that is intact.
+    /// The bytes between `offset` and `end` are corrupt; `next_header` is the next frame, if that is intact.
     fn attribute_corruption(
         &mut self,
         offset: u64,
         header: Option<Header>,
         end: u64,
-        behind: Option<Header>,
+        next_header: Option<Header>,
     ) {
         let in_checkpoint = self.in_head
-            && ([header, behind].into_iter().flatten().any(|near| near.frame.is_checkpoint())
+            && ([header, next_header].into_iter().flatten().any(|near| near.frame.is_checkpoint())
                 || self.is_tail(end - offset));
         if in_checkpoint {
             // Which groups are missing is known at the end of the checkpoint.

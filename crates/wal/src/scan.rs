@@ -22,7 +22,7 @@ use super::frame::{ALIGN, FrameType, HEADER_LEN, Header};
 
 /// The next item that the scanner finds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Found {
+pub enum ScanItem {
     /// An intact frame.
     Frame {
         /// Where it begins.
@@ -83,21 +83,21 @@ impl<'a> Scanner<'a> {
     }
 
     /// Returns what comes next. After an `End`, always the same `End`.
-    pub fn next(&mut self) -> io::Result<Found> {
+    pub fn next(&mut self) -> io::Result<ScanItem> {
         let end = self.at;
         let (offset, header) = match self.header_at(end)? {
-            None => self.mark_behind(end)?.map_or((end, None), |(offset, mark)| (offset, Some(mark))),
+            None => self.mark_after(end)?.map_or((end, None), |(offset, mark)| (offset, Some(mark))),
             some => (end, some),
         };
         if let Some(header) = header
             && self.body_intact(offset, &header)?
         {
             self.at = offset + header.frame_len();
-            return Ok(Found::Frame { offset, header });
+            return Ok(ScanItem::Frame { offset, header });
         }
-        let behind = header.map_or(offset + ALIGN, |header| offset + header.frame_len());
-        match self.judge(offset, header, behind)? {
-            Found::End { rest, .. } => Ok(Found::End { offset: end, rest }),
+        let frame_end = header.map_or(offset + ALIGN, |header| offset + header.frame_len());
+        match self.judge(offset, header, frame_end)? {
+            ScanItem::End { rest, .. } => Ok(ScanItem::End { offset: end, rest }),
             corruption => Ok(corruption),
         }
     }
@@ -108,19 +108,19 @@ impl<'a> Scanner<'a> {
     }
 
     /// The mark on the next page of a flush that began at `start`.
-    fn mark_behind(&mut self, start: u64) -> io::Result<Option<(u64, Header)>> {
+    fn mark_after(&mut self, start: u64) -> io::Result<Option<(u64, Header)>> {
         let offset = start.next_multiple_of(PAGE);
         let mark = self.header_at(offset)?.filter(|header| is_mark(header, start));
         Ok(mark.map(|mark| (offset, mark)))
     }
 
-    /// Classifies the bad frame at `offset`, which ends at `behind` or earlier.
-    fn judge(&mut self, offset: u64, header: Option<Header>, behind: u64) -> io::Result<Found> {
+    /// Classifies the bad frame at `offset`, which ends at `frame_end` or earlier.
+    fn judge(&mut self, offset: u64, header: Option<Header>, frame_end: u64) -> io::Result<ScanItem> {
         // Most of the newest file was never written. Ask for the end before reading: pages that a read has brought into
         // the page cache count as written.
         let written = self.file.written_end(offset)?;
         let mut next = None;
-        let mut at = behind;
+        let mut at = frame_end;
         while let Some((found_at, found)) = self.search(at, written)? {
             let (next, end) = *next.get_or_insert((found_at, found.end_of_previous(found_at).max(offset)));
             self.proof = self.proof.max(found.batch_start);
@@ -129,22 +129,22 @@ impl<'a> Scanner<'a> {
                 if header.is_some() {
                     // The header is intact, so the end of the frame is known. What lies after it is
                     // classified separately, since it may belong to another group.
-                    self.at = behind;
-                    return Ok(Found::Corruption { offset, header, end: behind, next });
+                    self.at = frame_end;
+                    return Ok(ScanItem::Corruption { offset, header, end: frame_end, next });
                 }
                 self.at = next;
                 let header = self.lost_header(offset, end)?;
-                return Ok(Found::Corruption { offset, header, end, next });
+                return Ok(ScanItem::Corruption { offset, header, end, next });
             }
             at = found_at + found.frame_len();
         }
         let blank = header.is_none() && next.is_none() && self.all_zero(offset, written)?;
         let rest = match blank {
-            _ if self.file.is_unreadable_behind(offset) => Rest::Unreadable,
+            _ if self.file.is_unreadable_after(offset) => Rest::Unreadable,
             true => Rest::Blank,
             false => Rest::Torn,
         };
-        Ok(Found::End { offset, rest })
+        Ok(ScanItem::End { offset, rest })
     }
 
     /// The header of the one frame, or of the one mark, that was between `offset` and `end`, if a single flipped bit is all that

@@ -176,8 +176,8 @@ mod tests {
         assert_eq!(bytes(&content.crash(&mut || true)), bytes(&content));
         assert_eq!(bytes(&content.crash(&mut || false)), [1; 1000]);
         // The length, the newest version of the first sector, the older one, the second sector, the third.
-        let mut answers = [true, false, true, false, true].into_iter();
-        let left = content.crash(&mut || answers.next().unwrap());
+        let mut choices = [true, false, true, false, true].into_iter();
+        let left = content.crash(&mut || choices.next().unwrap());
         assert_eq!(
             bytes(&left),
             [vec![1; 300], vec![2; 212], vec![1; 488], vec![0; 24], vec![2; 276]].concat()

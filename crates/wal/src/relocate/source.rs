@@ -112,8 +112,8 @@ impl<'a> Source<'a> {
         if self.holds(start, end - start) || end - start > BUFFER as u64 {
             return Ok(());
         }
-        let behind = (entry.header.id.index + 1..).map_while(|index| slots.get_cached(index));
-        for next in behind {
+        let following = (entry.header.id.index + 1..).map_while(|index| slots.get_cached(index));
+        for next in following {
             let close = (end..=end + MAX_GAP).contains(&next.offset);
             if !close || next.end() - start > BUFFER as u64 {
                 break;

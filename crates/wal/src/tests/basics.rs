@@ -326,13 +326,13 @@ fn application_state_is_found_again_however_it_was_given() {
     let dir = scratch();
     let wal = open_sound(dir.path());
     wal.set_checkpoint_source(Arc::new(Fixed));
-    let (asked, saved) = (wal.group(1), wal.group(2));
-    fill(&asked, 1, 1);
+    let (queried, saved) = (wal.group(1), wal.group(2));
+    fill(&queried, 1, 1);
     durably(|done| saved.save_app_state(Bytes::from_static(b"told"), done));
     for index in 1..30 {
-        append(&asked, vec![entry(1, index, 1, &[0; 5000])]);
+        append(&queried, vec![entry(1, index, 1, &[0; 5000])]);
     }
-    drop((asked, saved, wal));
+    drop((queried, saved, wal));
     for _ in 0..3 {
         let (_wal, recovered) = open(dir.path());
         assert_eq!(recovered.app_states[&1], "from the source");

@@ -135,7 +135,7 @@ impl Machine {
         self.wal.group(group).purge(upto, base, self.done()).unwrap();
     }
 
-    fn ask(&mut self, op: &Op) {
+    fn submit(&mut self, op: &Op) {
         match *op {
             Op::Append { .. } => self.append(op),
             Op::Truncate { group, keep } => {
@@ -194,7 +194,7 @@ impl Machine {
 
     fn run(mut self, ops: &[Op]) -> BTreeMap<PathBuf, Vec<u8>> {
         for op in ops {
-            self.ask(op);
+            self.submit(op);
             for _ in 0..self.random.random_range(0..4) {
                 self.step();
             }

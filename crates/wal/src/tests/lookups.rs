@@ -74,9 +74,9 @@ fn the_head_of_every_file_has_the_states_of_its_time() {
     }
     assert!(wal.tail_file() >= first + 2);
     assert_eq!(wal.checkpointed_states(first, &groups).unwrap(), states(&[]), "the first file began empty");
-    let asked = |file| wal.checkpointed_states(file, &groups).unwrap();
-    assert_eq!(asked(first + 1), states(&[(1, "0"), (2, "told")]));
-    assert_eq!(asked(first + 2), states(&[(1, "1"), (2, "told")]), "the source knows nothing of group 2");
+    let states_in = |file| wal.checkpointed_states(file, &groups).unwrap();
+    assert_eq!(states_in(first + 1), states(&[(1, "0"), (2, "told")]));
+    assert_eq!(states_in(first + 2), states(&[(1, "1"), (2, "told")]), "the source knows nothing of group 2");
     let only_2 = wal.checkpointed_states(wal.tail_file(), &HashSet::from([2])).unwrap();
     assert_eq!(only_2, states(&[(2, "told")]));
     drop(wal);

@@ -8,7 +8,7 @@ use super::support::*;
 use crate::disk::MemoryDisk;
 use crate::file::PAGE;
 use crate::frame::FrameType;
-use crate::scan::{Found, Scanner};
+use crate::scan::{ScanItem, Scanner};
 use crate::{Clock, GroupLog, Options, Threads, Wal, WalError};
 
 /// Options for a WAL without threads, and its disk.
@@ -80,7 +80,7 @@ fn the_log_rests_by_the_clock_that_it_is_given() {
         let file = wal.inner.shared.file(wal.tail_file()).unwrap();
         let mut scanner = Scanner::new(&file);
         let next = || match scanner.next().unwrap() {
-            Found::Frame { header, .. } => Some(header.frame),
+            ScanItem::Frame { header, .. } => Some(header.frame),
             _ => None,
         };
         std::iter::from_fn(next).last()
@@ -104,9 +104,9 @@ fn after_a_failed_fsync_nothing_is_acknowledged() {
     while wal.step() {}
     // The disk still takes the write, but not the fsync.
     disk.fail_after(1);
-    let answer = begin_append(&log);
+    let response = begin_append(&log);
     assert!(!wal.step());
-    assert_eq!(answer.try_recv(), Ok(false));
+    assert_eq!(response.try_recv(), Ok(false));
     assert!(receiver.try_recv().unwrap().contains("the disk has failed"));
     assert!(matches!(log.append(vec![entry(1, 2, 1, b"")], Box::new(|_| {})), Err(WalError::Closed)));
     assert!(matches!(wal.close(), Err(WalError::Closed)));
@@ -124,9 +124,9 @@ fn what_a_failed_flush_was_to_write_is_cut_off() {
     let tail = wal.inner.shared.files.read().last_key_value().unwrap().1.clone();
     let written = tail.written_end(0).unwrap();
     disk.fail_next_sync();
-    let answer = begin_append(&log);
+    let response = begin_append(&log);
     assert!(!wal.step());
-    assert_eq!(answer.try_recv(), Ok(false));
+    assert_eq!(response.try_recv(), Ok(false));
     assert_eq!(tail.len(), written.next_multiple_of(PAGE));
     assert_eq!(contents(&open(&Options { disk: Arc::new(disk.kill()), ..options }).group(1)), durable);
 }

@@ -98,7 +98,7 @@ fn what_a_quiet_node_has_acknowledged_is_on_no_page_that_is_written_again() {
 }
 
 #[test]
-fn marks_right_behind_the_frames_are_read_as_well() {
+fn marks_right_after_the_frames_are_read_as_well() {
     let dir = scratch();
     let frame = |frame: FrameType, new_flush| Forged { frame: frame as u8, new_flush, ..Forged::default() };
     let entry = |index| Forged { group: 1, term: 1, index, ..frame(FrameType::Entry, index == 0) };

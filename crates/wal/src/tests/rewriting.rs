@@ -129,7 +129,7 @@ fn a_file_that_was_begun_a_moment_ago_does_not_count_as_sealed() {
 }
 
 #[test]
-fn a_long_body_that_goes_bad_behind_its_check_gets_no_new_checksum() {
+fn a_long_body_that_goes_bad_after_its_check_gets_no_new_checksum() {
     let dir = scratch();
     let wal = manual_steps(dir.path());
     let log = wal.group(1);

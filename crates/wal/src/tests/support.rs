@@ -14,7 +14,7 @@ use crate::extent::Located;
 use crate::file::{Opened, PAGE, WalFile, parse_name};
 use crate::frame::{FrameType, HEADER_LEN, Header};
 use crate::index::LogIndex;
-use crate::scan::{Found, Scanner};
+use crate::scan::{ScanItem, Scanner};
 use crate::slots::SlotReader;
 use crate::{Body, Done, Entry, GroupId, GroupLog, GroupState, LogId, Options, Recovered, Threads, Wal};
 
@@ -175,7 +175,7 @@ pub fn tail_frames(dir: &Path) -> (u64, Vec<(u64, Header)>) {
     };
     let mut scanner = Scanner::new(&file);
     let mut frames = Vec::new();
-    while let Found::Frame { offset, header } = scanner.next().unwrap() {
+    while let ScanItem::Frame { offset, header } = scanner.next().unwrap() {
         frames.push((offset, header));
     }
     (seq, frames)
