@@ -41,7 +41,7 @@ pub fn groups(input: &[u8]) {
         0..=2 => record(input.piece(), input.rest()),
         3..=5 => run(coordinate(&mut input)),
         6 => history(&stored(input.rest())),
-        _ => history(&told(&mut input)),
+        _ => history(&entries_from_json(&mut input)),
     }
 }
 
@@ -85,7 +85,7 @@ async fn coordinate(input: &mut Input<'_>) {
     coordinator.report().await.expect("whatever cannot be read is skipped");
     while !input.is_empty() {
         let (what, number, bytes) = (input.byte(), input.number(), Bytes::copy_from_slice(input.piece()));
-        ask(&coordinator, what, number, &bytes).await;
+        send_request(&coordinator, what, number, &bytes).await;
     }
     pass(Duration::from_hours(8 * 24)).await;
     coordinator.report().await.expect("it goes on");
@@ -94,7 +94,7 @@ async fn coordinate(input: &mut Input<'_>) {
 }
 
 /// Sends a request of a member.
-async fn ask(coordinator: &Coordinator<Offsets>, what: u8, number: u64, bytes: &Bytes) {
+async fn send_request(coordinator: &Coordinator<Offsets>, what: u8, number: u64, bytes: &Bytes) {
     let text = || StrBytes::from_string(String::from_utf8_lossy(bytes).into_owned());
     let group = GroupId(StrBytes::from_static_str(GROUP));
     let generation = number as i32;
@@ -109,7 +109,8 @@ async fn ask(coordinator: &Coordinator<Offsets>, what: u8, number: u64, bytes: &
                 .with_topic_partitions(Some(Vec::new()));
             let client = Client { id: "fuzz", host: "/127.0.0.1", api_version: 1 };
             coordinator.consumer_heartbeat(client, heartbeat, Arc::new(|_| true)).await;
-            answered(coordinator, ConsumerGroupDescribeRequest::default().with_group_ids(vec![group])).await;
+            await_response(coordinator, ConsumerGroupDescribeRequest::default().with_group_ids(vec![group]))
+                .await;
         }
         0 | 1 => {
             let protocol = JoinGroupRequestProtocol::default()
@@ -121,7 +122,7 @@ async fn ask(coordinator: &Coordinator<Offsets>, what: u8, number: u64, bytes: &
                 .with_rebalance_timeout_ms(generation)
                 .with_protocol_type(StrBytes::from_static_str("consumer"))
                 .with_protocols(vec![protocol]);
-            answered(coordinator, join).await;
+            await_response(coordinator, join).await;
         }
         2 => {
             let assignment = SyncGroupRequestAssignment::default()
@@ -132,30 +133,34 @@ async fn ask(coordinator: &Coordinator<Offsets>, what: u8, number: u64, bytes: &
                 .with_generation_id(generation)
                 .with_member_id(StrBytes::from_static_str("member"))
                 .with_assignments(vec![assignment]);
-            answered(coordinator, sync).await;
+            await_response(coordinator, sync).await;
         }
         3 => {
             let beat = HeartbeatRequest::default()
                 .with_group_id(group)
                 .with_generation_id(generation)
                 .with_member_id(text());
-            answered(coordinator, beat).await;
+            await_response(coordinator, beat).await;
         }
         4 => {
-            answered(coordinator, LeaveGroupRequest::default().with_group_id(group).with_member_id(text()))
-                .await;
+            await_response(
+                coordinator,
+                LeaveGroupRequest::default().with_group_id(group).with_member_id(text()),
+            )
+            .await;
         }
-        5 => answered(coordinator, DescribeGroupsRequest::default().with_groups(vec![group])).await,
+        5 => await_response(coordinator, DescribeGroupsRequest::default().with_groups(vec![group])).await,
         6 => {
-            answered(coordinator, OffsetFetchRequest::default().with_group_id(group).with_topics(None)).await;
-            answered(coordinator, ListGroupsRequest::default()).await;
+            await_response(coordinator, OffsetFetchRequest::default().with_group_id(group).with_topics(None))
+                .await;
+            await_response(coordinator, ListGroupsRequest::default()).await;
         }
         _ => pass(Duration::from_millis(number.min(1 << 32))).await,
     }
 }
 
 /// Waits for a response for as long as a client does.
-async fn answered<R: GroupRequest<Offsets>>(coordinator: &Coordinator<Offsets>, request: R) {
+async fn await_response<R: GroupRequest<Offsets>>(coordinator: &Coordinator<Offsets>, request: R) {
     let client = Client { id: "client", host: "/10.0.0.1", api_version: 2 };
     let _ = tokio::time::timeout(Duration::from_secs(30), request.handled_by(coordinator, client)).await;
 }
@@ -171,7 +176,7 @@ fn stored(batches: &[u8]) -> Vec<Entry> {
 }
 
 /// Entries from the documents that `json` makes. They come back from the topic as they were written to it.
-fn told(input: &mut Input<'_>) -> Vec<Entry> {
+fn entries_from_json(input: &mut Input<'_>) -> Vec<Entry> {
     let mut entries = Vec::new();
     while !input.is_empty() {
         entries.extend(serde_json::from_slice::<Entry>(&document(input.piece(), &ENTRIES)).ok());

@@ -27,7 +27,7 @@ pub fn peers(input: &[u8]) {
         0 => run(messages(input.rest())),
         1..=3 => run(gossip(&mut input)),
         4..=6 => reports(&mut input),
-        _ => answers(input.rest()),
+        _ => responses(input.rest()),
     }
 }
 
@@ -53,8 +53,8 @@ async fn gossip(input: &mut Input<'_>) {
     let liveness = Liveness::new(1, TIMING, &Runtimes::current(1));
     liveness.session_started(2);
     while !input.is_empty() {
-        let (who, told) = (i32::from(input.byte() % 4), Frame::decode(input.piece()));
-        for envelope in told.unwrap_or_default().envelopes {
+        let (who, decoded) = (i32::from(input.byte() % 4), Frame::decode(input.piece()));
+        for envelope in decoded.unwrap_or_default().envelopes {
             if let Some(Body::Gossip(gossip)) = envelope.body {
                 liveness.gossip(who, gossip);
             }
@@ -76,9 +76,10 @@ fn reports(input: &mut Input<'_>) {
         (cluster_snapshot(), Board::default(), Since::default());
     while !input.is_empty() {
         let node = NODES[usize::from(input.byte()) % NODES.len()];
-        let Ok(told) = NodeReport::decode(input.piece()) else { continue };
+        let Ok(decoded) = NodeReport::decode(input.piece()) else { continue };
         let before = cluster_snapshot.reports.clone();
-        let Some(known) = MergedReport::after(before.get(&node).map(|known| &**known), told, BEGIN_MS) else {
+        let Some(known) = MergedReport::after(before.get(&node).map(|known| &**known), decoded, BEGIN_MS)
+        else {
             continue;
         };
         cluster_snapshot.reports.insert(node, Arc::new(known));
@@ -100,7 +101,7 @@ fn reports(input: &mut Input<'_>) {
     }
 }
 
-fn answers(bytes: &[u8]) {
+fn responses(bytes: &[u8]) {
     use chronik_raft::transport::wire;
     if let Ok(joined) = wire::Joined::decode(bytes) {
         let _ = Joined::try_from(joined);

@@ -19,18 +19,18 @@ thread_local! {
 fn count_panics() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        let tell = std::panic::take_hook();
+        let previous_hook = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
             PANICS.set(PANICS.get() + 1);
-            tell(panic);
+            previous_hook(panic);
         }));
     });
 }
 
 /// Keeps the input if something panics before this is dropped.
-struct Kept<'a>(&'a Target, &'a [u8]);
+struct InputGuard<'a>(&'a Target, &'a [u8]);
 
-impl Drop for Kept<'_> {
+impl Drop for InputGuard<'_> {
     fn drop(&mut self) {
         if PANICS.get() > 0 {
             let name = self.0.name;
@@ -44,7 +44,7 @@ impl Drop for Kept<'_> {
 }
 
 fn try_one(target: &Target, input: &[u8]) {
-    let kept = Kept(target, input);
+    let kept = InputGuard(target, input);
     (target.run)(input);
     drop(kept);
     assert_eq!(PANICS.get(), 0, "a task has panicked");

@@ -103,15 +103,15 @@ pub fn groups() -> Vec<Vec<u8>> {
     samples.push([&[0], &*piece(&[]), ASSIGNMENT].concat());
     let log: Vec<u8> = records.iter().flat_map(|(key, value)| [piece(key), piece(value)].concat()).collect();
     let log = [&[3, records.len() as u8], &*log].concat();
-    let ask = |what: u8, number: u8, bytes: &[u8]| [&[what, number], &*piece(bytes)].concat();
+    let step = |what: u8, number: u8, bytes: &[u8]| [&[what, number], &*piece(bytes)].concat();
     let requests = [
-        ask(0, 100, SUBSCRIPTION),
-        ask(2, 5, ASSIGNMENT),
-        ask(3, 5, b"member"),
-        ask(4, 0, b"other"),
-        ask(5, 0, &[]),
-        ask(6, 0, &[]),
-        ask(7, 200, &[]),
+        step(0, 100, SUBSCRIPTION),
+        step(2, 5, ASSIGNMENT),
+        step(3, 5, b"member"),
+        step(4, 0, b"other"),
+        step(5, 0, &[]),
+        step(6, 0, &[]),
+        step(7, 200, &[]),
     ];
     samples.extend(requests.iter().map(|request| [&*log, request].concat()));
     samples.push([log, requests.concat()].concat());

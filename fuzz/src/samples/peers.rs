@@ -92,25 +92,27 @@ fn gossip(sent_at: u64, hears: Vec<u32>) -> Vec<u8> {
 
 /// What a node reports of itself.
 fn reports() -> Vec<NodeReport> {
-    let told = |known: &chronik_status::MergedReport| {
+    let full_report = |known: &chronik_status::MergedReport| {
         let groups = known.groups.values().map(|group| (**group).clone()).collect();
         NodeReport { groups, life: 1, version: 2, ..known.node.clone() }
     };
-    cluster_snapshot().reports.values().map(|known| told(known)).collect()
+    cluster_snapshot().reports.values().map(|known| full_report(known)).collect()
 }
 
 pub fn peers() -> Vec<Vec<u8>> {
     let mut samples = vec![[vec![0], frame(messages())].concat()];
     samples.extend(messages().into_iter().map(|message| [vec![0], frame(vec![message])].concat()));
-    let told = |who: u8, bytes: &[u8]| [&[who], &*piece(bytes)].concat();
-    samples.push([vec![1], told(2, &gossip(5, vec![1, 3])), told(2, &gossip(35, vec![1]))].concat());
-    samples.push([vec![1], told(2, &gossip(5, vec![1])), told(3, &gossip(0, vec![]))].concat());
+    let from_peer = |who: u8, bytes: &[u8]| [&[who], &*piece(bytes)].concat();
+    samples
+        .push([vec![1], from_peer(2, &gossip(5, vec![1, 3])), from_peer(2, &gossip(35, vec![1]))].concat());
+    samples.push([vec![1], from_peer(2, &gossip(5, vec![1])), from_peer(3, &gossip(0, vec![]))].concat());
     for (node, report) in (0..NODES.len() as u8).zip(reports()) {
         let mut later = report.clone();
         (later.since, later.version, later.uptime_ms) = (report.version, 3, report.uptime_ms + 1000);
         later.groups.iter_mut().for_each(|group| group.high_watermark += 10);
         samples.push(
-            [vec![4], told(node, &report.encode_to_vec()), told(node, &later.encode_to_vec())].concat(),
+            [vec![4], from_peer(node, &report.encode_to_vec()), from_peer(node, &later.encode_to_vec())]
+                .concat(),
         );
     }
     let founder = InitialVoter { id: 1, directory_id: Uuid::from_u128(1) };
