@@ -64,7 +64,7 @@ fn count(value: &Value) -> usize {
     }
 }
 
-/// The value that stands behind this many others.
+/// The value that follows this many others.
 fn node<'v>(value: &'v mut Value, before: &mut usize) -> Option<&'v mut Value> {
     if *before == 0 {
         return Some(value);

@@ -36,7 +36,7 @@ fn replay(input: &mut Input<'_>) {
         let (before, count) = (state.image(), 0);
         let entry = Command { count, base: 0, body: Body::One(Bytes::from(document)) };
         if state.apply(&Applied { index, term: 1, payload: Payload::Data(&entry) }).is_none() {
-            // No node can go on behind such an entry. Another one begins where this one ended.
+            // No node can go on after such an entry. Another one begins where this one ended.
             state = MetadataState::new(LEVELS);
             state.restore(&encoded(&before)).expect("a node must be able to read what it keeps");
         }

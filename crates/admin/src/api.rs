@@ -46,10 +46,10 @@ impl Api {
         serve_within(limits, listener, self.tls, self.router, stop).await;
     }
 
-    /// Answers a message that another node sent with [`Neighbours::pass_on`](super::Neighbours::pass_on).
+    /// Handles a message that another node sent with [`Neighbours::pass_on`](super::Neighbours::pass_on).
     ///
     /// # Errors
-    /// The message cannot be read or answered; the text says why.
+    /// The message cannot be read or handled; the text says why.
     pub async fn handle_peer(self, head: Bytes, body: Bytes) -> Result<Bytes, String> {
         forward::handle(self.router, &head, body).await
     }

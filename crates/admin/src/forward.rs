@@ -46,7 +46,7 @@ const CARRIED: [HeaderName; 5] =
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Longest wait for each node when all are asked, because one slow node delays the responses of all others.
 const GATHERING: Duration = Duration::from_secs(2);
-/// Largest answer of another node, in bytes.
+/// Largest response of another node, in bytes.
 const MAX_RESPONSE_BYTES: usize = 16 * 1024 * 1024;
 
 /// What the admin API needs to reach the other nodes.
@@ -55,7 +55,7 @@ pub trait Neighbours: Send + Sync + 'static {
     fn node_id(&self) -> i32;
     /// The members of the cluster by id, this node among them, and whether each is alive.
     fn members_alive(&self) -> Vec<(i32, bool)>;
-    /// Sends a message to another node's [`Api::answer_peer`](super::Api::answer_peer) and gives its
+    /// Sends a message to another node's [`Api::handle_peer`](super::Api::handle_peer) and gives its
     /// response, or why there is none.
     fn pass_on(&self, node: i32, head: Bytes, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>>;
 }
@@ -207,7 +207,7 @@ fn unavailable(code: &str, detail: String) -> ApiError {
     Problem::new(503, code, "Service Unavailable", detail, hint).into()
 }
 
-/// Answers a forwarded request with this node's own handlers.
+/// Serves a forwarded request with this node's own handlers.
 pub(super) async fn handle(router: Router, head: &[u8], body: Bytes) -> Result<Bytes, String> {
     let head: Head = serde_json::from_slice(head).map_err(|error| error.to_string())?;
     if body.len() > MAX_BODY {

@@ -7,7 +7,7 @@
 //! response with a secret is not kept either: a repeated request gets the substitute that the handler
 //! provided ([`Repeated`]).
 //!
-//! Must never: run two requests under one key at a time, or grow beyond [`MAX_RESPONSES`] answers.
+//! Must never: run two requests under one key at a time, or grow beyond [`MAX_RESPONSES`] responses.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -34,9 +34,9 @@ const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 const MAX_KEY: usize = 200;
 /// How long a response is remembered.
 const REMEMBERED_FOR: Duration = Duration::from_mins(10);
-/// Answers remembered at one time.
+/// Responses remembered at one time.
 const MAX_RESPONSES: usize = 500;
-/// Largest answer that is remembered, in bytes.
+/// Largest response that is remembered, in bytes.
 const MAX_RESPONSE_BYTES: usize = 64 * 1024;
 
 /// The API key's id, and the `Idempotency-Key` of the request.

@@ -81,7 +81,7 @@ pub type ResponseFuture<T> = BoxFuture<'static, Result<T, Problem>>;
 
 /// What the API needs of the node. Every node can serve every request.
 ///
-/// Plain return values are computed from memory at once. An [`ResponseFuture`] is dropped if the caller disconnects;
+/// Plain return values are computed from memory at once. A [`ResponseFuture`] is dropped if the caller disconnects;
 /// a change that the node has proposed by then is still executed. Every change must therefore be safe to
 /// repeat.
 pub trait AdminBackend:

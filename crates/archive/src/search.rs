@@ -208,12 +208,12 @@ impl ArchivedLog {
         self.coverage.from(offset).map(|(_, offsets)| offsets.start.max(offset))
     }
 
-    /// Where the first gap behind `offset` begins.
+    /// Where the first gap after `offset` begins.
     pub fn reaches(&self, offset: i64) -> i64 {
         self.coverage.reaches(offset)
     }
 
-    /// The offset behind the last record.
+    /// The offset after the last record.
     pub fn end(&self) -> Option<i64> {
         self.coverage.bounds().map(|bounds| bounds.end)
     }
@@ -343,7 +343,7 @@ pub struct ArchivedRange {
     pub name: String,
     /// Whether they are those that were archived.
     pub is_intact: bool,
-    /// The offsets that they are to be read for. The first batch may begin before them, and the last one end behind them.
+    /// The offsets that they are to be read for. The first batch may begin before them, and the last one end after them.
     pub offsets: Range<i64>,
     /// The record batches.
     pub records: Bytes,

@@ -130,7 +130,7 @@ pub(crate) fn coordinator_of(context: &Context, id: &str) -> Option<BrokerId> {
     Some(context.leadership(partitions.get(index as usize)?.group)?.leader)
 }
 
-/// Reads what a coordinator has answered to a call; `None`: it has not.
+/// Reads a coordinator's response to a call; `None` if there was none.
 pub(crate) fn coordinator_result<T>(reply: Option<Result<T, i16>>) -> Result<T, ResponseError> {
     let error = |code| ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError);
     reply.ok_or(ResponseError::CoordinatorNotAvailable)?.map_err(error)

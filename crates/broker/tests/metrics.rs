@@ -131,7 +131,7 @@ fn collect<'a>(value: &'a Value, key: &str) -> Vec<&'a Value> {
 }
 
 /// The metrics that a `PromQL` expression uses. An error if the expression uses a metric or a label that does not exist, or if
-/// its result cannot have the labels `used_labels`.
+/// its result cannot have the `used_labels`.
 fn check(expr: &str, used_labels: &[&str]) -> Result<BTreeSet<&'static str>, String> {
     let mut families = BTreeSet::new();
     let mut known: BTreeSet<&str> = TARGET_LABELS.into();

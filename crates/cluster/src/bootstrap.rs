@@ -63,7 +63,7 @@ pub enum BootstrapError {
     },
 }
 
-/// Decides what a node with static peers does. `levels` are the feature levels that it knows; `answers` has an entry
+/// Decides what a node with static peers does. `levels` are the feature levels that it knows; `responses` has an entry
 /// for each other peer.
 pub fn decide_among_peers(
     me: InitialVoter,
@@ -153,7 +153,7 @@ pub fn decide_by_discovery(
     })
 }
 
-/// Returns the newest feature level that this node and all peers that answered have in common.
+/// Returns the newest feature level that this node and all peers that responded have in common.
 fn common_level(ours: VersionRange, responses: &HelloResponses) -> Result<Level, Undecided> {
     let common =
         responses.values().flatten().try_fold(ours, |common, response| common.common(response.levels));
@@ -203,7 +203,7 @@ fn one_cluster(responses: &HelloResponses) -> Result<Option<Cluster>, BootstrapE
     Ok(found)
 }
 
-/// Describes which peers have not answered, and why.
+/// Describes which peers have not responded, and why.
 fn missing(responses: &HelloResponses) -> String {
     let reason = |(peer, response): (&i32, &Result<PeerStatus, HelloError>)| match response {
         Ok(response) if response.node_id == *peer => None,

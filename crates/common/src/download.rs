@@ -45,7 +45,7 @@ mod tests {
 
     use super::*;
 
-    /// Downloads a document from a server that gives this answer.
+    /// Downloads a document from a server that sends this response.
     async fn download_with(status: &str, body: &str) -> Result<Vec<u8>, String> {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/keys", listener.local_addr().unwrap()).parse().unwrap();

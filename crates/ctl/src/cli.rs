@@ -184,7 +184,7 @@ pub fn command() -> clap::Command {
     help::with_subjects(help::with_global_flags(Cli::command()), SUBJECTS)
 }
 
-/// Answers a shell that asks for candidates through the variable `COMPLETE`, and then ends the process.
+/// Responds to a shell that requests candidates through the variable `COMPLETE`, and then ends the process.
 pub fn complete_if_requested() {
     CompleteEnv::with_factory(|| completion::with_all_candidates(command())).complete();
 }

@@ -51,7 +51,7 @@ impl FakeNode {
     }
 }
 
-/// Reads a request and answers it: its first line and its body.
+/// Reads a request and responds to it. Returns its first line and its body.
 fn respond(mut stream: &TcpStream, status: u16, body: &str) -> String {
     let mut reader = BufReader::new(stream);
     let mut head = String::new();
@@ -288,7 +288,7 @@ fn names_that_a_shell_would_not_take_for_a_word_are_not_offered() {
                 .output()
                 .unwrap();
             let printed = String::from_utf8(output.stdout).unwrap();
-            // Behind the names of groups come the flags of the command.
+            // After the names of groups come the flags of the command.
             printed.lines().take_while(|line| !line.starts_with("--")).map(str::to_owned).collect::<Vec<_>>()
         };
         // A shell is not kept waiting: on a busy machine the node may have been too slow.

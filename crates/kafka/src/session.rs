@@ -128,7 +128,7 @@ impl<B: Backend> Session<B> {
         }
     }
 
-    /// Queues a request whose response may be large behind the previous such request. Responses are written
+    /// Queues a request whose response may be large after the previous such request. Responses are written
     /// in order anyway. Making each one only after the previous one has been written keeps a slow reader from
     /// piling them up in memory.
     pub(crate) fn turn(&self) -> (PreviousTurn, Turn) {

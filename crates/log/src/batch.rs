@@ -174,7 +174,7 @@ impl BatchHeader {
         u32::try_from(self.last_offset_delta).map(|delta| delta + 1).map_err(|_| bad)
     }
 
-    /// Sequence number of the last record. It wraps to 0 behind `i32::MAX`, as Kafka's does.
+    /// Sequence number of the last record. It wraps to 0 after `i32::MAX`, as Kafka's does.
     pub fn last_sequence(&self) -> i32 {
         advance_sequence(self.base_sequence, self.last_offset_delta)
     }

@@ -246,7 +246,7 @@ mod tests {
     #[test]
     fn compressed_records_must_be_numbered_from_zero() {
         let mut plain = sent().to_vec();
-        plain[HEADER_LEN + 4] = 2; // behind the first record's length, attributes and timestamp delta
+        plain[HEADER_LEN + 4] = 2; // after the first record's length, attributes and timestamp delta
         for codec in COMPRESSED {
             let rejected = prepare(as_sent(&plain, codec, 1_005), &Rules::default()).unwrap_err();
             assert!(rejected.to_string().contains("offset delta"), "{codec}: {rejected}");

@@ -361,7 +361,7 @@ mod tests {
 
     #[test]
     fn uncompressed_records_are_looked_at() {
-        // The first record starts behind the header: length, attributes, timestamp delta, offset delta.
+        // The first record starts after the header: length, attributes, timestamp delta, offset delta.
         assert_eq!(default_code(&with(64, &[2])), 87, "offset delta");
         assert_eq!(default_code(&with(61, &[0x7f])), 87, "length");
     }

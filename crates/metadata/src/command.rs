@@ -124,7 +124,7 @@ pub enum Command {
     CancelMoves {
         /// The partitions; those that are not moving are skipped.
         groups: Vec<GroupId>,
-        /// An operator asks for it: the partitions are pinned to their earlier replicas. If false, an operation gives
+        /// An operator requests it: the partitions are pinned to their earlier replicas. If false, an operation gives
         /// up its own moves, and pinned partitions continue theirs.
         #[serde(rename = "asked", default, skip_serializing_if = "std::ops::Not::not")]
         by_operator: bool,
@@ -153,7 +153,7 @@ pub enum Command {
         /// of the node.
         #[serde(default)]
         partitions: u64,
-        /// An operator asks for it, not the cluster itself. A partition that an operator moves is pinned; a rebalance
+        /// An operator requests it, not the cluster itself. A partition that an operator moves is pinned; a rebalance
         /// that an operator starts unpins its partitions.
         #[serde(rename = "asked", default, skip_serializing_if = "std::ops::Not::not")]
         by_operator: bool,
@@ -408,7 +408,7 @@ pub struct MoveRequest {
     /// changed since, the request is rejected and must be replanned. `None`: the request holds in any case.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<Vec<Replica>>,
-    /// An operator asks for the move: the partition is pinned.
+    /// An operator requests the move: the partition is pinned.
     #[serde(rename = "asked", default, skip_serializing_if = "std::ops::Not::not")]
     pub by_operator: bool,
 }
@@ -440,7 +440,7 @@ impl MoveRequest {
         Self { group: partition.group, replicas, renew: Vec::new(), from, by_operator: false }
     }
 
-    /// A move that an operator asks for, valid whatever state the partition is in.
+    /// A move that an operator requests, valid whatever state the partition is in.
     pub fn by_operator(group: GroupId, replicas: Vec<BrokerId>) -> Self {
         Self { group, replicas, renew: Vec::new(), from: None, by_operator: true }
     }

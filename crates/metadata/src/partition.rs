@@ -61,7 +61,7 @@ pub struct Restoring {
     pub partition: i32,
     /// Offset of the first record: the log will begin here.
     pub start: i64,
-    /// Offset behind the last record.
+    /// Offset after the last record.
     pub end: i64,
     /// How many of the offsets between have no record in the archive.
     #[serde(default, skip_serializing_if = "is_zero")]

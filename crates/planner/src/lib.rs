@@ -168,7 +168,7 @@ pub enum Why {
     Replicas,
     /// Some brokers held more bytes than others.
     Bytes,
-    /// An operator asked for it.
+    /// An operator requested it.
     Requested,
     /// Some brokers were the preferred leaders of more partitions than others. Nothing is copied.
     Leaders,

@@ -34,7 +34,7 @@ struct Log {
     term: u64,
     /// Offset below which the log may have been cleaned.
     cleaned_below: i64,
-    /// The offset of the records behind the log.
+    /// The offset of the records after the log.
     end: i64,
     /// Offset, key and checksum of the value of each record, if the log may have been cleaned. Tombstones have no value.
     records: Records,

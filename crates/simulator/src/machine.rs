@@ -138,7 +138,7 @@ impl Endpoint {
         client
     }
 
-    /// Asks the node. `None`: it has died before the answer.
+    /// Calls the node. `None`: it has died before the response.
     pub async fn call<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &self,
         question: impl FnOnce(Node) -> F + Send + 'static,

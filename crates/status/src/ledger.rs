@@ -111,7 +111,7 @@ impl Ledger {
         }
     }
 
-    /// Fills in the changes that the asking node does not know yet, or everything if its last report is too old.
+    /// Fills in the changes that the requesting node does not know yet, or everything if its last report is too old.
     pub fn fill_report(&self, request: &NodeReportRequest, response: &mut NodeReport) {
         let knows_some =
             request.life == self.life && (self.forgotten..=self.version).contains(&request.version);

@@ -106,7 +106,7 @@ mod tests {
         since.date(report)
     }
 
-    /// What a node knows without asking others.
+    /// What a node knows without polling others.
     fn local_only(mut snapshot: ClusterSnapshot) -> ClusterSnapshot {
         snapshot.reports.clear();
         snapshot.missing = snapshot.image.brokers().keys().copied().collect();

@@ -33,7 +33,7 @@ pub struct ClusterSnapshot {
     pub alive: BTreeSet<BrokerId>,
     /// What this node and the reachable ones have measured of their disks, threads and streams.
     pub conditions: BTreeMap<BrokerId, Condition>,
-    /// What answers at the address of a node but does not belong to the cluster, by node, in words.
+    /// What responds at the address of a node but does not belong to the cluster, by node, in words.
     pub wrong_responses: BTreeMap<BrokerId, String>,
     /// The leaders of the groups. Groups without a live leader are omitted.
     pub leaderships: HashMap<GroupId, Leadership>,

@@ -45,7 +45,7 @@ pub enum Cmd {
     Turn,
     /// Show only rows with a fault, or all rows again.
     Faults,
-    /// Ask for a change of the selection.
+    /// Request a change of the selection.
     Request(Wish),
     /// Move in the last hour, or in a recording.
     Steer(Steer),

@@ -40,7 +40,7 @@ pub fn paragraph(out: &mut String, text: Arguments<'_>) {
     line(out, text);
 }
 
-/// Adds a text behind `lead`. If the terminal is too narrow, the text goes on in further lines, which begin below its
+/// Adds a text after `lead`. If the terminal is too narrow, the text goes on in further lines, which begin below its
 /// first word.
 pub fn hanging(out: &mut String, lead: &str, text: &str, width: Option<u16>) {
     let indent = lead.width();

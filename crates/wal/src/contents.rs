@@ -104,7 +104,7 @@ pub fn scan(file: &WalFile) -> Result<Scanned, WalError> {
             ScanItem::End { offset, .. } => {
                 if !has_trailer {
                     found.flaws.push((offset, "the footer is damaged or missing"));
-                    // No entry is written behind a footer.
+                    // No entry is written after a footer.
                     has_footer |=
                         scanner.peek(offset).map_err(io)?.is_some_and(|next| next.frame == FrameType::Footer);
                     found.holes.extend((!has_footer).then_some(Hole { offset, group: None }));

@@ -212,7 +212,7 @@ impl WalFile {
         self.with(|file| file.sync_data())
     }
 
-    /// The end of what was written at or behind `from`: see [`DiskFile::written_end`].
+    /// The end of what was written at or after `from`: see [`DiskFile::written_end`].
     pub fn written_end(&self, from: u64) -> io::Result<u64> {
         self.with(|file| file.written_end(from))
     }
@@ -264,7 +264,7 @@ impl WalFile {
         self.is_unreadable_after(0)
     }
 
-    /// Whether a read has found a page that the disk cannot read and that ends behind `offset`.
+    /// Whether a read has found a page that the disk cannot read and that ends after `offset`.
     pub fn is_unreadable_after(&self, offset: u64) -> bool {
         self.unreadable_end.load(Ordering::Relaxed) > offset
     }
@@ -276,7 +276,7 @@ impl WalFile {
     }
 }
 
-/// Whether there is nothing but zeros behind the header page of the file at `path`.
+/// Whether there is nothing but zeros after the header page of the file at `path`.
 pub fn is_blank(disk: &dyn Disk, path: &Path) -> io::Result<bool> {
     let file = disk.open(path, Access::Read)?;
     let mut part = vec![0; 64 << 10];

@@ -63,7 +63,7 @@ pub enum FrameType {
     Trailer = 12,
     /// A mark: everything before this frame is durable. A mark is the first frame of a flush. It may begin on the page
     /// after the place where the flush began; nothing was ever written in the gap. `mark.rs` has the body; it lists the
-    /// groups changed by frames behind the offset `index`.
+    /// groups changed by frames after the offset `index`.
     Synced = 13,
 }
 
@@ -232,7 +232,7 @@ pub fn frame_len(body_len: usize) -> u64 {
     (HEADER_LEN as u64 + body_len as u64).next_multiple_of(ALIGN)
 }
 
-/// The zero bytes behind a body of `body_len` bytes.
+/// The zero bytes after a body of `body_len` bytes.
 pub fn padding(body_len: usize) -> &'static [u8] {
     const ZEROS: [u8; ALIGN as usize] = [0; ALIGN as usize];
     &ZEROS[..(frame_len(body_len) - HEADER_LEN as u64) as usize - body_len]

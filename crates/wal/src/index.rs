@@ -2,7 +2,7 @@
 //!
 //! The index is a list of extents, each of which has consecutive entries in one file. When a file is sealed,
 //! its extents are written to the footer and the positions of single entries leave memory. Adding an entry
-//! discards everything at its index and behind: **the live entry at an index is the last one written there**.
+//! discards everything at its index and after: **the live entry at an index is the last one written there**.
 //! That one rule makes footers of different files mergeable.
 
 use std::borrow::Cow;
@@ -20,7 +20,7 @@ pub struct LogIndex {
 }
 
 impl LogIndex {
-    /// Adds an entry; it discards what was at its index and behind.
+    /// Adds an entry; it discards what was at its index and after.
     pub fn push(&mut self, entry: &Located) {
         self.truncate(entry.header.id.index);
         if let Some(last) = self.extents.last_mut()

@@ -47,7 +47,7 @@ pub struct Marked {
     pub group: GroupId,
     /// Its state at the mark.
     pub state_at_mark: MarkedState,
-    /// How many frames have cut its log behind the offset in the mark's `index`. Older versions wrote 0.
+    /// How many frames have cut its log after the offset in the mark's `index`. Older versions wrote 0.
     pub cuts: u32,
 }
 

@@ -179,7 +179,7 @@ fn read_run(
         return Ok(());
     };
     let corrupt = |at: &Located| Failed::Error(at.corrupt(group, file));
-    // An index that points behind the file is corruption, not a reason to allocate.
+    // An index that points beyond the file is corruption, not a reason to allocate.
     if last.end() > file.len() {
         return Err(corrupt(last));
     }

@@ -17,7 +17,7 @@
 //!    deleted, and the file before it is the tail.
 //!
 //! Recovery writes nothing. It deletes only such a newest file, and segments that were never finished. The caller seals
-//! the tail where its intact frames end, and begins a new file, so that no frame is ever written behind old bytes.
+//! the tail where its intact frames end, and begins a new file, so that no frame is ever written after old bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -132,7 +132,7 @@ pub struct Recovery<'a> {
     lost: BTreeSet<u64>,
     /// Entries that corruption of the files before the start may have brought back.
     suspect_ranges: SuspectRanges,
-    /// Indexes in [`Image::corruptions`] of corruption behind the start's checkpoint that may have hit any
+    /// Indexes in [`Image::corruptions`] of corruption after the start's checkpoint that may have hit any
     /// group.
     pub unexplained: BTreeSet<usize>,
 }

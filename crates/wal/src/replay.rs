@@ -211,7 +211,7 @@ impl<'a, 'b> Replay<'a, 'b> {
         }
     }
 
-    /// Whether `len` corrupt bytes behind all groups of the checkpoint are just its tail frame.
+    /// Whether `len` corrupt bytes after all groups of the checkpoint are just its tail frame.
     fn is_tail(&self, len: u64) -> bool {
         self.listed.as_ref().is_some_and(|listed| *listed == self.seen && len == frame_len(8 * listed.len()))
     }

@@ -70,7 +70,7 @@ pub struct Scanner<'a> {
     at: u64,
     window: Vec<u8>,
     window_at: u64,
-    /// The latest flush start in the headers that searches behind corrupt bytes have found so far.
+    /// The latest flush start in the headers that searches after corrupt bytes have found so far.
     proof: u64,
 }
 
@@ -175,7 +175,7 @@ impl<'a> Scanner<'a> {
         Ok((0..HEADER_LEN * 8).find_map(flipped))
     }
 
-    /// The first intact header at or behind `from` that begins before `end`.
+    /// The first intact header at or after `from` that begins before `end`.
     fn search(&mut self, from: u64, end: u64) -> io::Result<Option<(u64, Header)>> {
         let (seed, len) = (self.file.seed, self.len);
         let mut at = from.next_multiple_of(ALIGN);

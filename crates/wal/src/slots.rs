@@ -216,7 +216,7 @@ impl<'a> SlotReader<'a> {
     }
 
     /// Rebuilds the slots from the entries themselves, because the footer is corrupt. Also rebuilds the
-    /// blocks behind the wanted one, which the caller will probably need next.
+    /// blocks after the wanted one, which the caller will probably need next.
     fn scan(&self, digest: &Digest, wanted: usize) -> Result<Slots, Failed> {
         let found = scan(self.file).map_err(Failed::Error)?.groups.remove(&self.group).unwrap_or_default();
         let mut slots = Slots::default();

@@ -35,7 +35,7 @@ pub fn metadata() -> Vec<Vec<u8>> {
     let mut samples = vec![all];
     for which in founding..count {
         samples.push([found.clone(), sample(which)].concat());
-        // Behind a snapshot, and as text.
+        // After a snapshot, and as text.
         let text = documents[usize::from(which)].to_string();
         samples.push([sample(count - 3), piece(text.as_bytes()), sample(which)].concat());
     }

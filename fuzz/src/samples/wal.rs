@@ -32,7 +32,7 @@ pub fn wal() -> Vec<Vec<u8>> {
         let one = [frame(kind, 0, 1, &[1; 40]), entries[2].clone()];
         [vec![0, 0, 0], file(&[&whole[..3], &one].concat())].concat()
     }));
-    // Patches to the header page, to the frames behind it, and to none.
+    // Patches to the header page, to the frames after it, and to none.
     for mode in [5, 6] {
         samples.push(vec![mode]);
         samples.push(vec![mode, 0, 9, 1, 0, 200, 2]);

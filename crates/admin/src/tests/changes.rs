@@ -18,7 +18,7 @@ const CHANGES: [(&str, &str); 4] = [
 ];
 
 impl Served {
-    /// What the node was asked for last.
+    /// The last change that the node received.
     fn last_change(&self) -> String {
         self.node.calls.lock().unwrap().pop().unwrap_or_default()
     }

@@ -49,7 +49,7 @@ struct FakeNode {
 }
 
 impl FakeNode {
-    /// Notes what was asked for. Node 9 and operation 9 are the ones that it does not
+    /// Records the call. Node 9 and operation 9 are the ones that it does not
     /// know.
     fn changes<T: Send + 'static>(
         &self,

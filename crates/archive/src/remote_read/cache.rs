@@ -170,7 +170,7 @@ impl Local {
         Self { records: kept, bytes: records.len() as u64, marks }
     }
 
-    /// Reads whole batches: the one that has `offset`, and those behind it, until they are at least `enough` bytes or the object ends.
+    /// Reads whole batches: the one that has `offset`, and those after it, until they are at least `enough` bytes or the object ends.
     /// Some batches before it may come first. Blocks the thread.
     pub(super) fn read(&self, offset: i64, enough: usize) -> std::io::Result<Bytes> {
         let before = self.marks.partition_point(|mark| mark.0 <= offset).saturating_sub(1);

@@ -104,7 +104,7 @@ impl CachedSegment {
         let mut records = records.ok_or("the node is stopping")?.map_err(|e| e.to_string())?;
         let (mut has, mut end) = (false, 0);
         for (header, range) in batches(&records).flatten() {
-            // Behind that, another object has the records that count.
+            // Beyond that, another object has the records that count.
             if header.base_offset >= until {
                 break;
             }

@@ -25,8 +25,8 @@ impl<Q, A> Default for InFlight<Q, A> {
 }
 
 impl<Q: PartialEq, A: Clone + Send + Sync + 'static> InFlight<Q, A> {
-    /// Carries out a request by `work`, unless that is being done. If it takes long, the answer is `restore_running`, and the same
-    /// request asks again.
+    /// Carries out a request by `work`, unless that is being done. If it takes long, the response is `restore_running`, and the same
+    /// request polls again.
     pub(super) async fn run<W>(&self, request: Q, work: impl FnOnce() -> W) -> Result<A, ServiceError>
     where
         W: Future<Output = Result<A, ServiceError>> + Send + 'static,

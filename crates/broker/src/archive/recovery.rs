@@ -1,6 +1,6 @@
 //! What the archive has of partitions that have lost a majority of their disks.
 //!
-//! Only committed records are archived. So what is there behind the end of the log that is left was acknowledged.
+//! Only committed records are archived. So what is there beyond the end of the log that is left was acknowledged.
 //!
 //! Must never: take another topic's records for those of the partition.
 

@@ -71,7 +71,7 @@ enum OffsetContent {
 pub(crate) struct Lags {
     /// What is written, by partition and offset.
     written: Mutex<HashMap<(GroupId, i64), OffsetContent>>,
-    /// Held while the leaders are asked: concurrent callers wait and get the same answers.
+    /// Held while the leaders are queried: concurrent callers wait and get the same results.
     refreshing: tokio::sync::Mutex<()>,
     last: Mutex<Option<(Instant, TopicLags)>>,
 }

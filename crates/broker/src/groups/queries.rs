@@ -103,7 +103,7 @@ impl ConsumerGroups {
         }
     }
 
-    /// Asks a node, which may be this one. Nothing if it does not answer in time.
+    /// Queries a node, which may be this one. `None` if it does not respond in time.
     pub(super) async fn query_groups(&self, node: BrokerId, call: GroupQuery) -> Option<GroupReply> {
         if node == self.context.id() {
             return tokio::time::timeout(WITHIN, self.query_locally(call)).await.ok();

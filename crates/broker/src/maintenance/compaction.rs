@@ -141,7 +141,7 @@ impl Maintenance {
         self.cleaned.retain(|group| self.context.partitions.get(group).is_some());
     }
 
-    /// If this node leads the partition, asks all replicas to clean what is due.
+    /// If this node leads the partition, requests that all replicas clean what is due.
     async fn request_cleaning(&self, partition: &LivePartition, compaction: &Compaction) {
         // A new order would void the chunks of a prefix that is being written.
         if partition.ready_term().is_none() || partition.try_lock_log().is_none() {

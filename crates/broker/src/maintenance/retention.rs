@@ -116,7 +116,7 @@ impl Maintenance {
 
     /// Lets the replicas drop what is old enough to be in the object store alone.
     async fn free_disks(&self, partition: &LivePartition) {
-        // What can be undeleted may not be in the archive, and cannot leave the disks behind later records.
+        // What can be undeleted may not be in the archive, and cannot leave the disks after later records.
         if partition.ready_term().is_none() || partition.deleted().is_some() {
             return;
         }

@@ -173,7 +173,7 @@ impl Placement {
         }
     }
 
-    /// Asks the leader of a group, which may be this node, to hand over to the broker `transferee`. The
+    /// Requests that the leader of a group, which may be this node, hand over to the broker `transferee`. The
     /// request names the transfer target because the leader may not know yet which replica the metadata
     /// prefers.
     async fn request_hand_over(

@@ -27,7 +27,7 @@ pub(crate) struct ForwardedDeletion {
     timeout_ms: u64,
 }
 
-/// The answer to a forwarded deletion: the log start offset, or an error code with its message.
+/// The response to a forwarded deletion: the log start offset, or an error code with its message.
 type DeletionResponse = Result<i64, (i16, Option<String>)>;
 
 impl JsonCall for ForwardedDeletion {

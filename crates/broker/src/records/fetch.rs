@@ -40,7 +40,7 @@ pub(crate) struct ForwardedLookup {
 /// There is no such offset.
 const NOTHING: FoundOffset = FoundOffset { timestamp: -1, offset: -1, leader_epoch: -1 };
 
-/// The answer to a forwarded look-up: (timestamp, offset, leader epoch), or an error code.
+/// The response to a forwarded look-up: (timestamp, offset, leader epoch), or an error code.
 type LookupResponse = Result<(i64, i64, i32), i16>;
 
 impl JsonCall for ForwardedLookup {

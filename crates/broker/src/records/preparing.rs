@@ -2,7 +2,7 @@
 //!
 //! That work is done beside the threads that serve requests, on as many batches at a time as the node has
 //! `threads`. The batches of a producer then proceed to their partition in the order in which they came,
-//! whichever was ready first. They wait in the same line behind one whose transaction is being registered.
+//! whichever was ready first. They wait in the same line after one whose transaction is being registered.
 //!
 //! Must never: let a batch pass another one of the same line, or keep one that needs no such work waiting for other lines.
 

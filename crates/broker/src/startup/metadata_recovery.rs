@@ -192,7 +192,7 @@ impl Copy<'_> {
         started.map(|(metadata, _)| metadata)
     }
 
-    /// Asks all other nodes for their state. The lost nodes must not answer. All others must answer, and none may have a newer
+    /// Queries the state of all other nodes. The lost nodes must not respond. All others must, and none may have a newer
     /// copy, because its log would contradict the recovered metadata.
     async fn check_peers(&self, image: &MetadataImage, lost: &[BrokerId]) -> Result<(), String> {
         let me = InitialVoter { id: self.identity.node_id, directory_id: self.identity.directory_id };

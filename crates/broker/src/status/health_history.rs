@@ -1,6 +1,6 @@
 //! The health of the cluster in the last hour, and since when it has been as it is, so that a dashboard
 //! opened after an alert shows when the problem began. The node judges the health every few seconds by what
-//! it knows without asking others, if that has changed, and once a minute by the reports of the other nodes.
+//! it knows without polling others, if that has changed, and once a minute by the reports of the other nodes.
 //!
 //! Must never: take more than half a percent of a core to judge by what it knows itself, however many partitions there are.
 
@@ -22,7 +22,7 @@ use chronik_status::{ClusterSnapshot, Elections, Hour, Since, views};
 
 /// The shortest time between two judgements.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
-/// How often the other nodes are asked for reports. Only they know of their full disks and wrong clocks.
+/// How often the other nodes are polled for reports. Only they know of their full disks and wrong clocks.
 const POLL_INTERVAL: Duration = Duration::from_mins(1);
 /// The same while a node is starting or has not reported.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);

@@ -142,7 +142,7 @@ impl StatusService {
         (shown, Some(omitted))
     }
 
-    /// Counts the partitions of the whole cluster by state, as far as this node knows without asking others.
+    /// Counts the partitions of the whole cluster by state, as far as this node knows without polling others.
     fn partition_counts(&self) -> PartitionCounts {
         let mut counts = PartitionCounts::default();
         for partition in views::partitions(&self.local_cluster_snapshot()) {

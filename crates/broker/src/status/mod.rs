@@ -207,8 +207,8 @@ impl StatusService {
         self.compose(&CollectedReports { at: Instant::now(), reports, rates, processor_time })
     }
 
-    /// Asks all nodes that are alive for a report without their Raft groups. Coordinators ask for the lags of their consumer
-    /// groups to answer, so this costs more if many partitions are read.
+    /// Polls all nodes that are alive for a report without their Raft groups. Coordinators query the lags of their consumer
+    /// groups to respond, so this costs more if many partitions are read.
     pub(crate) async fn poll_nodes(self: &Arc<Self>) -> NodeReports {
         self.gather(&NodeReports::new(), true).await.0
     }
@@ -271,7 +271,7 @@ impl StatusService {
         (reports, looking + reading)
     }
 
-    /// Returns the node's encoded report, and what this node's clock showed half way between request and answer.
+    /// Returns the node's encoded report, and what this node's clock showed half way between request and response.
     async fn request_report(&self, node: BrokerId, request: NodeReportRequest) -> Option<(Bytes, i64)> {
         let sent_ms = now_ms();
         let response = self.context.caller.call_within(TIMEOUT, node, NodeReportCall(request)).await?;

@@ -200,7 +200,7 @@ impl TopicChanges {
         (clients, reports, missing.into_iter().collect())
     }
 
-    /// Asks a node, which may be this one. Nothing if it does not answer in time, or does not support the
+    /// Queries a node, which may be this one. `None` if it does not respond in time, or does not support the
     /// request.
     pub(super) async fn query_topic(&self, node: BrokerId, call: TopicQuery) -> Option<TopicReply> {
         if node == self.context.id() {

@@ -39,7 +39,7 @@ pub(super) fn judge(log: &Log, places: &[Place], report: &mut Report) -> Vec<App
 
     let mut appended = Vec::new();
     let mut nowhere = Vec::new();
-    // When the first acknowledgement came of a record that is there in the end. What was sent later is behind it.
+    // When the first acknowledgement came of a record that is there in the end. What was sent later follows it.
     let mut kept_since = u64::MAX;
     for record in records(&sent, &places) {
         let allowed = copies(record.sent);

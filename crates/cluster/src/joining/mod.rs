@@ -129,7 +129,7 @@ pub async fn enter(
     Ok(entry)
 }
 
-/// The `host:port` of the `raft` port of each node that is asked.
+/// The `host:port` of the `raft` port of each node that is polled.
 type PeerAddresses = BTreeMap<i32, String>;
 
 impl JoiningNode {

@@ -25,7 +25,7 @@ type Changes = BTreeMap<(StrBytes, TopicPartition), Option<CommittedOffset>>;
 /// The offsets of open transactions.
 #[derive(Debug, Default)]
 pub struct PendingOffsets {
-    /// For each producer id, an offset of the log that is not behind its first record, and what its records say.
+    /// For each producer id, an offset of the log that is not beyond its first record, and what its records say.
     by_producer: BTreeMap<i64, (i64, Changes)>,
     /// The approximate size of all changes.
     bytes: usize,
@@ -36,7 +36,7 @@ fn bytes_of(group: &StrBytes, (topic, _): &TopicPartition, offset: Option<&Commi
 }
 
 impl PendingOffsets {
-    /// Notes an offset whose record is in the log at `at` or behind it.
+    /// Notes an offset whose record is in the log at `at` or after it.
     pub fn add(&mut self, producer_id: i64, at: i64, group: StrBytes, (partition, offset): OffsetChange) {
         let (_, changes) = self.by_producer.entry(producer_id).or_insert((at, Changes::new()));
         self.bytes += bytes_of(&group, &partition, offset.as_ref());

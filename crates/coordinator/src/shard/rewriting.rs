@@ -10,7 +10,7 @@
 //!    the whole state, and some of it twice. A part is made while no append is in flight, when memory and log
 //!    agree: it never brings back what is out of date. A node that takes over now reads the whole log, and
 //!    starts again.
-//! 3. When the last part is committed, everything that is live has a record in or behind the first part: it was
+//! 3. When the last part is committed, everything that is live has a record in or after the first part: it was
 //!    written with a part, or it has changed since, and was written then.
 //! 4. Only then does the log start offset move to the first part. This, too, is an entry that a quorum commits. If
 //!    no node proposes it, because the leader has changed, the log stays longer than necessary until the next
@@ -188,7 +188,7 @@ impl Shard {
 /// A record, and its place among the records of its group.
 type Live = (TopicPartition, Result<(Bytes, Bytes), RecordError>);
 
-/// Returns the live records of a group: all of them, its metadata first, or only the offsets that come behind
+/// Returns the live records of a group: all of them, its metadata first, or only the offsets that come after
 /// `after`.
 fn live<'a>(
     id: &'a StrBytes,

@@ -60,7 +60,7 @@ impl Call<'_> {
     }
 }
 
-/// Renders a response in the output format that was asked for. `table` gets the width that it may take.
+/// Renders a response in the requested output format. `table` gets the width that it may take.
 pub fn render_response<T: Serialize>(
     common: &CommonArgs,
     kind: &str,

@@ -35,7 +35,7 @@ type Path = Vec<&'static str>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Copies {
     Identical,
-    /// Copy `n` has `n` behind its strings, `n` as its first 32-bit integer, and the `n`th topic id.
+    /// Copy `n` has `n` after its strings, `n` as its first 32-bit integer, and the `n`th topic id.
     Numbered,
     /// Only the strings are numbered, and all have the first topic id, also where the sample has none.
     SameId,

@@ -237,7 +237,7 @@ impl Schema {
         let Walk { reader, elements, legible, .. } = walk;
         let size = body.len() - reader.left();
         let mut body = legible.map_or(body, BytesMut::freeze);
-        // librdkafka leaves bytes behind its Metadata requests, and Kafka ignores them.
+        // librdkafka leaves bytes after its Metadata requests, and Kafka ignores them.
         body.truncate(size);
         Ok(Checked { body, elements })
     }

@@ -120,7 +120,7 @@ async fn the_byte_limits_hold_but_one_batch_always_comes() {
         let response = connection.call(11, &request).await;
         assert_eq!(records(&response, 0).len() as i32, expected, "{max_bytes} {partition_max}");
     }
-    // The first partition with records takes the budget; those behind it get what is left.
+    // The first partition with records takes the budget; those after it get what is left.
     connection.call(9, &produce_of(9, &[(2, batch(&[7; 100]))])).await;
     for (partitions, expected) in [([(0, 0), (2, 0)], [3 * one, 0]), ([(2, 0), (0, 0)], [one, 2 * one])] {
         let request = fetch_of(11, &partitions).with_max_bytes(3 * one + 10);

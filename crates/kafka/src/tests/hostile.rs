@@ -268,7 +268,7 @@ async fn api_versions_above_the_maximum_returns_the_table_in_version_0() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for version in [6, 99, i16::MAX, -1] {
-        // Nothing behind the header's fixed part is read: it may look like anything.
+        // Nothing after the header's fixed part is read: it may look like anything.
         connection.send_bytes(&raw(ApiKey::ApiVersions as i16, version, b"whatever")).await;
         let mut response = connection.receive_frame().await.unwrap();
         assert_eq!(ResponseHeader::decode(&mut response, 0).unwrap().correlation_id, 1);

@@ -24,7 +24,7 @@ async fn a_request_after_a_waiting_fetch_runs_at_once_and_gets_its_response_in_o
     let describing = connection.send(12, &metadata(12)).await;
     let producing = connection.send(9, &produce(9)).await;
     let correlation_id = connection.send(3, &api_versions(3)).await;
-    // The Fetch waits for the records of the Produce request behind it.
+    // The Fetch waits for the records of the Produce request after it.
     let fetched = connection.receive::<FetchRequest>(16, fetching).await;
     assert_eq!(fetched.responses[0].partitions[0].high_watermark, 1);
     connection.receive::<MetadataRequest>(12, describing).await;

@@ -187,7 +187,7 @@ fn new_replica(broker: BrokerId, next_incarnation: &mut u32) -> Result<Replica, 
 }
 
 /// Returns the partition with `target`, or `None` if nothing changes. A new order of the same replicas needs no move.
-/// If an operator `by_operator` for the target, the partition is pinned; it stays pinned as long as its brokers are the
+/// If the target was set `by_operator`, the partition is pinned; it stays pinned as long as its brokers are the
 /// same.
 fn assigned(partition: &Partition, target: Vec<Replica>, by_operator: bool) -> Option<Partition> {
     let set = |replicas: &[Replica]| replicas.iter().copied().collect::<BTreeSet<_>>();

@@ -270,7 +270,7 @@ fn planned(image: &MetadataImage, to: &[BrokerId]) -> Command {
     moves(&[MoveRequest::planned(partition(image, 1), to.to_vec())])
 }
 
-/// As an operator asks for it.
+/// A move that an operator requests.
 fn operator_move(to: &[BrokerId]) -> Command {
     moves(&[MoveRequest::by_operator(1, to.to_vec())])
 }

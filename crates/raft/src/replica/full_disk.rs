@@ -24,7 +24,7 @@ use chronik_wal::DiskSpaceLevel;
 const TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Removes the first entry with records from a message, and all entries behind it. Returns whether there was one.
+/// Removes the first entry with records from a message, and all entries after it. Returns whether there was one.
 pub(crate) fn hold_back_records(entries: &mut Vec<Entry>) -> bool {
     let first = entries.iter().position(holds_records);
     entries.truncate(first.unwrap_or(entries.len()));

@@ -131,7 +131,7 @@ impl Group {
         Arc::strong_count(&self.proposers) > 1
     }
 
-    /// Whether the replica answers this leader's heartbeat within an election timeout. A node may be alive while its
+    /// Whether the replica acknowledges this leader's heartbeat within an election timeout. A node may be alive while its
     /// replica of the group is not running.
     pub async fn is_acknowledged_by(self: &Arc<Self>, replica: RaftNodeId) -> bool {
         let Ok(instance) = self.awake().await else { return false };

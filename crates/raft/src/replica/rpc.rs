@@ -77,7 +77,7 @@ impl Group {
         Ok(Body::AppendReply(reply))
     }
 
-    /// Handles the message behind those that came before it. A message that overtook another would
+    /// Handles the message after those that came before it. A message that overtook another would
     /// be rejected as a conflict, and the leader, which hears of both in its own order, would conclude that
     /// this replica has lost an entry.
     async fn append_in_order(
@@ -154,7 +154,7 @@ fn vote_of_leader(vote: Option<wire::RaftVote>) -> Result<Vote, String> {
     if vote.committed { Ok(vote) } else { Err("the sender has not been elected".into()) }
 }
 
-/// Whether a leader of this term can have these entries behind `prev`: the indexes have no gap, and terms never go down. openraft
+/// Whether a leader of this term can have these entries after `prev`: the indexes have no gap, and terms never go down. openraft
 /// relies on it, and would panic.
 fn continue_a_log(prev: Option<LogId>, entries: &[Entry], term: u64) -> bool {
     let mut last = prev.map(|id| (id.index, term_of(&id)));

@@ -109,7 +109,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             leader: vote.leader_id.voted_for,
             committed: vote.committed,
         };
-        // Set before the vote is durable, because entries of the new term may follow right behind the vote in the WAL's queue.
+        // Set before the vote is durable, because entries of the new term may follow right after the vote in the WAL's queue.
         *self.reader.vote.lock() = Some(*vote);
         durable(|done| self.log().save_vote(record, done)).await?;
         (self.on_vote)(vote);
@@ -177,7 +177,7 @@ pub(crate) async fn purge(log: &GroupLog, machine: &Machine, upto: LogId) -> io:
     let base_after = match next {
         Some(next) => next.base,
         None if state.last.is_some_and(|last| last.index == upto.index) => state.end,
-        // A snapshot was installed, and the log continues behind it.
+        // A snapshot was installed, and the log continues after it.
         None => machine.end_at(&upto).ok_or_else(|| {
             io::Error::other(format!("cannot purge up to {upto}: no entry or snapshot at that position"))
         })?,

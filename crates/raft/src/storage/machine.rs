@@ -108,7 +108,7 @@ impl Machine {
     ///
     /// A checkpointed state may be ahead of the log: the leader applies an entry as soon as a quorum of other voters has it on
     /// disk, possibly before its own disk has it. Such a state is dropped, and rebuilt from the base and the log. An installed
-    /// snapshot is the exception: it equals its base, and may be ahead because the log continues behind it.
+    /// snapshot is the exception: it equals its base, and may be ahead because the log continues after it.
     ///
     /// Also returns whether a state was dropped. If so, the caller must save the present state in place of the
     /// checkpoint ([`Machine::claim_log`]) before the log grows past the dropped one: if the other replicas are lost,
@@ -215,7 +215,7 @@ impl Machine {
         &self.dirty
     }
 
-    /// Applies the entries behind the state, if the whole log is known to be committed. Such a group can
+    /// Applies the entries after the state, if the whole log is known to be committed. Such a group can
     /// begin quiesced. Any other is left to openraft.
     pub(crate) async fn replay_if_committed(&self) -> io::Result<()> {
         let (state, next) = (self.log.state(), self.applied().map_or(0, |index| index + 1));

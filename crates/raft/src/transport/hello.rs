@@ -159,7 +159,7 @@ impl From<Status> for HelloError {
     }
 }
 
-/// Asks the peer at `address` (`host:port` of its `raft` port) about its cluster.
+/// Queries the peer at `address` (`host:port` of its `raft` port) about its cluster.
 pub async fn query(dialer: &Dialer, address: &str, me: InitialVoter) -> Result<PeerStatus, HelloError> {
     let request = wire::HelloRequest {
         node_id: me.id as u32,
@@ -187,7 +187,7 @@ pub async fn query(dialer: &Dialer, address: &str, me: InitialVoter) -> Result<P
     Ok(PeerStatus { node_id, directory_id, levels, cluster, metadata, raft: reply.raft })
 }
 
-/// Asks the peer at `address` (`host:port` of its `raft` port) to register a node with its cluster. `registration` is
+/// Queries the peer at `address` (`host:port` of its `raft` port) to register a node with its cluster. `registration` is
 /// the metadata command that does it; `cluster_id` is empty if any cluster will do. `proof`: see
 /// [`Credentials`](super::announce::Credentials).
 pub async fn join(

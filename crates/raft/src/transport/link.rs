@@ -113,7 +113,7 @@ struct Shared {
     up: bool,
     /// Whether the peer is silent although the stream is open.
     silent: bool,
-    /// What the other side said at the last attempt to connect, if something answers at the peer's address but does not
+    /// What the other side said at the last attempt to connect, if something responds at the peer's address but does not
     /// take the stream.
     wrong_response: Option<String>,
     /// The id of the ping that has no response yet.
@@ -204,7 +204,7 @@ impl Link {
         std::mem::take(&mut self.shared.lock().has_responded)
     }
 
-    /// What the other side said at the last attempt to connect, if something answers at the peer's address but does not
+    /// What the other side said at the last attempt to connect, if something responds at the peer's address but does not
     /// take the stream.
     pub fn wrong_response(&self) -> Option<String> {
         self.shared.lock().wrong_response.clone()
@@ -276,7 +276,7 @@ impl Link {
         Ok(())
     }
 
-    /// Sets whether the peer answers, by what is known apart from this stream. While it does not, calls of
+    /// Sets whether the peer responds, by what is known apart from this stream. While it does not, calls of
     /// higher layers fail at once, also those in flight, so that their callers can turn to another node.
     /// Raft's messages are meant for this peer only, and keep waiting.
     pub fn set_responsive(&self, is_responsive: bool) {

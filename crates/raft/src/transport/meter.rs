@@ -15,7 +15,7 @@ pub struct RpcMeter {
 }
 
 impl RpcMeter {
-    /// Records that a call was answered, and after what time.
+    /// Records that a call got its response, and after what time.
     pub(super) fn record_response(&self, after: Duration) {
         self.latency.record(after);
     }

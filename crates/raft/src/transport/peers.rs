@@ -173,7 +173,7 @@ impl Peers {
         })
     }
 
-    /// The peers at whose address something answers but does not take this node's streams, and what it says.
+    /// The peers at whose address something responds but does not take this node's streams, and what it says.
     pub fn wrong_responses(&self) -> BTreeMap<i32, String> {
         let peers = self.inner.peers.read();
         let of = |peer: &Peer| peer.control.wrong_response().or_else(|| peer.bulk.wrong_response());

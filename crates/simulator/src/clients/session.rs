@@ -38,7 +38,7 @@ pub struct Session {
     pub random: StdRng,
     pub connections: BTreeMap<MachineId, (Endpoint, Connection)>,
     pub rest: Duration,
-    /// The node that was asked last.
+    /// The node that was called last.
     pub last_node: MachineId,
 }
 
@@ -89,7 +89,7 @@ impl Session {
         self.connections.remove(&node);
     }
 
-    /// Asks a node. `None`: there was no answer.
+    /// Calls a node. `None`: there was no response.
     pub async fn call<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &self,
         endpoint: &Endpoint,
@@ -114,7 +114,7 @@ impl Session {
         PendingChange(history.len() - 1)
     }
 
-    /// Records the response to a change. `update` adds to the action what the answer said.
+    /// Records the response to a change. `update` adds the response's values to the action.
     pub fn end(
         &self,
         PendingChange(index): PendingChange,

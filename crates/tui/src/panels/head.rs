@@ -255,7 +255,7 @@ pub(crate) fn counted(data: Data<'_>) -> String {
 struct Counter {
     name: &'static str,
     value: String,
-    /// The least width of its value, in columns, so that the counters behind it keep their places.
+    /// The least width of its value, in columns, so that the counters after it keep their places.
     min_width: usize,
     fault: Option<Style>,
 }

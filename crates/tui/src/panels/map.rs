@@ -220,7 +220,7 @@ fn draw_lane(
     let x = (area.x + plan.label - 2).saturating_sub(width(&value) as u16);
     write(buffer, x, area.y, plan.label, &value, style);
     if !node.alive && node.state != NodeState::Invited {
-        // The text stands behind the partitions that this node should lead, and that no other node can lead.
+        // The text follows the partitions that this node should lead, and that no other node can lead.
         let taken = plan.cells(lane).count().min(plan.columns) as u16;
         let x = cells.x + if taken > 0 { taken + 2 } else { 0 };
         let text = lost(data, node.node_id);

@@ -21,7 +21,7 @@ struct Entry {
     mark: (&'static str, Style),
     sentence: Vec<String>,
     command: Vec<String>,
-    /// Whether there is room for the command behind the sentence.
+    /// Whether there is room for the command after the sentence.
     is_beside: bool,
 }
 

@@ -60,7 +60,7 @@ pub enum Action {
     Perform(Act),
     /// Kill a node of a demonstration, or start it again. Without an id, the demonstration chooses the node.
     Strike(Option<i32>),
-    /// Ask the server for more about the selection.
+    /// Query the server for more about the selection.
     Query(Question),
     /// Copy a command to the clipboard, through the terminal.
     Copy(String),

@@ -74,7 +74,7 @@ impl Content {
         self.unreadable.split_off(&size.div_ceil(SECTOR as u64));
     }
 
-    /// The end of what was written at or behind `from`.
+    /// The end of what was written at or after `from`.
     pub fn written_end(&self, from: u64) -> u64 {
         let last = self.written().pop_last();
         last.map_or(0, |last| (last + 1) * SECTOR as u64).min(self.size).max(from)

@@ -112,7 +112,7 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     /// Makes the content and all metadata of the file durable.
     fn sync_all(&self) -> io::Result<()>;
 
-    /// Returns an offset, not before `from`, behind which nothing was ever written: all bytes from there on are zero.
+    /// Returns an offset, not before `from`, after which nothing was ever written: all bytes from there on are zero.
     /// If the disk cannot tell, that may be the length of the file.
     fn written_end(&self, from: u64) -> io::Result<u64>;
 

@@ -112,7 +112,7 @@ impl Model {
         state.end += u64::from(entry.count);
     }
 
-    /// The index behind which an `Op::Truncate` discards all.
+    /// The index after which an `Op::Truncate` discards all.
     pub fn last_kept(&mut self, group: GroupId, keep: u64) -> Option<u64> {
         let (_, entries) = self.groups.entry(group).or_default();
         let kept = keep as usize % (entries.len() + 1);

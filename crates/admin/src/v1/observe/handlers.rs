@@ -192,7 +192,7 @@ async fn partitions(backend: Backend, headers: HeaderMap, uri: Uri) -> Result<Re
     )
 }
 
-/// Adds an `ETag`, and answers 304 if the client has the same response already. Ages that grow although
+/// Adds an `ETag`, and returns 304 if the client has the same response already. Ages that grow although
 /// nothing happens do not count as a difference.
 fn tagged(headers: &HeaderMap, partitions: &Partitions) -> Result<Response, ApiError> {
     let mut ageless = partitions.clone();

@@ -45,7 +45,7 @@ const AT_ONCE: usize = 16;
 const RETENTION: [&str; 2] = ["retention.ms", "retention.bytes"];
 
 impl Archive {
-    /// Restores topics. If that takes long, the answer is `restore_running`, and the same request asks again.
+    /// Restores topics. If that takes long, the response is `restore_running`, and the same request asks again.
     pub(crate) async fn restore(
         self: Arc<Self>,
         request: RestoreRequest,

@@ -171,7 +171,7 @@ impl Archive {
                     }
                     Err(e) => {
                         warn!(partition = one.name, "cannot restore the partition; retrying: {e}");
-                        // What is behind that can never be appended.
+                        // What is beyond that can never be appended.
                         let is_own = one.from.topic == one.partition.topic();
                         if matches!(e, RestoreError::Taken(_)) && (is_own || self.is_promoted(&one)) {
                             self.go_on_without(&one).await;

@@ -322,7 +322,7 @@ impl Archive {
 }
 
 /// The layout of the segments that count for this replica. What a leader wrote in a term counts as far as the
-/// replica has records of that term: a partition that was recovered with losses has others behind that
+/// replica has records of that term: a partition that was recovered with losses has others after that
 /// (KIP-101).
 fn own_layout(partition: &LivePartition, segments: &[RemoteSegment]) -> Layout {
     let own = |segment: &RemoteSegment| {

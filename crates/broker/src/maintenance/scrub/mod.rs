@@ -221,7 +221,7 @@ impl Maintenance {
         readers.copied().filter(|reader| voters.iter().all(|voter| voter.broker() != reader.broker)).collect()
     }
 
-    /// Finds the first of these entries that differs. `None` if a replica does not answer any more.
+    /// Finds the first of these entries that differs. `None` if a replica no longer responds.
     async fn first_difference(&self, group: &Group, mut entries: Range<u64>) -> Option<Divergence> {
         while entries.end - entries.start > 1 {
             let middle = u64::midpoint(entries.start, entries.end);
@@ -309,7 +309,7 @@ impl Maintenance {
         cleaning.map_or(0, |cleaning| cleaning.below)
     }
 
-    /// Answers the leader of a group.
+    /// Responds to the leader of a group.
     pub(crate) async fn scrub_for_peer(
         self: Arc<Self>,
         question: ChecksumRequest,

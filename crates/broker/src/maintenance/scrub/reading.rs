@@ -16,7 +16,7 @@ use super::verdict::ChecksumResponse;
 use chronik_log::Chunk;
 use chronik_wal::{Entry, EntryHeader, GroupLog, LogId, WalError};
 
-/// Reads these entries, and returns what this replica answers about them, and how many bytes of bodies it has read.
+/// Reads these entries, and returns this replica's response about them, and how many bytes of bodies it has read.
 /// Those before the offset `cleaned_below` must be intact, and do not count otherwise.
 pub(super) fn read(log: &GroupLog, entries: Range<u64>, cleaned_below: u64) -> (ChecksumResponse, u64) {
     let (mut sum, mut next, mut bytes) = (XxHash3_64::new(), entries.start, 0);

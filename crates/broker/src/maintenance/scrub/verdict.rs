@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use chronik_metadata::BrokerId;
 
-/// What a replica answers about a range of entries.
+/// A replica's response about a range of entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum ChecksumResponse {
     /// The checksum of the entries.
@@ -73,7 +73,7 @@ mod tests {
     use super::ChecksumResponse::{Damaged, Missing, Purged, Sum};
     use super::*;
 
-    /// Judges the answers of nodes 1, 2, 3 …
+    /// Judges the responses of nodes 1, 2, 3 …
     fn judged(responses: &[ChecksumResponse]) -> Verdict {
         judge(&(1..).zip(responses.iter().copied()).collect(), &[])
     }

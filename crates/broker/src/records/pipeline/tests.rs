@@ -56,7 +56,7 @@ fn who_sends_what_is_before_it_does_not_insist() {
     let pipeline = Pipeline::default();
     assert!(insisted_on(&pipeline, &[1]).is_empty());
     assert!(!pipeline.arrives(P, &batch(0)));
-    // Rejected for another reason, or not answered yet: the one behind it has come in all the same.
+    // Rejected for another reason, or not answered yet: the one after it has come in all the same.
     assert!(insisted_on(&pipeline, &[1]).is_empty());
     pipeline.moves_on(P);
     assert!(insisted_on(&pipeline, &[1]).is_empty());

@@ -103,9 +103,9 @@ impl CommonArgs {
         admin.chain(files).fold(CommandLine::default(), |line, (flag, value)| line.option(flag, value))
     }
 
-    /// Returns the nodes to ask: those of `--admin`, else of `--config`, else of `CHRONIK_ADMIN_URL`, else of the file
+    /// Returns the nodes to contact: those of `--admin`, else of `--config`, else of `CHRONIK_ADMIN_URL`, else of the file
     /// of the environment or of this machine's service, else this machine. Nodes from a configuration with
-    /// `[admin_tls]` are asked over TLS.
+    /// `[admin_tls]` are contacted over TLS.
     fn target_nodes(
         &self,
         environment: &Environment,

@@ -89,7 +89,7 @@ pub(super) async fn watch(
     Ok(Report { text: show(view, common.output, render_operation)?, exit_code })
 }
 
-/// Renders an operation in the output format that was asked for.
+/// Renders an operation in the requested output format.
 pub(super) fn show(
     view: OperationView,
     output: Output,

@@ -1,4 +1,4 @@
-//! One response in the output format that was asked for. JSON and YAML are one object in an envelope: its
+//! One response in the requested output format. JSON and YAML are one object in an envelope: its
 //! fields are the contract, all other text is not.
 
 use serde::Serialize;

@@ -17,7 +17,7 @@ use crate::admin::command::Console;
 /// What a node does with a request.
 #[derive(Clone)]
 pub(super) enum Reply {
-    /// It answers with a status and a body.
+    /// It responds with a status and a body.
     Respond(u16, String),
     /// It sends the client elsewhere.
     Redirect(String),
@@ -90,7 +90,7 @@ impl FakeNode {
         format!("http://{}", self.address)
     }
 
-    /// How often it was asked.
+    /// How many requests it has received.
     pub(super) fn request_count(&self) -> usize {
         self.requests.lock().unwrap().len()
     }

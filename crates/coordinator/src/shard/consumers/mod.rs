@@ -1,6 +1,6 @@
 //! Requests to groups of the consumer protocol, and the conversion of classic groups.
 //!
-//! A response that tells a member something new waits in the append queue, behind earlier commits, until the group's
+//! A response that tells a member something new waits in the append queue, after earlier commits, until the group's
 //! changes are stored (see `consumer_log`). So the next reader of a partition fetches what the last one has committed.
 
 use kafka_protocol::ResponseError;

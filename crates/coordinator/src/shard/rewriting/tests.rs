@@ -292,7 +292,7 @@ fn a_group_larger_than_a_part_is_written_in_several_while_clients_go_on() {
     while logged.store() {}
     let before = logged.start;
     for offset in 2.. {
-        // Behind what is written, and in front of it.
+        // After what is written, and before it.
         logged.act(&Action::Commit { group: 0, partition: 5, offset });
         logged.act(&Action::Commit { group: 0, partition: 19_999, offset });
         logged.store();

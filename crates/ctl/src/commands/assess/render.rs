@@ -17,7 +17,7 @@ struct Page {
 }
 
 impl Page {
-    /// Adds a text behind a margin. `word` stands in the margin of the first line.
+    /// Adds a text after a margin. `word` stands in the margin of the first line.
     fn add_entry(&mut self, word: &str, margin: usize, text: &str) {
         hanging(&mut self.text, &format!("{word:margin$}"), text, self.width);
     }

@@ -292,7 +292,7 @@ struct InFlight {
     last: Option<LogId>,
     /// Whether entries were held back: the peer's disk is full.
     held_back: bool,
-    /// Whether the message had placeholders, and only asks whether the peer has the last of them.
+    /// Whether the message had placeholders, and only probes whether the peer has the last of them.
     is_probe: bool,
     response: oneshot::Receiver<Result<Body, LinkError>>,
 }

@@ -49,7 +49,7 @@ macro_rules! until {
 pub(super) use until;
 
 impl Session {
-    /// Asks any node.
+    /// Calls any node.
     pub async fn call_any<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &mut self,
         question: impl FnOnce(Node) -> F + Send + 'static,
@@ -58,7 +58,7 @@ impl Session {
         self.call(&endpoint, question).await
     }
 
-    /// Asks the leader of a topic, if it has this id or none is given.
+    /// Calls the leader of a topic, if it has this id or none is given.
     pub(super) async fn call_leader<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &mut self,
         name: &str,
@@ -70,7 +70,7 @@ impl Session {
         self.call(&endpoint, move |node| question(node, connection, topic)).await
     }
 
-    /// Asks the coordinator of the transactions. `None`: the request must be sent again.
+    /// Calls the coordinator of the transactions. `None`: the request must be sent again.
     pub(super) async fn call_coordinator<
         T: Send + 'static,
         F: Future<Output = Result<T, ResponseError>> + Send + 'static,

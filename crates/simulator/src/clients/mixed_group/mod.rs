@@ -3,7 +3,7 @@
 //!
 //! A member *holds* a partition from when it is assigned until its last successful commit for it. A commit needs a quorum,
 //! so a deposed coordinator cannot extend that time. No two members may hold a partition at once, and each must begin at or
-//! behind every offset that was acknowledged before.
+//! after every offset that was acknowledged before.
 
 mod member;
 mod steering;

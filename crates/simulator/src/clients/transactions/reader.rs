@@ -86,7 +86,7 @@ async fn read(
     read.filter(|read| read.error.is_none())
 }
 
-/// The offset and value of each record that counts. Moves `next` behind all that was read.
+/// The offset and value of each record that counts. Moves `next` after all that was read.
 fn committed(read: &ReadOutcome, next: &mut i64) -> Vec<(i64, u64)> {
     let (bytes, mut aborted) = (read.records.concat(), read.aborted.iter().peekable());
     let (mut aborting, mut records) = (BTreeSet::new(), Vec::new());
