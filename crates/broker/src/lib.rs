@@ -4,7 +4,7 @@
 //! `planner` and `raft`; `partition` uses `log` and `raft`; and `raft` uses `wal`. `kafka`, `admin` and `coordinator` know a node
 //! only by the traits that it implements here. ARCHITECTURE.md is the map.
 //!
-//! From the top down; a module imports only those below it (`tests/modules.rs` checks that there is no cycle):
+//! From the top down; a module imports only those below it (`tests/modules` checks that there is no cycle):
 //!
 //! - [`startup`]: starts and stops a node. No service imports it.
 //! - [`api`]: the adapters for Kafka clients, the admin API and other nodes. [`node`]: connects the services.
