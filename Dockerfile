@@ -7,6 +7,8 @@ ARG BUILDER=docker.io/library/rust:1.95.0-bookworm
 FROM $BUILDER AS build
 WORKDIR /src
 COPY . .
+# The build context has no git history: --build-arg CHRONIK_BUILD_COMMIT=$(git rev-parse HEAD)
+ARG CHRONIK_BUILD_COMMIT=unknown
 RUN cargo build --release --locked --bin chronik-server --bin chronikctl
 RUN deploy/image/rootfs.sh target/release /rootfs && chown 10001:10001 /rootfs/var/lib/chronik
 

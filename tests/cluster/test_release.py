@@ -7,6 +7,7 @@ import platform
 import shutil
 import subprocess
 
+import builds
 import installation
 import pytest
 from installation import PROGRAMS, VERSION
@@ -79,3 +80,15 @@ def test_the_debian_package_runs_the_demo(artifacts):
 def test_the_tar_file_runs_the_demo(artifacts, tmp_path):
     subprocess.run(["tar", "-xf", artifacts / f"{NAME}-linux.tar.gz"], cwd=tmp_path, check=True)
     installation.check(installation.shell(tmp_path), f"chronik-{VERSION}")
+
+
+@pytest.mark.alone
+@pytest.mark.timeout(2400)
+def test_cargo_installs_programs_that_run_the_demo_and_report_their_commit(tmp_path):
+    """Runs the README's command on the last commit. It is unoptimised, and shares dependencies with the builds of releases."""
+    commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=REPOSITORY, text=True).strip()
+    source = ("--git", REPOSITORY.as_uri(), "--rev", commit)
+    builds.cargo(tmp_path, "install", "--locked", *source, "--debug", "--root", str(tmp_path), "chronik-broker", "chronik-ctl")
+    run = installation.shell(tmp_path)
+    installation.check(run, "bin")
+    assert [run(f"bin/{program} version --commit").strip() for program in PROGRAMS] == [commit, commit]

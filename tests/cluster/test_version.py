@@ -45,5 +45,15 @@ def test_every_build_uses_the_pinned_compiler():
 
 def test_the_programs_report_the_version_in_the_form_that_scripts_parse():
     for name, program in zip(PROGRAMS, (server_binary(), ctl_binary()), strict=True):
-        for argument in ("-V", "--version"):
+        for argument in ("-V", "--version", "version"):
             assert subprocess.check_output([program, argument], text=True) == f"{name} {VERSION}\n"
+
+
+def test_the_programs_report_a_commit_of_this_repository():
+    def git(*arguments):
+        return subprocess.run(["git", *arguments], cwd=REPOSITORY, capture_output=True, text=True).stdout
+
+    for program in (server_binary(), ctl_binary()):
+        commit = subprocess.check_output([program, "version", "--commit"], text=True)
+        # HEAD may have moved since the build.
+        assert commit == (git("rev-parse", "--verify", commit.strip() + "^{commit}") if git("log", "-1") else "unknown\n")

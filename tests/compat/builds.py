@@ -40,7 +40,7 @@ def build(commit: str) -> Build:
         source.mkdir(parents=True, exist_ok=True)
         # With the commit's own file times, cargo could take another release's build for this one's.
         subprocess.run(["tar", "--extract", "--touch"], cwd=source, input=archive.stdout, check=True)
-        target = cargo(source, "build", "--locked", *(f"--bin={name}" for name in PROGRAMS))
+        target = cargo(source, "build", "--locked", *(f"--bin={name}" for name in PROGRAMS), CHRONIK_BUILD_COMMIT=commit)
         for program in programs:
             shutil.move(target / "debug" / program.name, program)
     return Build(source, *map(str, programs))

@@ -24,6 +24,14 @@ use tracing::{error, info, warn};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
+/// The commit that this program was built from.
+const COMMIT: &str = match option_env!("CHRONIK_BUILD_COMMIT") {
+    Some(commit) => commit,
+    None => {
+        git_version::git_version!(args = ["--always", "--abbrev=40", "--exclude=*"], fallback = "unknown")
+    }
+};
+
 /// Exit code of a node that was removed from its cluster or replaced: a supervisor need not start it again.
 const RETIRED: u8 = 3;
 
@@ -51,7 +59,11 @@ enum Command {
     /// Exit with 0 if the node is ready, and with 1 if not. The node needs a `probe_port`.
     Probe(StartArgs),
     /// Print the version.
-    Version,
+    Version {
+        /// Print the commit that this program was built from instead.
+        #[arg(long)]
+        commit: bool,
+    },
 }
 
 #[derive(Args)]
@@ -87,7 +99,11 @@ struct StartArgs {
 
 fn main() -> ExitCode {
     match Cli::parse().command {
-        Command::Version => {
+        Command::Version { commit: true } => {
+            println!("{COMMIT}");
+            ExitCode::SUCCESS
+        }
+        Command::Version { commit: false } => {
             println!("chronik-server {}", env!("CARGO_PKG_VERSION"));
             ExitCode::SUCCESS
         }
@@ -177,7 +193,7 @@ async fn serve(config: NodeConfig) -> ExitCode {
     let exit = exit_when(terminated.clone());
     let (last_lines, log_filter) = logging::begin(&config);
     let threads = config.thread_count();
-    info!(node = config.node_id, threads, data_dir = %config.data_dir.display(), "chronik-server {}", env!("CARGO_PKG_VERSION"));
+    info!(node = config.node_id, threads, data_dir = %config.data_dir.display(), commit = %COMMIT, "chronik-server {}", env!("CARGO_PKG_VERSION"));
     for port in config.open_ports() {
         info!(
             "open to other hosts: {port}; if that is intended, set insecure = true; else see security.md in the guide"
