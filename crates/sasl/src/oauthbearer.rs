@@ -6,6 +6,7 @@
 //! Must never: show a token in a log, or keep it longer than the login takes.
 
 mod keys;
+mod provider;
 mod token;
 
 use std::fmt;

@@ -3,12 +3,9 @@
 //! Must never: accept a signature that can be made with the contents of the set. Shared secrets (HMAC) and tokens
 //! without a signature (`none`) are therefore not supported.
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use ring::signature::{self, EcdsaVerificationAlgorithm, RsaPublicKeyComponents, UnparsedPublicKey};
+use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, KeyAlgorithm, PublicKeyUse};
+use jsonwebtoken::{DecodingKey, Header};
 use serde::Deserialize;
-
-use crate::SaslError;
 
 /// The most keys in a set. A token that does not name its key is checked with each of them.
 const MAX_KEYS: usize = 100;
@@ -35,46 +32,14 @@ pub struct KeySet(Vec<Key>);
 struct Key {
     id: Option<String>,
     /// The only algorithm that the key may be used with, if the set names one.
-    algorithm: Option<String>,
-    public: Public,
+    algorithm: Option<KeyAlgorithm>,
+    public: DecodingKey,
 }
 
-enum Public {
-    Rsa(RsaPublicKeyComponents<Vec<u8>>),
-    Curve {
-        /// The name of the only algorithm for this curve.
-        algorithm: &'static str,
-        verification: &'static EcdsaVerificationAlgorithm,
-        point: Vec<u8>,
-    },
-}
-
-impl std::fmt::Debug for Public {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Self::Rsa(_) => "RSA",
-            Self::Curve { algorithm, .. } => algorithm,
-        })
-    }
-}
-
+/// A JWK set whose keys are not parsed yet, so that a malformed key does not invalidate the others.
 #[derive(Deserialize)]
 struct Document {
     keys: Vec<serde_json::Value>,
-}
-
-#[derive(Deserialize)]
-struct Jwk {
-    kty: String,
-    kid: Option<String>,
-    #[serde(rename = "use")]
-    purpose: Option<String>,
-    alg: Option<String>,
-    crv: Option<String>,
-    n: Option<String>,
-    e: Option<String>,
-    x: Option<String>,
-    y: Option<String>,
 }
 
 impl KeySet {
@@ -91,77 +56,41 @@ impl KeySet {
         if keys.is_empty() { Err(KeySetError::Empty) } else { Ok(Self(keys)) }
     }
 
-    /// Checks a signature. `id` is the key that the token names.
-    ///
-    /// # Errors
-    /// None of these keys has made the signature.
-    pub(super) fn verify(
-        &self,
-        algorithm: &str,
-        id: Option<&str>,
-        signed: &[u8],
-        signature: &[u8],
-    ) -> Result<(), SaslError> {
-        let is_meant = |key: &&Key| {
-            let has_id = id.is_none() || key.id.as_deref() == id;
-            has_id && key.algorithm.as_ref().is_none_or(|only| only == algorithm)
-        };
-        let verifies = |key: &Key| key.public.verifies(algorithm, signed, signature);
-        if self.0.iter().filter(is_meant).any(verifies) { Ok(()) } else { Err(SaslError::UnknownKey) }
-    }
-}
-
-impl Public {
-    fn verifies(&self, algorithm: &str, signed: &[u8], signature: &[u8]) -> bool {
-        match self {
-            Self::Rsa(key) => {
-                let parameters = match algorithm {
-                    "RS256" => &signature::RSA_PKCS1_2048_8192_SHA256,
-                    "RS384" => &signature::RSA_PKCS1_2048_8192_SHA384,
-                    "RS512" => &signature::RSA_PKCS1_2048_8192_SHA512,
-                    "PS256" => &signature::RSA_PSS_2048_8192_SHA256,
-                    "PS384" => &signature::RSA_PSS_2048_8192_SHA384,
-                    "PS512" => &signature::RSA_PSS_2048_8192_SHA512,
-                    _ => return false,
-                };
-                key.verify(parameters, signed, signature).is_ok()
-            }
-            Self::Curve { algorithm: own, verification, point } => {
-                algorithm == *own
-                    && UnparsedPublicKey::new(*verification, point).verify(signed, signature).is_ok()
-            }
-        }
+    /// Returns the keys that may have signed a token with this header.
+    pub(super) fn candidates(&self, header: &Header) -> impl Iterator<Item = &DecodingKey> {
+        self.0
+            .iter()
+            .filter(|key| header.kid.is_none() || key.id == header.kid)
+            .filter(|key| key.algorithm.is_none_or(|only| only == header.alg.into()))
+            .map(|key| &key.public)
+            .filter(|key| key.family() == header.alg.family())
     }
 }
 
 /// Reads a key; `None` if it cannot be used to check tokens.
-fn key(written: serde_json::Value) -> Option<Key> {
-    let written: Jwk = serde_json::from_value(written).ok()?;
-    if written.purpose.is_some_and(|purpose| purpose != "sig") {
+fn key(json: serde_json::Value) -> Option<Key> {
+    let Jwk { common, algorithm } = serde_json::from_value(json).ok()?;
+    if common.public_key_use.is_some_and(|purpose| purpose != PublicKeyUse::Signature) {
         return None;
     }
-    let bytes = |text: Option<String>| URL_SAFE_NO_PAD.decode(text?.trim_end_matches('=')).ok();
-    let public = match (&*written.kty, written.crv.as_deref()) {
-        ("RSA", _) => {
-            let mut n = bytes(written.n)?;
-            // Some issuers add a leading zero byte, which ring rejects.
-            n.drain(..n.iter().take_while(|byte| **byte == 0).count());
-            Public::Rsa(RsaPublicKeyComponents { n, e: bytes(written.e)? })
-        }
-        ("EC", Some(curve)) => {
-            let (algorithm, verification, size): (_, &'static EcdsaVerificationAlgorithm, _) = match curve {
-                "P-256" => ("ES256", &signature::ECDSA_P256_SHA256_FIXED, 32),
-                "P-384" => ("ES384", &signature::ECDSA_P384_SHA384_FIXED, 48),
+    let public = match algorithm {
+        AlgorithmParameters::RSA(key) => DecodingKey::from_rsa_components(unpadded(&key.n), unpadded(&key.e)),
+        AlgorithmParameters::EllipticCurve(key) => {
+            let (x, y) = (unpadded(&key.x), unpadded(&key.y));
+            // The lengths of 32 and 48 bytes in Base64.
+            match (key.curve, x.len(), y.len()) {
+                (EllipticCurve::P256, 43, 43) | (EllipticCurve::P384, 64, 64) => {
+                    DecodingKey::from_ec_components(x, y)
+                }
                 _ => return None,
-            };
-            let (x, y) = (bytes(written.x)?, bytes(written.y)?);
-            if x.len() != size || y.len() != size {
-                return None;
             }
-            // The uncompressed form of a point in SEC 1.
-            Public::Curve { algorithm, verification, point: [&[4], &*x, &*y].concat() }
         }
         _ => return None,
     };
-    Some(Key { id: written.kid, algorithm: written.alg, public })
+    Some(Key { id: common.key_id, algorithm: common.key_algorithm, public: public.ok()? })
+}
+
+/// Removes the Base64 padding that some issuers add.
+fn unpadded(text: &str) -> &str {
+    text.trim_end_matches('=')
 }

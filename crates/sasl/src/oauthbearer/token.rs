@@ -4,13 +4,11 @@
 
 use std::time::Duration;
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use serde::Deserialize;
-use serde::de::{DeserializeOwned, IgnoredAny};
+use jsonwebtoken::errors::{Error, ErrorKind};
+use jsonwebtoken::{Algorithm, Validation};
 use serde_json::{Map, Value};
 
-use super::KeySet;
+use super::{KeySet, provider};
 use crate::SaslError;
 use crate::message::is_user_name;
 
@@ -19,6 +17,10 @@ const SKEW: f64 = 30.0;
 /// The longest validity that is accepted, in seconds: a year. Tokens that are valid for longer count as valid for a
 /// year.
 const MAX_VALIDITY: f64 = 365.0 * 24.0 * 60.0 * 60.0;
+
+const NO_TOKEN: SaslError = SaslError::Token("it is not a signed JWT");
+const OTHER_ISSUER: SaslError = SaslError::Token("it is from another issuer (iss)");
+const OTHER_AUDIENCE: SaslError = SaslError::Token("it is for another audience (aud)");
 
 /// Rules for accepting tokens.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,30 +42,45 @@ pub struct Holder {
     pub left: Duration,
 }
 
-#[derive(Deserialize)]
-struct Header {
-    alg: String,
-    kid: Option<String>,
-    /// Extensions that the recipient must understand. None are supported.
-    crit: Option<IgnoredAny>,
-}
-
 impl TokenRules {
     /// Checks a token. `now` is the time since 1970.
     ///
     /// # Errors
     /// The token is not accepted; the error says why.
     pub fn check(&self, token: &str, keys: &KeySet, now: Duration) -> Result<Holder, SaslError> {
-        const NO_TOKEN: SaslError = SaslError::Token("it is not a signed JWT");
-        let (signed, signature) = token.rsplit_once('.').ok_or(NO_TOKEN)?;
-        let (header, claims) = signed.split_once('.').ok_or(NO_TOKEN)?;
-        let Header { alg, kid, crit } = decode(header).ok_or(NO_TOKEN)?;
-        if crit.is_some() {
+        provider::install();
+        let header = jsonwebtoken::decode_header(token).map_err(|error| match error.kind() {
+            // The header is JSON, but has an algorithm such as `none`.
+            ErrorKind::Json(error) if error.is_data() => SaslError::UnknownKey,
+            _ => NO_TOKEN,
+        })?;
+        if header.crit.is_some() {
             return Err(SaslError::Token("it requires an unsupported extension (crit)"));
         }
-        let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| NO_TOKEN)?;
-        keys.verify(&alg, kid.as_deref(), signed.as_bytes(), &signature)?;
-        self.holder(&decode(claims).ok_or(NO_TOKEN)?, now.as_secs_f64())
+        let validation = self.validation(header.alg);
+        for key in keys.candidates(&header) {
+            match jsonwebtoken::decode(token, key, &validation).map_err(rejection) {
+                Err(SaslError::UnknownKey) => {}
+                decoded => return self.holder(&decoded?.claims, now.as_secs_f64()),
+            }
+        }
+        Err(SaslError::UnknownKey)
+    }
+
+    /// Returns what the library checks. It would compare times with the system's clock, so [`Self::holder`] does that.
+    fn validation(&self, algorithm: Algorithm) -> Validation {
+        let mut validation = Validation::new(algorithm);
+        (validation.validate_exp, validation.validate_nbf) = (false, false);
+        validation.required_spec_claims.clear();
+        if let Some(issuer) = &self.issuer {
+            validation.set_issuer(&[issuer]);
+            validation.required_spec_claims.insert("iss".into());
+        }
+        if !self.audiences.is_empty() {
+            validation.set_audience(&self.audiences);
+            validation.required_spec_claims.insert("aud".into());
+        }
+        validation
     }
 
     /// Checks claims whose signature is known to be valid, and returns their user. Times are in seconds since 1970.
@@ -77,34 +94,38 @@ impl TokenRules {
         if time("nbf").is_some_and(|begins| begins - SKEW > now) {
             return Err(SaslError::Token("it is not valid yet (nbf)"));
         }
-        if self.issuer.is_some() && claims.get("iss").and_then(Value::as_str) != self.issuer.as_deref() {
-            return Err(SaslError::Token("it is from another issuer (iss)"));
+        // The library tolerates these two forms, which RFC 7519 does not have.
+        if self.issuer.is_some() && claims.get("iss").is_some_and(Value::is_array) {
+            return Err(OTHER_ISSUER);
         }
-        if !self.is_for_us(claims.get("aud")) {
-            return Err(SaslError::Token("it is for another audience (aud)"));
+        if claims.get("aud").is_some_and(Value::is_null) {
+            return Err(OTHER_AUDIENCE);
         }
         let name = claims.get(&self.name_claim).and_then(Value::as_str).filter(|name| is_user_name(name));
         let name = name.ok_or(SaslError::Token("it does not name a user"))?.to_owned();
         Ok(Holder { name, left })
     }
-
-    fn is_for_us(&self, audience: Option<&Value>) -> bool {
-        let is_expected = |name: &Value| self.audiences.iter().any(|expected| name == expected.as_str());
-        match audience {
-            None => self.audiences.is_empty(),
-            Some(Value::Array(names)) => names.iter().any(is_expected),
-            Some(name) => is_expected(name),
-        }
-    }
 }
 
-/// Decodes a part of a token.
-fn decode<T: DeserializeOwned>(part: &str) -> Option<T> {
-    serde_json::from_slice(&URL_SAFE_NO_PAD.decode(part).ok()?).ok()
+fn rejection(error: Error) -> SaslError {
+    match error.kind() {
+        ErrorKind::InvalidSignature => SaslError::UnknownKey,
+        ErrorKind::InvalidIssuer => OTHER_ISSUER,
+        ErrorKind::InvalidAudience => OTHER_AUDIENCE,
+        ErrorKind::MissingRequiredClaim(claim) | ErrorKind::InvalidClaimFormat(claim) => match claim.as_str()
+        {
+            "iss" => OTHER_ISSUER,
+            "aud" => OTHER_AUDIENCE,
+            _ => NO_TOKEN,
+        },
+        _ => NO_TOKEN,
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine;
+    use base64::engine::general_purpose::URL_SAFE_NO_PAD;
     use proptest::prelude::*;
     use ring::rand::SystemRandom;
     use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
