@@ -5,7 +5,7 @@ use serde::Serialize;
 use super::facts::Facts;
 
 /// Memory of a node without topics, in bytes.
-const NODE: u64 = 20_000_000;
+const NODE: u64 = 40_000_000;
 /// Memory of a replica, in bytes: while quiesced, and in an election. Steady replication takes less than an election.
 const REPLICA: [u64; 2] = [9_000, 90_000];
 /// Bytes on the disk for each hundred bytes of records, in each replica.
