@@ -260,6 +260,7 @@ impl Reclaimer {
 
     /// Deletes a file that no index refers to. Sets it aside instead if it may have the only copy of something.
     fn release_file(&self, file: &WalFile, is_suspect: bool) -> Result<(), WalError> {
+        self.shared.slots.forget(file.seq);
         if file.is_unreadable_in_part() {
             let why = "the disk could not read all of it; delete it if you do not intend to recover its data";
             self.set_aside(&file.path, &self.dir.join(UNREADABLE), why)

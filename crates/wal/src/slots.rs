@@ -5,7 +5,7 @@
 //!
 //! Must never: read the disk while a group's lock is held, or keep more in memory than the limit says.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
@@ -42,7 +42,7 @@ pub struct SlotCache {
 #[derive(Debug, Default)]
 struct Blocks {
     /// Each block with the time of its last use. Time is a counter.
-    by_place: HashMap<Place, (u64, Slots)>,
+    by_place: BTreeMap<Place, (u64, Slots)>,
     by_time: BTreeMap<u64, Place>,
     now: u64,
     bytes: u64,
@@ -69,6 +69,14 @@ impl SlotCache {
             && let Some((_, &oldest)) = blocks.by_time.first_key_value()
         {
             blocks.remove(oldest);
+        }
+    }
+
+    /// Drops the blocks of a file that is being deleted.
+    pub fn forget(&self, file: u64) {
+        let mut blocks = self.blocks.lock();
+        while let Some((&place, _)) = blocks.by_place.range((file, 0)..=(file, u64::MAX)).next() {
+            blocks.remove(place);
         }
     }
 
@@ -258,5 +266,21 @@ impl<'a> SlotReader<'a> {
     fn corrupt(&self, index: u64) -> Failed {
         let (group, file, offset) = (self.group, self.file.path.clone(), self.extent.begin());
         Failed::Error(WalError::Corrupt { group, index, file, offset })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_blocks_of_a_deleted_file_take_no_memory() {
+        let (cache, slots) = (SlotCache::new(1 << 20), Slots::default());
+        for place in [(1, 9), (2, 0), (2, 9), (3, 0)] {
+            cache.keep(place, &slots);
+        }
+        cache.forget(2);
+        assert_eq!(cache.blocks.lock().bytes, 2 * OVERHEAD);
+        assert!(cache.get((1, 9)).is_some() && cache.get((3, 0)).is_some());
     }
 }
