@@ -85,6 +85,8 @@ type Key = u128;
 pub struct AbortedRecords {
     /// The first offset of each aborted transaction, by its producer id and the offset of its marker.
     first: BTreeMap<(i64, i64), i64>,
+    /// The outcome of the batches that end before this offset is not known.
+    start: i64,
     /// Nothing is known of the records from this offset on.
     stable: i64,
 }
@@ -97,8 +99,13 @@ impl AbortedRecords {
 
     /// Those among these offsets, which must not end beyond the last stable offset.
     pub fn within(transactions: &Transactions, offsets: Range<i64>) -> Self {
-        let (stable, aborted) = (offsets.end, transactions.aborted(offsets));
-        Self { first: aborted.map(|one| ((one.producer_id, one.marker), one.first)).collect(), stable }
+        let (start, stable, aborted) = (offsets.start, offsets.end, transactions.aborted(offsets));
+        Self { first: aborted.map(|one| ((one.producer_id, one.marker), one.first)).collect(), start, stable }
+    }
+
+    /// Whether the batch at the offset `base` belongs to a transaction whose outcome may have been forgotten.
+    fn is_forgotten(&self, header: &BatchHeader, base: i64) -> bool {
+        header.is_transactional() && base + i64::from(header.last_offset_delta) < self.start
     }
 
     /// Whether the batch at the offset `base` is among them.
@@ -144,6 +151,7 @@ impl LastOffsets {
     pub fn note(&mut self, body: &[u8], mut base: i64) {
         for (header, range) in batches(body).flatten() {
             if !self.aborted.contains(&header, base)
+                && !self.aborted.is_forgotten(&header, base)
                 && let Some(records) = readable(&header, &body[range])
             {
                 for record in records.iter().flatten() {
@@ -250,7 +258,9 @@ impl RecordFilter<'_> {
 
     fn clean_batch(&self, header: &BatchHeader, batch: &[u8], base: i64, tombstones: &mut u64) -> Left {
         let Some(records) = readable(header, batch) else { return Left::All };
-        let is_remembered = header.has_producer() && self.remembered.contains(&base);
+        // A batch whose outcome is forgotten stays in its transaction, for a replica that is built from this log.
+        let is_remembered = (header.has_producer() && self.remembered.contains(&base))
+            || self.last.aborted.is_forgotten(header, base);
         let is_aborted = self.last.aborted.contains(header, base);
         let (mut kept, mut count, mut newest) = (Vec::new(), 0, -1);
         for (record, bytes) in records.with_bytes().flatten() {

@@ -11,7 +11,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use thiserror::Error;
 
 use super::batch::batches;
-use super::cleaning::Cleaning;
+use super::cleaning::{AbortedRecords, Cleaning};
 use super::control::{Control, ControlError};
 use super::epochs::{EpochTable, leader_epoch};
 use super::error::BatchError;
@@ -207,6 +207,12 @@ impl PartitionState {
     /// The open and the aborted transactions.
     pub fn transactions(&self) -> &Transactions {
         &self.transactions
+    }
+
+    /// The aborted records for a cleaning up to `below`. Those before the end of the prefix are forgotten, although the
+    /// entry in which the prefix ends may still have some.
+    pub fn aborted_for_cleaning(&self, below: i64) -> AbortedRecords {
+        AbortedRecords::within(&self.transactions, self.prefix.end()..below)
     }
 
     /// The number of batches in the log that no leader should have accepted; see [`PartitionState::apply`].

@@ -17,9 +17,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::{AppendError, LivePartition, ReadError};
-use chronik_log::{
-    AbortedRecords, BatchHeader, Chunk, Cleaning, Control, LastOffsets, RecordFilter, Retention, batches,
-};
+use chronik_log::{BatchHeader, Chunk, Cleaning, Control, LastOffsets, RecordFilter, Retention, batches};
 use chronik_wal::{GroupLog, Wal, WalError};
 
 /// The maximum number of keys in memory, about 100 MB. With more keys, cleaning takes several passes.
@@ -246,7 +244,7 @@ impl LivePartition {
         from: i64,
         below: i64,
     ) -> Result<(LastOffsets, i64, u64), ReadError> {
-        let aborted = AbortedRecords::new(self.state.lock().transactions(), below);
+        let aborted = self.state.lock().aborted_for_cleaning(below);
         let (mut last, mut reached) = (LastOffsets::without(aborted), from);
         let find = move |log: &GroupLog| log.locate(from as u64);
         let mut next = run_blocking(log, find).await?.unwrap_or(u64::MAX).min(log.sealed_next());

@@ -5,7 +5,9 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::cleaning::AbortedRecords;
-use crate::{AppliedEntry, BatchBuilder, LastOffsets, PartitionState, Position, RecordFilter, batches};
+use crate::{
+    AppliedEntry, BatchBuilder, Chunk, Control, LastOffsets, PartitionState, Position, RecordFilter, batches,
+};
 
 fn marker(id: i64, epoch: i16, outcome: Outcome, serial: i64) -> Marker {
     Marker { producer: ProducerEpoch { id, epoch }, outcome, coordinator_epoch: 3, serial }
@@ -98,6 +100,32 @@ fn cleaning_keeps_the_committed_value_and_not_the_aborted_one_after_it() {
     let left: Vec<_> =
         batches(&cleaned).flatten().map(|(batch, _)| (batch.count, batch.is_transactional())).collect();
     assert_eq!(left, [(1, false), (1, true), (0, false), (1, true)]);
+}
+
+#[test]
+fn an_aborted_record_in_the_entry_in_which_the_prefix_ends_replaces_nothing() {
+    let plain = |key: &[u8]| {
+        let mut batch = BatchBuilder::new();
+        batch.push(1, Some(key), Some(b"committed"));
+        batch.finish().unwrap()
+    };
+    let entry = [plain(b"key"), batch(7, 0, 1), marker(7, 0, Outcome::Abort, 1).encode(1), plain(b"other")];
+    let mut state = PartitionState::new();
+    for batch in &entry {
+        apply(&mut state, batch);
+    }
+    let chunk = Control::Chunk(Chunk { first: 0, end: 3, below: 3 });
+    for control in [Control::Clean { below: 3, tombstones: 0, at_ms: 1 }, chunk] {
+        let position = Position { term: 1, leader: 0, index: state.applied().index + 1 };
+        state.apply(&AppliedEntry { position, base: 4, count: 0, body: &[&control.encode()] }).unwrap();
+    }
+    assert_eq!((state.prefix().end(), state.transactions().aborted(0..4).count()), (3, 0));
+
+    let mut last = LastOffsets::without(state.aborted_for_cleaning(4));
+    last.note(&entry.concat(), 0);
+    let filter = RecordFilter { last: &last, first: 0, below: 4, tombstones: 0, remembered: &HashSet::new() };
+    assert_eq!(filter.clean(&entry[0], 0).body, None, "the prefix keeps the committed value");
+    assert_eq!(filter.clean(&entry.concat(), 0).body, None, "the aborted batch stays in its transaction");
 }
 
 #[test]
