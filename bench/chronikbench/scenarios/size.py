@@ -59,6 +59,8 @@ def fill(run: Any, after_step: Callable[[Any], None]) -> dict[str, float]:
     records, terabytes, megabytes = 0, [], []
     with run.unstarted_cluster() as cluster:
         (node,) = cluster.nodes = cluster.nodes[:1]
+        # The variation of this cache would hide the slope.
+        node.settings = node.settings | {"leader_cache_bytes": 0}
         node.write_config(cluster.nodes)
         cluster.start()
         cluster.wait_ready()
