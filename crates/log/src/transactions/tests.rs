@@ -117,7 +117,7 @@ fn an_aborted_record_in_the_entry_in_which_the_prefix_ends_replaces_nothing() {
     let chunk = Control::Chunk(Chunk { first: 0, end: 3, below: 3 });
     for control in [Control::Clean { below: 3, tombstones: 0, at_ms: 1 }, chunk] {
         let position = Position { term: 1, leader: 0, index: state.applied().index + 1 };
-        state.apply(&AppliedEntry { position, base: 4, count: 0, body: &[&control.encode()] }).unwrap();
+        state.control(position, &control.encode()).unwrap();
     }
     assert_eq!((state.prefix().end(), state.transactions().aborted(0..4).count()), (3, 0));
 
