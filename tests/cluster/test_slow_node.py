@@ -61,7 +61,8 @@ def test_a_node_with_slow_flushes_leads_nothing_until_it_has_recovered(topic):
                 assert demoted < 2 * normal
                 evidence = rf"node {node.id} gives up its leaderships .* its flushes take \d{{3}} ms, against"
                 until(lambda: re.search(evidence, events(healthy)), "the event has the evidence")
-                with pytest.raises(Refused, match="recently was slow"):
+                # Under enough load, the slow node also drops out of the ISR.
+                with pytest.raises(Refused, match=r"recently was slow|is not in sync"):
                     healthy.post(f"/admin/v1/partitions/{topic}/0/leader", to=node.id)
                 assert not led_by(cluster, node)
             until(lambda: f"{topic}-{node.id - 1}" in led_by(cluster, node), f"{node} leads again", 60, pause=0.5)
