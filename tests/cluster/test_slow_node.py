@@ -80,3 +80,6 @@ def test_a_demotion_waits_for_the_switch_and_is_announced(topic):
             assert healthy.ctl("config", "set", "auto_repair=true", "--yes").returncode == 0
             until(lambda: "off node 1 starts in" in messages(healthy, "repair_scheduled"), "health counts down")
             until(lambda: not led_by(cluster, node), f"{node} leads nothing", pause=0.5)
+            cluster.wait_in_sync(topic)
+            with pytest.raises(Refused, match="recently was slow"):
+                healthy.post(f"/admin/v1/partitions/{topic}/0/leader", to=node.id)
