@@ -11,6 +11,7 @@ import cluster as clusters
 import pytest
 import wire
 from cluster import Refused, until
+from test_live_settings import wait_in_force
 
 PARTITIONS = 4
 FILLED = 24 << 20  # bytes, enough to watch a throttled move
@@ -82,6 +83,20 @@ def placement(cluster, topic):
 def moving(node, topic):
     """The partitions of the topic that are getting a new replica."""
     return [view["partition"] for view in node.admin(f"/admin/v1/partitions?topic={topic}")["partitions"] if view.get("adding")]
+
+
+def set_move_rate(cluster, rate):
+    body = {"settings": {"replica_move_rate": str(rate)}}
+    cluster.any_node().admin("/admin/v1/settings", body=body, method="PATCH", timeout=30)
+    for node in cluster.nodes:
+        wait_in_force(node, "replica_move_rate", str(rate), "config set")
+
+
+def wait_reverted(cluster, topic):
+    """Lifts the throttle: a small partition may have changed its voters, and then its old replica catches up like a new one."""
+    until(lambda: not any(moving(node, topic) for node in cluster.nodes), "all moves are reverted")
+    set_move_rate(cluster, 0)
+    cluster.wait_settled()
 
 
 def holders(cluster):
@@ -270,14 +285,13 @@ def test_a_cancelled_removal_leaves_the_node_in_full_service(held_four, topic):
     progress = lambda view: {name: view[name] for name in ("percent", "partitions_total", "partitions_done", "bytes_total", "bytes_done")}
     told = lambda: [progress(node.admin(f"/admin/v1/operations/{operation['operation_id']}")) for node in held_four.nodes]
     until(lambda: told() == [progress(cancelled)] * 4, lambda: f"every node tells how far it came, {progress(cancelled)}: {told()}")
-    held_four.wait_settled()
+    wait_reverted(held_four, topic)
     assert staying.is_running()
     everywhere = create(held_four, f"{topic}-everywhere", replication=4)
     assert all(sorted(entry.replicas) == [1, 2, 3, 4] for entry in held_four.partitions(everywhere).values())
     # And it can still be taken out later.
     clients.CONFLUENT.run(held_four, "delete", topic=everywhere)
     until(lambda: not held_four.partitions(everywhere), f"{everywhere} is gone")
-    staying.admin("/admin/v1/settings", body={"settings": {"replica_move_rate": "0"}}, method="PATCH", timeout=30)
     held_four.remove_node(staying)
 
 
@@ -303,16 +317,16 @@ def test_a_removal_is_cancelled_at_a_node_that_has_not_heard_of_it_yet(topic):
             told = json.loads(answer.read())
             assert (answer.status, told.get("state")) == (200, "cancelled"), told
             connection.close()
-            four.wait_settled()
-            until(lambda: not moving(leader, topic), "all moves are reverted")
+            wait_reverted(four, topic)
             assert placement(four, topic) == here
+            set_move_rate(four, HELD["replica_move_rate"])
 
 
 def test_no_move_starts_for_a_removal_that_was_cancelled_while_it_was_planned(topic):
     with clusters.Cluster(4, settings=HELD | {"cluster.raft": {"election_timeout_ms": 8000}}) as four:
         four.wait_settled()
         filled(four, topic)
-        leader = four.metadata_leader()
+        leader, here = four.metadata_leader(), placement(four, topic)
         silent, leaving = four.others(leader)[:2]
         # The controller waits for this node's report before it plans.
         silent.pause()
@@ -320,8 +334,8 @@ def test_no_move_starts_for_a_removal_that_was_cancelled_while_it_was_planned(to
         time.sleep(0.3)  # one tick of the controller, which nothing shows; the outcome must be the same at any timing
         assert leader.post(f"/admin/v1/operations/{number}/cancel")["state"] == "cancelled"
         silent.resume()
-        four.wait_settled()
-        until(lambda: not moving(leader, topic), "no move outlasts the cancellation")
+        wait_reverted(four, topic)
+        assert placement(four, topic) == here
 
 
 @pytest.mark.parametrize("asked", ["the leader itself", "another node"])
