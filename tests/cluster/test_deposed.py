@@ -1,5 +1,6 @@
 """A leader that cannot rule out a successor gives no response that a client acts on irreversibly."""
 
+import re
 from concurrent.futures import ThreadPoolExecutor
 from urllib.error import HTTPError
 
@@ -135,6 +136,32 @@ def test_an_unconfirmed_leader_delivers_nothing_to_a_share_group(topic):
             follower.pause()
         assert fetch(2) == (NOT_LEADER, 0)
         client.connection.close()
+
+
+def test_an_unconfirmed_leader_does_not_finish_a_cancelled_move(topic):
+    """A successor may have changed the voters, and only an unfinished move changes them back."""
+    with clusters.Cluster(5, settings=clusters.UNHURRIED | {"log_level": "info,chronik_cluster::mover=debug"}) as cluster:
+        cluster.wait_settled()
+        controller = cluster.metadata_leader()
+        leader, *followers, spare = cluster.others(controller)
+        replicas = [node.id for node in (leader, *followers)]
+        with messages.Connection(controller.address) as connection:
+            assignments = [{"partition_index": 0, "broker_ids": replicas}]
+            new = {"name": topic, "num_partitions": -1, "replication_factor": -1, "assignments": assignments}
+            connection.ask("CreateTopics", 4, topics=[new])
+            cluster.wait_in_sync(topic)
+            until(lambda: cluster.leader(topic) is leader, "the preferred replica leads")
+            leader.pause()
+            assert [connection.reassign(topic, 0, target) for target in ([*replicas, spare.id], None)] == [0, 0]
+        earlier = len(leader.log_text())
+        for follower in followers:
+            follower.pause()
+        leader.resume()
+        attempts = until(lambda: re.findall(".*step=Done", leader.log_text()[earlier:]), "it tries to finish")
+        assert "postponed" in attempts[0]
+        for follower in followers:
+            follower.resume()
+        cluster.wait_moved(topic, 0, replicas)
 
 
 def test_every_node_knows_a_topic_as_soon_as_it_is_created(cluster, topic):

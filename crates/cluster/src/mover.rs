@@ -8,7 +8,8 @@
 //! move is done when the target replicas are the only voters, and those of the new ones that are alive are in
 //! the ISR. Read replicas stay learners, and no move waits for them.
 //!
-//! Must never: decide where replicas go (that is in the metadata), or wait for one group with the others.
+//! Must never: decide where replicas go (that is in the metadata), wait for one group with the others, or act on
+//! an outdated target or leadership. Once a move is finished, nothing compares the group's members with the metadata.
 
 mod scheduler;
 
@@ -24,11 +25,12 @@ use tracing::{debug, info, warn};
 
 use super::MetadataLog;
 use super::controller::{is_repair, newcomers};
+use super::read_index::ReadIndex;
 use super::view::{brokers, condition, raft_id};
 use chronik_metadata::{BrokerId, Command, MetadataImage, TopicDefaults, min_insync_replicas};
 use chronik_planner::metadata_voters;
 use chronik_raft::liveness::Liveness;
-use chronik_raft::membership::{Goal, Step, next_step};
+use chronik_raft::membership::{Goal, Members, Step, next_step};
 use chronik_raft::{ChangeError, Group, GroupId, Groups, METADATA_GROUP, RaftNodeId, Replication};
 
 /// How often the groups are checked.
@@ -39,6 +41,7 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Brings the members of the groups that this node leads to where the metadata wants them.
 pub struct Mover {
     metadata: MetadataLog,
+    read_index: Arc<ReadIndex>,
     groups: Groups,
     liveness: Liveness,
     defaults: TopicDefaults,
@@ -64,12 +67,13 @@ impl Mover {
     /// Creates a mover with no active moves.
     pub fn new(
         metadata: MetadataLog,
+        read_index: Arc<ReadIndex>,
         groups: Groups,
         liveness: Liveness,
         defaults: TopicDefaults,
     ) -> Arc<Self> {
         let (scheduler, busy, ends) = (Mutex::default(), Mutex::default(), Mutex::default());
-        Arc::new(Self { metadata, groups, liveness, defaults, scheduler, busy, ends })
+        Arc::new(Self { metadata, read_index, groups, liveness, defaults, scheduler, busy, ends })
     }
 
     /// Runs until `stop`.
@@ -110,7 +114,8 @@ impl Mover {
         };
         let Some(plan) = plan else { return };
         let goal = Goal { voters: &plan.voters, learners: &plan.learners, min_in_sync: plan.min_in_sync };
-        let step = next_step(group.me(), &group.members(), &goal, |id| self.caught_up(id, &replication, end));
+        let members = group.members();
+        let step = next_step(group.me(), &members, &goal, |id| self.caught_up(id, &replication, end));
         if let Step::Await(behind) = &step {
             let awaited = self.awaited(behind, &replication);
             self.scheduler.lock().waits(id, awaited, Instant::now());
@@ -125,15 +130,38 @@ impl Mover {
         }
         let this = self.clone();
         tokio::spawn(async move {
-            let taken =
-                tokio::time::timeout(STEP_TIMEOUT, this.take(&group, step.clone(), plan.finish)).await;
-            match taken {
-                Ok(Ok(())) => debug!(group = id, ?step, "completed a move step"),
-                Ok(Err(e)) => warn!(group = id, ?step, "move step failed, retrying: {e}"),
-                Err(_) => warn!(group = id, ?step, "move step timed out, rechecking"),
+            if id == METADATA_GROUP || this.is_current(&group, &step, &plan, &members).await {
+                match tokio::time::timeout(STEP_TIMEOUT, this.take(&group, step.clone(), plan.finish)).await {
+                    Ok(Ok(())) => debug!(group = id, ?step, "completed a move step"),
+                    Ok(Err(e)) => warn!(group = id, ?step, "move step failed, retrying: {e}"),
+                    Err(_) => warn!(group = id, ?step, "move step timed out, rechecking"),
+                }
+            } else {
+                debug!(group = id, ?step, "postponed a move step that may be outdated");
             }
             this.busy.lock().remove(&id);
         });
+    }
+
+    /// Confirms what a partition's step was chosen from. The metadata rejects the end of a move to an old target,
+    /// but accepts it from a deposed leader. The group rejects a deposed leader's changes, but accepts any target.
+    async fn is_current(
+        &self,
+        group: &Arc<Group>,
+        step: &Step,
+        plan: &Destination,
+        members: &Members,
+    ) -> bool {
+        if *step == Step::Done {
+            let Some(term) = group.leads_a_majority().await else { return false };
+            // Until an entry of this term is committed, an earlier leader's change can still take effect.
+            return group.applied().is_some_and(|(applied_term, _)| applied_term == term)
+                && group.members() == *members;
+        }
+        self.read_index.clone().confirm().await
+            && self
+                .partition_plan(&self.metadata.image(), group.id())
+                .is_some_and(|now| now.voters == plan.voters && now.learners == plan.learners)
     }
 
     async fn take(&self, group: &Arc<Group>, step: Step, finish: Option<Command>) -> Result<(), ChangeError> {

@@ -240,7 +240,13 @@ async fn serve_probes(
 fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTracker) {
     let Context { config, live_config, metadata, groups, liveness, caller, .. } = &*node.context;
     tasks.spawn(live_config.clone().run(stop.clone()));
-    let mover = Mover::new(metadata.clone(), groups.clone(), liveness.clone(), topic_defaults(config));
+    let mover = Mover::new(
+        metadata.clone(),
+        node.context.read_index.clone(),
+        groups.clone(),
+        liveness.clone(),
+        topic_defaults(config),
+    );
     tasks.spawn(mover.run(stop.clone()));
     let controller = Controller::new(
         metadata.clone(),
