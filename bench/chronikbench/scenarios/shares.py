@@ -15,7 +15,7 @@ from chronikbench.scenarios import topics
 TOPIC, RECORD_BYTES = "queue", 100
 MEMBERS = {1: "1 consumer", 100: "100 consumers"}
 WARMING_GROUPS, WARMING_MEMBERS = 4, 4
-KILL_AFTER_SECONDS, FAILOVER_SECONDS = 3, 30
+KILL_AFTER_SECONDS, FAILOVER_SECONDS = 3, 60
 IDLE_GROUPS = IDLE_PARTITIONS = 100
 GROUPS_AT_ONCE = 25
 # Longer than Chronik takes to copy the state and to quiesce the partitions.
@@ -23,6 +23,7 @@ SETTLE_SECONDS, IDLE_SECONDS = 30, 20
 
 RATES = {count: Metric(f"{name}: accepted", "records/s", True, (Goal("kafka", 3, True),)) for count, name in MEMBERS.items()}
 CPU = {count: Metric(f"{name}: CPU per record", "µs") for count, name in MEMBERS.items()}
+GAPS = {count: Metric(f"{name}: longest time without an acknowledgement", "s") for count, name in MEMBERS.items()}
 PAUSE = Metric("pause after kill -9 of the leader", "s", most=1)
 IDLE_WITHOUT = Metric("CPU of all nodes without them", "% of a core")
 IDLE_WITH = Metric("CPU of all nodes with them", "% of a core")
@@ -57,7 +58,11 @@ def one_partition(run: Any) -> dict[str, float]:
             accepted, cpu_seconds = drain(cluster, records, 1, members)
             values[RATES[members].name] = accepted.records_per_second
             values[CPU[members].name] = 1e6 * cpu_seconds / records
-        return values | {PAUSE.name: pause_after_kill(cluster, records)}
+            values[GAPS[members].name] = accepted.pause_seconds
+        pause = pause_after_kill(cluster, records)
+    if pause > FAILOVER_SECONDS - KILL_AFTER_SECONDS - 1:
+        run.remark(f"{run.label}, {run.system}: the consumer had not resumed at the end, so the pause is a lower bound")
+    return values | {PAUSE.name: pause}
 
 
 def idle_cpu(cluster: Any) -> float:
@@ -80,6 +85,6 @@ def idle(run: Any) -> dict[str, float]:
 
 
 CASES = [
-    Case("shares", "one partition, 100 B", (*RATES.values(), *CPU.values(), PAUSE), one_partition),
+    Case("shares", "one partition, 100 B", (*RATES.values(), *CPU.values(), *GAPS.values(), PAUSE), one_partition),
     Case("shares", "10,000 idle share partitions", (IDLE_WITHOUT, IDLE_WITH), idle, flushes=False),
 ]
