@@ -116,7 +116,8 @@ def cell(values):
 def source(header, values):
     """What the numbers are of."""
     machine = header["machine"]
-    rounds = max(value["round"] for value in values)
+    counts = {max(value["round"] for value in rounds) for rounds in table.in_rows(values)}
+    rounds = " or ".join(map(str, sorted(counts)))
     return (
         f"Medians of {rounds} rounds, {machine['date']}: {machine['processor']}, {machine['memory']}, Kafka {machine['kafka']}.\n"
         f"Every round, the goals and all versions: [performance/{ROUNDS.name}](performance/{ROUNDS.name})."

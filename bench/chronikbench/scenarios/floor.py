@@ -16,6 +16,7 @@ CHUNK = 1 << 20
 FILE_BYTES = 256 << 20  # preallocated, as the WAL's files are
 SEQUENTIAL = "sequential write, fdatasync every 256 MiB"
 SYSTEM = "machine"
+LONGEST, STALLED = Metric("longest flush", "ms"), Metric("time in flushes of over 50 ms", "%")
 
 
 def synced_writes(size, run):
@@ -28,6 +29,17 @@ def synced_writes(size, run):
             os.fdatasync(file.fileno())
             done, at = done + 1, (at + size) % FILE_BYTES
     return {"rate": done / took}
+
+
+def stalls(run):
+    """A disk that stalls for more than 1% of the time determines the p99 of every system that waits for it."""
+    with prepared_file(run) as file:
+        block, times, end = b"x" * 4096, [], time.monotonic() + 10 * run.settings.floor_seconds
+        while (began := time.monotonic()) < end:
+            os.pwrite(file.fileno(), block, len(times) * len(block) % FILE_BYTES)
+            os.fdatasync(file.fileno())
+            times.append(time.monotonic() - began)
+    return {LONGEST.name: 1000 * max(times), STALLED.name: 100 * sum(took for took in times if took > 0.05) / sum(times)}
 
 
 def sequential_write(run):
@@ -82,4 +94,5 @@ CASES = [
     case("pwrite + fdatasync, 1 MiB", "1/s", lambda run: synced_writes(CHUNK, run)),
     case(SEQUENTIAL, "MB/s", sequential_write),
     case("loopback TCP, one connection", "MB/s", loopback),
+    Case("floor", "stalls", (LONGEST, STALLED), stalls),
 ]
