@@ -76,3 +76,8 @@ def test_only_the_part_between_the_marks_changes():
 
 def test_the_page_has_a_place_for_it():
     published.with_block(published.PAGE.read_text(encoding="utf-8"), "new")
+
+
+def test_the_page_states_that_a_row_has_fewer_rounds():
+    values = [value for value in lines() if value["round"] < 3 or value["case"] != published.READING]
+    assert "Medians of 2 or 3 rounds" in published.block(HEADER, values)
