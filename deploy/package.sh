@@ -19,6 +19,7 @@ fail() {
     exit 1
 }
 
+deploy/replace-trial.sh "$programs"
 for program in chronik-server chronikctl; do
     [ -x "$programs/$program" ] || fail "there is no $programs/$program; make it by: cargo build --release --bin $program"
     newest=$(objdump -T "$programs/$program" | grep -o 'GLIBC_[0-9.]*' | cut -d _ -f 2 | sort -V | tail -n 1)

@@ -64,6 +64,8 @@ def chronik(server):
     digest = hashlib.sha256(pathlib.Path(server).read_bytes()).hexdigest()[:12]
     revision = printed("git", "-C", str(REPOSITORY), "describe", "--always", "--dirty", "--abbrev=12")
     version = printed(str(server), "--version")
+    if pathlib.Path(server).resolve().parent.name == "trial":
+        version += " (UNOPTIMISED trial build)"
     return f"{version}, sha256 {digest}…; repository at {revision}"
 
 

@@ -27,6 +27,7 @@ if [ -z "$programs" ]; then
     cargo build --release --locked --bin chronik-server --bin chronikctl
     programs=${CARGO_TARGET_DIR:-target}/release
 fi
+deploy/replace-trial.sh "$programs"
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

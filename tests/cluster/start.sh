@@ -1,14 +1,27 @@
 #!/usr/bin/env bash
 # Starts a fresh cluster of three nodes on this machine, and returns when it is ready to serve.
-# CHRONIK_SERVER names another chronik-server to start than this repository's release build.
+#
+#   start.sh             uses the release build if there is one, and otherwise the trial build, which compiles faster and runs slower
+#   start.sh --release   makes the release build
+#
+# CHRONIK_SERVER names another chronik-server to start.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=tests/cluster
 limit=60 # seconds until all nodes must be ready
 
+profile=
 if [ -z "${CHRONIK_SERVER:-}" ]; then
-    cargo build --release --locked --bin chronik-server --bin chronikctl
-    CHRONIK_SERVER=${CARGO_TARGET_DIR:-./target}/release/chronik-server
+    programs=${CARGO_TARGET_DIR:-./target}/release
+    CHRONIK_SERVER=$programs/chronik-server
+    profile=trial
+    if [ "${1:-}" = --release ] || { [ -f "$CHRONIK_SERVER" ] && [ ! -L "$CHRONIK_SERVER" ]; }; then profile=release; fi
+    cargo build --profile $profile --locked --bin chronik-server --bin chronikctl
+    # The manual's commands name target/release. A release build replaces the links.
+    mkdir -p "$programs"
+    for program in chronik-server chronikctl; do
+        [ -e "$programs/$program" ] || ln -sf "../trial/$program" "$programs/$program"
+    done
 fi
 
 "$here/stop.sh"
@@ -71,3 +84,6 @@ Use it (apt-get install kcat; or Kafka's own tools: ./tests/install.sh puts them
 Stop it:
   ./$here/stop.sh
 END
+if [ "$profile" = trial ]; then
+    printf '\nThis trial build is barely optimised. Before you measure or deploy, run: ./%s/start.sh --release\n' "$here"
+fi
