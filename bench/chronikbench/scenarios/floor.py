@@ -19,26 +19,25 @@ SYSTEM = "machine"
 LONGEST, STALLED = Metric("longest flush", "ms"), Metric("time in flushes of over 50 ms", "%")
 
 
-def synced_writes(size, run):
-    """Writes of so many bytes, each followed by fdatasync, one after another."""
+def flush_times(size, run, seconds):
+    """The durations of consecutive writes of so many bytes, each followed by fdatasync."""
     with prepared_file(run) as file:
-        block, done, at = b"x" * size, 0, 0
-        began = time.monotonic()
-        while (took := time.monotonic() - began) < run.settings.floor_seconds:
-            os.pwrite(file.fileno(), block, at)
+        block, times, end = b"x" * size, [], time.monotonic() + seconds
+        while (began := time.monotonic()) < end:
+            os.pwrite(file.fileno(), block, len(times) * size % FILE_BYTES)
             os.fdatasync(file.fileno())
-            done, at = done + 1, (at + size) % FILE_BYTES
-    return {"rate": done / took}
+            times.append(time.monotonic() - began)
+    return times
+
+
+def synced_writes(size, run):
+    times = flush_times(size, run, run.settings.floor_seconds)
+    return {"rate": len(times) / sum(times)}
 
 
 def stalls(run):
     """A disk that stalls for more than 1% of the time determines the p99 of every system that waits for it."""
-    with prepared_file(run) as file:
-        block, times, end = b"x" * 4096, [], time.monotonic() + 10 * run.settings.floor_seconds
-        while (began := time.monotonic()) < end:
-            os.pwrite(file.fileno(), block, len(times) * len(block) % FILE_BYTES)
-            os.fdatasync(file.fileno())
-            times.append(time.monotonic() - began)
+    times = flush_times(4 << 10, run, 10 * run.settings.floor_seconds)
     return {LONGEST.name: 1000 * max(times), STALLED.name: 100 * sum(took for took in times if took > 0.05) / sum(times)}
 
 
