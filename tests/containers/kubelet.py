@@ -22,6 +22,7 @@ from typing import Any
 from control_plane import NAMESPACE, ZONES, ApiError, ControlPlane
 from runtime import Container, Image, Mount, Options, http_status
 from sandbox import GATEWAY, Host
+from waiting import until
 
 DOMAIN = f"{NAMESPACE}.svc.cluster.local"
 RESOLVER = f"search {DOMAIN} svc.cluster.local cluster.local\noptions ndots:5\n"
@@ -116,6 +117,8 @@ class Pod:
                     self._volumes()
             self._report(host, "Running", readiness.passes())
             assert liveness.passes(), f"{self.name} failed its liveness probe"
+        # An earlier signal would end runc instead of the program.
+        until(lambda: container.log() or container.process.poll() is not None, f"the program of {self.name} has started")
         requested = container.process.poll() is None
         code = container.stop(self.pod["spec"]["terminationGracePeriodSeconds"])
         self.kubelet.exits.append(Exit(self.name, code, container.log(), requested))

@@ -147,7 +147,8 @@ def test_a_rendered_chart_syncs_and_is_applied_again(release, tmp_path):
 def test_two_upgrades_from_the_released_chart_require_tls_without_an_outage(release, tmp_path):
     run("git", "-C", REPOSITORY, "archive", "--output", tmp_path / "chart.tar", "34d55c9c", "deploy/helm")
     run("tar", "--extract", "--file", tmp_path / "chart.tar", "--directory", tmp_path)
-    release.api.install(tmp_path / "deploy/helm/chronik", config=CONFIG)
+    tag = release.kubelet.image.name.rpartition(":")[2]
+    release.api.install(tmp_path / "deploy/helm/chronik", config=CONFIG, image={"tag": tag})
     release.wait_rolled_out()
     cluster = release.brokers(3)
     checker.create(cluster, TOPIC, PARTITIONS)
