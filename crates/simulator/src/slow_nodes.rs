@@ -212,10 +212,14 @@ impl Check {
         moved.map_or(Ok(()), |(group, (was, _))| Err(format!("node {was} does not lead {group} again")))
     }
 
-    /// The delays stay below those at which a leader steps down.
+    /// The delays stay below those at which a leader steps down: a flush of 200 ms can span three heartbeats, and
+    /// then counts as 300 ms.
     fn slow_down(&mut self, fault: Fault, nodes: &[MachineId]) {
         for node in nodes {
-            let delay = Duration::from_millis(self.random.random_range(120..=200));
+            let delay = Duration::from_millis(self.random.random_range(120..=190));
+            self.cluster
+                .trace
+                .line(self.cluster.now, format_args!("{fault:?} of node {node} is slow: {delay:?}"));
             match fault {
                 Fault::Disk => self.cluster.machines[node].drive.set_flush_time(delay),
                 // The delays of two slow machines add up.
