@@ -48,6 +48,7 @@ pub struct Search {
 
 /// The log of a partition in the store.
 pub struct ArchivedLog {
+    cluster: String,
     sources: Vec<Source>,
     at_ms: Option<i64>,
     bounds: Bounds,
@@ -198,7 +199,8 @@ impl Search {
                 layout.0.iter().filter_map(|(_, copy)| *copy).filter(|copy| Some(copy.ms) == ms).max()
             }
         };
-        ArchivedLog { sources, at_ms: self.at_ms, bounds, copy, coverage: layout.coverage(copy) }
+        let cluster = self.cluster.clone();
+        ArchivedLog { cluster, sources, at_ms: self.at_ms, bounds, copy, coverage: layout.coverage(copy) }
     }
 }
 
@@ -298,7 +300,8 @@ impl ArchivedLog {
         Ok(last)
     }
 
-    /// The log start in an archive of the first format, which has it only in each run, as of the time when the run was written.
+    /// The log start as of the time when the last run was written. This serves while the history has no start yet, and for an
+    /// archive of the first format, which has no history.
     async fn start_by_runs(&self, store: &Store, last: usize) -> Result<i64, StoreError> {
         let was_written = |number: &usize| {
             self.sources
@@ -314,7 +317,11 @@ impl ArchivedLog {
             .chain([last]);
         let first = self.coverage.bounds().map_or(0, |all| all.start);
         let source = used.filter(was_written).last().or(self.coverage.0.first().map(|(number, _)| *number));
-        Ok(self.run(store, source.unwrap_or(last)).await?.1.log_start.max(first))
+        let start = self.run(store, source.unwrap_or(last)).await?.1.log_start;
+        // The first format wrote to this folder before it deleted a segment. Otherwise, earlier records are late or lost.
+        let have_expired =
+            start < first && !store.list(&names::starts_folder(&self.cluster)).await?.is_empty();
+        Ok(if have_expired { first } else { start })
     }
 
     /// How many of these offsets have no record in the archive.
@@ -368,5 +375,35 @@ impl ArchivedRange {
             (is_wanted && is_sound()).then_some((*header, batch))
         });
         sound.collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ObjectBuilder;
+    use chronik_config::ObjectStoreConfig;
+
+    #[tokio::test]
+    async fn records_before_the_first_object_are_missing_unless_the_first_format_let_them_expire() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(&ObjectStoreConfig::directory(dir.path())).unwrap();
+        let (topic, partition, term, first, end, log_start) = (Uuid::nil(), 0, 1, 10, 15, 2);
+        let moments = vec![Moment(1, end)];
+        let run = Run { topic, partition, term, first, end, log_start, moments, at: 0, bytes: 0, crc: 0 };
+        let mut segment = ObjectBuilder::default();
+        segment.push(run, vec![Bytes::from_static(b"records")]);
+        store
+            .write(&names::segment("c", topic, partition, term, first, end), segment.finish().0)
+            .await
+            .unwrap();
+
+        let search = Search::begin(store.clone(), "c", &[topic].into(), None).await.unwrap();
+        let log = search.log(topic, partition, Copies::Best).await.unwrap();
+        assert_eq!(log.extent(&store).await, Ok(Some(Extent { start: log_start, end, missing: 8 })));
+
+        let note = Bytes::from(format!(r#"{{"{topic}":{{"{partition}":{first}}}}}"#));
+        store.write(&format!("{}/1-1", names::starts_folder("c")), vec![note]).await.unwrap();
+        assert_eq!(log.extent(&store).await, Ok(Some(Extent { start: first, end, missing: 0 })));
     }
 }

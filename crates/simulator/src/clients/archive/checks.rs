@@ -114,23 +114,8 @@ impl Workload {
                 let (theirs, own) =
                     (primary.offsets(name, Some(topic.id)).await?, standby.offsets(name, None).await);
                 let following = standby.backup().await.and_then(|backup| backup.following);
-                let requests_deletion = |trouble: &str| {
-                    let gave_up = trouble.contains("were undeleted") && self.standby_was_full.load(Relaxed);
-                    trouble.contains(&format!("{name}-0: "))
-                        && (gave_up || trouble.contains("were compacted"))
-                };
-                if following
-                    .iter()
-                    .flat_map(|following| &following.trouble)
-                    .flat_map(|all| all.split("; "))
-                    .any(requests_deletion)
-                {
-                    standby.trace(format_args!("deletes {name}, as it is told to"));
-                    let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
-                    standby
-                        .call_any(async move |node| node.delete_topic(name.to_owned(), request).await)
-                        .await;
-                    sleep(4 * STEADILY).await;
+                if let Some(following) = &following {
+                    self.delete_stopped_topics(standby, &following.trouble).await;
                 }
                 seen = Some((theirs.clone(), own.clone(), following));
                 let (id, _) = own.filter(|own| own.1 == theirs.1)?;
@@ -147,6 +132,23 @@ impl Workload {
             topic.check(offsets, &found).map_err(|wrong| format!("In {name} of the standby, {wrong}."))?;
         }
         Ok(())
+    }
+
+    /// Deletes the topics that the standby must copy again. While it has any, it reports no lag for the others either.
+    async fn delete_stopped_topics(&self, standby: &mut Session, troubles: &[String]) {
+        for &name in self.topics.keys() {
+            let requests_deletion = |trouble: &str| {
+                let gave_up = trouble.contains("were undeleted") && self.standby_was_full.load(Relaxed);
+                trouble.contains(&format!("{name}-0: "))
+                    && (gave_up && name != TABLE || trouble.contains("were compacted"))
+            };
+            if troubles.iter().flat_map(|all| all.split("; ")).any(requests_deletion) {
+                standby.trace(format_args!("deletes {name}, as its status advises"));
+                let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
+                standby.call_any(async move |node| node.delete_topic(name.to_owned(), request).await).await;
+                sleep(4 * STEADILY).await;
+            }
+        }
     }
 
     /// Promotes the standby of a cluster that was lost after the last checkpoint.
