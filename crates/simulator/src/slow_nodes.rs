@@ -215,8 +215,9 @@ impl Check {
     /// The delays stay below those at which a leader steps down: a flush of 200 ms can span three heartbeats, and
     /// then counts as 300 ms.
     fn slow_down(&mut self, fault: Fault, nodes: &[MachineId]) {
+        let longest = if matches!(fault, Fault::Disk) { 190 } else { 200 };
         for node in nodes {
-            let delay = Duration::from_millis(self.random.random_range(120..=190));
+            let delay = Duration::from_millis(self.random.random_range(120..=longest));
             self.cluster
                 .trace
                 .line(self.cluster.now, format_args!("{fault:?} of node {node} is slow: {delay:?}"));

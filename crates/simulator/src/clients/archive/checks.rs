@@ -115,7 +115,7 @@ impl Workload {
                     (primary.offsets(name, Some(topic.id)).await?, standby.offsets(name, None).await);
                 let following = standby.backup().await.and_then(|backup| backup.following);
                 if let Some(following) = &following {
-                    self.delete_stopped_topics(standby, &following.trouble).await;
+                    self.delete_stopped_topics(standby, name, &following.trouble).await;
                 }
                 seen = Some((theirs.clone(), own.clone(), following));
                 let (id, _) = own.filter(|own| own.1 == theirs.1)?;
@@ -134,9 +134,10 @@ impl Workload {
         Ok(())
     }
 
-    /// Deletes the topics that the standby must copy again. While it has any, it reports no lag for the others either.
-    async fn delete_stopped_topics(&self, standby: &mut Session, troubles: &[String]) {
-        for &name in self.topics.keys() {
+    /// Deletes the topics that the standby must copy again, because its lag is unknown while it has any. Those before
+    /// `first` have been checked, and must stay.
+    async fn delete_stopped_topics(&self, standby: &mut Session, first: &str, troubles: &[String]) {
+        for &name in self.topics.keys().filter(|name| **name >= first) {
             let requests_deletion = |trouble: &str| {
                 let gave_up = trouble.contains("were undeleted") && self.standby_was_full.load(Relaxed);
                 trouble.contains(&format!("{name}-0: "))
