@@ -1,0 +1,88 @@
+//! Advances a rebalance operation.
+//!
+//! A plan runs to completion before the next one is made, because a
+//! half-finished exchange of replicas could look like a reason to undo it. If the metadata rejects part of
+//! the plan because a partition was reassigned in the meantime, the rest is dropped: the newer request wins.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::{Controller, is_stale_move};
+use crate::ProposalError;
+use crate::leaders::may_lead;
+use crate::view::requests;
+use chronik_metadata::{MetadataImage, MoveRequest, Operation, OperationResult};
+use chronik_planner::{Goal, Plan};
+
+/// How many plans a rebalance may have. Each one begins where the last one ended, and nearly always one is enough.
+const MAX_PLANS: u32 = 5;
+/// How long a rebalance with nothing left to move waits for the preferred leaders to lead.
+const PREFERRED_LEADER_TIMEOUT: Duration = Duration::from_secs(15);
+
+impl Controller {
+    pub(super) async fn rebalance(
+        &mut self,
+        image: &MetadataImage,
+        operation: &Operation,
+        goal: Goal,
+    ) -> Result<(), ProposalError> {
+        // A partition that an operator has moved since the plan was made stays where the operator wants it.
+        self.pending_moves.retain(|m| image.partition(m.group).is_some_and(|(_, _, p)| !p.pinned));
+        if !self.pending_moves.is_empty() {
+            let room = self.move_slots(image).others;
+            let next: Vec<MoveRequest> =
+                self.pending_moves.drain(..room.min(self.pending_moves.len())).collect();
+            let started = self.start_for(operation, next, room).await;
+            if let Err(e) = &started {
+                // The cluster has changed: what is left is replanned.
+                self.pending_moves.clear();
+                self.plans = self.plans.saturating_sub(u32::from(is_stale_move(e)));
+            }
+            return started;
+        }
+        if image.moves().next().is_some() {
+            return Ok(());
+        }
+        let plan = self.plan(image, goal, Some(&operation.kind)).await;
+        if !plan.moves.is_empty() && self.plans < MAX_PLANS {
+            (self.plans, self.settled) = (self.plans + 1, None);
+            self.pending_moves = requests(image, plan.moves);
+            return Ok(());
+        }
+        let since = *self.settled.get_or_insert_with(Instant::now);
+        if self.non_preferred_leaders(image) > 0 && since.elapsed() < PREFERRED_LEADER_TIMEOUT {
+            return Ok(());
+        }
+        self.finish(operation, outcome(&plan)).await
+    }
+
+    /// Counts the partitions that are not led by their preferred leader although it could lead.
+    fn non_preferred_leaders(&self, image: &MetadataImage) -> usize {
+        let partitions = image.topics().flat_map(|t| &t.partitions);
+        let is_non_preferred = |p: &&chronik_metadata::Partition| {
+            let preferred = p.replicas.first().map(|r| r.broker);
+            self.liveness.leadership(p.group).is_some_and(|l| {
+                preferred.is_some_and(|p| {
+                    let can_lead = self.liveness.is_alive(p) && may_lead(image, &self.liveness, p);
+                    p != l.leader && l.isr.contains(&p) && can_lead
+                })
+            })
+        };
+        partitions.filter(is_non_preferred).count()
+    }
+}
+
+/// Returns the result of a rebalance that has nothing left to move.
+fn outcome(plan: &Plan) -> OperationResult {
+    match plan.blockers.first() {
+        None => OperationResult::Done,
+        Some(blocker) => OperationResult::Failed {
+            reason: format!(
+                "{} partitions could not be moved; first reason: {}",
+                plan.blockers.len(),
+                blocker.reason
+            ),
+        },
+    }
+}
