@@ -1,5 +1,7 @@
 """Leaders are spread by load: busy partitions that one node leads are shared out, on demand and by themselves."""
 
+import re
+
 import checker
 import cluster as clusters
 import pytest
@@ -60,12 +62,23 @@ def dry_run(cluster):
     return cluster.request("/admin/rebalance", {"leaders_only": True, "dry_run": True})
 
 
+def wait_until_clearly_busy(cluster):
+    """At the limit of 1 MiB/s, a short pause of the producer would leave nothing to balance."""
+
+    def is_busy():
+        led = re.search(r"node 1 leads ([\d.]+) MiB/s now", dry_run(cluster)["message"])
+        return led and float(led[1]) >= 1.2
+
+    until(is_busy, lambda: f"node 1 leads 1.2 MiB/s: {dry_run(cluster)}", LOAD_KNOWN_SECONDS)
+
+
 def test_a_rebalance_spreads_leaders_by_load_and_its_plan_says_so_before(topic):
     running, hot, idle = lopsided(topic, leader_load_check_interval_ms=0)
     with running as cluster:
         create(cluster, hot, idle)
         with checker.Load(cluster, hot, HOT, RECORDS_PER_SECOND, RECORD_BYTES) as load:
             load.wait_for_every_partition()
+            wait_until_clearly_busy(cluster)
             # While a node is not heard for a moment, less can be exchanged.
             exchanges = lambda: next((plan for plan in [planned(cluster)] if len(plan) == 4), None)
             awaited = lambda: f"the load is known, and two exchanges are enough: {planned(cluster)}"
@@ -80,6 +93,23 @@ def test_a_rebalance_spreads_leaders_by_load_and_its_plan_says_so_before(topic):
             until(lambda: is_spread(cluster, hot, idle), lambda: seen(cluster, hot, idle), 60)
             load.wait_for_every_partition()
             assert planned(cluster) == [], "what is even is left alone"
+        checker.verify(load)
+
+
+def test_a_rebalance_waits_for_a_node_that_pauses(topic):
+    running, hot, idle = lopsided(topic, leader_load_check_interval_ms=0)
+    with running as cluster:
+        create(cluster, hot, idle)
+        with checker.Load(cluster, hot, HOT, RECORDS_PER_SECOND, RECORD_BYTES) as load:
+            wait_until_clearly_busy(cluster)
+            paused = cluster.any_node(cluster.node(1), cluster.metadata_leader())
+            paused.pause()
+            operation = cluster.start_operation("/admin/rebalance", leaders_only=True)
+            is_waiting = lambda: any("the rebalance waits" in node.log.read_text() for node in cluster.nodes)
+            until(lambda: is_waiting() or cluster.running_operation() is None, "the rebalance waits or ends", 60)
+            paused.resume()
+            cluster.wait_operation(operation)
+            until(lambda: is_spread(cluster, hot, idle), lambda: seen(cluster, hot, idle), 60)
         checker.verify(load)
 
 

@@ -91,6 +91,8 @@ pub struct Controller {
     operation: Option<u64>,
     /// Since when the running operation has had nothing left to move.
     settled: Option<Instant>,
+    /// When the running rebalance first waited for a node's report.
+    reports_awaited_since: Option<Instant>,
     /// The moves of the current rebalance plan that have not started yet, and the number of plans so far.
     pending_moves: Vec<MoveRequest>,
     plans: u32,
@@ -131,6 +133,7 @@ impl Controller {
             leader_racks_applied: None,
             operation: None,
             settled: None,
+            reports_awaited_since: None,
             pending_moves: Vec::new(),
             plans: 0,
             joined_brokers: JoinedBrokers::default(),
@@ -150,7 +153,7 @@ impl Controller {
             self.observe_presences();
             if !self.leads() {
                 self.auto_repair.forget();
-                (self.reports, self.sound) = (None, None);
+                self.sound = None;
                 self.forget_operation();
                 self.balance_schedule.forget();
                 self.level_upgrade.forget();
@@ -300,7 +303,9 @@ impl Controller {
     }
 
     fn forget_operation(&mut self) {
-        (self.settled, self.plans) = (None, 0);
+        // The next operation must not plan from loads that are older than its dry run.
+        self.reports = None;
+        (self.settled, self.reports_awaited_since, self.plans) = (None, None, 0);
         self.pending_moves.clear();
     }
 

@@ -82,11 +82,15 @@ impl DownBrokers {
         }
     }
 
+    /// Returns how long the broker has been down; zero if it is up.
+    pub(super) fn down_for(&self, broker: BrokerId, now: Instant) -> Duration {
+        self.0.get(&broker).map_or(Duration::ZERO, |since| now - *since)
+    }
+
     /// Returns the moves to cancel: those that have waited long enough for a node that is down, and those whose
     /// target has lost every replica. At most [`MAX_CANCELLED`].
     pub(super) fn moves_to_cancel(&self, image: &MetadataImage, now: Instant) -> Vec<GroupId> {
-        let stays_away =
-            |r: &Replica| self.0.get(&r.broker).is_some_and(|since| now - *since >= STALL_TIMEOUT);
+        let stays_away = |r: &Replica| self.down_for(r.broker, now) >= STALL_TIMEOUT;
         let is_stalled = |group: &GroupId| {
             image.partition(*group).is_some_and(|(_, _, p)| {
                 let all_lost = || p.target().iter().all(|r| image.is_lost(r));

@@ -7,18 +7,21 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
+use tracing::info;
 
 use super::{Controller, is_stale_move};
 use crate::ProposalError;
 use crate::leaders::may_lead;
 use crate::view::requests;
-use chronik_metadata::{MetadataImage, MoveRequest, Operation, OperationResult};
+use chronik_metadata::{BrokerId, MetadataImage, MoveRequest, Operation, OperationResult};
 use chronik_planner::{Goal, Plan};
 
 /// How many plans a rebalance may have. Each one begins where the last one ended, and nearly always one is enough.
 const MAX_PLANS: u32 = 5;
 /// How long a rebalance with nothing left to move waits for the preferred leaders to lead.
 const PREFERRED_LEADER_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long a rebalance waits for the reports of nodes that do not respond.
+const MISSING_REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Controller {
     pub(super) async fn rebalance(
@@ -41,7 +44,7 @@ impl Controller {
             }
             return started;
         }
-        if image.moves().next().is_some() {
+        if image.moves().next().is_some() || self.awaits_reports(image).await {
             return Ok(());
         }
         let plan = self.plan(image, goal, Some(&operation.kind)).await;
@@ -55,6 +58,30 @@ impl Controller {
             return Ok(());
         }
         self.finish(operation, outcome(&plan)).await
+    }
+
+    /// Whether planning waits for a node that has only just stopped responding. A plan without its report leaves out
+    /// that node, or all loads, so the rebalance would end with the cluster unbalanced.
+    async fn awaits_reports(&mut self, image: &MetadataImage) -> bool {
+        if self.reports_awaited_since.is_some_and(|since| since.elapsed() >= MISSING_REPORT_TIMEOUT) {
+            return false;
+        }
+        self.refresh_reports(image).await;
+        let missing = self.reports.as_ref().map(|(_, reports)| reports.missing()).unwrap_or_default();
+        let now = Instant::now();
+        let is_awaited = |id: &&BrokerId| {
+            (missing.contains(id) || !self.liveness.is_alive(**id))
+                && self.down_brokers.down_for(**id, now) < MISSING_REPORT_TIMEOUT
+        };
+        let Some(node) = image.brokers().keys().find(is_awaited) else { return false };
+        if self.reports_awaited_since.is_none() {
+            info!("the rebalance waits for the report of node {node}");
+            self.reports_awaited_since = Some(now);
+        }
+        if missing.iter().any(|id| self.liveness.is_reachable(*id)) {
+            self.reports = None;
+        }
+        true
     }
 
     /// Counts the partitions that are not led by their preferred leader although it could lead.
