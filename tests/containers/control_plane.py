@@ -127,7 +127,9 @@ class ControlPlane:
     def helm(self, *arguments: object) -> str:
         """The output of a Helm command that must succeed, without warnings from the API server."""
         done = self.try_helm(*arguments)
-        assert done.returncode == 0 and "Warning" not in done.stderr, f"helm {arguments}\n{done.stdout}{done.stderr}"
+        # Helm's own client logs this line when a watch ends.
+        warnings = [line for line in done.stderr.splitlines() if "Warning" in line and "watch ended with error" not in line]
+        assert done.returncode == 0 and not warnings, f"helm {arguments}\n{done.stdout}{done.stderr}"
         return done.stdout
 
     def install(self, chart: object = CHART, **values: object) -> str:
