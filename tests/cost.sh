@@ -10,7 +10,9 @@ cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-RUSTC_WORKSPACE_WRAPPER=$PWD/tests/rustc-wrapper.sh cargo build --profile checked --workspace --locked --bins --test cost \
+# The bounds apply to the release build; the profile "checked" leaves parts of the server unoptimised. Selecting the packages of
+# all programs lets this build share its libraries with theirs.
+cargo build --release --locked --package=chronik-{broker,checker,ctl,simulator} --test cost \
     --message-format json-render-diagnostics >"$work/built"
 program=$(grep -o '"executable":"[^"]*/cost-[^"]*' "$work/built" | cut -d'"' -f4)
 
@@ -30,5 +32,7 @@ mkdir "$COST_WORST"
 export -f count
 export work program
 printf '%s\n' 1 2 | xargs -P 2 -I {} bash -c 'COST_HALF={} count "$work/counts{}"'
+# The build above has left a server with the features of tests.
+cargo build --release --locked --bin chronik-server --bin chronikctl --bin chronik-check --bin chronik-simulator
 CHRONIK_SERVER=${CHRONIK_SERVER:-$(dirname "$program")/../chronik-server} \
     tests/.venv/bin/pytest -c tests/pytest.ini -s tests/cluster/test_cost.py
