@@ -113,6 +113,15 @@ def test_a_rebalance_waits_for_a_node_that_pauses(topic):
         checker.verify(load)
 
 
+def test_a_rebalance_stops_waiting_for_a_node_that_stays_down(topic):
+    running, hot, idle = lopsided(topic, leader_load_check_interval_ms=0)
+    with running as cluster:
+        create(cluster, hot, idle)
+        cluster.any_node(cluster.node(1), cluster.metadata_leader()).kill()
+        cluster.wait_operation(cluster.start_operation("/admin/rebalance", leaders_only=True))
+        assert any("the rebalance waits" in node.log.read_text() for node in cluster.nodes)
+
+
 def test_leaders_are_spread_by_load_without_being_asked(topic):
     running, hot, idle = lopsided(topic, leader_load_check_interval_ms=1000)
     with running as cluster:

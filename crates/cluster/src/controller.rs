@@ -91,7 +91,7 @@ pub struct Controller {
     operation: Option<u64>,
     /// Since when the running operation has had nothing left to move.
     settled: Option<Instant>,
-    /// When the running rebalance first waited for a node's report.
+    /// Since when the running rebalance has waited for a node's report.
     reports_awaited_since: Option<Instant>,
     /// The moves of the current rebalance plan that have not started yet, and the number of plans so far.
     pending_moves: Vec<MoveRequest>,

@@ -49,7 +49,7 @@ impl Controller {
         }
         let plan = self.plan(image, goal, Some(&operation.kind)).await;
         if !plan.moves.is_empty() && self.plans < MAX_PLANS {
-            (self.plans, self.settled) = (self.plans + 1, None);
+            (self.plans, self.settled, self.reports_awaited_since) = (self.plans + 1, None, None);
             self.pending_moves = requests(image, plan.moves);
             return Ok(());
         }
@@ -57,15 +57,13 @@ impl Controller {
         if self.non_preferred_leaders(image) > 0 && since.elapsed() < PREFERRED_LEADER_TIMEOUT {
             return Ok(());
         }
-        self.finish(operation, outcome(&plan)).await
+        let silent = self.reports.as_ref().and_then(|(_, reports)| reports.silent.first().copied());
+        self.finish(operation, outcome(&plan, silent)).await
     }
 
     /// Whether planning waits for a node that has only just stopped responding. A plan without its report leaves out
     /// that node, or all loads, so the rebalance would end with the cluster unbalanced.
     async fn awaits_reports(&mut self, image: &MetadataImage) -> bool {
-        if self.reports_awaited_since.is_some_and(|since| since.elapsed() >= MISSING_REPORT_TIMEOUT) {
-            return false;
-        }
         self.refresh_reports(image).await;
         let missing = self.reports.as_ref().map(|(_, reports)| reports.missing()).unwrap_or_default();
         let now = Instant::now();
@@ -73,10 +71,16 @@ impl Controller {
             (missing.contains(id) || !self.liveness.is_alive(**id))
                 && self.down_brokers.down_for(**id, now) < MISSING_REPORT_TIMEOUT
         };
-        let Some(node) = image.brokers().keys().find(is_awaited) else { return false };
-        if self.reports_awaited_since.is_none() {
+        let Some(node) = image.brokers().keys().find(is_awaited) else {
+            self.reports_awaited_since = None;
+            return false;
+        };
+        let since = *self.reports_awaited_since.get_or_insert_with(|| {
             info!("the rebalance waits for the report of node {node}");
-            self.reports_awaited_since = Some(now);
+            now
+        });
+        if now - since >= MISSING_REPORT_TIMEOUT {
+            return false;
         }
         if missing.iter().any(|id| self.liveness.is_reachable(*id)) {
             self.reports = None;
@@ -100,16 +104,29 @@ impl Controller {
     }
 }
 
-/// Returns the result of a rebalance that has nothing left to move.
-fn outcome(plan: &Plan) -> OperationResult {
-    match plan.blockers.first() {
-        None => OperationResult::Done,
-        Some(blocker) => OperationResult::Failed {
-            reason: format!(
-                "{} partitions could not be moved; first reason: {}",
-                plan.blockers.len(),
-                blocker.reason
-            ),
-        },
+/// Returns the result of a rebalance that has nothing left to move. `silent` is a running node that sent no report;
+/// the plan then knows no loads.
+fn outcome(plan: &Plan, silent: Option<BrokerId>) -> OperationResult {
+    let reason = match (plan.blockers.first(), silent) {
+        (None, None) => return OperationResult::Done,
+        (Some(blocker), _) => {
+            format!("{} partitions could not be moved; first reason: {}", plan.blockers.len(), blocker.reason)
+        }
+        (None, Some(node)) => format!(
+            "node {node} did not report its load, so leaders are balanced by count only; rebalance again when it responds"
+        ),
+    };
+    OperationResult::Failed { reason }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rebalance_is_not_done_while_the_loads_are_unknown() {
+        assert_eq!(outcome(&Plan::default(), None), OperationResult::Done);
+        let result = outcome(&Plan::default(), Some(3));
+        assert!(matches!(result, OperationResult::Failed { reason } if reason.starts_with("node 3 ")));
     }
 }
