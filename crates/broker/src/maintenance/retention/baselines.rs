@@ -6,20 +6,21 @@
 //! Must never: guess the baseline of records that were written before this node started.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use uuid::Uuid;
 
 use crate::context::Context;
 use crate::expiry::ExpiryRule;
 use chronik_log::Retention;
-use chronik_metadata::EXPIRY_LEVEL;
+use chronik_metadata::{EXPIRY_LEVEL, MetadataImage, TopicDefaults};
 use chronik_raft::GroupId;
 
 /// What this node has seen of the retention settings.
 #[derive(Default)]
 pub(in crate::maintenance) struct Baselines {
-    /// The generation of the metadata that was seen last.
-    generation: Option<u64>,
+    /// The metadata and the defaults that were seen last.
+    seen: Option<(Arc<MetadataImage>, TopicDefaults)>,
     /// Whether the cluster was below feature level 14 then.
     is_before_upgrade: bool,
     /// The retention and the number of partitions of each topic.
@@ -38,20 +39,22 @@ impl Baselines {
         baselines
     }
 
-    /// Catches up with the metadata.
+    /// Catches up with the metadata. It runs after every change, so it visits only the affected topics.
     pub(super) fn observe(&mut self, context: &Context) {
-        let generation = context.metadata.generation();
-        let seen = self.generation.replace(generation);
-        if seen == Some(generation) {
-            return;
-        }
         let (image, defaults) = (context.metadata.image(), context.topic_defaults());
+        let seen = self.seen.replace((image.clone(), defaults.clone()));
+        let with_same_defaults = seen.as_ref().filter(|(_, earlier)| *earlier == defaults);
+        let affected: Vec<_> =
+            match with_same_defaults.and_then(|(earlier, _)| image.topics_changed_since(earlier)) {
+                Some(changed) => changed.iter().filter_map(|id| image.topic_by_id(id)).collect(),
+                None => image.topics().collect(),
+            };
         let is_before_upgrade = image.level() < EXPIRY_LEVEL;
         if std::mem::replace(&mut self.is_before_upgrade, is_before_upgrade) && !is_before_upgrade {
             // Slow topics have kept records beyond their retention until now.
             self.unstored.clear();
         }
-        for topic in image.topics() {
+        for topic in affected {
             let retention = ExpiryRule::of(topic, &defaults).retention;
             let before = self.topics.insert(topic.id, (retention, topic.partitions.len()));
             let (earlier, count) = before.unwrap_or((retention, 0));
