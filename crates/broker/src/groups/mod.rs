@@ -118,17 +118,17 @@ impl ConsumerGroups {
         request: DeleteGroupsRequest,
     ) -> DeleteGroupsResponse {
         let mut response = DeleteGroupsResponse::default();
-        for id in request.groups_names {
+        let absent = self.coordinator.are_absent(&request.groups_names).await;
+        for (id, is_absent) in request.groups_names.into_iter().zip(absent) {
             let mut note = self.audit.note(by, "group.delete", format!("group {}", id.as_str()), false);
-            // An unknown group takes one confirmed call to its shard, instead of the two below.
-            let report = self.coordinator.report_one(&id).await;
-            if matches!(report, Ok(None)) {
+            if is_absent {
                 let error = ResponseError::GroupIdNotFound;
                 self.audit.end(note, Some(error));
                 let result = DeletableGroupResult::default().with_group_id(id);
                 response.results.push(result.with_error_code(error.code()));
                 continue;
             }
+            let report = self.coordinator.report_one(&id).await;
             let is_share_group = matches!(report, Ok(Some(report)) if report.is_share_group);
             if !is_share_group {
                 let before = self.before_deletion(&id, None).await;

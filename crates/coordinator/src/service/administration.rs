@@ -92,6 +92,17 @@ impl<S: OffsetStore> Coordinator<S> {
         DeleteGroupsResponse::default().with_results(results)
     }
 
+    /// Returns for each group whether it certainly does not exist. Confirms the leadership once per partition.
+    pub async fn are_absent(&self, ids: &[GroupId]) -> Vec<bool> {
+        let confirmed = self.confirm_partitions(self.partitions_of(ids)).await;
+        let mut absent = Vec::with_capacity(ids.len());
+        for id in ids {
+            let is_absent = self.read_group(&confirmed, id, |shard, id| Ok(shard.group(id).is_none())).await;
+            absent.push(is_absent == Ok(true));
+        }
+        absent
+    }
+
     /// Deletes one group: responds when the tombstones are stored.
     ///
     /// # Errors

@@ -77,6 +77,19 @@ async fn heartbeats_and_commits_are_not_confirmed_and_reads_once_per_partition()
 }
 
 #[tokio::test]
+async fn absent_groups_are_confirmed_once_per_partition() {
+    let (node, c) = single_node();
+    one_member(&c).await;
+    node.confirmations.store(0, Ordering::SeqCst);
+    let ids: Vec<_> = (0..100).map(|n| group(&n.to_string())).collect();
+    assert_eq!(c.are_absent(&ids).await, [true; 100]);
+    assert_eq!(node.confirmations.load(Ordering::SeqCst), u64::from(PARTITIONS));
+    assert_eq!(c.are_absent(&[group("g")]).await, [false]);
+    node.is_deposed.store(true, Ordering::SeqCst);
+    assert_eq!(c.are_absent(&ids).await, [false; 100]);
+}
+
+#[tokio::test]
 async fn it_does_not_deny_that_a_transactional_id_exists() {
     struct Unused;
 
