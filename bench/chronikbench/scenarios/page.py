@@ -28,6 +28,8 @@ PACED = Load(100, keyed=True, rate=5000)
 WARMING_SECONDS = 6
 CACHED_READS, TAIL_CONSUMERS = 4, 10
 DISPLACING_BYTES = 1_000_000_000
+# A record leaves Chronik's cache with the first write after this time, if nothing has displaced it.
+CACHE_EXPIRY_SECONDS = 60
 CONNECTING_SECONDS = 0.5
 RETENTION_CHECK_MS = 5000
 
@@ -147,7 +149,7 @@ def tail(run):
 
 
 def read(run):
-    """The older topic is read after other records have displaced it from a broker's own cache."""
+    """The older topic is read after it has left a broker's own cache."""
     size, figures = run.settings.read_bytes, {}
     with run.cluster(warm=warm_up) as cluster:
 
@@ -166,6 +168,7 @@ def read(run):
 
         older = write("older", Load(10), size)
         write("between", Load(10, batch_bytes=LARGE_BATCH), DISPLACING_BYTES)
+        time.sleep(CACHE_EXPIRY_SECONDS)
         spent = measure(TOPIC, write(TOPIC, Load(10), size), CACHED_READS, RECENT, RECENT_CPU)
         figures[costs.GENERATOR.name] = spent.generator_seconds / (CACHED_READS * size / costs.GB)
         cluster.forget_cached_files()
