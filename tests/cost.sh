@@ -3,7 +3,7 @@
 # node with 1 GiB of memory, and measures how CPU time grows with topics and groups. Needs tests/install.sh --all and a quiet machine.
 #
 #   tests/cost.sh               everything
-#   tests/cost.sh --count TEXT  only counts the requests whose description contains TEXT
+#   tests/cost.sh --count TEXT  only counts the requests whose description contains TEXT; | separates alternatives
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -32,7 +32,5 @@ mkdir "$COST_WORST"
 export -f count
 export work program
 printf '%s\n' 1 2 | xargs -P 2 -I {} bash -c 'COST_HALF={} count "$work/counts{}"'
-# The build above has left a server with the features of tests.
-cargo build --release --locked --bin chronik-server --bin chronikctl --bin chronik-check --bin chronik-simulator
 CHRONIK_SERVER=${CHRONIK_SERVER:-$(dirname "$program")/../chronik-server} \
     tests/.venv/bin/pytest -c tests/pytest.ini -s tests/cluster/test_cost.py

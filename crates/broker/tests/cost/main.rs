@@ -3,8 +3,8 @@
 //!
 //! The test counts allocated bytes. Under `tests/cost.sh` it also counts instructions, which finds quadratic loops that
 //! allocate nothing. `COST_SEED` chooses other random combinations, `COST_ONLY` the requests whose description contains
-//! that text, `COST_HALF` (1 or 2) half of the work, and `COST_WORST` a directory for the most costly Kafka requests in
-//! their largest size.
+//! that text (`|` separates alternatives), `COST_HALF` (1 or 2) half of the work, and `COST_WORST` a directory for the most
+//! costly Kafka requests in their largest size.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking, in its helpers too")]
 
@@ -86,7 +86,7 @@ impl Usage {
 }
 
 fn is_chosen(what: &str) -> bool {
-    var("COST_ONLY").map_or(true, |only| what.contains(&only))
+    var("COST_ONLY").map_or(true, |only| only.split('|').any(|text| what.contains(text)))
 }
 
 /// Whether this process does that half of the work. The halves take about the same time.
