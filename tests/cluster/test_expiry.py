@@ -91,6 +91,17 @@ def test_an_upgrade_keeps_records_without_a_timestamp_and_sets_overdue_ones_asid
         wait_bounds(one, topic, (0, 4))
 
 
+def test_what_a_shorter_default_retention_deletes_can_be_undeleted(topic):
+    with clusters.Cluster(1, settings=QUICK) as one:
+        checker.create(one, topic, 1, 1)
+        linking.ctl(one, "config", "set", f"log.retention.ms={30 * DAY_MS}", "--yes")
+        write(one, topic, b"value", 20 * DAY_MS)
+        linking.ctl(one, "config", "set", f"log.retention.ms={10 * DAY_MS}", "--yes")
+        wait_bounds(one, topic, (1, 1))
+        undelete(one, topic)
+        wait_bounds(one, topic, (0, 1))
+
+
 def test_a_new_leader_continues_the_period_for_undeletion(topic):
     with clusters.Cluster(3, settings=QUICK) as three:
         checker.create(three, topic, config={"retention.ms": -1})
