@@ -16,7 +16,7 @@ use futures::{
 use kafka_protocol::messages::ApiKey;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
-    task::coop::consume_budget,
+    sync::Mutex,
     time::{Instant, sleep_until},
 };
 
@@ -116,6 +116,8 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
     limits: &Limits,
     traffic: &Arc<Traffic>,
 ) -> Result<Reauthentication<R>, Closed> {
+    // Locked while another thread checks the request that is being read.
+    let checking = Mutex::new(());
     // The read in progress. It is never restarted: it may hold budget, be next in the queue for more, or be
     // about to time out, and writing responses must not interrupt that.
     let mut receiving = pin!(Fuse::terminated());
@@ -163,7 +165,7 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
             && outbox.bytes() < GATHER
             && let Some(reader) = reader.take()
         {
-            receiving.set(receive(reader, Arc::clone(&session.account)).fuse());
+            receiving.set(receive(reader, &session.account, &checking).fuse());
         }
         let closed = tokio::select! {
             biased;
@@ -218,8 +220,9 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
                 }
             }
             // No other branch is ready: the running requests keep those from being read that arrived before
-            // the client hung up. So the running requests are dropped.
-            () = consume_budget(),
+            // the client hung up. So the running requests are dropped. The lock is not ready either if the
+            // task has merely used up its cooperative budget.
+            _ = checking.lock(),
                 if hung_up && reading && starting.is_none() && outbox.is_empty() && !running.is_empty() =>
             {
                 running.clear();
@@ -292,13 +295,19 @@ fn gather(
 /// connection.
 async fn receive<R: AsyncRead + Unpin>(
     mut reader: FrameReader<R>,
-    account: Arc<Account>,
+    account: &Account,
+    checking: &Mutex<()>,
 ) -> Result<Option<(Received, FrameReader<R>)>, Closed> {
     let Some(frame) = reader.next().await? else {
         return Ok(None);
     };
     let bytes = frame.bytes.len();
-    let incoming = Incoming::parse(frame.bytes)?;
+    let incoming = if let Some(incoming) = Incoming::parse_if_quick(frame.bytes.clone())? {
+        incoming
+    } else {
+        let _checking = checking.lock().await;
+        offload::parse(frame.bytes, account).await?
+    };
     let held = account.hold(frame.reservation, incoming.weight()).await;
     Ok(Some((Received { incoming, bytes, held }, reader)))
 }

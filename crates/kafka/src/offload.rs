@@ -1,4 +1,4 @@
-//! Runs request handlers on threads that serve no connections.
+//! Checks and handles large requests on threads that serve no connections.
 //!
 //! A handler may need a fraction of a second between two awaits if its request has hundreds of thousands of
 //! elements, or its response is large. On a serving thread, that would delay every other client.
@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use bytes::Bytes;
 use chronik_util::blocking;
 use futures::FutureExt;
 use tokio::sync::{Notify, oneshot};
@@ -16,7 +17,7 @@ use tokio::sync::{Notify, oneshot};
 use super::{
     api::{self, Pending},
     backend::Backend,
-    budget::{Held, Share},
+    budget::{Account, Held, Share},
     clients::RecordedTopics,
     request::Incoming,
     response::Response,
@@ -66,6 +67,16 @@ impl Offloaded {
     pub(crate) async fn woken(&mut self) {
         self.woken.0.notified().await;
     }
+}
+
+/// Like [`Incoming::parse`], for a frame that is not [quick](Incoming::parse_if_quick) to check.
+pub(crate) async fn parse(frame: Bytes, account: &Account) -> Result<Incoming, Malformed> {
+    let thread = account.large_request_thread().await;
+    let parse = move || {
+        let _thread = thread;
+        Incoming::parse(frame)
+    };
+    blocking::run(parse).await.unwrap_or(Err(Malformed::NotChecked))
 }
 
 /// Resolves when a request has taken its place in the order of the connection's requests.

@@ -13,6 +13,9 @@ use super::{
     versions::{Served, served},
 };
 
+/// The most bytes of a request, apart from record batches, that a serving thread checks.
+const QUICK_CHECK_BYTES: usize = 512 * 1024;
+
 /// What encoding a response needs to know about the request.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Envelope {
@@ -90,6 +93,18 @@ impl Incoming {
     /// # Errors
     /// For anything but a well-formed request of an API and version that are served.
     pub(crate) fn parse(frame: Bytes) -> Result<Self, Malformed> {
+        Self::parse_within(frame, usize::MAX)
+    }
+
+    /// Like [`parse`](Self::parse), but returns `None` if that may take more than a few milliseconds.
+    pub(crate) fn parse_if_quick(frame: Bytes) -> Result<Option<Self>, Malformed> {
+        match Self::parse_within(frame, QUICK_CHECK_BYTES) {
+            Err(Malformed::NotChecked) => Ok(None),
+            parsed => parsed.map(Some),
+        }
+    }
+
+    fn parse_within(frame: Bytes, limit: usize) -> Result<Self, Malformed> {
         let mut reader = Reader::new(&frame);
         let api_key = reader.i16("request_api_key")?;
         let version = reader.i16("request_api_version")?;
@@ -104,11 +119,16 @@ impl Incoming {
             return Err(Malformed::NotServed(Unsupported::new(api_key, version, &client_id)));
         };
         let client_id = client_id?;
-        let unknown_tags =
-            if served.schema.is_flexible(version) { reader.skip_tagged_fields("header tags")? } else { 0 };
+        let is_flexible = served.schema.is_flexible(version);
+        let has_tags = is_flexible && frame.get(frame.len() - reader.left()) != Some(&0);
+        // Of the long frames, only those that consist mostly of record batches can be within the limit.
+        if frame.len() > limit && (served.api != ApiKey::Produce || has_tags) {
+            return Err(Malformed::NotChecked);
+        }
+        let unknown_tags = if is_flexible { reader.skip_tagged_fields("header tags")? } else { 0 };
         let mut body = frame.clone();
         body.advance(frame.len() - reader.left());
-        let Checked { body, elements } = served.schema.check(version, body)?;
+        let Checked { body, elements } = served.schema.check_within(version, body, limit)?;
         Ok(Self::Request(Request {
             envelope: Envelope { served, version, correlation },
             bytes: frame.len(),

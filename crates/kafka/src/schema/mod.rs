@@ -89,6 +89,9 @@ pub enum Malformed {
     /// The lengths are right, but the decoder rejects the content, such as a null where none is allowed.
     #[error("not a valid request body: {0}")]
     Body(String),
+    /// The check stopped before the end of the request, which may be valid.
+    #[error("the check of the request did not finish")]
+    NotChecked,
 }
 
 /// The most array elements and unknown tagged fields in one request. Each of them takes more memory when
@@ -230,9 +233,25 @@ impl Schema {
     /// # Errors
     /// When the body does not begin with a request of this schema and version.
     pub(crate) fn check(&self, version: i16, body: Bytes) -> Result<Checked, Malformed> {
+        self.check_within(version, body, usize::MAX)
+    }
+
+    /// Like [`check`](Self::check), but returns [`Malformed::NotChecked`] after about `limit` bytes. Record
+    /// batches do not count, because the walk skips them.
+    pub(crate) fn check_within(&self, version: i16, body: Bytes, limit: usize) -> Result<Checked, Malformed> {
         let flexible = self.is_flexible(version);
         let reader = Reader::new(&body);
-        let mut walk = Walk { body: &body, reader, version, flexible, elements: 0, legible: None };
+        let min_left = body.len().saturating_sub(limit);
+        let mut walk = Walk {
+            body: &body,
+            reader,
+            min_left,
+            may_copy: min_left == 0,
+            version,
+            flexible,
+            elements: 0,
+            legible: None,
+        };
         walk.fields(self.fields)?;
         let Walk { reader, elements, legible, .. } = walk;
         let size = body.len() - reader.left();
@@ -246,6 +265,10 @@ impl Schema {
 struct Walk<'a> {
     body: &'a [u8],
     reader: Reader<'a>,
+    /// The walk has passed its limit when fewer bytes are left.
+    min_left: usize,
+    /// Whether the limit allows a copy of the body.
+    may_copy: bool,
     version: i16,
     flexible: bool,
     elements: u32,
@@ -274,7 +297,10 @@ impl<'a> Walk<'a> {
                 None => Ok(()),
             },
             Kind::Bytes => match self.length(name, Reader::i32_length)? {
-                Some(length) => self.reader.skip(name, length),
+                Some(length) => {
+                    self.min_left = self.min_left.saturating_sub(length as usize);
+                    self.reader.skip(name, length)
+                }
                 None => Ok(()),
             },
             Kind::Array(of) => match self.length(name, Reader::i32_length)? {
@@ -303,10 +329,13 @@ impl<'a> Walk<'a> {
             return Err(Malformed::StringTooLong { field: name, length });
         }
         let range = start..self.body.len() - self.reader.left();
-        if self.body.get(range.clone()).is_some_and(|string| str::from_utf8(string).is_err())
-            && let Some(string) = self.legible.get_or_insert_with(|| self.body.into()).get_mut(range)
-        {
-            replace_invalid_utf8(string);
+        if self.body.get(range.clone()).is_some_and(|string| str::from_utf8(string).is_err()) {
+            if !self.may_copy {
+                return Err(Malformed::NotChecked);
+            }
+            if let Some(string) = self.legible.get_or_insert_with(|| self.body.into()).get_mut(range) {
+                replace_invalid_utf8(string);
+            }
         }
         Ok(())
     }
@@ -342,6 +371,7 @@ impl<'a> Walk<'a> {
             if let Some(field) =
                 fields.iter().find(|field| field.tag == Some(tag) && self.version >= field.min)
             {
+                self.check_limit()?;
                 self.value(field.name, field.kind)?;
             } else {
                 self.count_element()?;
@@ -356,7 +386,11 @@ impl<'a> Walk<'a> {
         if self.elements > MAX_ELEMENTS {
             return Err(Malformed::TooManyElements { limit: MAX_ELEMENTS });
         }
-        Ok(())
+        self.check_limit()
+    }
+
+    fn check_limit(&self) -> Result<(), Malformed> {
+        if self.reader.left() < self.min_left { Err(Malformed::NotChecked) } else { Ok(()) }
     }
 }
 

@@ -1,8 +1,9 @@
 //! Requests that are served on other threads, and responses that count against the budget.
 
+use bytes::Bytes;
 use kafka_protocol::{
     error::ResponseError,
-    messages::{BrokerId, FindCoordinatorRequest, ProduceRequest},
+    messages::{BrokerId, FetchRequest, FindCoordinatorRequest, ProduceRequest},
 };
 use tokio::io::AsyncWriteExt;
 
@@ -11,11 +12,11 @@ use super::{
     fake::Fake,
     samples::*,
 };
-use crate::Limits;
+use crate::{Limits, request::Incoming};
 
 /// A request with a batch for partition 0, and so many empty partitions that it is large.
 fn large_produce(payload: &[u8]) -> ProduceRequest {
-    let mut partitions = vec![(2, bytes::Bytes::new()); 20_000];
+    let mut partitions = vec![(2, Bytes::new()); 20_000];
     partitions.push((0, batch(payload)));
     produce_of(9, &partitions)
 }
@@ -44,6 +45,46 @@ async fn large_requests_without_a_response_are_served_although_the_client_hangs_
     connection.send(9, &produce(9).with_acks(0)).await;
     connection.stream.shutdown().await.unwrap();
     until(|| running.node.produced().len() == batches.len() + 1).await;
+}
+
+#[test]
+fn a_serving_thread_checks_a_long_frame_only_if_it_consists_of_record_batches() {
+    let is_quick = |frame: &[u8]| {
+        let frame = Bytes::copy_from_slice(&frame[4..]);
+        Incoming::parse(frame.clone()).unwrap();
+        Incoming::parse_if_quick(frame).unwrap().is_some()
+    };
+    let keys = |count| find_coordinator(4).with_coordinator_keys(vec![s("key"); count]);
+    assert!(is_quick(&frame(1, 4, &keys(1_000))));
+    assert!(!is_quick(&frame(1, 4, &keys(200_000))));
+    assert!(!is_quick(&frame(1, 9, &produce_of(9, &vec![(2, Bytes::new()); 100_000]))));
+
+    let mut request = produce_of(9, &vec![(0, batch(&[0; 4_000])); 1_000]);
+    request.topic_data[0].name = topic_name("name");
+    let batches = frame(1, 9, &request);
+    assert!(is_quick(&batches));
+
+    let mut not_utf8 = batches.to_vec();
+    not_utf8[batches.windows(4).position(|bytes| bytes == b"name").unwrap()] = 0xFF;
+    assert!(!is_quick(&not_utf8));
+
+    // The tags of the header follow the client id, whose length ends at byte 13.
+    let (header, body) = batches.split_at(14 + usize::from(batches[13]));
+    assert!(!is_quick(&[header, &[1, 7, 0], &body[1..]].concat()));
+}
+
+#[tokio::test]
+async fn a_client_that_hangs_up_during_a_long_check_gets_all_responses_in_order() {
+    let running = Running::new().await;
+    let mut connection = running.connect().await;
+    let long = find_coordinator(4).with_coordinator_keys(vec![s(&"k".repeat(30_000)); 20]);
+    let waiting = fetch(4).with_max_wait_ms(30_000).with_min_bytes(i32::MAX);
+    let first = connection.send(4, &waiting).await;
+    let second = connection.send(4, &long).await;
+    connection.stream.shutdown().await.unwrap();
+    connection.receive::<FetchRequest>(4, first).await;
+    let response = connection.receive::<FindCoordinatorRequest>(4, second).await;
+    assert_eq!(response.coordinators.len(), 20);
 }
 
 #[tokio::test]
