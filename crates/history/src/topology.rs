@@ -71,7 +71,7 @@ pub fn differences(before: &TopologySnapshot, after: &TopologySnapshot, lost: &m
     let mut observations = Vec::new();
     nodes(before, after, &mut observations);
     operations(before, after, &mut observations);
-    for topic in after.image.topics() {
+    for topic in changed_topics(before, after) {
         let old = before.image.topic_by_id(&topic.id).filter(|old| !Arc::ptr_eq(old, topic));
         for (index, partition) in (0..).zip(&topic.partitions) {
             let mut seen = |(kind, from, was, to)| {
@@ -99,6 +99,20 @@ pub fn differences(before: &TopologySnapshot, after: &TopologySnapshot, lost: &m
     }
     lost.retain(|group, _| after.image.partition_of_group(*group).is_some());
     observations
+}
+
+/// The topics whose metadata or leaderships may differ between two snapshots, in order of name.
+fn changed_topics<'a>(before: &TopologySnapshot, after: &'a TopologySnapshot) -> Vec<&'a Arc<Topic>> {
+    let Some(mut ids) = after.image.topics_changed_since(&before.image) else {
+        return after.image.topics().collect();
+    };
+    let changed = after.leaderships.iter().filter(|(group, new)| before.leaderships.get(group) != Some(new));
+    let leaderless = before.leaderships.keys().filter(|group| !after.leaderships.contains_key(group));
+    let groups = changed.map(|(group, _)| group).chain(leaderless);
+    ids.extend(groups.filter_map(|group| Some(after.image.partition_of_group(*group)?.topic)));
+    let mut topics: Vec<_> = ids.iter().filter_map(|id| after.image.topic_by_id(id)).collect();
+    topics.sort_unstable_by(|one, other| one.name.cmp(&other.name));
+    topics
 }
 
 fn nodes(before: &TopologySnapshot, after: &TopologySnapshot, observations: &mut Vec<Observation>) {
@@ -264,6 +278,31 @@ mod tests {
         assert_eq!(seen(&leaderless, &leaderless, &mut lost), []);
         let found = [(EventKind::LeaderChanged, vec![1]), (EventKind::IsrShrank, vec![1, 3])];
         assert_eq!(seen(&leaderless, &led(2, 6, &[2]), &mut lost), found);
+    }
+
+    #[test]
+    fn an_unchanged_topic_is_compared_only_if_a_leadership_has_changed() {
+        let image = Arc::new(crate::values::tests::image());
+        let topic = image.topic("orders").unwrap();
+        let snapshot = |term: Option<u64>| {
+            let leadership = |term| Leadership { leader: 1, term, isr: vec![1], read_isr: Vec::new() };
+            let leaderships =
+                term.iter().map(|term| (topic.partitions[3].group, leadership(*term))).collect();
+            TopologySnapshot { image: image.clone(), leaderships, ..TopologySnapshot::default() }
+        };
+        for before in [None, Some(1), Some(2)] {
+            for after in [None, Some(1), Some(2)] {
+                assert_eq!(
+                    changed_topics(&snapshot(before), &snapshot(after)).len(),
+                    usize::from(before != after)
+                );
+            }
+        }
+        assert_eq!(
+            changed_topics(&TopologySnapshot::default(), &snapshot(None)),
+            [topic],
+            "an unrelated image"
+        );
     }
 
     #[test]

@@ -119,7 +119,7 @@ fn quota(image: &MetadataImage, object: &str) -> BTreeMap<String, String> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use std::collections::BTreeSet;
 
     use chronik_metadata::{Assignment, Command, Endpoints, LEVELS, Standing};
@@ -128,7 +128,7 @@ mod tests {
 
     use super::*;
 
-    fn image() -> MetadataImage {
+    pub(crate) fn image() -> MetadataImage {
         let mut image = MetadataImage::new();
         let at = |port| HostPort::new("host", port);
         let register = Command::RegisterBroker {

@@ -295,6 +295,13 @@ impl MetadataImage {
         self.names.values().filter_map(|id| self.topics.get(id))
     }
 
+    /// The topics that match, in order of name. If few do, this is faster than filtering [`topics`](Self::topics).
+    pub(super) fn topics_where(&self, matches: impl Fn(&Topic) -> bool) -> Vec<&Arc<Topic>> {
+        let mut topics: Vec<_> = self.topics.values().filter(|topic| matches(topic)).collect();
+        topics.sort_unstable_by(|one, other| one.name.cmp(&other.name));
+        topics
+    }
+
     /// The topics that were created, changed, deleted or forgotten since an earlier image that this one was derived
     /// from. `None` if any partition may be affected: the brokers have changed, or the changes are not remembered.
     pub fn topics_changed_since(&self, earlier: &Self) -> Option<BTreeSet<Uuid>> {

@@ -28,12 +28,18 @@ impl MetadataImage {
     /// Returns the changes that give partitions the read replicas that their topics ask for. New ones go to the
     /// `available` broker of their rack that has the fewest. Partitions that are moving are left for a later plan.
     pub fn plan_read_replicas(&self, available: &BTreeSet<BrokerId>) -> Vec<ReadReplicaRequest> {
+        // The controller plans periodically, and most topics neither want nor have read replicas.
+        let is_affected = |topic: &Topic| {
+            !read_racks(&topic.config).is_empty()
+                || topic.partitions.iter().any(|p| !p.read_replicas.is_empty())
+        };
+        let topics = self.topics_where(is_affected);
         let mut counts: BTreeMap<BrokerId, usize> = BTreeMap::new();
-        for replica in self.topics().flat_map(|topic| &topic.partitions).flat_map(|p| &p.read_replicas) {
+        for replica in topics.iter().flat_map(|topic| &topic.partitions).flat_map(|p| &p.read_replicas) {
             *counts.entry(replica.broker).or_default() += 1;
         }
         let mut requests = Vec::new();
-        for topic in self.topics() {
+        for topic in topics {
             let racks = read_racks(&topic.config);
             for partition in topic.partitions.iter().filter(|p| p.moving.is_none()) {
                 let place = |rack: &&str| self.read_replica_in(rack, partition, available, &mut counts);
