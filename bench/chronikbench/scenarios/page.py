@@ -28,8 +28,6 @@ PACED = Load(100, keyed=True, rate=5000)
 WARMING_SECONDS = 6
 CACHED_READS, TAIL_CONSUMERS = 4, 10
 DISPLACING_BYTES = 1_000_000_000
-# A record leaves Chronik's cache with the first write after this time, if nothing has displaced it.
-CACHE_EXPIRY_SECONDS = 60
 CONNECTING_SECONDS = 0.5
 RETENTION_CHECK_MS = 5000
 
@@ -168,7 +166,6 @@ def read(run):
 
         older = write("older", Load(10), size)
         write("between", Load(10, batch_bytes=LARGE_BATCH), DISPLACING_BYTES)
-        time.sleep(CACHE_EXPIRY_SECONDS)
         spent = measure(TOPIC, write(TOPIC, Load(10), size), CACHED_READS, RECENT, RECENT_CPU)
         figures[costs.GENERATOR.name] = spent.generator_seconds / (CACHED_READS * size / costs.GB)
         cluster.forget_cached_files()

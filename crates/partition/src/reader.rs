@@ -27,6 +27,15 @@ pub enum Isolation {
     ReadCommitted,
 }
 
+/// For whom records are read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Reader {
+    /// A Kafka client. If it lags, the partition's next records stay in memory longer.
+    Consumer,
+    /// The node, for its own tasks or for the admin API. This does not affect what stays in memory.
+    Node,
+}
+
 /// Batches read from a partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Slice {
@@ -130,7 +139,7 @@ impl LivePartition {
         max_bytes: usize,
         at_least_one: bool,
     ) -> Result<Slice, ReadError> {
-        self.read_isolated(offset, max_bytes, at_least_one, Isolation::ReadUncommitted).await
+        self.read_isolated(offset, max_bytes, at_least_one, Isolation::ReadUncommitted, Reader::Node).await
     }
 
     /// Reads whole batches of these offsets, at least one, even if they are deleted and can still be undeleted.
@@ -159,6 +168,7 @@ impl LivePartition {
         max_bytes: usize,
         at_least_one: bool,
         isolation: Isolation,
+        reader: Reader,
     ) -> Result<Slice, ReadError> {
         if let Some(why) = self.broken() {
             return Err(ReadError::Unavailable(why.to_owned()));
@@ -172,11 +182,11 @@ impl LivePartition {
         if wanted.is_empty() || (max_bytes == 0 && !at_least_one) {
             return Ok(empty);
         }
-        let pieces = self.pieces(wanted.clone(), max_bytes).await?;
+        let pieces = self.pieces_for(reader, wanted.clone(), max_bytes).await?;
         Ok(slice(pieces, &wanted, max_bytes, at_least_one, empty))
     }
 
-    /// Reads records for a consumer. What cleaning leaves behind of batches without records is left out, unless nothing else follows:
+    /// Reads records as a consumer gets them. What cleaning leaves behind of batches without records is left out, unless nothing else follows:
     /// then the consumer gets the last of them, so that it knows how far it has read.
     pub async fn read_records(
         self: &Arc<Self>,
@@ -185,10 +195,32 @@ impl LivePartition {
         at_least_one: bool,
         isolation: Isolation,
     ) -> Result<Slice, ReadError> {
+        self.records_for(Reader::Node, offset, max_bytes, at_least_one, isolation).await
+    }
+
+    /// Like [`read_records`](Self::read_records), for a Kafka client: see [`GroupLog::consume`].
+    pub async fn consume(
+        &self,
+        offset: i64,
+        max_bytes: usize,
+        at_least_one: bool,
+        isolation: Isolation,
+    ) -> Result<Slice, ReadError> {
+        self.records_for(Reader::Consumer, offset, max_bytes, at_least_one, isolation).await
+    }
+
+    async fn records_for(
+        &self,
+        reader: Reader,
+        offset: i64,
+        max_bytes: usize,
+        at_least_one: bool,
+        isolation: Isolation,
+    ) -> Result<Slice, ReadError> {
         let mut from = offset;
         loop {
             let prefix_end = self.state.lock().prefix().end();
-            let mut slice = self.read_isolated(from, max_bytes, at_least_one, isolation).await?;
+            let mut slice = self.read_isolated(from, max_bytes, at_least_one, isolation, reader).await?;
             if !slice.leave_out_empty() && slice.offsets.end < slice.readable(isolation) {
                 from = slice.offsets.end;
             } else if isolation == Isolation::ReadUncommitted || slice.offsets.is_empty() {
@@ -212,6 +244,16 @@ impl LivePartition {
         offsets: Range<i64>,
         max_bytes: usize,
     ) -> Result<Vec<Piece>, ReadError> {
+        self.pieces_for(Reader::Node, offsets, max_bytes).await
+    }
+
+    /// Like [`pieces`](Self::pieces), for any reader.
+    pub(super) async fn pieces_for(
+        &self,
+        reader: Reader,
+        offsets: Range<i64>,
+        max_bytes: usize,
+    ) -> Result<Vec<Piece>, ReadError> {
         loop {
             let place = || {
                 let state = self.state.lock();
@@ -224,7 +266,7 @@ impl LivePartition {
                     self.read_remote(offsets.start..offsets.end.min(local_start), max_bytes).await
                 }
                 Some(index) => self.chunk(index, offsets.start).await,
-                None => self.local(&offsets, max_bytes).await,
+                None => self.local(reader, &offsets, max_bytes).await,
             };
             let (log_start_offset, high_watermark) = self.bounds();
             if offsets.start < self.first_kept() {
@@ -245,23 +287,34 @@ impl LivePartition {
 
     /// Reads this replica's own log. Entries without records are left out, because their bytes are not batches but might look like
     /// some.
-    async fn local(&self, offsets: &Range<i64>, max_bytes: usize) -> Result<Vec<Piece>, ReadError> {
+    async fn local(
+        &self,
+        reader: Reader,
+        offsets: &Range<i64>,
+        max_bytes: usize,
+    ) -> Result<Vec<Piece>, ReadError> {
         let group = self.group().ok_or_else(|| ReadError::Unavailable("it is starting".into()))?;
-        let entries = read_entries(group.log(), offsets.start as u64, offsets.end as u64, max_bytes).await?;
+        let entries =
+            read_entries(group.log(), reader, offsets.start as u64, offsets.end as u64, max_bytes).await?;
         Ok(entries.into_iter().filter(|entry| entry.count > 0).map(Piece::from).collect())
     }
 }
 
 async fn read_entries(
     log: &GroupLog,
+    reader: Reader,
     from: u64,
     upto: u64,
     max_bytes: usize,
 ) -> Result<Vec<Entry>, WalError> {
     let max_bytes = max_bytes.clamp(1, MAX_READ);
+    let read_log = match reader {
+        Reader::Consumer => GroupLog::consume,
+        Reader::Node => GroupLog::read,
+    };
     let indexes = |first: u64, last: u64| first..(last + 1).min(first + MAX_ENTRIES);
     if let (Some(first), Some(last)) = (log.locate_hot(from), log.locate_hot(upto - 1)) {
-        return log.consume(indexes(first, last), max_bytes);
+        return read_log(log, indexes(first, last), max_bytes);
     }
     // The positions of older entries have to be read from the disk.
     let log = log.clone();
@@ -269,9 +322,9 @@ async fn read_entries(
     let read = move || {
         let ends = log.locate(from).and_then(|first| Ok(first.zip(log.locate(upto - 1)?)));
         let Ok(Some((first, last))) = ends else { return drop(sender.send(ends.map(|_| Vec::new()))) };
-        let entries = log.consume(indexes(first, last), max_bytes);
+        let entries = read_log(&log, indexes(first, last), max_bytes);
         let count = entries.as_ref().map_or(0, Vec::len) as u64;
-        // The disk loads the next entries while these are on their way to the consumer.
+        // The disk loads the next entries while these are on their way to the reader.
         if sender.send(entries).is_ok() && count > 0 {
             log.read_ahead(indexes(first + count, last), max_bytes);
         }

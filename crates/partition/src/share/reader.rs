@@ -14,7 +14,7 @@ use chronik_raft::GroupId;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 
-use crate::reader::{Piece, slice};
+use crate::reader::{Piece, Reader, slice};
 use crate::{LivePartition, ReadError, Slice};
 
 /// The most bytes of entries that a node caches.
@@ -104,7 +104,7 @@ impl LivePartition {
         let mut entries = Vec::from_iter(self.node.share_entries.take(log, offsets.start));
         let next = entries.last().map_or(offsets.start, |entry| entry.end);
         if next < offsets.end {
-            entries.extend(self.pieces(next..offsets.end, limits.max_bytes).await?);
+            entries.extend(self.pieces_for(Reader::Consumer, next..offsets.end, limits.max_bytes).await?);
         }
         let large = entries.iter().filter(|entry| entry.body.len() > SMALL_READ);
         let large: Vec<_> = large.map(|entry| Piece { body: entry.body.clone(), ..*entry }).collect();
