@@ -10,6 +10,7 @@ use std::{io, sync::Arc, time::Duration};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use tokio::{
     io::{AsyncRead, AsyncReadExt},
+    task::coop::consume_budget,
     time::{Instant, timeout_at},
 };
 
@@ -17,6 +18,10 @@ use super::budget::{Account, Reservation, SMALL};
 
 /// Capacity of a connection's buffer: a small frame with its length, or several smaller ones.
 const CHUNK: usize = 4 + SMALL;
+/// About this many bytes of a longer frame are read before other connections run.
+const BYTES_PER_TURN: usize = 1024 * 1024;
+/// The units of cooperative budget that tokio gives a task for one turn.
+const UNITS_PER_TURN: usize = 128;
 /// The slowest pace at which a frame may arrive, in bytes per second: it holds budget that others wait for.
 const MIN_BYTES_PER_SECOND: u32 = 256 * 1024;
 
@@ -116,8 +121,15 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
                 bytes.extend_from_slice(&self.buffer);
                 self.buffer.clear();
             }
-            let spare = reservation.bytes() - bytes.len();
+            let before = bytes.len();
+            let spare = (reservation.bytes() - before).min(BYTES_PER_TURN);
             pace.read(self.socket.read_buf(&mut (&mut bytes).limit(spare))).await?;
+            if before >= BYTES_PER_TURN {
+                // After `yield_now`, a connection whose client has hung up would take this read for blocked.
+                for _ in 0..(bytes.len() - before) * UNITS_PER_TURN / BYTES_PER_TURN {
+                    consume_budget().await;
+                }
+            }
         }
         Ok(bytes.into())
     }
@@ -241,6 +253,22 @@ mod tests {
             assert!(reader.next().await.unwrap().is_none());
         };
         tokio::join!(sending, receiving);
+    }
+
+    #[tokio::test]
+    async fn other_tasks_run_while_a_long_frame_is_read() {
+        let size = 16 * BYTES_PER_TURN;
+        let mut sent = (size as i32).to_be_bytes().to_vec();
+        sent.resize(4 + size, 0);
+        let account = Arc::new(Budget::new(512 << 20, 0, 10)).open([127, 0, 0, 1].into()).unwrap();
+        let mut reader = FrameReader::new(&sent[..], size, MAX_PAUSE, account);
+        let (mut reading, mut turns) = (std::pin::pin!(reader.next()), 0);
+        let counted = std::future::poll_fn(|context| {
+            turns += 1;
+            reading.as_mut().poll(context)
+        });
+        assert_eq!(counted.await.unwrap().unwrap().bytes.len(), size);
+        assert!(turns >= 8, "{turns}");
     }
 
     fn content(size: usize) -> Vec<u8> {
