@@ -16,7 +16,7 @@ from test_limits import array, commit, coordinator, limited
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
-CREATE_TOPICS = 19
+CREATE_TOPICS, DESCRIBE_QUORUM = 19, 55
 SECONDS_PER_REQUEST = 10
 ROUNDS = 3
 
@@ -114,3 +114,22 @@ def test_ten_times_the_state_takes_at_most_twelve_times_the_cpu_time(create, few
     small, large = (statistics.median(measured(count) for _ in range(ROUNDS)) for count in (few, 10 * few))
     print(f"{create.__name__}: {small:.3f} s for {few}, {large:.3f} s for {10 * few}: {large / small:.1f} times")
     assert large <= 12 * small
+
+
+def test_the_cpu_time_of_describe_quorum_does_not_follow_the_number_of_partitions():
+    request = b"\x02\x13__cluster_metadata\x02" + bytes(7)
+
+    def measured(node):
+        with wire.Connection(node.address) as connection:
+            before = cpu_seconds(node)
+            for _ in range(1_000):
+                assert connection.call(DESCRIBE_QUORUM, 0, request, flexible=True).i16() == 0
+            return cpu_seconds(node) - before
+
+    with Cluster(1, threads=0) as cluster:
+        (node,) = cluster.nodes
+        empty = statistics.median(measured(node) for _ in range(ROUNDS))
+        checker.create(cluster, "topic", 2_000, replication=1)
+        full = statistics.median(measured(node) for _ in range(ROUNDS))
+    print(f"DescribeQuorum: {empty:.3f} ms, and {full:.3f} ms with 2,000 partitions: {full / empty:.1f} times")
+    assert full <= 4 * empty

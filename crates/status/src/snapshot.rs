@@ -58,6 +58,14 @@ pub struct LedGroup<'a> {
     pub group: &'a Arc<RaftGroupReport>,
 }
 
+impl<'a> LedGroup<'a> {
+    /// Returns the report on a group by its leader of the latest term.
+    pub fn find(reports: &'a NodeReports, group: GroupId) -> Option<Self> {
+        let led = reports.values().filter_map(|by| Some(Self { by, group: by.groups.get(&group)? }));
+        led.max_by_key(|led| led.group.term)
+    }
+}
+
 impl ClusterSnapshot {
     /// Returns the leaders' reports on all groups, as far as the leaders answered.
     pub fn groups(&self) -> HashMap<GroupId, LedGroup<'_>> {
@@ -75,8 +83,7 @@ impl ClusterSnapshot {
 
     /// Returns the leader's report on one group, if the leader answered.
     pub fn group(&self, group: GroupId) -> Option<LedGroup<'_>> {
-        let led = self.reports.values().filter_map(|by| Some(LedGroup { by, group: by.groups.get(&group)? }));
-        led.max_by_key(|led| led.group.term)
+        LedGroup::find(&self.reports, group)
     }
 
     /// Returns the report on a group by the leader in `leaderships`, if that node answered. A report from an earlier

@@ -156,9 +156,14 @@ impl StatusService {
     /// The state of the whole cluster. The metadata and the leaderships are those that this node knows now, so that a caller sees
     /// its own changes. The reports of the nodes are at most a second old.
     pub(crate) async fn cluster_snapshot(self: &Arc<Self>) -> Arc<ClusterSnapshot> {
+        self.with_reports(|collected| Arc::new(self.compose(collected))).await
+    }
+
+    /// Calls `read` with reports that are at most a second old.
+    async fn with_reports<T>(self: &Arc<Self>, read: impl FnOnce(&CollectedReports) -> T) -> T {
         let mut last = self.last_look.last.lock().await;
         if let Some(collected) = last.as_ref().filter(|collected| collected.at.elapsed() < FRESH) {
-            return Arc::new(self.compose(collected));
+            return read(collected);
         }
         let before = match &*last {
             Some(collected) if collected.at.elapsed() < STALE => collected.reports.clone(),
@@ -178,7 +183,7 @@ impl StatusService {
             rates: Arc::new(rates),
             processor_time: collection_time + comparing,
         };
-        Arc::new(self.compose(last.insert(collected)))
+        read(last.insert(collected))
     }
 
     /// Like [`Self::cluster_snapshot`], but fails on a stopping node, to which all others appear to be down.

@@ -3,21 +3,26 @@
 use std::sync::Arc;
 
 use super::StatusService;
+use chronik_cluster::now_ms;
 use chronik_kafka::backend::{Quorum, QuorumMember};
 use chronik_log::epochs::leader_epoch;
 use chronik_raft::METADATA_GROUP;
+use chronik_status::snapshot::LedGroup;
 
 impl StatusService {
     /// Returns `None` if the group has no leader, or its leader does not respond.
     pub(crate) async fn quorum(self: &Arc<Self>) -> Option<Quorum> {
-        let cluster_snapshot = self.cluster_snapshot().await;
-        let led = cluster_snapshot.group(METADATA_GROUP).filter(|_| cluster_snapshot.leader.is_some())?;
-        let (leader, group, now_ms) = (led.by.node.node, led.group, cluster_snapshot.taken_at_ms);
+        // A snapshot of the whole cluster would take time for every partition.
+        let reports = self.with_reports(|collected| collected.reports.clone()).await;
+        let image = self.context.metadata.image();
+        let led =
+            LedGroup::find(&reports, METADATA_GROUP).filter(|_| self.context.metadata.leader().is_some())?;
+        let (leader, group, now_ms) = (led.by.node.node, led.group, now_ms());
         let end = |last: Option<u64>| last.map_or(-1, |last| last as i64 + 1);
         let time =
             |uptime_ms: Option<u64>| uptime_ms.map(|at| now_ms.saturating_sub_unsigned(led.by.ago(at)));
         let member = |id, votes, last, last_contact_ms, last_caught_up_ms| {
-            let broker = cluster_snapshot.image.broker(id)?;
+            let broker = image.broker(id)?;
             let (host, port) = (broker.endpoints.raft.host.clone(), broker.endpoints.raft.port);
             let (directory_id, log_end_offset) = (broker.directory_id, end(last));
             Some(QuorumMember {
