@@ -116,7 +116,7 @@ def test_ten_times_the_state_takes_at_most_twelve_times_the_cpu_time(create, few
     assert large <= 12 * small
 
 
-def test_the_cpu_time_of_describe_quorum_does_not_follow_the_number_of_partitions():
+def test_describe_quorum_takes_at_most_four_times_the_cpu_time_with_2000_partitions():
     request = b"\x02\x13__cluster_metadata\x02" + bytes(7)
 
     def measured(node):

@@ -16,16 +16,16 @@ def test_records_stay_in_memory_for_a_lagging_consumer_but_not_after_the_nodes_o
         checker.create(cluster, "orders", replication=1)
         with wire.Connection(node.address, timeout=60) as connection:
 
-            def share_kept_in_memory(batches):
+            def fraction_kept_in_memory(batches):
                 before = Usage.of(node.process.pid).resident_bytes
                 for _ in range(batches):
                     assert connection.produce("orders", 0, batch, timeout_ms=60_000).error == 0
                 return (Usage.of(node.process.pid).resident_bytes - before) / (batches * BATCH_BYTES)
 
             # The newest 32 MiB are always in memory.
-            share_kept_in_memory(50)
+            fraction_kept_in_memory(50)
             # A search by timestamp reads the first batch in the same way as retention does.
             connection.list_offset("orders", 0, 1)
-            assert share_kept_in_memory(BATCHES) < 0.5
+            assert fraction_kept_in_memory(BATCHES) < 0.5
             assert connection.fetch("orders", 0, BATCHES).error == 0
-            assert share_kept_in_memory(BATCHES) > 0.5
+            assert fraction_kept_in_memory(BATCHES) > 0.5

@@ -125,7 +125,8 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
             let spare = (reservation.bytes() - before).min(BYTES_PER_TURN);
             pace.read(self.socket.read_buf(&mut (&mut bytes).limit(spare))).await?;
             if before >= BYTES_PER_TURN {
-                // After `yield_now`, a connection whose client has hung up would take this read for blocked.
+                // Yields by using up the budget. With `yield_now`, a connection whose client has hung up
+                // would treat this read as blocked and drop its running requests.
                 for _ in 0..(bytes.len() - before) * UNITS_PER_TURN / BYTES_PER_TURN {
                     consume_budget().await;
                 }
