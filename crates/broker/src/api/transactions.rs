@@ -109,8 +109,12 @@ impl TransactionApi for Node {
                 .ok_or(ResponseError::UnknownTopicOrPartition)?;
             let note = node.audit.note(&by, "transaction.abort", format!("partition {topic}-{index}"), false);
             let aborted = node.transactions.abort_in(group, inside(producer)).await;
-            node.audit.end(note, aborted.err());
-            aborted
+            if aborted == Ok(false) {
+                note.withdraw();
+            } else {
+                node.audit.end(note, aborted.err());
+            }
+            aborted.map(drop)
         }
     }
 }

@@ -157,22 +157,22 @@ impl Transactions {
     }
 
     /// Aborts what a producer has open in a partition, for an operator. If a coordinator knows the transaction, that aborts it as a
-    /// whole: Kafka would abort it in this partition alone, and let the rest commit.
+    /// whole: Kafka would abort it in this partition alone, and let the rest commit. Returns whether there was anything to abort.
     pub(crate) async fn abort_in(
         &self,
         group: GroupId,
         producer: ProducerEpoch,
-    ) -> Result<(), ResponseError> {
+    ) -> Result<bool, ResponseError> {
         let mut open = self.open_in(group).ok_or(ResponseError::NotLeaderOrFollower)?;
         open.retain(|open| open.transaction.producer.id == producer.id);
-        let Some(one) = open.first() else { return Ok(()) };
+        let Some(one) = open.first() else { return Ok(false) };
         if one.transaction.producer != producer {
             return Err(ResponseError::InvalidProducerEpoch);
         }
         match self.look_up(&open, true).await.ok_or(ResponseError::CoordinatorNotAvailable)?.pop().flatten() {
-            Some(known) if known.decided == Some(Outcome::Abort) => Ok(()),
-            Some(known) => self.abort(&known).await,
-            None => self.abandon(one).await.then_some(()).ok_or(ResponseError::NotLeaderOrFollower),
+            Some(known) if known.decided == Some(Outcome::Abort) => Ok(false),
+            Some(known) => self.abort(&known).await.map(|()| true),
+            None => self.abandon(one).await.then_some(true).ok_or(ResponseError::NotLeaderOrFollower),
         }
     }
 }

@@ -11,6 +11,7 @@ use tokio::time::sleep;
 use super::*;
 use crate::Host;
 use crate::test_node::{TEST_TIMEOUT, TestNode};
+use chronik_history::{Entry, Wanted};
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{
     Addition, Identity, InTransaction, ProduceOptions, ProducerIdentity, TransactionApi,
@@ -96,6 +97,23 @@ async fn an_abort_in_one_partition_ends_the_whole_transaction() {
         produce(&alone, "a", producer, Some(tx(true))).await,
         Err(ResponseError::InvalidProducerEpoch)
     );
+    alone.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_abort_is_audited_only_if_a_transaction_was_open() {
+    let (alone, producer) = start().await;
+    assert_eq!(produce(&alone, "a", producer, Some(tx(true))).await, Ok(0));
+    for topic in ["b", "a", "a"] {
+        let by = Identity { principal: "User:admin".into(), host: "10.0.0.9".into() };
+        assert_eq!(alone.node().abort_transaction(by, (topic.into(), 0), producer).await, Ok(()));
+    }
+    let fits = Box::new(
+        |entry: &Entry| matches!(entry, Entry::Change(change) if change.action == "transaction.abort"),
+    );
+    let recalled = alone.node().history.recall(Wanted { since_ms: None, limit: 10, fits }).await;
+    let changes = recalled.entries.into_iter().filter_map(Entry::into_change);
+    assert_eq!(changes.map(|change| change.object).collect::<Vec<_>>(), ["partition a-0"]);
     alone.stop().await;
 }
 
