@@ -3,6 +3,7 @@
 import checker
 import wire
 from cluster import Cluster
+from test_metrics import value
 from usage import Usage
 
 BATCH_BYTES = 1_000_000
@@ -27,5 +28,7 @@ def test_records_stay_in_memory_for_a_lagging_consumer_but_not_after_the_nodes_o
             # A search by timestamp reads the first batch in the same way as retention does.
             connection.list_offset("orders", 0, 1)
             assert fraction_kept_in_memory(BATCHES) < 0.5
+            assert 0 < value(node, "chronik_wal_cache_bytes") <= 32 << 20
             assert connection.fetch("orders", 0, BATCHES).error == 0
             assert fraction_kept_in_memory(BATCHES) > 0.5
+            assert 0.5 * BATCHES * BATCH_BYTES < value(node, "chronik_wal_cache_bytes") < Usage.of(node.process.pid).resident_bytes

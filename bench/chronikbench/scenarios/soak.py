@@ -59,7 +59,8 @@ def soak(run: Any) -> dict[str, float | None]:
             for generator in (*producers.values(), *groups.values()):
                 generator.check()
             rows.append([sample(node) for node in cluster.nodes])
-            run.bench.results.write("sample", system=run.system, seconds=time.monotonic() - began, nodes=rows[-1])
+            nodes = [row | explanation(node) for row, node in zip(rows[-1], cluster.nodes, strict=True)]
+            run.bench.results.write("sample", system=run.system, seconds=time.monotonic() - began, nodes=nodes)
             features = {name: is_active or features.get(name, False) for name, is_active in active_features(cluster).items()}
             franz.consume(cluster, "tiered", int(rate * min(REPLAYED_SECONDS, interval / 4)) + 1)
         produced = {topic: producer.result(interval + franz.SECONDS) for topic, producer in producers.items()}
@@ -91,6 +92,16 @@ def sample(node: Any) -> dict[str, float]:
                 disk_bytes += 512 * os.stat(os.path.join(directory, name)).st_blocks
     descriptors = len(os.listdir(f"/proc/{pid}/fd"))
     return {"memory": memory.anonymous_bytes(pid) / 1e6, "descriptors": descriptors, "disk use": disk_bytes / 1e6}
+
+
+def explanation(node: Any) -> dict[str, float]:
+    """What explains changes of memory and p99. It is recorded, but not judged."""
+    metrics = dict(line.rsplit(" ", 1) for line in node.admin("/metrics", timeout=60).splitlines())
+    quick_flushes = float(metrics['chronik_wal_fsync_seconds_bucket{le="0.1024"}'])
+    return {
+        "record cache": float(metrics["chronik_wal_cache_bytes"]) / 1e6,
+        "slow flushes": float(metrics["chronik_wal_fsync_seconds_count"]) - quick_flushes,
+    }
 
 
 def active_features(cluster: Any) -> dict[str, bool]:

@@ -48,6 +48,11 @@ impl Cache {
         self.window.push(Append { group, upto, bytes, added: now });
     }
 
+    /// The size that the limits apply to. It includes entries that their groups have dropped before their turn.
+    pub fn bytes(&self) -> u64 {
+        self.window.bytes + self.lag.bytes + self.led.bytes
+    }
+
     /// Drops the oldest entries from memory until the others are within the limits.
     pub fn evict(&mut self, options: &Options, now: Instant) {
         let is_recent = |time: Instant| now.duration_since(time) < MAX_LAG;

@@ -28,6 +28,8 @@ pub struct Stats {
     pub fsync_buckets: [u64; FSYNC_BUCKETS_US.len() + 1],
     /// Bytes that wait for the disk now.
     pub queued_bytes: u64,
+    /// Bytes of durable entries that are cached now, at most.
+    pub cache_bytes: u64,
     /// WAL files on disk now.
     pub files: u64,
     /// Their size now, preallocated space included.
@@ -50,6 +52,7 @@ pub(super) struct Counters {
     fsync_max_ns: AtomicU64,
     fsync_buckets: [AtomicU64; FSYNC_BUCKETS_US.len() + 1],
     pub queued_bytes: AtomicU64,
+    pub cache_bytes: AtomicU64,
     pub relocated_bytes: AtomicU64,
 }
 
@@ -73,6 +76,7 @@ impl Counters {
             fsync_max: Duration::from_nanos(self.fsync_max_ns.load(Relaxed)),
             fsync_buckets: std::array::from_fn(|i| self.fsync_buckets[i].load(Relaxed)),
             queued_bytes: self.queued_bytes.load(Relaxed),
+            cache_bytes: self.cache_bytes.load(Relaxed),
             relocated_bytes: self.relocated_bytes.load(Relaxed),
             ..Stats::default()
         }

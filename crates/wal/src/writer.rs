@@ -234,6 +234,7 @@ impl Writer {
         let queued = &self.shared.counters.queued_bytes;
         queued.fetch_sub(flushed_bytes, Relaxed);
         self.cache.evict(&self.shared.options, self.shared.options.clock.now());
+        self.shared.counters.cache_bytes.store(self.cache.bytes(), Relaxed);
         self.shared.gauge.tail(self.capacity.saturating_sub(self.end));
         for done in callbacks {
             done(Ok(()));

@@ -133,6 +133,7 @@ families! {
     WAL_WRITTEN: Counter "chronik_wal_written_bytes_total" [], "Bytes written to the WAL";
     WAL_DISK: Gauge "chronik_wal_disk_bytes" [], "Size of the WAL's files in bytes, preallocated space included";
     WAL_RELOCATED: Counter "chronik_wal_relocated_bytes_total" [], "Bytes of live data copied out of mostly obsolete WAL files";
+    WAL_CACHE: Gauge "chronik_wal_cache_bytes" [], "Bytes that count towards the limits of the cache of recent records";
     WAL_FSYNC: Histogram "chronik_wal_fsync_seconds" [], "Duration of WAL flushes to disk, in seconds";
     DISK_FREE: Gauge "chronik_disk_free_bytes" [], "Bytes available to this node on the WAL's file system";
     RECORDS_REFUSED: Gauge "chronik_records_refused" [],

@@ -108,6 +108,7 @@ impl MetricsSnapshot {
         sheet.one(&table::WAL_WRITTEN, wal.map(|wal| wal.bytes))?;
         sheet.one(&table::WAL_DISK, self.wal_disk_bytes)?;
         sheet.one(&table::WAL_RELOCATED, self.wal_relocated_bytes)?;
+        sheet.one(&table::WAL_CACHE, self.wal_cache_bytes)?;
         sheet.histograms(&table::WAL_FSYNC, self.wal_fsync.iter().map(|f| ([], f.into())))
     }
 

@@ -33,6 +33,8 @@ pub struct MetricsSnapshot {
     pub wal_disk_bytes: Option<u64>,
     /// Bytes copied out of mostly dead files, since this node started.
     pub wal_relocated_bytes: Option<u64>,
+    /// Size of the cache of recent records now.
+    pub wal_cache_bytes: Option<u64>,
     /// How long flushes to disk took, since this node started.
     pub wal_fsync: Option<FsyncTimes>,
     /// Partitions that are being moved, in the whole cluster.

@@ -57,6 +57,7 @@ fn everything() -> MetricsSnapshot {
         wal: Some(WalMetrics { flushes: 1, frames: 2, bytes: 3 }),
         wal_disk_bytes: Some(10),
         wal_relocated_bytes: Some(12),
+        wal_cache_bytes: Some(64),
         wal_fsync: Some(FsyncTimes {
             limits_us: &[50, 400],
             counts: vec![1, 2, 3],
@@ -158,6 +159,7 @@ fn everything_measured_has_the_name_that_dashboards_know() {
         "chronik_wal_written_bytes_total 3",
         "chronik_wal_disk_bytes 10",
         "chronik_wal_relocated_bytes_total 12",
+        "chronik_wal_cache_bytes 64",
         "chronik_wal_fsync_seconds_sum 1.5",
         "chronik_wal_fsync_seconds_count 6",
         "chronik_wal_fsync_seconds_bucket{le=\"0.00005\"} 1",

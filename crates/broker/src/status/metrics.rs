@@ -66,6 +66,7 @@ impl StatusService {
             wal: Some(WalMetrics { flushes: wal.flushes, frames: wal.frames, bytes: wal.bytes }),
             wal_disk_bytes: Some(wal.disk_bytes),
             wal_relocated_bytes: Some(wal.relocated_bytes),
+            wal_cache_bytes: Some(wal.cache_bytes),
             wal_fsync: Some(FsyncTimes {
                 limits_us: &FSYNC_BUCKETS_US,
                 counts: wal.fsync_buckets.to_vec(),
