@@ -1,5 +1,6 @@
 """Measures a node under the most costly requests, and how its CPU time grows with its state. tests/cost.sh runs this."""
 
+import bisect
 import multiprocessing
 import os
 import pathlib
@@ -13,6 +14,8 @@ import wire
 from cluster import Cluster, until
 from primitives import string
 from test_limits import array, commit, coordinator, limited
+from test_metrics import samples
+from usage import Usage
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -30,15 +33,26 @@ def send_repeatedly(address, path):
 
 
 def produce_latencies(node, seconds):
-    """Of one small batch every 5 ms, in ms. A batch counts from when it was due, so a stall counts for all that it delays."""
-    batch, latencies, start = wire.record_batch([b"value"]), [], time.monotonic()
+    """Of one record every 5 ms, in ms. A record counts from when it was due, so a stall counts for all that it delays.
+
+    As in Kafka's producer, the records that become due during a request form the next batch.
+    """
+    start = time.monotonic()
+    due, latencies = [start + number / 200 for number in range(seconds * 200)], []
     with wire.Connection(node.address, timeout=60) as connection:
-        for number in range(seconds * 200):
-            due = start + number / 200
-            time.sleep(max(0, due - time.monotonic()))
-            assert connection.produce("bystander", 0, batch).error == 0
-            latencies.append((time.monotonic() - due) * 1000)
+        while (first := len(latencies)) < len(due):
+            time.sleep(max(0, due[first] - time.monotonic()))
+            end = bisect.bisect(due, time.monotonic(), lo=first + 1)
+            assert connection.produce("bystander", 0, wire.record_batch([b"value"] * (end - first))).error == 0
+            acknowledged = time.monotonic()
+            latencies += [(acknowledged - at) * 1000 for at in due[first:end]]
     return latencies
+
+
+def slow_flushes(node):
+    """How many flushes of the WAL took over 102 ms."""
+    buckets = {labels["le"]: count for name, labels, count in samples(node) if name == "chronik_wal_fsync_seconds_bucket"}
+    return int(buckets["+Inf"] - buckets["0.1024"])
 
 
 def peak_megabytes(node):
@@ -75,7 +89,9 @@ def test_the_most_costly_requests_neither_exhaust_nor_stall_a_node():
                 for sender in senders:
                     sender.kill()
             results[path.name] = p99
-            print(f"produce p99 {p99:6.1f} ms, peak {peak_megabytes(node):4} MB: {path.name}, {path.stat().st_size >> 10} KiB")
+            disk = f"{Usage.of(node.process.pid).written_bytes >> 20:4} MB written, {slow_flushes(node)} slow flushes"
+            request = f"{path.name}, {path.stat().st_size >> 10} KiB"
+            print(f"produce p99 {p99:6.1f} ms, peak {peak_megabytes(node):4} MB, {disk}: {request}")
     assert results and max(results.values()) < 100, results
 
 

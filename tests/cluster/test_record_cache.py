@@ -31,4 +31,5 @@ def test_records_stay_in_memory_for_a_lagging_consumer_but_not_after_the_nodes_o
             assert 0 < value(node, "chronik_wal_cache_bytes") <= 32 << 20
             assert connection.fetch("orders", 0, BATCHES).error == 0
             assert fraction_kept_in_memory(BATCHES) > 0.5
-            assert 0.5 * BATCHES * BATCH_BYTES < value(node, "chronik_wal_cache_bytes") < Usage.of(node.process.pid).resident_bytes
+            cached = value(node, "chronik_wal_cache_bytes")
+            assert 0.5 * BATCHES * BATCH_BYTES < cached < Usage.of(node.process.pid).resident_bytes
