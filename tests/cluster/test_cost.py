@@ -21,8 +21,6 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 CREATE_TOPICS, DESCRIBE_QUORUM = 19, 55
 SECONDS_PER_REQUEST = 10
-P99_LIMIT_MS = 100
-ATTEMPTS = 3
 ROUNDS = 3
 
 
@@ -70,42 +68,31 @@ def costliest(directory):
     return list(by_api.values())[:10]
 
 
-def produce_beside(path):
-    """The produce p99 and the slow flushes of a new node, while two connections repeat the request in `path`."""
-    with Cluster(1, limited(f"--data={1 << 30}"), threads=0) as cluster:
-        (node,) = cluster.nodes
-        checker.create(cluster, "bystander", replication=1)
-        checker.create(cluster, "topic", 200, replication=1)
-        with coordinator(node) as connection:
-            until(lambda: commit(connection, "group", "topic") == 0, "the group has an offset")
-        slow_before = slow_flushes(node)
-        senders = [multiprocessing.Process(target=send_repeatedly, args=(node.address, path)) for _ in range(2)]
-        try:
-            for sender in senders:
-                sender.start()
-            p99 = statistics.quantiles(produce_latencies(node, SECONDS_PER_REQUEST), n=100)[-1]
-            assert node.is_running() and all(sender.is_alive() for sender in senders), path.name
-        finally:
-            for sender in senders:
-                sender.kill()
-        slow = slow_flushes(node) - slow_before
-        disk = f"{Usage.of(node.process.pid).written_bytes >> 20:4} MB written, {slow} slow flushes"
-        request = f"{path.name}, {path.stat().st_size >> 10} KiB"
-        print(f"produce p99 {p99:6.1f} ms, peak {peak_megabytes(node):4} MB, {disk}: {request}")
-        return p99, slow
-
-
 def test_the_most_costly_requests_neither_exhaust_nor_stall_a_node():
     if "COST_WORST" not in os.environ:
         pytest.skip("tests/cost.sh finds the most costly requests and runs this test")
     results = {}
     for path in costliest(pathlib.Path(os.environ["COST_WORST"])):
-        # Some disks stall without any load. A request that always causes a stall fails every attempt.
-        for _ in range(ATTEMPTS):
-            results[path.name], slow = produce_beside(path)
-            if results[path.name] < P99_LIMIT_MS or not slow:
-                break
-    assert results and max(results.values()) < P99_LIMIT_MS, results
+        with Cluster(1, limited(f"--data={1 << 30}"), threads=0) as cluster:
+            (node,) = cluster.nodes
+            checker.create(cluster, "bystander", replication=1)
+            checker.create(cluster, "topic", 200, replication=1)
+            with coordinator(node) as connection:
+                until(lambda: commit(connection, "group", "topic") == 0, "the group has an offset")
+            senders = [multiprocessing.Process(target=send_repeatedly, args=(node.address, path)) for _ in range(2)]
+            try:
+                for sender in senders:
+                    sender.start()
+                p99 = statistics.quantiles(produce_latencies(node, SECONDS_PER_REQUEST), n=100)[-1]
+                assert node.is_running() and all(sender.is_alive() for sender in senders), path.name
+            finally:
+                for sender in senders:
+                    sender.kill()
+            results[path.name] = p99
+            disk = f"{Usage.of(node.process.pid).written_bytes >> 20:4} MB written, {slow_flushes(node)} slow flushes"
+            request = f"{path.name}, {path.stat().st_size >> 10} KiB"
+            print(f"produce p99 {p99:6.1f} ms, peak {peak_megabytes(node):4} MB, {disk}: {request}")
+    assert results and max(results.values()) < 100, results
 
 
 def create_topics(node, count):
