@@ -137,6 +137,14 @@ impl WalFile {
         Self { path, handle: Handle::OnDemand, ..self }
     }
 
+    /// Returns the descriptor that stays open, if the file has one.
+    pub fn into_descriptor(self) -> Option<Box<dyn DiskFile>> {
+        match self.handle {
+            Handle::Open(file) => Some(file),
+            Handle::OnDemand => None,
+        }
+    }
+
     fn with<T>(&self, act: impl FnOnce(&dyn DiskFile) -> io::Result<T>) -> io::Result<T> {
         match &self.handle {
             Handle::Open(file) => act(&**file),

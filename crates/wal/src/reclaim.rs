@@ -31,8 +31,10 @@
 //! So at every moment each live entry is in a file that is durable under its name. If a step fails, the remaining ones
 //! are left to the next run.
 
+mod deletion;
+mod shrink;
+
 use std::collections::{HashMap, HashSet};
-use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -43,10 +45,10 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 
 use super::disk::Disk;
-use super::file::{FIRST_SEGMENT, WalFile};
+use super::file::FIRST_SEGMENT;
 use super::policy::{self, Reclamation};
 use super::relocate::{Copied, Rewrite, Selection};
-use super::segment::{self, Segment};
+use super::segment;
 use super::space::movable_groups;
 use super::usage::Usage;
 use super::{DiskSpaceLevel, GroupId, Shared, Threads, WalError, disk_pressure, parallel};
@@ -201,94 +203,6 @@ impl Reclaimer {
         if over { Err(WalError::Closed) } else { Ok(()) }
     }
 
-    /// Deletes the segments in which nothing is live, except those of a quarantined group, whose index may be
-    /// incomplete.
-    fn delete_segments(&mut self, usage: &mut Usage) -> Result<(), WalError> {
-        let is_dead = |segment: &Arc<Segment>| {
-            usage.holders_of(segment.name.number).begin.is_none()
-                && !usage.quarantined.contains(&segment.name.group)
-        };
-        let (dead, kept) = usage.segments.iter().cloned().partition::<Vec<_>, _>(is_dead);
-        usage.segments = kept;
-        self.unsettled |= !dead.is_empty();
-        for segment in dead {
-            let _deleting = self.shared.deleting.lock();
-            // Remove the segment from the map first: a read that does not find the file then knows that its entries
-            // were moved.
-            self.shared.segments.write().remove(&segment.name.number);
-            if let Err(error) = self.release_file(&segment.file, false) {
-                self.shared.segments.write().insert(segment.name.number, segment);
-                return Err(error);
-            }
-            self.passed(Step::SegmentDeleted);
-        }
-        self.settle()
-    }
-
-    /// Deletes the oldest WAL files as long as nothing in them is live, or sets them aside. Whatever
-    /// discarded their entries is durable.
-    fn delete_files(&self, usage: &mut Usage) -> Result<(), WalError> {
-        if usage.quarantined.is_empty() && self.is_dir(&self.aside()) {
-            self.disk().remove_dir(&self.aside()).map_err(WalError::io("delete", &self.aside()))?;
-        }
-        let is_over = |file: &&Arc<WalFile>| usage.holders_of(file.seq).movable_groups == 0;
-        let over = usage.files.iter().take_while(is_over).count();
-        for file in usage.files.drain(..over).collect::<Vec<_>>() {
-            self.release_file(&file, !usage.quarantined.is_empty() && file.seq < self.begun)?;
-            self.sync(&self.dir)?;
-            self.shared.files.write().remove(&file.seq);
-            self.passed(Step::FileDeleted);
-        }
-        Ok(())
-    }
-
-    /// Moves a WAL file with an unreadable header page out of the way, so that later starts do not report it again. The
-    /// checkpoint that quarantines its groups must be durable. If the move fails, the next start repeats it.
-    pub fn set_aside_unreadable(&self, file: &Path) {
-        let why = "its header page is unreadable; delete it if you do not intend to recover its data";
-        if let Err(error) =
-            self.set_aside(file, &self.dir.join(UNREADABLE), why).and_then(|()| self.sync(&self.dir))
-        {
-            tracing::warn!("WAL: {error}");
-        }
-    }
-
-    /// The directory for files that quarantined groups may need.
-    fn aside(&self) -> PathBuf {
-        self.dir.join(ASIDE)
-    }
-
-    /// Deletes a file that no index refers to. Sets it aside instead if it may have the only copy of something.
-    fn release_file(&self, file: &WalFile, is_suspect: bool) -> Result<(), WalError> {
-        self.shared.slots.forget(file.seq);
-        if file.is_unreadable_in_part() {
-            let why = "the disk could not read all of it; delete it if you do not intend to recover its data";
-            self.set_aside(&file.path, &self.dir.join(UNREADABLE), why)
-        } else if is_suspect {
-            self.set_aside(&file.path, &self.aside(), "it may contain entries of quarantined groups")
-        } else {
-            match self.disk().remove_file(&file.path) {
-                // An earlier run has deleted the file and failed afterwards.
-                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-                deleted => deleted.map_err(WalError::io("delete", &file.path)),
-            }
-        }
-    }
-
-    /// Moves a file to the directory `aside`.
-    fn set_aside(&self, file: &Path, aside: &Path, why: &str) -> Result<(), WalError> {
-        self.disk().create_dir(aside).map_err(WalError::io("create", aside))?;
-        let kept = aside.join(file.file_name().unwrap_or_default());
-        match self.disk().rename(file, &kept) {
-            Ok(()) => tracing::warn!(file = %kept.display(), "WAL: this file is kept: {why}"),
-            // An earlier run has moved the file, and could not sync a directory.
-            Err(error)
-                if error.kind() == io::ErrorKind::NotFound && self.disk().exists(&kept).unwrap_or(false) => {}
-            Err(error) => return Err(WalError::io("rename", file)(error)),
-        }
-        self.sync(aside)
-    }
-
     /// Writes one segment for each group with live entries in the files from `first` to `horizon`. That empties at
     /// least the first of them. Returns false if some entries could not be moved.
     fn relocate(&mut self, first: u64, horizon: u64) -> Result<bool, WalError> {
@@ -374,16 +288,20 @@ impl Reclaimer {
         CopyJob { selection, state, number: self.next_number - 1 }
     }
 
+    /// Skips the groups that have been removed meanwhile. The replicas of a deleted topic are removed one after the
+    /// other, so their files become due while some are still live.
     fn copy_all(&self, jobs: Vec<CopyJob>, threads: usize) -> (Vec<Copied>, Result<(), WalError>) {
         let rate = self.shared.options.relocation_bytes_per_second;
         let clock = &self.shared.options.clock;
         let (begun, written) = (clock.now(), AtomicU64::new(0));
-        parallel::run(jobs, threads, |job| {
+        let (copied, copying) = parallel::run(jobs, threads, |job| {
             let mut pace = |bytes| {
                 self.rest(pause(rate, written.fetch_add(bytes, Relaxed), clock.now().duration_since(begun)))
             };
-            self.copy(job, &mut pace, None)
-        })
+            let is_live = self.shared.live.read().contains_key(&job.selection.group());
+            is_live.then(|| self.copy(job, &mut pace, None)).transpose()
+        });
+        (copied.into_iter().flatten().collect(), copying)
     }
 
     fn copy(

@@ -350,6 +350,10 @@ impl DiskFile for MemoryFile {
         Ok(self.content.lock().size())
     }
 
+    fn has_name(&self) -> io::Result<bool> {
+        Ok(self.disk.names.lock().files.values().any(|file| Arc::ptr_eq(file, &self.content)))
+    }
+
     fn read_at(&self, buf: &mut [u8], offset: u64) -> io::Result<usize> {
         self.content.lock().read(buf, offset).ok_or_else(unreadable)
     }

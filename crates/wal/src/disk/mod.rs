@@ -90,6 +90,9 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     /// Its length in bytes.
     fn size(&self) -> io::Result<u64>;
 
+    /// Whether any directory lists the file. A removed file still has a name if there is a hard link to it.
+    fn has_name(&self) -> io::Result<bool>;
+
     /// Reads bytes from `offset` on into `buf`, and returns their number. It may be less than `buf` takes, but is 0
     /// only at the end of the file. A read ends before a page that the disk cannot read; if that is the first page, the
     /// error is [`unreadable`].

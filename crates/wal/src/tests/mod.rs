@@ -4,6 +4,7 @@ mod basics;
 mod caching;
 mod corruption;
 mod crashes;
+mod deletion;
 mod erasure;
 mod footers;
 mod holes;

@@ -1,0 +1,120 @@
+//! Deletes the files in which nothing is live, or sets them aside.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::{ASIDE, Reclaimer, Step, UNREADABLE, shrink};
+use crate::WalError;
+use crate::disk::Access;
+use crate::file::WalFile;
+use crate::segment::Segment;
+use crate::usage::Usage;
+
+impl Reclaimer {
+    /// Deletes the segments in which nothing is live, except those of a quarantined group, whose index may be
+    /// incomplete.
+    pub(super) fn delete_segments(&mut self, usage: &mut Usage) -> Result<(), WalError> {
+        let is_dead = |segment: &Arc<Segment>| {
+            usage.holders_of(segment.name.number).begin.is_none()
+                && !usage.quarantined.contains(&segment.name.group)
+        };
+        let (dead, kept) = usage.segments.iter().cloned().partition::<Vec<_>, _>(is_dead);
+        usage.segments = kept;
+        for segment in dead {
+            let began = self.shared.options.clock.now();
+            let is_large = segment.file.len() > shrink::step_bytes(&self.shared.options);
+            let descriptor = is_large.then(|| self.disk().open(&segment.file.path, Access::Write));
+            self.delete_segment(&segment)?;
+            let unshared = Arc::into_inner(segment).and_then(|segment| Arc::into_inner(segment.file));
+            if let (Some(Ok(descriptor)), Some(_)) = (descriptor, unshared) {
+                self.sync(&self.directory)?;
+                shrink::shrink(&self.shared, descriptor);
+            } else {
+                shrink::pause(&self.shared, began);
+            }
+        }
+        self.settle()
+    }
+
+    fn delete_segment(&mut self, segment: &Arc<Segment>) -> Result<(), WalError> {
+        self.unsettled = true;
+        let _deleting = self.shared.deleting.lock();
+        // Remove the segment from the map first: a read that does not find the file then knows that its entries
+        // were moved.
+        self.shared.segments.write().remove(&segment.name.number);
+        if let Err(error) = self.release_file(&segment.file, false) {
+            self.shared.segments.write().insert(segment.name.number, segment.clone());
+            return Err(error);
+        }
+        self.passed(Step::SegmentDeleted);
+        Ok(())
+    }
+
+    /// Deletes the oldest WAL files as long as nothing in them is live, or sets them aside. Whatever
+    /// discarded their entries is durable.
+    pub(super) fn delete_files(&self, usage: &mut Usage) -> Result<(), WalError> {
+        if usage.quarantined.is_empty() && self.is_dir(&self.aside()) {
+            self.disk().remove_dir(&self.aside()).map_err(WalError::io("delete", &self.aside()))?;
+        }
+        let is_over = |file: &&Arc<WalFile>| usage.holders_of(file.seq).movable_groups == 0;
+        let over = usage.files.iter().take_while(is_over).count();
+        for file in usage.files.drain(..over).collect::<Vec<_>>() {
+            self.release_file(&file, !usage.quarantined.is_empty() && file.seq < self.begun)?;
+            self.sync(&self.dir)?;
+            self.shared.files.write().remove(&file.seq);
+            self.passed(Step::FileDeleted);
+            if let Some(descriptor) = Arc::into_inner(file).and_then(WalFile::into_descriptor) {
+                shrink::shrink(&self.shared, descriptor);
+            }
+        }
+        Ok(())
+    }
+
+    /// Moves a WAL file with an unreadable header page out of the way, so that later starts do not report it again. The
+    /// checkpoint that quarantines its groups must be durable. If the move fails, the next start repeats it.
+    pub fn set_aside_unreadable(&self, file: &Path) {
+        let why = "its header page is unreadable; delete it if you do not intend to recover its data";
+        if let Err(error) =
+            self.set_aside(file, &self.dir.join(UNREADABLE), why).and_then(|()| self.sync(&self.dir))
+        {
+            tracing::warn!("WAL: {error}");
+        }
+    }
+
+    /// The directory for files that quarantined groups may need.
+    fn aside(&self) -> PathBuf {
+        self.dir.join(ASIDE)
+    }
+
+    /// Deletes a file that no index refers to. Sets it aside instead if it may have the only copy of something.
+    fn release_file(&self, file: &WalFile, is_suspect: bool) -> Result<(), WalError> {
+        self.shared.slots.forget(file.seq);
+        if file.is_unreadable_in_part() {
+            let why = "the disk could not read all of it; delete it if you do not intend to recover its data";
+            self.set_aside(&file.path, &self.dir.join(UNREADABLE), why)
+        } else if is_suspect {
+            self.set_aside(&file.path, &self.aside(), "it may contain entries of quarantined groups")
+        } else {
+            match self.disk().remove_file(&file.path) {
+                // An earlier run has deleted the file and failed afterwards.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+                deleted => deleted.map_err(WalError::io("delete", &file.path)),
+            }
+        }
+    }
+
+    /// Moves a file to the directory `aside`.
+    fn set_aside(&self, file: &Path, aside: &Path, why: &str) -> Result<(), WalError> {
+        self.disk().create_dir(aside).map_err(WalError::io("create", aside))?;
+        let kept = aside.join(file.file_name().unwrap_or_default());
+        match self.disk().rename(file, &kept) {
+            Ok(()) => tracing::warn!(file = %kept.display(), "WAL: this file is kept: {why}"),
+            // An earlier run has moved the file, and could not sync a directory.
+            Err(error)
+                if error.kind() == io::ErrorKind::NotFound && self.disk().exists(&kept).unwrap_or(false) => {}
+            Err(error) => return Err(WalError::io("rename", file)(error)),
+        }
+        self.sync(aside)
+    }
+}
