@@ -166,7 +166,7 @@ def measure(options):
 
 def describe_memory(chosen, options):
     limit = f"Each node is limited to {chosen.node_memory_bytes / 2**30:.3g} GiB" if options.cgroup else "No node has a memory limit"
-    return f"{limit}, and the page cache is {'' if chosen.page_cache_bytes else 'not '}filled before each load."
+    return f"{limit}, and the page cache is {'' if chosen.page_cache_bytes else 'not '}filled before throughput is measured."
 
 
 def the_server(given, copy):

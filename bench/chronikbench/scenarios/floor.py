@@ -10,12 +10,15 @@ import tempfile
 import threading
 import time
 
+from chronikbench import memory
 from chronikbench.results import Case, Metric
 
 CHUNK = 1 << 20
 FILE_BYTES = 256 << 20  # preallocated, as the WAL's files are
 SEQUENTIAL = "sequential write, fdatasync every 256 MiB"
 SYSTEM = "machine"
+# Linux reports free pages to the host every two seconds, so a shorter sample could miss the stalls that this causes.
+STEADY_SECONDS, STEADY_ATTEMPTS, STEADY_FLUSH_SECONDS = 3, 15, 0.05
 LONGEST, STALLED = Metric("longest flush", "ms"), Metric("time in flushes of over 50 ms", "%")
 
 
@@ -37,8 +40,27 @@ def synced_writes(size, run):
 
 def stalls(run):
     """A disk that stalls for more than 1% of the time determines the p99 of every system that waits for it."""
-    times = flush_times(4 << 10, run, 10 * run.settings.floor_seconds)
-    return {LONGEST.name: 1000 * max(times), STALLED.name: 100 * sum(took for took in times if took > 0.05) / sum(times)}
+
+    def measure():
+        times = flush_times(4 << 10, run, 10 * run.settings.floor_seconds)
+        return 1000 * max(times), 100 * sum(took for took in times if took > 0.05) / sum(times)
+
+    longest, stalled = measure()
+    if run.settings.page_cache_bytes:
+        run.fill_page_cache()
+        after = "the longest flush took {:.0f} ms, and those over 50 ms took {:.0f}% of the time".format(*measure())
+        free = memory.field_bytes("/proc/meminfo", "MemFree") / 2**30
+        run.remark(f"{run.label}: after filling the page cache, {after}; then {free:.1f} GiB were free")
+        wait_for_steady_disk(run)
+    return {LONGEST.name: longest, STALLED.name: stalled}
+
+
+def wait_for_steady_disk(run):
+    """Waits until the disk flushes without stalls. If it never does, the report says so."""
+    for _ in range(STEADY_ATTEMPTS):
+        if (longest := max(flush_times(4 << 10, run, STEADY_SECONDS))) < STEADY_FLUSH_SECONDS:
+            return
+    run.remark(f"{run.label}, {run.system}: without load, a flush still took {1000 * longest:.0f} ms")
 
 
 def sequential_write(run):

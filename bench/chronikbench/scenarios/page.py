@@ -78,7 +78,7 @@ def warm_up_with(cluster, load):
 
 def produce(load, run):
     with run.cluster(warm=warm_up) as cluster:
-        topics.make(run, cluster, TOPIC, load.partitions)
+        topics.make(run, cluster, TOPIC, load.partitions, for_latency=load.rate > 0)
         with costs.spending(cluster) as spent:
             done = franz.produce(cluster, TOPIC, load, run.settings.flood_seconds, run.settings.flood_warmup_seconds)
         calls.verify_arrived(cluster, TOPIC, done.records)
@@ -90,7 +90,7 @@ def after_heavy_load(run):
     """Nothing waits between the loads, so the second one meets whatever the first has left to do."""
     seconds = run.settings.flood_seconds
     with run.cluster(warm=warm_up) as cluster:
-        topics.make(run, cluster, TOPIC, PACED.partitions)
+        topics.make(run, cluster, TOPIC, PACED.partitions, for_latency=True)
         heavy = franz.produce(cluster, TOPIC, Load(PACED.partitions, batch_bytes=LARGE_BATCH), seconds)
         done = franz.produce(cluster, TOPIC, dataclasses.replace(PACED, producers=4), seconds, CONNECTING_SECONDS)
         calls.verify_arrived(cluster, TOPIC, heavy.records + done.records)
@@ -133,7 +133,7 @@ def tail(run):
     records = int(rate * (warm_up_seconds + run.settings.flood_seconds))
     options = {"consume": records, "consumers": TAIL_CONSUMERS, "warm-up": f"{warm_up_seconds}s"}
     with run.cluster(warm=warm_up) as cluster:
-        topics.make(run, cluster, TOPIC, 10)
+        topics.make(run, cluster, TOPIC, 10, for_latency=True)
         with costs.spending(cluster) as spent, franz.Generator(cluster, TOPIC, options) as consumers:
             franz.fill(cluster, TOPIC, Load(10, rate=rate), records * franz.RECORD_BYTES)
             done = consumers.result()

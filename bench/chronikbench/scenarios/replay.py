@@ -17,7 +17,7 @@ P50_FACTOR, P99_FACTOR = (Metric(f"{name} during the replay ÷ before", "", most
 def replay(run: Any) -> dict[str, float]:
     with run.cluster() as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
         for topic in ("old", "new"):
-            topics.make(run, cluster, topic, LOAD.partitions)
+            topics.make(run, cluster, topic, LOAD.partitions, for_latency=True)
         records = franz.fill(cluster, "old", franz.Load(LOAD.partitions), OLD_BYTES).records
         cluster.forget_cached_files()
 

@@ -3,6 +3,7 @@
 import time
 
 from chronikbench import calls
+from chronikbench.scenarios import floor
 
 from waiting import Failed, until
 
@@ -11,7 +12,7 @@ REST_CORES = 0.75  # Kafka's fetchers keep half a core busy with 1,000 empty par
 REST_SECONDS, REST_LIMIT = 1, 60
 
 
-def make(run, cluster, topic, partitions, settings=None):
+def make(run, cluster, topic, partitions, settings=None, for_latency=False):
     """Creates a topic, in place of the one that the last case left. A cluster that does not come to rest afterwards is
     loaded all the same, and that is told."""
     calls.delete_topic(cluster, topic, CREATE_SECONDS)
@@ -31,4 +32,8 @@ def make(run, cluster, topic, partitions, settings=None):
     except Failed:
         cluster.must_run()
         run.remark(f"{run.label}, {run.system}: {used:.1f} cores were busy {REST_LIMIT} s after the topic was created")
-    run.fill_page_cache()
+    # A virtual machine may return the filled pages to its host, which stalls the disk.
+    if for_latency:
+        floor.wait_for_steady_disk(run)
+    else:
+        run.fill_page_cache()
