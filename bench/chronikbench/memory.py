@@ -55,6 +55,9 @@ class PageCacheFiller:
         self.file, name = tempfile.mkstemp(dir=directory)
         os.unlink(name)
 
+    def release(self) -> None:
+        os.ftruncate(self.file, 0)
+
     def fill(self, most_bytes: int) -> None:
         start = os.fstat(self.file).st_size
         end = start + min(most_bytes, field_bytes("/proc/meminfo", "MemFree"))

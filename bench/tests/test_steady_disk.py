@@ -16,5 +16,6 @@ def test_a_latency_load_fills_no_memory_and_waits_for_the_disk(monkeypatch, stal
     monkeypatch.setattr(topics, "REST_SECONDS", 0.001)
     topics.make(run, cluster, "load", 1, for_latency=True)
     assert (flushes.call_count, run.remark.call_count, run.fill_page_cache.call_count) == (samples, remarks, 0)
+    run.bench.filler.release.assert_called_once()
     topics.make(run, cluster, "load", 1)
     assert (flushes.call_count, run.fill_page_cache.call_count) == (samples, 1)

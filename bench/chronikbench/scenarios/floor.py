@@ -57,6 +57,8 @@ def stalls(run):
 
 def wait_for_steady_disk(run):
     """Waits until the disk flushes without stalls. If it never does, the report says so."""
+    # Otherwise the machine could evict the pages of an earlier fill during the load.
+    run.bench.filler.release()
     for _ in range(STEADY_ATTEMPTS):
         if (longest := max(flush_times(4 << 10, run, STEADY_SECONDS))) < STEADY_FLUSH_SECONDS:
             return
