@@ -14,17 +14,21 @@ use crate::file::WalFile;
 use crate::reclaim::Step;
 use crate::{Clock, GroupLog, Options, Threads, Wal};
 
-/// A clock that calls a function instead of sleeping.
-#[derive(Default)]
-struct Pauses(Mutex<Option<Box<dyn FnMut() + Send>>>);
+/// A clock that advances with each reading, and calls a function instead of sleeping.
+struct Pauses {
+    now: Mutex<Instant>,
+    observer: Mutex<Option<Box<dyn FnMut() + Send>>>,
+}
 
 impl Clock for Pauses {
     fn now(&self) -> Instant {
-        Instant::now()
+        let mut now = self.now.lock();
+        *now += Duration::from_micros(1);
+        *now
     }
 
     fn sleep(&self, _: Duration) {
-        if let Some(observe) = &mut *self.0.lock() {
+        if let Some(observe) = &mut *self.observer.lock() {
             observe();
         }
     }
@@ -51,7 +55,8 @@ fn dead_file(wal: &Wal, is_segment: bool) -> Arc<WalFile> {
 #[test]
 fn a_file_shrinks_in_steps_with_pauses_once_its_deletion_is_durable() {
     for is_segment in [false, true] {
-        let (disk, pauses) = (MemoryDisk::default(), Arc::new(Pauses::default()));
+        let disk = MemoryDisk::default();
+        let pauses = Arc::new(Pauses { now: Mutex::new(Instant::now()), observer: Mutex::default() });
         let options = Options {
             disk: Arc::new(disk.clone()),
             clock: pauses.clone(),
@@ -62,7 +67,7 @@ fn a_file_shrinks_in_steps_with_pauses_once_its_deletion_is_durable() {
         let path = dead_file(&wal, is_segment).path.clone();
         let file = disk.open(&path, Access::Read).unwrap();
         let (size, (sender, sizes)) = (file.size().unwrap(), std::sync::mpsc::channel());
-        *pauses.0.lock() = Some(Box::new(move || {
+        *pauses.observer.lock() = Some(Box::new(move || {
             assert!(!disk.crash(|| false).exists(&path).unwrap());
             sender.send(file.size().unwrap()).unwrap();
         }));
