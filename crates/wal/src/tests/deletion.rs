@@ -12,7 +12,7 @@ use super::support::*;
 use crate::disk::{Access, Disk, MemoryDisk};
 use crate::file::WalFile;
 use crate::reclaim::Step;
-use crate::{Clock, GroupLog, Options, Threads, Wal};
+use crate::{Clock, DiskSpaceLevel, GroupLog, Options, Threads, Wal};
 
 /// A clock that advances with each reading, and calls a function instead of sleeping.
 struct Pauses {
@@ -32,6 +32,15 @@ impl Clock for Pauses {
             observe();
         }
     }
+}
+
+/// Opens a WAL in memory, with a clock that reports the reclaimer's pauses.
+fn observed_wal() -> (Wal, MemoryDisk, Arc<Pauses>) {
+    let disk = MemoryDisk::default();
+    let pauses = Arc::new(Pauses { now: Mutex::new(Instant::now()), observer: Mutex::default() });
+    let options =
+        Options { disk: Arc::new(disk.clone()), clock: pauses.clone(), threads: Threads::Writer, ..tiny() };
+    (Wal::open(Path::new("/wal"), options).unwrap().0, disk, pauses)
 }
 
 fn remove(log: &GroupLog) {
@@ -55,15 +64,7 @@ fn dead_file(wal: &Wal, is_segment: bool) -> Arc<WalFile> {
 #[test]
 fn a_file_shrinks_in_steps_with_pauses_once_its_deletion_is_durable() {
     for is_segment in [false, true] {
-        let disk = MemoryDisk::default();
-        let pauses = Arc::new(Pauses { now: Mutex::new(Instant::now()), observer: Mutex::default() });
-        let options = Options {
-            disk: Arc::new(disk.clone()),
-            clock: pauses.clone(),
-            threads: Threads::Writer,
-            ..tiny()
-        };
-        let (wal, _) = Wal::open(Path::new("/wal"), options).unwrap();
+        let (wal, disk, pauses) = observed_wal();
         let path = dead_file(&wal, is_segment).path.clone();
         let file = disk.open(&path, Access::Read).unwrap();
         let (size, (sender, sizes)) = (file.size().unwrap(), std::sync::mpsc::channel());
@@ -77,6 +78,50 @@ fn a_file_shrinks_in_steps_with_pauses_once_its_deletion_is_durable() {
             sizes.try_iter().take(2).collect::<Vec<_>>(),
             [size - step, size.saturating_sub(2 * step)]
         );
+    }
+}
+
+#[test]
+fn a_step_frees_four_times_what_was_appended_during_the_previous_one() {
+    const SIZE: u64 = 1 << 20;
+    const APPENDED: u64 = 20_000;
+    let (wal, disk, pauses) = observed_wal();
+    let log = wal.group(1);
+    write(&log, SIZE as usize);
+    let path = wal.inner.shared.file(log.file_of(0).unwrap()).unwrap().path.clone();
+    churn(&wal.group(2), 4);
+    remove(&log);
+    let file = disk.open(&path, Access::Read).unwrap();
+    let (size, (sender, sizes)) = (file.size().unwrap(), std::sync::mpsc::channel());
+    let mut producer = Some(wal.group(3));
+    *pauses.observer.lock() = Some(Box::new(move || {
+        if file.size().unwrap() < size {
+            sender.send(file.size().unwrap()).unwrap();
+            if let Some(log) = producer.take() {
+                write(&log, APPENDED as usize);
+            }
+        }
+    }));
+    wal.reclaim().unwrap();
+    let sizes: Vec<_> = sizes.try_iter().collect();
+    assert!(sizes[0] - sizes[1] >= 4 * APPENDED, "{sizes:?}");
+    assert_eq!(sizes[2] - sizes[3], tiny().file_size / 2, "the steps are small again without load");
+}
+
+#[test]
+fn a_file_is_freed_at_once_when_disk_space_is_low() {
+    for is_segment in [false, true] {
+        let (wal, disk, pauses) = observed_wal();
+        let path = dead_file(&wal, is_segment).path.clone();
+        let file = disk.open(&path, Access::Read).unwrap();
+        let size = file.size().unwrap();
+        disk.set_free_space(Some(1 << 20));
+        wal.inner.shared.gauge.look(&disk, Path::new("/wal"), 0, false);
+        assert_eq!(wal.inner.shared.gauge.room(), DiskSpaceLevel::Low);
+        *pauses.observer.lock() = Some(Box::new(|| panic!("the reclaimer paused")));
+        wal.reclaim().unwrap();
+        assert!(!disk.exists(&path).unwrap());
+        assert_eq!(file.size().unwrap(), size, "the file is closed without being shortened");
     }
 }
 
