@@ -76,10 +76,10 @@ def assert_backlog(cluster, topic, start=5):
     assert [offset for offset, _ in worker.delivered] == [*range(start, 7), 9, 10]
 
 
-def wait_archived(cluster, topic):
+def wait_archived(cluster, topic, records=10):
     def has_records():
         plan = json.loads(cluster.nodes[0].ctl("restore", topic, "--as", "other", "--dry-run", "-o", "json").stdout or "{}")
-        return [planned["records"] for planned in plan.get("topics", [])] == [10]
+        return [planned["records"] for planned in plan.get("topics", [])] == [records]
 
     until(has_records, "the records are archived", 90, 0.5)
     until(lambda: linking.ctl(cluster, "backup", "status").get("behind_ms") == 0, "everything is archived", 90, 0.5)
@@ -102,6 +102,43 @@ def test_a_restored_cluster_and_a_promoted_standby_deliver_the_backlog(topic):
             store.refuses = 403
             linking.ctl(standby, "promote", "--without-archive", "--yes")
             assert_backlog(standby, topic)
+
+
+def test_a_standby_keeps_its_state_if_the_store_fails_between_two_snapshots(topic):
+    unreadable = set()
+
+    class FailingReads(s3.Handler):
+        """Serves the footers of unreadable objects, but not their records."""
+
+        def do_GET(self):
+            name, wanted = self.path.removeprefix(f"/{s3.BUCKET}/"), self.headers.get("Range")
+            if name in unreadable and wanted and int(wanted.split("-")[1]) + 1 < len(self.store.objects[name][0]):
+                return self.refuse(403, "Unreadable")
+            return super().do_GET()
+
+    with s3.Store(FailingReads) as store:
+        settings = clusters.merged(SMALL, store.settings)
+        with clusters.Cluster(1, settings=settings) as primary:
+            checker.create(primary, topic, 1, 1)
+            leave_backlog(primary, topic)
+            wait_archived(primary, topic)
+            earlier = set(store.objects)
+            assert_backlog(primary, topic)
+            wait_archived(primary, topic, 11)
+            lost = ["--all", "--cluster", primary.status()["cluster_id"], "--yes"]
+        later = set(store.objects) - earlier
+        with clusters.Cluster(1, settings=settings) as standby:
+            linking.ctl(standby, "restore", *lost, "--follow")
+            until(lambda: share_groups(standby) == [topic], "the standby has the group", 60)
+            # After a restart, the standby reads all snapshots again.
+            node = standby.nodes[0]
+            node.stop()
+            unreadable.update(later)
+            node.start()
+            until(lambda: "the standby cannot copy all records" in node.log.read_text(), "a read has failed", 60)
+            store.refuses = 403
+            linking.ctl(standby, "promote", "--without-archive", "--yes")
+            assert start_offset(standby, topic) == 11
 
 
 def test_kafkas_formatter_reads_the_state_topic(topic):

@@ -137,8 +137,12 @@ impl Archive {
             let start = all.bounds(one.from.topic, one.from.partition).start;
             let moved =
                 OptionFuture::from(start.map(|start| follow_start(one, start.offset, start.kept))).await;
-            let imported =
-                self.import_shares(shares, &one.partition, &one.from).await.map_err(RestoreError::from);
+            // A failed read leaves only the earlier snapshots, which may be older than the partition's state.
+            let imported = if read.is_ok() {
+                self.import_shares(shares, &one.partition, &one.from).await.map_err(RestoreError::from)
+            } else {
+                Ok(())
+            };
             match &result {
                 Ok(()) => look.stuck = None,
                 Err(RestoreError::Missing(_) | RestoreError::Corrupt(_)) => {
