@@ -1,6 +1,7 @@
 """`link promote` and `link verify` claim only what they have proven, also if the source is faulty, slow or large."""
 
 import concurrent.futures
+import itertools
 import os
 import time
 
@@ -43,6 +44,22 @@ def wait_in_top(cluster, text):
         return " ".join(cluster.nodes[0].ctl("top", "--once").stdout.split())
 
     until(lambda: text in screen(), lambda: f"top shows {text}: {screen()}", SECONDS, 1)
+
+
+def test_a_verification_continues_while_leadership_moves(cluster, source, topic):
+    source.create([topic])
+    send(producer_of(source), topic, range(10))
+
+    def transfer():
+        for node in itertools.islice(itertools.cycle(cluster.nodes), 30):
+            linking.ctl(cluster, "partition", "transfer-leader", f"{topic}-0", "--to", node.id, "--yes")
+
+    with Link(cluster, source, topic) as link, concurrent.futures.ThreadPoolExecutor() as pool:
+        link.wait_copied(topic)
+        transfers = pool.submit(transfer)
+        while not transfers.done():
+            assert link("verify")["equal"]
+        transfers.result()
 
 
 def test_both_verdicts_name_everything_that_the_copy_lacks(cluster, source, topic):

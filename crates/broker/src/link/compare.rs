@@ -18,7 +18,7 @@ use super::Links;
 use super::evidence::watched;
 use super::manage::link_named;
 use super::runs::{Gauge, Polled, Runs};
-use super::survey::{CHECK_INTERVAL, Survey, cut};
+use super::survey::{CHECK_INTERVAL, ELECTED_WITHIN, Survey, cut};
 use super::verify::origin;
 use crate::errors::{ServiceError, conflict, topic_named};
 
@@ -114,7 +114,7 @@ impl Links {
         let groups: Vec<_> =
             topics.iter().flat_map(|(topic, _)| &topic.partitions).map(|it| it.group).collect();
         let first = survey.bounds(topics).await;
-        let deadline = Instant::now() + survey.patience;
+        let began = Instant::now();
         loop {
             let readable = self.consumer_groups.readable_offsets(&groups).await;
             let last = survey.bounds(topics).await;
@@ -139,7 +139,10 @@ impl Links {
                     }
                 }
             }
-            if differences.is_empty() || Instant::now() >= deadline {
+            let awaits_copy = !differences.is_empty() && began.elapsed() < survey.patience;
+            let awaits_leader =
+                groups.iter().any(|group| !readable.contains_key(group)) && began.elapsed() < ELECTED_WITHIN;
+            if !awaits_copy && !awaits_leader {
                 result.differences.extend(differences);
                 return result.errors.extend(errors);
             }

@@ -28,8 +28,8 @@ const PASSES_WITHIN: Duration = Duration::from_secs(2);
 const PASSES_WITHIN_REQUESTS: u32 = 8;
 const MAX_PATIENCE: Duration = Duration::from_secs(10);
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(100);
-/// How long the source's coordinators may take to be ready, and how often their groups are listed meanwhile.
-const ELECTED_WITHIN: Duration = Duration::from_secs(4);
+/// How long a new leader or coordinator may take to be ready, and how often the source's groups are listed meanwhile.
+pub(super) const ELECTED_WITHIN: Duration = Duration::from_secs(4);
 const LIST_INTERVAL: Duration = Duration::from_millis(500);
 /// The most entries in a list of a response.
 const MAX_LISTED: usize = 200;

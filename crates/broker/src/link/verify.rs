@@ -24,7 +24,7 @@ use uuid::Uuid;
 
 use super::runs::{Gauge, Polled, Runs};
 use super::status::{LinkCall, LinkReply};
-use super::survey::CHECK_INTERVAL;
+use super::survey::{CHECK_INTERVAL, ELECTED_WITHIN};
 use super::{Links, Remote};
 use crate::errors::{ServiceError, conflict, partition_named, topic_named, unavailable};
 
@@ -43,6 +43,8 @@ const WAIT: Duration = Duration::from_secs(1);
 /// How often a read is tried, and the pause between the attempts.
 const ATTEMPTS: u32 = 4;
 const RETRY_AFTER: Duration = Duration::from_millis(500);
+/// The error of a node that does not lead the partition. Other nodes recognize it by this text.
+const NOT_LEADER: &str = "its leader has changed";
 
 /// The comparisons in progress.
 pub(super) type Verifications = Runs<GroupId, LinkVerification, Result<LinkVerification, String>>;
@@ -114,20 +116,45 @@ impl Links {
             let message = format!("topic '{topic}' has no link, so there is no source to compare it with");
             return Err(conflict("not_linked", message, "see chronikctl link list"));
         }
-        let verified = match self.context.leadership(group).map(|led| led.leader) {
-            Some(leader) if leader == self.context.id() => self.verify_here(group, run).await,
-            Some(leader) => {
-                match self.context.caller.call_within(TIMEOUT, leader, LinkCall::Verify(group, run)).await {
-                    Some(LinkReply::Verified(verified)) => verified,
-                    _ => Err(format!("its leader, node {leader}, did not respond")),
-                }
-            }
-            None => Err("it has no leader".to_owned()),
-        };
-        verified.map_err(|why| {
+        self.verify_at_leader(group, run).await.map_err(|why| {
             let message = format!("{topic}-{partition} cannot be compared: {why}");
             unavailable("verification_failed", message, "see chronikctl health, and try again")
         })
+    }
+
+    /// Sends the request to the partition's leader, and repeats it during a change of leader.
+    async fn verify_at_leader(
+        self: Arc<Self>,
+        group: GroupId,
+        run: Option<String>,
+    ) -> Result<LinkVerification, String> {
+        let deadline = Instant::now() + ELECTED_WITHIN;
+        let current_leader = || self.context.leadership(group).map(|led| led.leader);
+        loop {
+            let leader = current_leader();
+            let response = match leader {
+                Some(leader) if leader == self.context.id() => {
+                    Ok(self.clone().verify_here(group, run.clone()).await)
+                }
+                Some(leader) => {
+                    let call = LinkCall::Verify(group, run.clone());
+                    match self.context.caller.call_within(TIMEOUT, leader, call).await {
+                        Some(LinkReply::Verified(verified)) => Ok(verified),
+                        _ => Err(format!("its leader, node {leader}, did not respond")),
+                    }
+                }
+                None => Err("it has no leader".to_owned()),
+            };
+            let error = match response {
+                Ok(Err(error)) if error == NOT_LEADER || current_leader() != leader => error,
+                Ok(result) => return result,
+                Err(error) => error,
+            };
+            if Instant::now() >= deadline {
+                return Err(error);
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
     }
 
     /// Like [`Self::verify`], but a result without differences covers all records that the source has. The error
@@ -216,8 +243,7 @@ impl Links {
         let image = self.context.metadata.image();
         let partition =
             self.context.partitions.get(group).filter(|partition| partition.ready_term().is_some());
-        let ((topic, index, _), partition) =
-            image.partition(group).zip(partition).ok_or("its leader has changed")?;
+        let ((topic, index, _), partition) = image.partition(group).zip(partition).ok_or(NOT_LEADER)?;
         let (link, source_id, ends) = origin(&image, topic).ok_or("its link was deleted")?;
         let remote = self.remote(link)?;
         let copied = ends.map_or(i64::MAX, |ends| ends.get(index as usize).copied().unwrap_or(0));
