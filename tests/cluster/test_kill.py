@@ -40,14 +40,20 @@ def test_the_leaderships_of_a_dead_node_go_to_both_survivors(fresh_cluster, topi
     checker.create(fresh_cluster, topic, 60)
     victim = fresh_cluster.node(1)
     orphans = [index for index, partition in fresh_cluster.partitions(topic).items() if partition.replicas[0] == victim.id]
-    victim.kill()
 
-    def successors():
+    def leaders_among(nodes):
         partitions = fresh_cluster.partitions(topic)
         leaders = [partitions[index].leader for index in orphans]
-        return set(leaders) <= {2, 3} and leaders
+        return set(leaders) <= nodes and leaders
 
-    leaders = until(successors, "the survivors lead every partition")
+    until(lambda: leaders_among({victim.id}), "the preferred leader leads", 90)
+    # A follower can be in sync before it has its leader's first entry, and without that entry it loses the election.
+    checker.filled(fresh_cluster, topic, 60, size=6000, record_bytes=100)
+    for index in orphans:
+        assert checker.wait_for_equal_bounds(fresh_cluster, topic, index) == (0, 1)
+    victim.kill()
+
+    leaders = until(lambda: leaders_among({2, 3}), "the survivors lead every partition")
     assert min(leaders.count(2), leaders.count(3)) >= len(orphans) // 4 > 0, leaders
 
 
