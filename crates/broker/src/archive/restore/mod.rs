@@ -100,15 +100,17 @@ impl Archive {
             .chain([SHARE_GROUP_STATE_ID])
             .collect();
         let search = Search::begin(store, &cluster, &wanted, at_ms).await.map_err(|e| lost(&e))?;
+        let (mut with_offsets, mut report) = (BTreeSet::new(), RestoreReport::default());
         let groups = match offsets {
-            Some(offsets) => committed(&search, offsets, &chosen).await.map_err(|e| lost(&e))?,
+            Some(offsets) => {
+                committed(&search, offsets, &chosen, &mut report.warnings).await.map_err(|e| lost(&e))?
+            }
             None => Committed::new(),
         };
         // A single topic, or an earlier time: an operator who restores old records wants to read them, so
         // they must not expire.
         let keeps_all = topic.is_some() || at_ms.is_some();
         let mut response = RestoreAnswer { cluster: cluster.clone(), ..RestoreAnswer::default() };
-        let (mut with_offsets, mut report) = (BTreeSet::new(), RestoreReport::default());
         let shares = self.check_shares(&search, &chosen).await?;
         report.warnings.extend(self.share_warning(&shares));
         // A running group keeps its settings. Others need theirs before the first consumer fetches.

@@ -22,6 +22,8 @@ use crate::state_topic::visit_batch;
 const STORED_WITHIN: Duration = Duration::from_secs(10);
 /// The most offsets that a warning lists.
 const MAX_LISTED: usize = 100;
+const INCOMPLETE: &str = "a part of __consumer_offsets is missing or corrupt in the archive, so consumer groups may have \
+    wrong offsets or none; check them with chronikctl group describe before their consumers start";
 
 /// The offsets of each group.
 pub(in crate::archive) type Committed = BTreeMap<String, GroupOffsets>;
@@ -85,11 +87,13 @@ impl Archive {
     }
 }
 
-/// Reads what groups had committed for these topics, at the time of the search.
+/// Reads what groups had committed for these topics, at the time of the search. Adds a warning if the archive
+/// has lost a part of the log.
 pub(in crate::archive) async fn committed(
     search: &Search,
     offsets: &TopicSettings,
     topics: &[&TopicSettings],
+    warnings: &mut Vec<String>,
 ) -> Result<Committed, StoreError> {
     let known: HashMap<&str, &TopicSettings> =
         topics.iter().map(|topic| (topic.name.as_str(), *topic)).collect();
@@ -111,6 +115,7 @@ pub(in crate::archive) async fn committed(
             }
         }
     };
+    let mut is_incomplete = false;
     for partition in 0..offsets.partitions {
         let mut pending: HashMap<i64, Vec<StateRecord>> = HashMap::new();
         let mut visit = |logged| match logged {
@@ -123,6 +128,7 @@ pub(in crate::archive) async fn committed(
         };
         let log = search.log(offsets.id, partition, Copies::Only(None)).await?;
         let Some(extent) = log.extent(&search.store).await? else { continue };
+        is_incomplete |= extent.missing > 0;
         let mut at = extent.start;
         while let Some(found) = log.read(&search.store, at).await?.filter(|_| at < extent.end) {
             for (_, batch) in
@@ -130,9 +136,11 @@ pub(in crate::archive) async fn committed(
             {
                 visit_batch(&batch, &mut visit);
             }
+            is_incomplete |= !found.is_intact;
             at = found.offsets.end;
         }
     }
+    warnings.extend(is_incomplete.then(|| INCOMPLETE.to_owned()));
     all.retain(|_, of_group| !of_group.is_empty());
     Ok(all)
 }

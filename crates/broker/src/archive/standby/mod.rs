@@ -96,7 +96,7 @@ impl Archive {
         let topics: Vec<_> = settings.topics.iter().filter(|topic| !topic.internal).collect();
         let search = Search::begin(store, cluster, &[offsets.id].into(), None).await?;
         let (mut ends, mut count) = (HashMap::new(), 0);
-        for (group, offsets) in committed(&search, offsets, &topics).await? {
+        for (group, offsets) in committed(&search, offsets, &topics, obstacles).await? {
             let (mut here, are_copies) = (Vec::new(), are_copies(&offsets));
             for ((topic, partition), (offset, metadata, _)) in offsets {
                 let Some(from) = topics.iter().find(|from| from.name == topic) else { continue };

@@ -50,7 +50,7 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationTok
             let known = seen.clone();
             let obstacles = archive.follow_topics(cluster, &mut seen).await?;
             if is_due {
-                // Only the promotion reports groups that have members here.
+                // Only the promotion reports groups that have members here, and offsets that the archive has lost.
                 archive.follow_offsets(cluster, &mut Vec::new()).await?;
             }
             Ok::<_, StoreError>((known != seen || seen.is_none()).then_some(obstacles))
