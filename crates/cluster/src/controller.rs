@@ -211,7 +211,9 @@ impl Controller {
 
     /// Ends a rolling upgrade: from then on, the cluster writes what only the newer version knows.
     async fn upgrade_feature_level(&mut self, image: &MetadataImage) -> Result<(), ProposalError> {
-        let Some(level) = self.level_upgrade.due(image, &self.alive(image), Instant::now()) else {
+        let Some(group) = self.groups.get(METADATA_GROUP) else { return Ok(()) };
+        let voters = group.members().voters().iter().map(|voter| voter.broker()).collect();
+        let Some(level) = self.level_upgrade.due(image, &voters, &self.alive(image), Instant::now()) else {
             return Ok(());
         };
         self.metadata.propose(Command::RaiseLevel { level }, PROPOSAL_TIMEOUT).await?;

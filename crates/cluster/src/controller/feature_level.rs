@@ -12,6 +12,10 @@ use std::time::Duration;
 use chronik_metadata::{BrokerId, Level, MetadataImage};
 use tokio::time::Instant;
 
+/// The shortest wait while an initial voter has not registered, so that its levels are unknown. The wait is
+/// limited, because an operator cannot remove a node that never registers.
+const REGISTRATION_WAIT: Duration = Duration::from_mins(10);
+
 /// Tracks whether a rolling upgrade has finished.
 #[derive(Debug)]
 pub(super) struct FeatureLevelUpgrade {
@@ -31,10 +35,12 @@ impl FeatureLevelUpgrade {
         self.ready = None;
     }
 
-    /// Returns the level to upgrade to now, if any. Call this on every tick.
+    /// Returns the level to upgrade to now, if any. `voters` are those of the metadata group. Call this on
+    /// every tick.
     pub(super) fn due(
         &mut self,
         image: &MetadataImage,
+        voters: &BTreeSet<BrokerId>,
         alive: &BTreeSet<BrokerId>,
         now: Instant,
     ) -> Option<Level> {
@@ -45,7 +51,9 @@ impl FeatureLevelUpgrade {
         }
         let since = self.ready.filter(|(known, _)| *known == level).map_or(now, |(_, since)| since);
         self.ready = Some((level, since));
-        (now.duration_since(since) >= self.after).then_some(level)
+        let are_known = voters.iter().all(|id| image.registered(*id) || image.was_removed(*id));
+        let wait = if are_known { self.after } else { self.after.max(REGISTRATION_WAIT) };
+        (now.duration_since(since) >= wait).then_some(level)
     }
 }
 
@@ -76,15 +84,38 @@ mod tests {
         let all = BTreeSet::from([1, 2]);
         register(&mut image, 1, 3);
         register(&mut image, 2, 1);
-        assert_eq!(level_upgrade.due(&image, &all, start + AFTER * 9), None, "node 2 has not been upgraded");
+        assert_eq!(
+            level_upgrade.due(&image, &all, &all, start + AFTER * 9),
+            None,
+            "node 2 has not been upgraded"
+        );
 
         register(&mut image, 2, 2);
         let upgraded = start + AFTER * 10;
-        assert_eq!(level_upgrade.due(&image, &all, upgraded), None);
-        assert_eq!(level_upgrade.due(&image, &all, upgraded + AFTER / 2), None);
-        assert_eq!(level_upgrade.due(&image, &all, upgraded + AFTER), Some(2));
+        assert_eq!(level_upgrade.due(&image, &all, &all, upgraded), None);
+        assert_eq!(level_upgrade.due(&image, &all, &all, upgraded + AFTER / 2), None);
+        assert_eq!(level_upgrade.due(&image, &all, &all, upgraded + AFTER), Some(2));
         image.apply(Command::RaiseLevel { level: 2 }).unwrap();
-        assert_eq!(level_upgrade.due(&image, &all, upgraded + AFTER), None, "it is there");
+        assert_eq!(level_upgrade.due(&image, &all, &all, upgraded + AFTER), None, "it is there");
+    }
+
+    #[test]
+    fn the_level_waits_for_an_initial_voter_to_register() {
+        let (voters, start) = (BTreeSet::from([1, 2, 3]), Instant::now());
+        for (newest, after, expected) in [
+            (Some(1), REGISTRATION_WAIT, None),
+            (Some(2), Duration::ZERO, Some(2)),
+            (None, REGISTRATION_WAIT, Some(2)),
+        ] {
+            let (mut image, mut level_upgrade) =
+                (MetadataImage::new(), FeatureLevelUpgrade::new(Duration::ZERO));
+            (1..=2).for_each(|id| register(&mut image, id, 2));
+            assert_eq!(level_upgrade.due(&image, &voters, &voters, start), None);
+            if let Some(newest) = newest {
+                register(&mut image, 3, newest);
+            }
+            assert_eq!(level_upgrade.due(&image, &voters, &voters, start + after), expected, "{newest:?}");
+        }
     }
 
     #[test]
@@ -93,13 +124,17 @@ mod tests {
             (MetadataImage::new(), FeatureLevelUpgrade::new(AFTER), Instant::now());
         let all = BTreeSet::from([1, 2]);
         (1..=2).for_each(|id| register(&mut image, id, 2));
-        assert_eq!(level_upgrade.due(&image, &all, start), None);
-        assert_eq!(level_upgrade.due(&image, &BTreeSet::from([1]), start + AFTER), None, "node 2 is down");
-        assert_eq!(level_upgrade.due(&image, &all, start + AFTER), None);
+        assert_eq!(level_upgrade.due(&image, &all, &all, start), None);
+        assert_eq!(
+            level_upgrade.due(&image, &all, &BTreeSet::from([1]), start + AFTER),
+            None,
+            "node 2 is down"
+        );
+        assert_eq!(level_upgrade.due(&image, &all, &all, start + AFTER), None);
         register(&mut image, 2, 1);
-        assert_eq!(level_upgrade.due(&image, &all, start + AFTER * 2), None, "node 2 went back");
+        assert_eq!(level_upgrade.due(&image, &all, &all, start + AFTER * 2), None, "node 2 went back");
         (1..=2).for_each(|id| register(&mut image, id, 3));
-        assert_eq!(level_upgrade.due(&image, &all, start + AFTER * 3), None);
-        assert_eq!(level_upgrade.due(&image, &all, start + AFTER * 4), Some(3));
+        assert_eq!(level_upgrade.due(&image, &all, &all, start + AFTER * 3), None);
+        assert_eq!(level_upgrade.due(&image, &all, &all, start + AFTER * 4), Some(3));
     }
 }
