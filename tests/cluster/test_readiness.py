@@ -130,7 +130,9 @@ def test_the_isr_of_a_new_leader_does_not_make_a_node_ready(topic, leave, come_b
             until(lambda: cluster.partitions(topic, ask=second)[0].leader == second.id, "another node leads")
             for _ in range(20):
                 load.wait_for_more(5)
-                assert "catching up" in readiness(late)
+                # The queue of the slow port can delay pings for longer than the progress timeout.
+                reason = readiness(late)
+                assert "catching up" in reason or "cannot reach the wal port" in reason
         wait_for("ready", late)
         assert fetch(late, topic, 0)["high_watermark"] >= 400
 
