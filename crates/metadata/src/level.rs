@@ -57,8 +57,12 @@ pub const FIRST_LEVEL: Level = 1;
 /// 15: the controller can repair the cluster automatically.
 /// Clients can use share groups.
 /// Slow nodes are demoted, and topics can prefer racks for their leaders (`leader.preferred.racks`).
-pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 15 };
+/// 16: share groups read added partitions from their start, and dead letters are written with a principal's rights.
+/// A partition's clock no longer depends on the timestamps of its records.
+pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 16 };
 
+/// The level from which a partition's clock is the time that a majority of the nodes supports.
+pub const AGREED_TIME_LEVEL: Level = 16;
 /// The level from which the controller can repair the cluster automatically.
 pub const REPAIR_LEVEL: Level = 15;
 /// The level from which the metadata records which store has the archive.
