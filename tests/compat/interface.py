@@ -16,6 +16,7 @@ from facts import within
 from openapi_facts import route_facts
 
 VARIABLE = re.compile(r'"((?:CHRONIK|S3|OBJECT_STORE|XDG)_[A-Z_]+|NO_COLOR|RUST_LOG|[A-Z]+_DIRECTORY)"')
+FULL = sample.Sample(full=True)
 # The tables of the configuration file, each with the keys that it requires.
 TABLES = {
     **dict.fromkeys(["", "[bind]", "[advertise]", "[broker]", "[health]", "[acl]"], ""),
@@ -31,8 +32,7 @@ TABLES = {
 
 
 @contextlib.contextmanager
-def sample_cluster(build: Build) -> Iterator[Any]:
-    content = sample.Sample(full=True)
+def sample_cluster(build: Build, content: sample.Sample = FULL) -> Iterator[Any]:
     cluster = content.cluster(sample.LoginNode)
     for node in cluster.nodes:
         node.program, node.ctl_program = build.server, build.ctl

@@ -23,7 +23,7 @@ def record_interface(commit: str, build: builds.Build) -> None:
     for _ in range(3):
         with interface.sample_cluster(build) as cluster:
             declared = interface.declared_facts(build, cluster)
-            stored.wait_archived(cluster, stored.SAMPLES[commit], stored.SAMPLES[commit].read(cluster))
+            stored.wait_archived(cluster, interface.FULL, interface.FULL.read(cluster))
             rounds += [declared | set(output_facts(cluster)) for _ in range(2)]
             schemas = cluster.request("/admin/v1/openapi.json")["components"]["schemas"].values()
     optional = {name for schema in schemas for name in schema.get("properties", {}) if name not in schema.get("required", [])}

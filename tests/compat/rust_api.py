@@ -56,7 +56,9 @@ class Workspace:
         if name not in self.crates:
             package = f"--package={name.replace('_', '-')}"
             command = ["rustdoc", "--locked", package, "--lib", "--", "-Zunstable-options", "--output-format=json"]
-            target = builds.cargo(self.build.source, *command, RUSTC_BOOTSTRAP=name)
+            # With the same features and variables for all crates, their dependencies are compiled once.
+            variables = {"RUSTC_BOOTSTRAP": "1", "CARGO_RESOLVER_FEATURE_UNIFICATION": "workspace"}
+            target = builds.cargo(self.build.source, "-Zfeature-unification", *command, **variables)
             self.crates[name] = Crate(self, json.loads((target / "doc" / f"{name}.json").read_text()))
         return self.crates[name]
 
@@ -111,9 +113,14 @@ class Crate:
             return f"{name}({', '.join(map(self.type, arguments['inputs']))}){self.returns(arguments)}"
         if kind == "none":
             return name
-        parts = [argument.get("lifetime") or self.type(argument["type"]) for argument in arguments["args"]]
+        parts = [self.argument(argument) for argument in arguments["args"]]
         parts += [f"{one['name']} = {self.type(one['binding']['equality']['type'])}" for one in arguments["constraints"]]
         return name + angled(parts)
+
+    def argument(self, argument: Json) -> str:
+        if "const" in argument:
+            return str(argument["const"]["expr"])
+        return str(argument.get("lifetime") or self.type(argument["type"]))
 
     def type(self, value: Json) -> str:
         match variant_of(value):
@@ -148,10 +155,13 @@ class Crate:
     def parameters(self, generics: Json) -> list[str]:
         if generics["where_predicates"]:
             raise NotImplementedError(f"a where clause: {generics}")
-        kinds = [(one["name"], one["kind"].get("type", {})) for one in generics["params"]]
-        return [
-            f"{name}: {self.bounds(kind.get('bounds', []))}".rstrip(": ") for name, kind in kinds if not kind.get("is_synthetic")
-        ]
+        return [self.parameter(one) for one in generics["params"] if not one["kind"].get("type", {}).get("is_synthetic")]
+
+    def parameter(self, parameter: Json) -> str:
+        name, kind = parameter["name"], parameter["kind"]
+        if "const" in kind:
+            return f"const {name}: {self.type(kind['const']['type'])}"
+        return f"{name}: {self.bounds(kind.get('type', {}).get('bounds', []))}".rstrip(": ")
 
     def signature(self, name: str, function: Json, outer: list[str]) -> str:
         generics = sorted(outer + self.parameters(function["generics"]), key=lambda one: not one.startswith("'"))

@@ -16,7 +16,8 @@ import checker
 import cluster as clusters
 import messages
 import wire
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import AcknowledgeType, Consumer, Producer, ShareConsumer, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 from kafka.record import MemoryRecords
 from node import Node, merged
 from waiting import until
@@ -39,9 +40,12 @@ OPEN_TRANSACTION = "left-open"
 
 @dataclasses.dataclass(frozen=True)
 class Sample:
-    """`full` adds transactions, compaction, tiering, users, ACLs, quotas and the archive, which WAL 3 did not have."""
+    """`full` adds transactions, compaction, tiering, users, ACLs, quotas and the archive, which WAL 3 did not have.
+
+    `shares` adds a share group, which needs feature level 15."""
 
     full: bool
+    shares: bool = False
 
     @property
     def topics(self) -> dict[str, tuple[int, int, dict[str, str]]]:
@@ -52,7 +56,7 @@ class Sample:
             "empty": (2, 1, FOREVER | {"retention.bytes": "123456789"}),
         }
         more = {"payments": (2, 3, FOREVER), "profiles": (1, 3, COMPACTED), "tiered": (1, 3, TIERED)}
-        return basic | more if self.full else basic
+        return basic | (more if self.full else {}) | ({"jobs": (1, 3, FOREVER)} if self.shares else {})
 
     @property
     def groups(self) -> list[str]:
@@ -97,6 +101,8 @@ class Sample:
             write_transactions(cluster)
             write_compacted_and_tiered(cluster)
             write_access(cluster)
+        if self.shares:
+            write_share_group(cluster)
         roles = ("read", "operator")
         return {role: cluster.request("/admin/v1/keys", {"name": f"{role}-key", "role": role})["secret"] for role in roles}
 
@@ -195,6 +201,44 @@ def write_compacted_and_tiered(cluster: Any) -> None:
             producer.produce("profiles", None if n == 95 else f"version {n}", f"key {n % 10}")
     pad(90)
     until(is_done, "old records are compacted away, or in the archive alone", SECONDS, 1)
+
+
+def write_share_group(cluster: Any) -> None:
+    """The group `workers` finishes five of eight jobs, and rejects the second."""
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
+    earliest = ConfigEntry("share.auto.offset.reset", "earliest", incremental_operation=AlterConfigOpType.SET)
+    group = ConfigResource(ResourceType.GROUP, "workers", incremental_configs=[earliest])
+    admin.incremental_alter_configs([group])[group].result(SECONDS)
+
+    def produce(numbers: range) -> None:
+        with producing(cluster) as producer:
+            for n in numbers:
+                producer.produce("jobs", f"job {n}", timestamp=FIRST_TIMESTAMP + n)
+
+    produce(range(5))
+    settings = {"bootstrap.servers": cluster.bootstrap, "group.id": "workers", "share.acknowledgement.mode": "explicit"}
+    with ShareConsumer(settings) as member:
+        member.subscribe(["jobs"])
+
+        def has_finished() -> bool:
+            for job in member.poll(0.5):
+                member.acknowledge(job, AcknowledgeType.REJECT if job.offset() == 1 else AcknowledgeType.ACCEPT)
+            member.commit_sync(SECONDS)
+            return bool(read_share_group(cluster) == {"start_offsets": [5], "discarded": [[1, 1, "rejected"]]})
+
+        until(has_finished, "the share group has finished five jobs", SECONDS)
+    produce(range(5, 8))
+
+
+def read_share_group(cluster: Any) -> Json:
+    """Returns the progress of the group `workers`, or None while it has none."""
+    described, discarded = (cluster.nodes[0].ctl("group", verb, "workers", "-o", "json") for verb in ("describe", "discarded"))
+    if described.returncode or discarded.returncode:
+        return None
+    return {
+        "start_offsets": [partition["committed"] for partition in json.loads(described.stdout)["partitions"]],
+        "discarded": [[it["first_offset"], it["last_offset"], it["cause"]] for it in json.loads(discarded.stdout)["ranges"]],
+    }
 
 
 def write_access(cluster: Any) -> None:

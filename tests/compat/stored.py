@@ -13,8 +13,13 @@ from sample import Json, LoginNode, Sample
 from waiting import until
 
 FOLDER = pathlib.Path(__file__).with_name("releases")
-# The commits whose data must open, oldest first: WAL 3, WAL 4 with the first archive format, and the second archive format.
-SAMPLES = {"f62583f": Sample(full=False), "3a3cd8e": Sample(full=True), "34d55c9c": Sample(full=True)}
+# The commits whose data must open, oldest first.
+SAMPLES = {
+    "f62583f": Sample(full=False),  # WAL 3
+    "3a3cd8e": Sample(full=True),  # WAL 4, and the first archive format
+    "34d55c9c": Sample(full=True),  # the second archive format
+    "fc833aab": Sample(full=True, shares=True),  # WAL summaries, share groups and the archive's marker
+}
 EXPECTED = "expected.json"
 
 
@@ -33,7 +38,8 @@ def file_of(commit: str) -> pathlib.Path:
 def read_cluster(cluster: Any, content: Sample) -> Json:
     """Returns what belongs to this very cluster, and so does not come back from an archive."""
     keys = cluster.request("/admin/v1/keys")["keys"]
-    return {
+    shares = {"shares": until(lambda: sample.read_share_group(cluster), "the share group is loaded")} if content.shares else {}
+    return shares | {
         "cluster_id": cluster.status()["cluster_id"],
         "replicas": {topic: [at.replicas for _, at in sorted(cluster.partitions(topic).items())] for topic in content.topics},
         "keys": sorted([key["id"], key["name"], key["role"]] for key in keys),
@@ -46,7 +52,8 @@ def wait_archived(cluster: Any, content: Sample, expected: Json) -> None:
     def is_archived(topic: str) -> bool:
         done = cluster.nodes[0].ctl("restore", topic, "--as", "copy", "--dry-run", "-o", "json")
         groups = sum(any(name.startswith(f"{topic}-") for name in offsets) for offsets in expected["offsets"].values())
-        return bool(done.returncode == 0 and json.loads(done.stdout)["groups"] == groups)
+        share_groups = 1 if topic == "jobs" else 0
+        return bool(done.returncode == 0 and json.loads(done.stdout)["groups"] == groups + share_groups)
 
     def has_everything() -> bool:
         settings = b"".join(path.read_bytes() for path in sample.archive_of(cluster).glob("*/settings/*"))
