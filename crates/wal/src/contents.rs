@@ -24,8 +24,8 @@ pub struct Contents {
     pub flaws: Vec<Flaw>,
     /// The corruption in which entries may be lost.
     pub holes: Vec<Hole>,
-    /// Of a segment that is intact: [`Segment::origin`](super::segment::Segment::origin).
-    pub origin: u64,
+    /// Of a segment whose trailer is intact: [`Segment::origin`](super::segment::Segment::origin).
+    pub origin: Option<u64>,
 }
 
 /// What is wrong with a file, and where.
@@ -52,16 +52,16 @@ pub struct Scanned {
 impl Contents {
     /// Reads the contents of `file`.
     pub fn of(file: &WalFile) -> Result<Self, WalError> {
+        let origin =
+            read_trailer(file).map_err(WalError::io("read", &file.path))?.map(|trailer| trailer.base);
         if let Some(extents) = in_footer(file)? {
-            let trailer = read_trailer(file).map_err(WalError::io("read", &file.path))?;
-            let origin = trailer.map_or(0, |trailer| trailer.base);
             return Ok(Self { extents, origin, ..Self::default() });
         }
         let Scanned { groups, flaws, holes } = scan(file)?;
         let extents = groups
             .into_iter()
             .flat_map(|(group, index)| index.into_extents().into_iter().map(move |extent| (group, extent)));
-        Ok(Self { extents: extents.collect(), flaws, holes, origin: 0 })
+        Ok(Self { extents: extents.collect(), flaws, holes, origin })
     }
 }
 

@@ -6,6 +6,8 @@
 //!
 //! Must never: report an erasure as complete while one of its files exists.
 
+use std::sync::Arc;
+
 use super::policy::{FileUse, Reclamation};
 use super::reclaim::{ASIDE, UNREADABLE};
 use super::segment::Segment;
@@ -27,7 +29,9 @@ impl Erasure {
     pub(super) fn plan(self, shared: &Shared, usage: &Usage) -> Option<Reclamation> {
         let oldest = usage.files.first().filter(|file| file.seq <= self.last_file);
         oldest.map(|file| Reclamation::Empty(file.seq)).or_else(|| {
-            let mut movable = usage.segments.iter().filter(|it| !usage.quarantined.contains(&it.name.group));
+            let is_movable =
+                |it: &&Arc<Segment>| it.is_readable() && !usage.quarantined.contains(&it.name.group);
+            let mut movable = usage.segments.iter().filter(is_movable);
             movable.find(|it| self.includes(shared, it)).map(|it| Reclamation::Rewrite(it.name.number))
         })
     }

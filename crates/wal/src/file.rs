@@ -137,6 +137,17 @@ impl WalFile {
         Self { path, handle: Handle::OnDemand, ..self }
     }
 
+    /// Returns the same file with the descriptor of a copy.
+    #[must_use]
+    pub fn with_descriptor(&self, copy: Box<dyn DiskFile>) -> Self {
+        Self::new(&self.disk, &self.path, self.seq, self.seed, self.len(), Handle::Open(copy))
+    }
+
+    /// Whether the file exists only because its descriptor is open.
+    pub fn is_unlinked(&self) -> bool {
+        matches!(&self.handle, Handle::Open(file) if file.has_name().is_ok_and(|has_name| !has_name))
+    }
+
     /// Returns the descriptor that stays open, if the file has one.
     pub fn into_descriptor(self) -> Option<Box<dyn DiskFile>> {
         match self.handle {
@@ -198,9 +209,9 @@ impl WalFile {
 
     /// Cuts the file to `size` bytes, which frees the rest.
     pub fn cut(&self, size: u64) -> io::Result<()> {
-        self.with(|file| file.set_size(size))?;
-        self.len.store(size, Ordering::Relaxed);
-        Ok(())
+        // Stored first, so that the audit never finds the file shorter than its length.
+        let before = self.len.swap(size, Ordering::Relaxed);
+        self.with(|file| file.set_size(size)).inspect_err(|_| self.len.store(before, Ordering::Relaxed))
     }
 
     /// Writes the slices one after the other, beginning at `offset`.

@@ -234,6 +234,14 @@ impl Log {
         on_disk.contains(&index).then(|| self.durable.index.at(index))?
     }
 
+    /// The indexes from the first to the last live entry in a file; `None` if it has none.
+    pub fn entries_in(&self, file: u64) -> Option<Range<u64>> {
+        let mut extents = self.durable.index.extents().filter(|extent| extent.file == file);
+        let first = extents.next()?;
+        let end = extents.last().map_or(first.next(), |last| last.next());
+        Some(first.first.max(self.state.first_index())..end).filter(|entries| !entries.is_empty())
+    }
+
     /// Returns the sum of the body lengths of the entries in `range` that the log holds; the part of the
     /// range that is on disk; and the extents that the sum leaves out, because only the disk knows how much
     /// of them is in the range.

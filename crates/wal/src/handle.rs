@@ -197,8 +197,12 @@ impl GroupLog {
     /// Returns the index of the corrupt entry that was found last, if the log still holds it. All other
     /// entries may be intact.
     pub fn damaged_entry(&self) -> Option<u64> {
-        let entry = self.shared.corrupt_entries.of(self.group.id)?;
-        let held = self.group.lock_usable().ok()?.held_id(entry.index)?;
+        Self::damaged_entry_of(&self.shared, &self.group)
+    }
+
+    pub(super) fn damaged_entry_of(shared: &Shared, group: &Group) -> Option<u64> {
+        let entry = shared.corrupt_entries.of(group.id)?;
+        let held = group.lock_usable().ok()?.held_id(entry.index)?;
         (held == entry).then_some(entry.index)
     }
 

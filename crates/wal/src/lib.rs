@@ -20,6 +20,8 @@
 //! the same footer and trailer. It is written once and never changed; `*.seg.new` is a segment that was not
 //! finished. Segments say only where entries are. Which entries are live follows from the WAL files alone.
 //!
+//! The manifest (`manifest/`) lists these files and the end of the last flush, so that start-up notices what is missing.
+//!
 //! What is durable when:
 //!
 //! - *append, vote, truncate, purge, remove*: durable when `done` is called, together with all earlier requests of all
@@ -35,10 +37,11 @@
 //! Memory has the newest entries, and the positions of all entries in the file that is being written. The positions of
 //! older entries are in the footers, from which `slots.rs` reads them.
 //!
-//! `recover.rs` describes how start-up reads this, `scan.rs` how a torn tail is distinguished from
+//! `recover/` describes how start-up reads this, `scan.rs` how a torn tail is distinguished from
 //! corruption, and `reclaim.rs` what is on disk at each step of a relocation.
 
 mod appender;
+mod audit;
 mod batch;
 mod cache;
 mod checkpoint;
@@ -63,6 +66,7 @@ mod handle;
 mod head;
 mod index;
 mod lookup;
+mod manifest;
 mod mark;
 mod options;
 mod pages;
@@ -91,11 +95,11 @@ mod types;
 mod usage;
 mod writer;
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fmt;
 use std::io;
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -107,6 +111,7 @@ pub use disk_pressure::DiskSpaceLevel;
 pub use erasure::Erasure;
 pub use error::WalError;
 pub use handle::{GroupLog, MAX_BODY};
+pub use manifest::Position;
 pub use options::{Clock, OnFatal, Options, Threads};
 pub use queue::{Done, FlushProgress};
 pub use recover::{Corruption, TornTail};
@@ -138,11 +143,15 @@ pub struct Recovered {
     pub corruptions: Vec<Corruption>,
     /// Whether the newest file ended in an unfinished write, which was cut off.
     pub torn_tail: Option<TornTail>,
+    /// Whether acknowledged writes of unknown groups are lost, as this start or an earlier one has found. Any log may
+    /// then lack entries or a vote, and groups may be missing. See [`Wal::clear_lost_writes`].
+    pub has_lost_writes: bool,
 }
 
 /// What the handles, the writer and the readers share.
 struct Shared {
     options: Options,
+    dir: PathBuf,
     queue: Queue,
     counters: Counters,
     gauge: Gauge,
@@ -154,6 +163,12 @@ struct Shared {
     /// in `segments`.
     files: RwLock<BTreeMap<u64, Arc<WalFile>>>,
     segments: RwLock<BTreeMap<u64, Arc<Segment>>>,
+    /// The end of the last flush.
+    position: Mutex<Position>,
+    /// The same of the earlier WAL files, including some deleted ones, by sequence number.
+    sealed: Mutex<BTreeMap<u64, Position>>,
+    /// The numbers of the files in which the audit has found a fault.
+    faulty_files: Mutex<BTreeSet<u64>>,
     /// The positions of entries in sealed files that were looked up lately.
     slots: SlotCache,
     read_ahead: ReadAhead,
@@ -216,6 +231,19 @@ impl Shared {
             tracing::error!("WAL: {error}");
         }
     }
+
+    /// Notes that the file of a segment is gone. Returns the error for its first live entry, if it has one.
+    fn note_missing(&self, number: u64) -> Option<WalError> {
+        let segment = self.segments.read().get(&number).cloned()?;
+        segment.is_missing.store(true, Relaxed);
+        let group = self.live.read().get(&segment.name.group).cloned()?;
+        let index = group.lock().entries_in(number)?.start;
+        let error = WalError::Corrupt { group: group.id, index, file: segment.file.path.clone(), offset: 0 };
+        if GroupLog::damaged_entry_of(self, &group).is_none() {
+            self.note_corruption(&error);
+        }
+        Some(error)
+    }
 }
 
 /// The WAL of a node. Cheap to clone; dropping the last clone closes the WAL.
@@ -244,7 +272,18 @@ impl Wal {
         let size = options.clamped_file_size();
         let lock = lock(&*disk, dir)?;
         let image = recover::recover(&disk, dir)?;
+        if image.has_lost_writes {
+            manifest::loss::record(&*disk, dir)?;
+        }
+        if image.is_end_unverified {
+            tracing::warn!(
+                "WAL: the file {} is missing or empty, so a loss of the newest writes would go unnoticed; this is \
+                 expected at the first start after an upgrade from 2.4",
+                manifest::tail::FILE
+            );
+        }
         let recovered = Recovered {
+            has_lost_writes: manifest::loss::is_recorded(&*disk, dir)?,
             app_states: app_states(&image.groups),
             corruptions: image.corruptions,
             torn_tail: image.torn,
@@ -274,6 +313,10 @@ impl Wal {
             read_ahead: ReadAhead::new(options.clock.clone()),
             queue: Queue::new(options.clock.clone()),
             options,
+            dir: dir.to_path_buf(),
+            position: Mutex::default(),
+            sealed: Mutex::new(image.ends),
+            faulty_files: Mutex::default(),
             counters: Counters::default(),
             gauge: Gauge::new(size),
             groups: RwLock::new(groups.iter().map(|(id, group)| (*id, group.clone())).collect()),
@@ -286,9 +329,8 @@ impl Wal {
             source: RwLock::default(),
             corrupt_entries: CorruptEntries::default(),
         });
-        let writer = Writer::start(shared.clone(), dir.to_path_buf(), next)
-            .map_err(WalError::io("begin a file in", dir))?;
-        let reclaimer = Reclaimer::new(shared.clone(), dir);
+        let writer = Writer::start(shared.clone(), next).map_err(WalError::io("begin a file in", dir))?;
+        let reclaimer = Reclaimer::new(shared.clone());
         for file in &image.unreadable {
             reclaimer.set_aside_unreadable(file);
         }
@@ -340,6 +382,11 @@ impl Wal {
             group.is_some_and(|group| GroupLog::new(shared.clone(), group).damaged_entry().is_some())
         };
         shared.corrupt_entries.groups().into_iter().filter(is_corrupt).collect()
+    }
+
+    /// The disk that the WAL is on.
+    pub fn disk(&self) -> &Arc<dyn Disk> {
+        &self.inner.shared.options.disk
     }
 
     /// Sequence number of the file that is being written.

@@ -212,7 +212,7 @@ impl GroupLog {
             match self.slots(&file, &extent).base_at(index) {
                 Ok(base) => read = Some((version, index, base)),
                 Err(failed) if self.is_outdated(&failed) => {}
-                Err(failed) => return Err(failed.into_error()),
+                Err(failed) => return Err(self.error_of(failed)),
             }
         }
     }
@@ -305,9 +305,16 @@ impl GroupLog {
         loop {
             match look() {
                 Err(failed) if self.is_outdated(&failed) => {}
-                found => return found.map_err(Failed::into_error),
+                found => return found.map_err(|failed| self.error_of(failed)),
             }
         }
+    }
+
+    /// The error of a read that is not outdated. The entries of a missing segment are corrupt.
+    fn error_of(&self, failed: Failed) -> WalError {
+        let missing =
+            if let Failed::NotFound(file) = &failed { self.shared.note_missing(file.seq) } else { None };
+        missing.unwrap_or_else(|| failed.into_error())
     }
 
     /// Whether a read has failed because entries were moved or purged after it had been planned.

@@ -1,5 +1,5 @@
-//! Background work for the writer: preallocates the next file, so that a rotation finds it ready, and
-//! monitors free disk space.
+//! Background work for the writer: preallocates the next file, so that a rotation finds it ready,
+//! monitors free disk space, and runs the [audit](super::audit).
 //!
 //! The next file is the main part of the reserve ([`disk_pressure`](super::disk_pressure)): its blocks are
 //! allocated, so that no other process can take them. It stays on disk when the WAL is closed, and the next
@@ -15,6 +15,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use super::audit::Audit;
 use super::disk::Disk;
 use super::disk_pressure::{free, is_out_of_space};
 use super::file::{WalFile, file_name, parse_name};
@@ -109,6 +110,7 @@ impl Preallocator {
             wanted: None,
             next: 0,
             looks: 0,
+            audit: Audit::default(),
         };
         let work = if manual_steps {
             Work::Manual(worker)
@@ -173,6 +175,7 @@ struct Worker {
     next: u64,
     /// The number of checks since the reclaimer was last asked to run.
     looks: u32,
+    audit: Audit,
 }
 
 impl Worker {
@@ -196,6 +199,7 @@ impl Worker {
             self.looks = 0;
             self.shared.reclaim.want();
         }
+        self.audit.step(&self.shared);
         true
     }
 

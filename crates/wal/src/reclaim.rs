@@ -15,7 +15,7 @@
 //!    for the entries that have not been discarded or purged meanwhile. Then nothing refers to F and the
 //!    merged segments any more. Reads that were planned before either still have the file open or are planned
 //!    again.
-//! 5. The merged segments are deleted, and the directory is synced.
+//! 5. The copies are added to the [manifest](super::manifest). The merged segments are deleted, and the directory is synced.
 //! 6. F is deleted, and the directory is synced. Only then does the next relocation begin: start-up must never find a
 //!    deleted file again beside a segment that was written later.
 //!
@@ -32,6 +32,7 @@
 //! are left to the next run.
 
 mod deletion;
+mod faulty_files;
 mod shrink;
 
 use std::collections::{HashMap, HashSet};
@@ -46,6 +47,7 @@ use bytes::Bytes;
 
 use super::disk::Disk;
 use super::file::FIRST_SEGMENT;
+use super::manifest::Manifest;
 use super::policy::{self, Reclamation};
 use super::relocate::{Copied, Rewrite, Selection};
 use super::segment;
@@ -96,16 +98,23 @@ pub struct Reclaimer {
     begun: u64,
     usage_took: Duration,
     warned_at: Option<Instant>,
+    manifest: Manifest,
+    /// The files whose fault has been logged.
+    reported_files: HashSet<u64>,
 }
 
 impl Reclaimer {
-    /// Returns the reclaimer of the WAL in `dir`.
-    pub fn new(shared: Arc<Shared>, dir: &Path) -> Self {
+    /// Returns the reclaimer of a WAL that has begun its first file, and replaces the manifest.
+    pub fn new(shared: Arc<Shared>) -> Self {
         let newest = shared.segments.read().last_key_value().map(|(number, _)| *number);
         let next_number = newest.map_or(FIRST_SEGMENT, |newest| newest + 1);
-        let (dir, directory) = (dir.to_path_buf(), segment::directory(dir));
+        let (dir, directory) = (shared.dir.clone(), segment::directory(&shared.dir));
         let begun = shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
-        Self {
+        // The copy of an earlier process may have records that are to be erased.
+        let _ = shared.options.disk.remove_file(&dir.join(faulty_files::UNFINISHED_COPY));
+        let mut reclaimer = Self {
+            manifest: Manifest::new(&dir),
+            reported_files: HashSet::new(),
             shared,
             dir,
             directory,
@@ -114,7 +123,9 @@ impl Reclaimer {
             begun,
             usage_took: Duration::ZERO,
             warned_at: None,
-        }
+        };
+        reclaimer.update_manifest();
+        reclaimer
     }
 
     /// How long the next run should wait.
@@ -131,21 +142,35 @@ impl Reclaimer {
     /// Deletes dead files, then writes at most one segment for each group. Returns false if no file had to be moved,
     /// or if not all of it could be.
     pub fn step(&mut self) -> Result<bool, WalError> {
-        match self.delete_and_move() {
+        self.check_open()?;
+        self.handle_faulty_files();
+        let moved = self.delete_and_move();
+        self.update_manifest();
+        match moved {
             Err(error) if !matches!(error, WalError::Closed) => {
-                let now = self.shared.options.clock.now();
-                if self.warned_at.is_none_or(|at| now.duration_since(at) >= WARNING_INTERVAL) {
-                    self.warned_at = Some(now);
-                    tracing::warn!(%error, "WAL: cannot reclaim space now; will retry");
-                }
+                self.warn(&error);
                 Ok(false)
             }
             done => done,
         }
     }
 
+    fn warn(&mut self, error: &WalError) {
+        let now = self.shared.options.clock.now();
+        if self.warned_at.is_none_or(|at| now.duration_since(at) >= WARNING_INTERVAL) {
+            self.warned_at = Some(now);
+            tracing::warn!(%error, "WAL: cannot maintain the files now; will retry");
+        }
+    }
+
+    /// A failure does not stop the reclaimer, which may have to free the space for the manifest.
+    fn update_manifest(&mut self) {
+        if let Err(error) = self.manifest.update(&self.shared) {
+            self.warn(&error);
+        }
+    }
+
     fn delete_and_move(&mut self) -> Result<bool, WalError> {
-        self.check_open()?;
         self.settle()?;
         let began = self.shared.options.clock.now();
         let mut usage = Usage::take(&self.shared);
@@ -240,6 +265,8 @@ impl Reclaimer {
         // If all of it was purged meanwhile, that is no reason to stop here.
         self.install(copied, copying)?;
         self.shared.reclaim.want();
+        // The caller may rely on the new bodies only if start-up would notice their loss.
+        self.manifest.update(&self.shared)?;
         Ok(Some(next))
     }
 
@@ -276,7 +303,7 @@ impl Reclaimer {
         let mut states = self.states_at_head(file, holders.iter().copied().collect());
         let jobs = holders.iter().filter_map(|holder| {
             let group = self.shared.live.read().get(holder).cloned()?;
-            let selection = Selection::of(&group, file, horizon, merged_up_to)?;
+            let selection = Selection::of(&self.shared, &group, file, horizon, merged_up_to)?;
             let state = states.remove(holder).filter(|_| selection.head() == Some(file));
             Some(self.job(selection, state))
         });

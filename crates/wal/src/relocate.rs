@@ -62,14 +62,14 @@ pub struct Copied {
     /// The newest WAL file from which they come.
     origin: u64,
     /// Whether some may have another body than before.
-    is_rewritten: bool,
+    has_new_bodies: bool,
 }
 
 impl Selection {
     /// Selects the entries that `group` has in `file`, and those of the small segments before them, which are merged
     /// into the new segment. Those in later WAL files up to `horizon` follow, as far as `limit` bytes allow. `None` if
     /// the group has no entries in `file`, or if they may not be moved.
-    pub fn of(group: &Arc<Group>, file: u64, horizon: u64, limit: u64) -> Option<Self> {
+    pub fn of(shared: &Shared, group: &Arc<Group>, file: u64, horizon: u64, limit: u64) -> Option<Self> {
         let log = group.lock();
         let first = log.durable.state.first_index();
         let decoded: Vec<_> = log.durable.index.extents().collect();
@@ -87,7 +87,9 @@ impl Selection {
             (end, size) = (end + later.len(), size + live(later));
         }
         let before: Vec<&[&Extent]> = all[..begin].chunk_by(|one, other| one.file == other.file).collect();
-        let sizes: Vec<u64> = before.iter().map(|segment| live(segment)).collect();
+        let is_missing = |file| shared.segments.read().get(&file).is_some_and(|it| !it.is_readable());
+        let readable = before.rsplit(|segment| is_missing(segment[0].file)).next().unwrap_or_default();
+        let sizes: Vec<u64> = readable.iter().map(|segment| live(segment)).collect();
         let absorbed = if segment::is_segment(file) { 0 } else { policy::absorbed(&sizes, size, limit) };
         let begin = begin - before[before.len() - absorbed..].iter().map(|part| part.len()).sum::<usize>();
         let chosen = &all[begin..end];
@@ -186,8 +188,16 @@ impl Selection {
         let origin = from.iter().map(|file| origin_of(shared, *file)).max().unwrap_or(0);
         let sealed = sealing::seal_segment(&begun, end, name.group, &mut index, origin);
         sealed.map_err(WalError::io("write", &path))?;
-        let is_rewritten = rewrite.is_some();
-        Ok(Copied { group: self.group, name, file: begun.on_demand(path), index, from, origin, is_rewritten })
+        let has_new_bodies = rewrite.is_some();
+        Ok(Copied {
+            group: self.group,
+            name,
+            file: begun.on_demand(path),
+            index,
+            from,
+            origin,
+            has_new_bodies,
+        })
     }
 }
 
@@ -206,14 +216,21 @@ impl Copied {
     /// if none of its entries is live any more.
     pub fn install(self, shared: &Shared, directory: &Path) -> bool {
         let path = directory.join(self.name.file_name());
-        let segment =
-            Segment { name: self.name, file: Arc::new(self.file.on_demand(path)), origin: self.origin };
+        let was_rewritten = |file| shared.segments.read().get(file).is_some_and(|it| it.is_rewritten);
+        let segment = Segment {
+            name: self.name,
+            file: Arc::new(self.file.on_demand(path)),
+            origin: self.origin,
+            next: self.index.range().map_or(self.name.first, |range| range.end),
+            is_rewritten: self.has_new_bodies || self.from.iter().any(was_rewritten),
+            is_missing: false.into(),
+        };
         shared.segments.write().insert(self.name.number, Arc::new(segment));
         let mut log = self.group.lock();
         if log.durable.quarantined {
             return false;
         }
-        if let Some(range) = self.index.range().filter(|_| self.is_rewritten) {
+        if let Some(range) = self.index.range().filter(|_| self.has_new_bodies) {
             log.evict(range.end - 1);
         }
         log.durable.index.relocate(&self.from, self.index)

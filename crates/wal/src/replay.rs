@@ -165,19 +165,32 @@ impl<'a, 'b> Replay<'a, 'b> {
         self.holes.retain(|(offset, _)| !mark::covers(header, *offset));
         for Marked { group: id, state_at_mark, cuts } in mark::decode(body) {
             let found = self.cuts.get(&id).into_iter().flatten().filter(|offset| **offset >= header.index);
-            if found.count() >= cuts as usize && state_at_mark.is_that_of(self.recovery.image.groups.get(&id))
-            {
+            let has_all_cuts = found.count() >= cuts as usize;
+            if has_all_cuts && state_at_mark.is_that_of(self.recovery.image.groups.get(&id)) {
                 continue;
             }
             if state_at_mark == MarkedState::Gone {
                 self.recovery.image.groups.remove(&id);
                 continue;
             }
+            if !has_all_cuts {
+                self.lose_cut(header.index);
+            }
             self.recovery.group(id).quarantined = true;
             for report in &reports {
                 self.recovery.image.corruptions[*report].groups.push(id);
             }
         }
+    }
+
+    /// A lost cut may have been a tombstone. The log that followed it is then missing altogether, and quarantining
+    /// the one before it does not show that.
+    fn lose_cut(&mut self, offset: u64) {
+        self.recovery.lose_writes(
+            self.file.seq,
+            offset,
+            "a log may have been replaced in the damaged frames",
+        );
     }
 
     /// The bytes between `offset` and `end` are corrupt; `next_header` is the next frame, if that is intact.
@@ -198,6 +211,9 @@ impl<'a, 'b> Replay<'a, 'b> {
         match header {
             Some(header) if header.frame.is_log() => {
                 self.leave_head();
+                if header.frame == FrameType::Tombstone {
+                    self.lose_cut(offset);
+                }
                 self.quarantine(offset, "damaged frame", header.group);
             }
             Some(_) => {
@@ -223,7 +239,7 @@ impl<'a, 'b> Replay<'a, 'b> {
             // A newer file was begun: everything in this one was durable.
             self.quarantine_all(offset, "the end of the file is damaged or missing");
         } else if rest == Rest::Unreadable && is_newest {
-            self.quarantine_all(offset, "the disk cannot read the end of the file");
+            self.recovery.lose_writes(self.file.seq, offset, "the disk cannot read the end of the file");
         } else if rest == Rest::Torn && is_newest {
             self.recovery.image.torn = Some(TornTail { file: self.file.path.clone(), offset });
         }

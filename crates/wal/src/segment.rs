@@ -7,10 +7,12 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use super::GroupId;
 use super::file::{FIRST_SEGMENT, WalFile};
 use super::index::LogIndex;
+use super::manifest::SegmentRecord;
 
 /// The numbers of segments.
 const NUMBERS: Range<u64> = FIRST_SEGMENT..2 * FIRST_SEGMENT;
@@ -35,6 +37,26 @@ pub struct Segment {
     pub file: Arc<WalFile>,
     /// The newest WAL file from which its entries come; 0 if that is not known.
     pub origin: u64,
+    /// The index after its last entry.
+    pub next: u64,
+    /// Whether its entries may have smaller bodies than their copies in older files.
+    pub is_rewritten: bool,
+    /// Whether its file has disappeared since the start.
+    pub is_missing: AtomicBool,
+}
+
+impl Segment {
+    /// Its record in the manifest.
+    pub fn record(&self) -> SegmentRecord {
+        let Self { name: Name { group, first, number }, origin, next, is_rewritten, .. } = *self;
+        let (seed, len) = (self.file.seed, self.file.len());
+        SegmentRecord { number, seed, len, group, entries: first..next, origin, is_rewritten }
+    }
+
+    /// Whether its entries can be copied.
+    pub fn is_readable(&self) -> bool {
+        !self.is_missing.load(Relaxed)
+    }
 }
 
 /// Whether a file's number is that of a segment.

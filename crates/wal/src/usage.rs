@@ -61,7 +61,7 @@ impl Usage {
                 number,
                 bytes: segment.file.len().saturating_sub(head),
                 live: holders.live,
-                movable: holders.movable_groups > 0,
+                movable: holders.movable_groups > 0 && segment.is_readable(),
             }
         };
         self.segments.iter().map(describe).collect()

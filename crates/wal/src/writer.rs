@@ -3,11 +3,11 @@
 //!
 //! During a flush the disk has all frames of earlier flushes, and, between `pwritev` and the return of `fdatasync`, any
 //! subset of the sectors of this flush. Only after `fdatasync` are the frames replayed into the groups' durable state,
-//! and the callbacks called.
+//! the end of the flush noted in the [manifest](super::manifest::tail), and the callbacks called.
 //!
 //! A rotation has three steps: (1) the old file gets its footer, is synced, and is cut to its length; (2) the prepared
 //! file, whose header page is durable, gets its final name, and the directory is synced; (3) the checkpoint is written
-//! to the new file and synced. Only then is anything else written. A crash before the end of (3) leaves a file that
+//! to the new file and synced, and the manifest names the file. Only then is anything else written. A crash before the end of (3) leaves a file that
 //! recovery deletes; the old file is then the tail.
 //!
 //! On a full disk the next file, which is already allocated, gives up some of its space for step (1). When that is used
@@ -25,7 +25,6 @@
 use std::collections::VecDeque;
 use std::io;
 use std::ops::Range;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
@@ -39,6 +38,8 @@ use super::frame::{FrameType, Header};
 use super::full_disk::{borrowing, retry_until_space};
 use super::group::Group;
 use super::head::add_checkpoint;
+use super::manifest::Position;
+use super::manifest::tail::TailFile;
 use super::mark::{Changes, MarkedState};
 use super::preallocator::{Preallocator, adopt};
 use super::queue::{Done, Op, Taken, id_frame};
@@ -59,10 +60,10 @@ struct Piece {
 /// The writer.
 pub struct Writer {
     shared: Arc<Shared>,
-    dir: PathBuf,
     preallocator: Preallocator,
     file: Arc<WalFile>,
     appender: Appender,
+    tail_file: TailFile,
     /// Where the next flush begins. `end` lies after it if a mark has opened that flush already.
     flush_start: u64,
     end: u64,
@@ -83,13 +84,13 @@ pub struct Writer {
 
 impl Writer {
     /// Begins `first`, a prepared file, with a checkpoint of all groups.
-    pub fn start(shared: Arc<Shared>, dir: PathBuf, first: WalFile) -> io::Result<Self> {
-        let preallocator = Preallocator::start(&dir, shared.clone())?;
-        let file = adopt(&*shared.options.disk, &dir, first)?;
+    pub fn start(shared: Arc<Shared>, first: WalFile) -> io::Result<Self> {
+        let preallocator = Preallocator::start(&shared.dir, shared.clone())?;
+        let file = adopt(&*shared.options.disk, &shared.dir, first)?;
         let flushed = shared.options.clock.now();
         let mut writer = Self {
+            tail_file: TailFile::new(shared.options.disk.clone(), &shared.dir),
             shared,
-            dir,
             preallocator,
             file,
             appender: Appender::default(),
@@ -117,7 +118,7 @@ impl Writer {
             }
         }
         match self.mark_synced().and_then(|()| self.seal()) {
-            Ok(()) => {}
+            Ok(()) => self.tail_file.store(self.position(), true),
             Err(error) if is_out_of_space(&error) => {
                 tracing::info!("WAL: the disk is full: the file will be sealed at the next start");
             }
@@ -214,6 +215,8 @@ impl Writer {
     fn flush(&mut self) -> io::Result<()> {
         if self.batch.count() > 0 {
             self.write_batch()?;
+            self.tail_file.advance(self.position());
+            *self.shared.position.lock() = self.position();
         }
         let mut freed = false;
         let mut callbacks = Vec::with_capacity(self.pieces.len());
@@ -240,6 +243,11 @@ impl Writer {
             done(Ok(()));
         }
         Ok(())
+    }
+
+    /// The end of the last flush.
+    fn position(&self) -> Position {
+        Position { file: self.file.seq, seed: self.file.seed, end: self.flush_start }
     }
 
     fn write_batch(&mut self) -> io::Result<()> {
@@ -316,7 +324,7 @@ impl Writer {
         let size = self.shared.options.clamped_file_size();
         let shared = self.shared.clone();
         retry_until_space(&shared, || borrowing(Some(&next), size, || self.seal()))?;
-        self.file = adopt(&*self.shared.options.disk, &self.dir, next)?;
+        self.file = adopt(&*self.shared.options.disk, &self.shared.dir, next)?;
         self.begin_file()?;
         self.shared.reclaim.want();
         if self.end + frame_len > self.capacity {
@@ -350,10 +358,15 @@ impl Writer {
             reserved => reserved?,
         }
         self.write_batch()?;
+        self.tail_file.store(self.position(), false);
         self.changes = Changes::begin(self.end);
         self.shared.gauge.next_taken(self.capacity - self.end);
         self.batch = Batch::new(self.flush_start, self.end);
         self.shared.files.write().insert(self.file.seq, self.file.clone());
+        let before = std::mem::replace(&mut *self.shared.position.lock(), self.position());
+        if before != Position::default() {
+            self.shared.sealed.lock().insert(before.file, before);
+        }
         self.preallocator.prepare(self.file.seq + 1);
         Ok(())
     }

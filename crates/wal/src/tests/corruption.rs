@@ -212,7 +212,9 @@ fn if_the_group_of_a_lost_frame_is_unknown_every_group_is_quarantined() {
     for group in [8, 1, 1, 1] {
         fill(&wal.group(group), 1, 1);
     }
-    assert_eq!(affected_by_a_lost_header(copy_of(dir.path()).path()), [1, 8]);
+    let killed = copy_of(dir.path());
+    assert_eq!(affected_by_a_lost_header(killed.path()), [1, 8]);
+    assert!(open(killed.path()).1.has_lost_writes, "the frame may have been the first of another group");
     // Closing the WAL writes a mark.
     drop(wal);
     assert_eq!(affected_by_a_lost_header(dir.path()), [1]);
@@ -232,6 +234,23 @@ fn corruption_beyond_the_end_of_a_frame_may_have_hit_others() {
     let (wal, recovered) = open(dir.path());
     assert_eq!(recovered.corruptions[0].groups, [1]);
     assert!(wal.group(8).is_quarantined(), "{recovered:?}");
+}
+
+#[test]
+fn a_lost_tombstone_counts_as_lost_writes_because_it_hides_the_log_after_it() {
+    for flipped in [&[5][..], &[5, 25, 41]] {
+        let dir = scratch();
+        let wal = open_sound(dir.path());
+        fill(&wal.group(1), 1, 1);
+        let (seq, tombstone) = end_of(dir.path());
+        durably(|done| wal.group(1).remove(done));
+        fill(&wal.group(1), 2, 1);
+        drop(wal);
+        for at in flipped {
+            flip(&dir.path().join(file_name(seq)), tombstone + at, 1);
+        }
+        assert!(open(dir.path()).1.has_lost_writes);
+    }
 }
 
 #[test]
@@ -409,8 +428,8 @@ fn an_unreadable_newest_file_makes_every_group_suspect() {
     flip(&newest, 20, 0);
     flip(&newest, 2048 + 20, 0);
     let (wal, recovered) = open(dir.path());
-    assert_eq!(recovered.corruptions[0].groups, [1, 2]);
-    assert!(wal.group(1).is_quarantined() && wal.group(2).is_quarantined());
+    assert!(recovered.has_lost_writes);
+    assert!(!contents(&wal.group(1)).is_empty(), "the older files may have the only copy");
 }
 
 #[test]
@@ -428,7 +447,7 @@ fn a_file_with_an_unreadable_header_is_kept_and_reported_once() {
         let (wal, recovered) = open(dir.path());
         assert!(recovered.corruptions.iter().any(is_about_file), "{position}");
         let at_first = quarantined(&wal);
-        assert!(at_first.contains(&true), "{position}");
+        assert!(at_first.contains(&true) || recovered.has_lost_writes, "{position}");
         drop(wal);
         let kept = dir.path().join("unreadable").join(file.file_name().unwrap());
         assert!(!file.exists() && std::fs::read(kept).unwrap() == corrupt, "{position}");

@@ -58,7 +58,7 @@ fn start(random: &mut StdRng, mut disk: MemoryDisk) -> (MemoryDisk, Wal) {
         };
         match Wal::open(Path::new(DIR), options) {
             Ok((wal, recovered)) => {
-                assert_eq!(recovered.corruptions, []);
+                assert_eq!((recovered.corruptions, recovered.has_lost_writes), (vec![], false));
                 return (disk, wal);
             }
             Err(error) => assert!(disk.has_failed(), "{error}"),
@@ -86,7 +86,9 @@ impl Machine {
 
     fn restart(&mut self) {
         let least = self.acknowledged.load(Relaxed);
+        let position = self.wal.position();
         (self.disk, self.wal) = start(&mut self.random, self.disk.clone());
+        assert!(!self.wal.lacks(position), "{position:?}");
         let found = state(&self.wal);
         let kept = self.states.iter().rposition(|state| *state == found);
         assert!(kept >= Some(least), "{kept:?} is kept, {least} was acknowledged: {found:#?}");

@@ -10,6 +10,7 @@ mod footers;
 mod holes;
 mod hostile;
 mod lookups;
+mod manifest;
 mod manual_steps;
 mod model;
 mod prefix;

@@ -14,6 +14,7 @@ use super::support::*;
 use crate::file::PAGE;
 use crate::forge::{Forged, forge};
 use crate::frame::FrameType;
+use crate::manifest::{self, tail};
 use crate::{GroupId, Options, Threads, Vote, Wal};
 
 /// A WAL that is still open, what it held after each single frame, and what was durable where.
@@ -62,10 +63,17 @@ fn history(ops: &[Op]) -> History {
     History { dir, wal, states, acknowledged }
 }
 
+/// Returns a copy of `dir` in which the flush since the copy `before` has not ended.
+fn during_flush(dir: &Path, before: &Path) -> tempfile::TempDir {
+    let copy = copy_of(dir);
+    fs::copy(before.join(tail::FILE), copy.path().join(tail::FILE)).unwrap();
+    copy
+}
+
 /// Recovers `dir` and checks that it holds what was there after at least `least` frames.
 fn assert_prefix(history: &History, dir: &Path, least: usize) {
     let (wal, recovered) = open(dir);
-    assert_eq!(recovered.corruptions, []);
+    assert_eq!((recovered.corruptions, recovered.has_lost_writes), (vec![], false));
     let found = everything(&wal);
     assert!(history.states[least..].contains(&found), "not a state after {least} frames or more: {found:?}");
 }
@@ -79,9 +87,10 @@ fn what_a_quiet_node_has_acknowledged_is_on_no_page_that_is_written_again() {
         fill(&wal.group(1), 1, 1);
         wait_for_mark(dir.path());
         let (expected, before) = (everything(&wal), fs::read(newest(dir.path())).unwrap());
+        let earlier = copy_of(dir.path());
         append(&wal.group(1), vec![entry(1, wal.group(1).state().next_index(), 1, &[1; 5000])]);
         // The power fails meanwhile: the pages that the disk was writing have unknown content.
-        let torn = copy_of(dir.path());
+        let torn = during_flush(dir.path(), earlier.path());
         let after = fs::read(newest(torn.path())).unwrap();
         let raw = OpenOptions::new().write(true).open(newest(torn.path())).unwrap();
         let pages = before.chunks(PAGE as usize).zip(after.chunks(PAGE as usize));
@@ -139,6 +148,13 @@ proptest! {
             if zeros {
                 raw.set_len(len + 5000).unwrap();
             }
+            let with_manifest = copy_of(copy.path());
+            let (wal, recovered) = open(with_manifest.path());
+            assert!(recovered.has_lost_writes || history.states.last() == Some(&everything(&wal)), "{recovered:?}");
+            // Without the manifest, this is what a crash at that moment would have left.
+            for name in [manifest::FILE, tail::FILE] {
+                fs::remove_file(copy.path().join(name)).unwrap();
+            }
             let acknowledged = history.acknowledged.iter().filter(|(end, _)| *end <= (seq, offset));
             let least = acknowledged.map(|(_, frames)| *frames).max().unwrap_or(0);
             assert_prefix(&history, copy.path(), least);
@@ -173,7 +189,7 @@ proptest! {
         let (file, end) = end_of(history.dir.path());
         prop_assume!(file == end_of(before.path()).0);
         // The old content comes back in some of the sectors that the flush wrote.
-        let torn = copy_of(history.dir.path());
+        let torn = during_flush(history.dir.path(), before.path());
         let (old, new) = (files(before.path()), files(torn.path()));
         let old = fs::read(old.last().unwrap()).unwrap();
         let raw = OpenOptions::new().write(true).open(new.last().unwrap()).unwrap();

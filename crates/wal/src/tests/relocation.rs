@@ -374,7 +374,7 @@ fn a_read_that_was_planned_before_the_entries_moved_is_served_or_planned_again()
     assert!(log.is_outdated(&failed), "the segment was not");
     assert_eq!(log.read(0..1, 1000).unwrap(), [expected]);
     fs::remove_file(&segments(dir.path())[0]).unwrap();
-    assert!(matches!(log.read(0..1, 1000), Err(WalError::Io { .. })), "this one is simply not there");
+    assert!(matches!(log.read(0..1, 1000), Err(WalError::Corrupt { .. })), "this one is simply not there");
 }
 
 #[test]

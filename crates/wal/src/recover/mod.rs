@@ -1,7 +1,7 @@
 //! Start-up recovery: rebuilds the logs of all groups from the files of a directory.
 //!
 //! 0. The newest file, the only one in which writes may have failed, is synced and dropped from the page cache
-//!    ([`pages`](super::pages)): all later reads return what the disk holds.
+//!    ([`pages`](crate::pages)): all later reads return what the disk holds.
 //! 1. Every file's header page is read. The newest file whose checkpoint is complete is the **start**: state
 //!    comes from that checkpoint and from the frames after it, nothing else is scanned.
 //! 2. Segments and older files contribute only the positions of their entries: from their footers, or from a scan if a
@@ -10,34 +10,39 @@
 //!    the end, because it may have a smaller body.
 //! 3. The checkpoint says which of these entries are live. If one of them is in no file, its group is
 //!    quarantined. So is a group whose entries may have been replaced in a part of an older file that is lost
-//!    ([`suspect_ranges`](super::suspect_ranges)).
+//!    ([`suspect_ranges`](crate::suspect_ranges)).
 //! 4. The start and all files after it (normally there are none) are replayed frame by frame. Bad bytes are
 //!    classified by `scan`: a torn tail is cut, corruption is reported.
 //! 5. A newest file whose checkpoint never became durable holds nothing that was acknowledged: it is
 //!    deleted, and the file before it is the tail.
+//! 6. The result is compared with the manifest ([`comparison`]). A group is quarantined if the loss of a segment has
+//!    brought back older bodies. A log that ends before the last flush has [lost writes](crate::manifest::loss).
 //!
 //! Recovery writes nothing. It deletes only such a newest file, and segments that were never finished. The caller seals
 //! the tail where its intact frames end, and begins a new file, so that no frame is ever written after old bytes.
+
+mod comparison;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::contents::{Contents, in_footer};
-use super::disk::Disk;
-use super::extent::Extent;
-use super::file::{Opened, PAGE, WalFile, file_name, is_blank, parse_name};
-use super::group::Durable;
-use super::head::{self, Head, head_of};
-use super::index::LogIndex;
-use super::pages::settle;
-use super::read::Failed;
-use super::reclaim::UNREADABLE;
-use super::replay::Replay;
-use super::segment::{self, Segment};
-use super::slots::SlotReader;
-use super::suspect_ranges::SuspectRanges;
-use super::{GroupId, WalError};
+use crate::contents::{Contents, in_footer};
+use crate::disk::Disk;
+use crate::extent::Extent;
+use crate::file::{Opened, PAGE, WalFile, file_name, is_blank, parse_name};
+use crate::group::Durable;
+use crate::head::{self, Head, head_of};
+use crate::index::LogIndex;
+use crate::manifest::{Listing, Position, SegmentRecord};
+use crate::pages::settle;
+use crate::read::Failed;
+use crate::reclaim::UNREADABLE;
+use crate::replay::Replay;
+use crate::segment::{self, Segment};
+use crate::slots::SlotReader;
+use crate::suspect_ranges::SuspectRanges;
+use crate::{GroupId, WalError};
 
 /// Corruption found at start-up.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,6 +89,12 @@ pub struct Image {
     pub unreadable: Vec<PathBuf>,
     /// The torn tail.
     pub torn: Option<TornTail>,
+    /// Where the frames of each WAL file end, including some deleted ones, by sequence number.
+    pub ends: BTreeMap<u64, Position>,
+    /// Whether acknowledged writes of unknown groups are lost.
+    pub has_lost_writes: bool,
+    /// Whether the manifest does not say where the newest file should end.
+    pub is_end_unverified: bool,
 }
 
 impl Image {
@@ -107,16 +118,20 @@ impl Image {
 /// Reads the directory.
 pub fn recover(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Image, WalError> {
     let image = Image { next_seq: 1, ..Image::default() };
-    let (segments, lost, suspect_ranges, unexplained) = Default::default();
-    let mut recovery = Recovery { disk, dir, image, segments, lost, suspect_ranges, unexplained };
+    let listing = Listing::read(&**disk, dir)?;
+    let (segments, damaged_segments, lost, suspect_ranges, unexplained) = Default::default();
+    let mut recovery =
+        Recovery { disk, dir, image, listing, damaged_segments, segments, lost, suspect_ranges, unexplained };
     recovery.load_segments()?;
     recovery.open_files()?;
     if recovery.image.next_seq > 1 {
         recovery.drop_unfinished_file()?;
     }
+    recovery.report_missing_files();
     let start = recovery.find_start()?;
     recovery.load_older(start)?;
     recovery.replay_from(start)?;
+    recovery.compare_ends()?;
     Ok(recovery.image)
 }
 
@@ -126,6 +141,9 @@ pub struct Recovery<'a> {
     dir: &'a Path,
     /// What has been found so far.
     pub image: Image,
+    listing: Listing,
+    /// The segments that are missing or damaged.
+    damaged_segments: Vec<SegmentRecord>,
     /// The entries of each segment and its origin, by group, oldest segment first.
     segments: BTreeMap<GroupId, Vec<(LogIndex, u64)>>,
     /// Files that are missing or unreadable.
@@ -142,11 +160,9 @@ impl Recovery<'_> {
     fn load_segments(&mut self) -> Result<(), WalError> {
         let directory = segment::directory(self.dir);
         for (number, name) in list_segments(&**self.disk, &directory)? {
-            let path = directory.join(name.file_name());
-            let (file, layer, origin) = self.load_segment(&path, name)?;
-            let file = Arc::new(file.on_demand(path));
-            self.image.segments.insert(number, Arc::new(Segment { name, file, origin }));
-            self.segments.entry(name.group).or_default().push((layer, origin));
+            let (segment, layer) = self.load_segment(directory.join(name.file_name()), name)?;
+            self.segments.entry(name.group).or_default().push((layer, segment.origin));
+            self.image.segments.insert(number, Arc::new(segment));
         }
         for (group, layers) in &self.segments {
             self.image.groups.entry(*group).or_default().index =
@@ -155,40 +171,45 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    fn load_segment(
-        &mut self,
-        path: &Path,
-        name: segment::Name,
-    ) -> Result<(WalFile, LogIndex, u64), WalError> {
-        let mut index = LogIndex::default();
-        let file = match WalFile::open(self.disk, path, name.number).map_err(WalError::io("open", path))? {
-            Opened::Intact(file) => file,
+    fn load_segment(&mut self, path: PathBuf, name: segment::Name) -> Result<(Segment, LogIndex), WalError> {
+        let (reports, mut index) = (self.image.corruptions.len(), LogIndex::default());
+        let file = match WalFile::open(self.disk, &path, name.number).map_err(WalError::io("open", &path))? {
+            Opened::Intact(file) => Some(file),
             Opened::Corrupt(file) => {
-                self.report(path, 0, "the header page is damaged, its copy was used");
-                file
+                self.report(&path, 0, "the header page is damaged, its copy was used");
+                Some(file)
             }
-            Opened::OtherVersion(version) => {
-                return Err(WalError::Version { path: path.to_path_buf(), version });
-            }
+            Opened::OtherVersion(version) => return Err(WalError::Version { path, version }),
             Opened::Unreadable => {
-                self.report(path, 0, "the header page is damaged: the segment is unreadable");
-                let file = WalFile::unreadable(self.disk, path, name.number);
-                return Ok((file.map_err(WalError::io("open", path))?, index, 0));
+                self.report(&path, 0, "the header page is damaged: the segment is unreadable");
+                None
             }
         };
-        let contents = Contents::of(&file)?;
-        let origin = contents.origin;
-        for (offset, what) in contents.flaws {
-            self.report(path, offset, what);
+        let listed = self.listed_segment(name, file.as_ref().map(|file| file.seed));
+        let Contents { extents, flaws, origin, .. } =
+            file.as_ref().map(Contents::of).transpose()?.unwrap_or_default();
+        for (offset, what) in flaws {
+            self.report(&path, offset, what);
         }
-        for (group, extent) in contents.extents {
+        for (group, extent) in extents {
             if group == name.group {
                 index.extend(extent);
             } else {
-                self.report(path, PAGE, "the segment holds entries of a group that does not match its name");
+                self.report(&path, PAGE, "the segment holds entries of a group that does not match its name");
             }
         }
-        Ok((file, index, origin))
+        let unreadable =
+            || WalFile::unreadable(self.disk, &path, name.number).map_err(WalError::io("open", &path));
+        let file = Arc::new(file.map_or_else(unreadable, Ok)?.on_demand(path));
+        // The entries of a segment of unknown origin replace no others.
+        let origin = origin.or(listed.as_ref().map(|listed| listed.origin));
+        let found_next = index.range().map_or(0, |range| range.end);
+        let record = listed.unwrap_or_else(|| comparison::assumed_record(name, &file, found_next, origin));
+        let (next, is_rewritten, origin) = (record.entries.end, record.is_rewritten, origin.unwrap_or(0));
+        if self.image.corruptions.len() > reports {
+            self.damaged_segments.push(record);
+        }
+        Ok((Segment { name, file, origin, next, is_rewritten, is_missing: false.into() }, index))
     }
 
     fn open_files(&mut self) -> Result<(), WalError> {
@@ -332,7 +353,7 @@ impl Recovery<'_> {
             }
         }
         // This goes by the files in which the entries were found, so it comes before segments take their place.
-        let suspected = self.suspect_ranges.remaining(&self.image.groups);
+        let mut suspected = self.suspect_ranges.remaining(&self.image.groups);
         for (group, segments) in std::mem::take(&mut self.segments) {
             if let Some(group) = self.image.groups.get_mut(&group).filter(|group| !group.quarantined) {
                 // Newest first, so that no older segment overrides a newer one.
@@ -341,6 +362,7 @@ impl Recovery<'_> {
                 }
             }
         }
+        suspected.extend(self.reverted_groups());
         self.find_missing_entries(start, older_corruptions, &suspected)?;
         self.quarantine_all(start);
         self.forget_removed_groups();
@@ -353,7 +375,8 @@ impl Recovery<'_> {
         for report in &mut self.image.corruptions {
             report.groups.retain(|id| groups.get(id).is_some_and(|group| group.quarantined));
         }
-        self.image.corruptions.retain(|report| report.what != EARLIER || !report.groups.is_empty());
+        let needs_groups = |report: &Corruption| [EARLIER, comparison::MISSING].contains(&&*report.what);
+        self.image.corruptions.retain(|report| !needs_groups(report) || !report.groups.is_empty());
     }
 
     /// Quarantines the groups that miss entries or are `suspected`, and names them in the reports on the
@@ -381,7 +404,8 @@ impl Recovery<'_> {
         let mut unexplained = missing.clone();
         for report in &mut self.image.corruptions[..older_corruptions] {
             let of_segment = segment::Name::of(&report.file);
-            let may_hold = |id: &GroupId| of_segment.is_none_or(|name| name.group == *id);
+            let is_wal_file = report.file.extension().is_some_and(|extension| extension == "wal");
+            let may_hold = |id: &GroupId| of_segment.map_or(is_wal_file, |name| name.group == *id);
             report.groups.extend(missing.iter().filter(|id| may_hold(id)));
             unexplained.retain(|id| !may_hold(id));
         }
@@ -395,9 +419,14 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    /// Quarantines every group if state may be lost and its group cannot be determined.
+    /// Quarantines every group if state may be lost and its group cannot be determined. If only the newest files are
+    /// lost, the logs are intact as far as they go.
     fn quarantine_all(&mut self, start: u64) {
-        let lost: BTreeSet<_> = self.lost.range(start..).map(|seq| self.dir.join(file_name(*seq))).collect();
+        let end = self.image.files.last_key_value().map_or(u64::MAX, |(newest, _)| *newest);
+        self.image.has_lost_writes |=
+            !self.unexplained.is_empty() || self.lost.range(start..).next().is_some();
+        let lost: BTreeSet<_> =
+            self.lost.range(start..end).map(|seq| self.dir.join(file_name(*seq))).collect();
         if self.unexplained.is_empty() && lost.is_empty() {
             return;
         }
