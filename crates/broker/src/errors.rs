@@ -156,6 +156,7 @@ fn kafka_error(rejected: &MetadataError) -> ResponseError {
         }
         MetadataError::BrokerIdTaken { .. }
         | MetadataError::DirectoryRetired { .. }
+        | MetadataError::StaleRenewal { .. }
         | MetadataError::BrokerExists { .. }
         | MetadataError::AddressTaken { .. } => Kafka::DuplicateBrokerRegistration,
         MetadataError::NotInvited { .. } | MetadataError::UnknownBroker { .. } => {

@@ -35,6 +35,7 @@ mod history;
 pub mod last_lines;
 mod link;
 mod log_marks;
+mod lost_logs;
 mod machine;
 mod maintenance;
 mod node;

@@ -6,6 +6,7 @@ mod rejoin;
 
 use std::io::ErrorKind;
 use std::num::NonZeroUsize;
+use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -220,6 +221,7 @@ async fn serve(config: NodeConfig) -> ExitCode {
     let start = async { chronik_broker::start(config.clone(), Host::real(threads)?, last_lines).await };
     let running = match start.await {
         Ok(running) => running,
+        Err(e @ StartError::LostWrites(_)) => return restart(&e),
         Err(e) => {
             error!("cannot start: {e}");
             return if matches!(e, StartError::Retired(_)) {
@@ -245,6 +247,7 @@ async fn serve(config: NodeConfig) -> ExitCode {
             error!("stopping: {reason}");
             ExitCode::SUCCESS
         }
+        loss = running.loss() => return restart(&loss),
         // The exit code makes the supervisor, such as systemd, start the node again.
         why = running.failure() => {
             error!("stopping; the node must be restarted: {why}");
@@ -253,6 +256,20 @@ async fn serve(config: NodeConfig) -> ExitCode {
     };
     running.stop().await;
     code
+}
+
+/// Replaces this process by a new one if a loss of writes is recorded, so that the node is rebuilt even without a
+/// supervisor. Returns the exit code otherwise.
+fn restart(cause: &StartError) -> ExitCode {
+    if matches!(cause, StartError::LostWrites(_)) {
+        error!("restarting: {cause}");
+        let execute = |program| std::process::Command::new(program).args(std::env::args_os().skip(1)).exec();
+        let error = std::env::current_exe().map_or_else(|error| error, execute);
+        error!("cannot restart; start the node again: {error}");
+    } else {
+        error!("stopping: this node has lost acknowledged writes, and cannot record that: {cause}");
+    }
+    ExitCode::FAILURE
 }
 
 /// Returns the exit code of a node that was started on the data directory of a removed node.

@@ -68,7 +68,7 @@ impl Node {
         let (known, defaults) = (context.metadata.clone(), topic_defaults(&context.config));
         let (_, life) = (context.new_id)().as_u64_pair();
         let kept_in = keeps_state_files.then(|| context.config.data_dir.clone());
-        let scrub_states = ScrubStates::open(kept_in.as_deref());
+        let scrub_states = ScrubStates::open(context.groups.wal().disk(), &context.config.data_dir);
         let recorder = Recorder::open(context.id(), life as u32, kept_in.as_deref(), move |object| {
             let image = known.image();
             values_of(&image, &defaults.at(&image, None), object)
@@ -133,7 +133,6 @@ impl Node {
                 loads,
                 scrub_states,
                 archive.clone(),
-                kept_in.as_deref(),
             )),
             archive,
             links,

@@ -9,12 +9,14 @@ use chronik_common::LatencyHistogram;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use parking_lot::RwLock;
+use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, error, info};
 use uuid::Uuid;
 
 use crate::failures::Failures;
+use crate::lost_logs::{LostLogs, lost_owner};
 use chronik_cluster::view::raft_id;
 use chronik_metadata::{BrokerId, MetadataImage, Replica, Topic, brokers_of};
 use chronik_partition::{ChangedPartitions, LivePartition, NodeWide, PartitionMachine, RemoteLogReader};
@@ -34,6 +36,9 @@ pub struct Partitions {
     groups: Groups,
     running: Arc<RwLock<HashMap<GroupId, Arc<LivePartition>>>>,
     failures: Arc<RwLock<Failures>>,
+    lost_logs: Arc<RwLock<LostLogs>>,
+    /// Notified when one of them is released.
+    released: Arc<Notify>,
     /// Groups whose topic was deleted and can be brought back: their logs are kept, and block nothing if they
     /// are corrupt.
     kept: Arc<RwLock<Arc<BTreeSet<GroupId>>>>,
@@ -45,8 +50,8 @@ pub struct Partitions {
 impl Partitions {
     /// Starts with no partitions: [`Partitions::reconcile`] adds them.
     pub fn new(me: BrokerId, groups: Groups) -> Self {
-        let (running, failures, kept) = (Arc::default(), Arc::default(), Arc::default());
-        Self { me, groups, running, failures, kept, removals: TaskTracker::new(), shared: Arc::default() }
+        let (running, failures, lost_logs, released, kept, removals, shared) = Default::default();
+        Self { me, groups, running, failures, lost_logs, released, kept, removals, shared }
     }
 
     /// Says where the records are that the disks no longer have.
@@ -73,6 +78,7 @@ impl Partitions {
     pub fn unsound(&self) -> HashSet<GroupId> {
         let mut unsound: HashSet<GroupId> = self.groups.wal().damaged().into_iter().collect();
         unsound.extend(self.failures.read().down());
+        unsound.extend(self.lost_logs.read().groups());
         unsound.extend(self.serving_nothing().iter().map(|p| p.id()));
         let kept = self.kept.read().clone();
         unsound.retain(|group| !kept.contains(group));
@@ -107,7 +113,24 @@ impl Partitions {
         damaged
     }
 
-    /// Waits until a replica has failed or is due to be started again: then [`Partitions::reconcile`] has work although the
+    /// The [lost logs](crate::lost_logs) on this node, with the replicas that owned them.
+    pub fn lost_logs(&self) -> Vec<(GroupId, Replica)> {
+        let logs = self.lost_logs.read();
+        logs.groups().filter_map(|group| Some((group, logs.owner(group)?))).collect()
+    }
+
+    /// The replica that owned the group's log, if that is a lost one.
+    pub fn lost_log(&self, group: GroupId) -> Option<Replica> {
+        self.lost_logs.read().owner(group)
+    }
+
+    /// Has a lost log removed, because the partition's leader has all of it.
+    pub fn release(&self, group: GroupId) {
+        self.lost_logs.write().release(group);
+        self.released.notify_one();
+    }
+
+    /// Waits until a log is released, or a replica has failed or is due to be started again: then [`Partitions::reconcile`] has work although the
     /// metadata has not changed. Only one task may wait.
     pub async fn failing(&self) {
         let next = self.failures.read().next_start();
@@ -117,7 +140,7 @@ impl Partitions {
                 None => std::future::pending().await,
             }
         };
-        tokio::select! { () = self.groups.wait_for_failure() => {}, () = pause => {} }
+        tokio::select! { () = self.groups.wait_for_failure() => {}, () = self.released.notified() => {}, () = pause => {} }
     }
 
     /// How long proposals took until they were committed and answered, over all partitions that this node led.
@@ -173,6 +196,14 @@ impl Partitions {
 
     /// Starts the replicas of `topics`, and stops or removes those among the `stored` groups that no longer belong here.
     async fn reconcile_part(&self, image: &MetadataImage, topics: Vec<&Arc<Topic>>, stored: Vec<GroupId>) {
+        let is_released = |group: &GroupId| {
+            let owner = lost_owner(&self.groups, image, self.me, *group);
+            self.lost_logs.write().update(*group, owner)
+        };
+        let (released, stored): (Vec<_>, Vec<_>) = stored.into_iter().partition(is_released);
+        futures::stream::iter(released)
+            .for_each_concurrent(AT_ONCE, |group| self.remove(group, "the leader has all of this lost log"))
+            .await;
         let mut keeping = FuturesUnordered::new();
         for topic in topics {
             for (index, partition) in (0..).zip(&topic.partitions) {
@@ -222,7 +253,8 @@ impl Partitions {
         if image.was_deleted(group) {
             Some("its topic was deleted")
         } else {
-            self.has_left(image, group).then_some("it was moved to other nodes")
+            (self.has_left(image, group) && self.lost_log(group).is_none())
+                .then_some("it was moved to other nodes")
         }
     }
 
@@ -249,6 +281,9 @@ impl Partitions {
         partition: &chronik_metadata::Partition,
         replica: Replica,
     ) {
+        if self.lost_log(partition.group).is_some() {
+            return;
+        }
         let (me, predecessor) = (raft_id(replica), partition.predecessor(replica).map(raft_id));
         let preference: Vec<BrokerId> = brokers_of(partition.target());
         let running = self.get(partition.group).and_then(|p| p.group());

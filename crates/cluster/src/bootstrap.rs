@@ -240,7 +240,18 @@ mod tests {
         cluster: Option<Cluster>,
     ) -> (i32, Result<PeerStatus, HelloError>) {
         let (directory_id, metadata) = (node(id).directory_id, (0, 0));
-        (id, Ok(PeerStatus { node_id: id, directory_id, levels, cluster, metadata, raft: String::new() }))
+        (
+            id,
+            Ok(PeerStatus {
+                node_id: id,
+                directory_id,
+                levels,
+                cluster,
+                metadata,
+                awaits_renewal: false,
+                raft: String::new(),
+            }),
+        )
     }
 
     fn fresh(id: i32) -> (i32, Result<PeerStatus, HelloError>) {

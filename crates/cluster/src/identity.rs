@@ -3,23 +3,25 @@
 //! `directory.json` holds the directory's own id, generated once, before the node talks to any other.
 //! `identity.json` names the cluster, the node id, the incarnation and the initial voters. A directory
 //! without `identity.json` is fresh, and [`super::joining`] finds out where it belongs.
+//! `peers.json` has the [positions](chronik_raft::transport::positions) of the other nodes.
 //!
-//! Both files end with a checksum: a flipped bit in an id would make this node another one. Files of older builds have none.
+//! All files end with a checksum: a flipped bit in an id would make this node another one. Files of older builds have none.
 //!
 //! Must never: let a data directory serve a cluster or a node id other than its own.
 
-use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crc32c::crc32c;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use chronik_metadata::{FIRST_INCARNATION, FIRST_LEVEL, Level};
+use super::checksummed;
+use chronik_metadata::{FIRST_INCARNATION, FIRST_LEVEL, Level, Renewal, Replica};
 use chronik_raft::transport::hello::{Cluster, InitialVoter};
+use chronik_raft::transport::positions::PeerPosition;
 use chronik_wal::disk::Disk;
 
 /// The content of `identity.json`.
@@ -32,6 +34,9 @@ pub struct Identity {
     pub node_id: i32,
     /// The broker's incarnation.
     pub incarnation: u32,
+    /// The incarnation of its metadata replica, if a renewal has made that another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata_incarnation: Option<u32>,
     /// The directory's own id, generated when the directory was first used.
     pub directory_id: Uuid,
     /// Whether the cluster has committed this node's registration. From then on, the node's WAL cannot be empty.
@@ -52,11 +57,27 @@ fn first_level() -> Level {
 }
 
 impl Identity {
+    /// This node's replica of the metadata.
+    pub fn metadata_replica(&self) -> Replica {
+        Replica { broker: self.node_id, incarnation: self.metadata_incarnation.unwrap_or(self.incarnation) }
+    }
+
+    /// The identity after a renewal that has allocated the incarnation `new`.
+    #[must_use]
+    pub fn renewed(&self, renewal: Renewal, new: u32) -> Self {
+        let (incarnation, metadata_incarnation) =
+            renewal.incarnations((self.incarnation, self.metadata_incarnation), new);
+        // A new replica of the metadata begins with an empty log.
+        let registered = self.registered && renewal == Renewal::Partitions;
+        Self { incarnation, metadata_incarnation, registered, ..self.clone() }
+    }
+
     /// Whether this directory is one of the first voters of the metadata group, which initialise the group. Any other
     /// node comes to the group with an empty log, and is added by the group's leader.
     pub fn is_initial_voter(&self) -> bool {
         let me = InitialVoter { id: self.node_id, directory_id: self.directory_id };
-        self.incarnation == FIRST_INCARNATION && (self.founders.is_empty() || self.founders.contains(&me))
+        self.metadata_replica().incarnation == FIRST_INCARNATION
+            && (self.founders.is_empty() || self.founders.contains(&me))
     }
 
     /// Returns the cluster as this node describes it to others.
@@ -73,6 +94,13 @@ impl Identity {
 #[serde(deny_unknown_fields)]
 struct Directory {
     directory_id: Uuid,
+}
+
+/// The content of `peers.json`.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct PeerPositions {
+    positions: BTreeMap<i32, PeerPosition>,
 }
 
 /// Why a node may not start on its data directory.
@@ -134,6 +162,7 @@ pub enum IdentityError {
 
 const FILE: &str = "identity.json";
 const DIRECTORY_FILE: &str = "directory.json";
+const PEERS_FILE: &str = "peers.json";
 
 /// The data directory of a node, on the disk that the node runs on.
 #[derive(Clone, Debug)]
@@ -161,6 +190,16 @@ impl DataDir {
     /// Stores the identity durably.
     pub fn store(&self, identity: &Identity) -> Result<(), IdentityError> {
         self.write(FILE, identity)
+    }
+
+    /// Reads the stored positions of the other nodes.
+    pub fn peer_positions(&self) -> Result<BTreeMap<i32, PeerPosition>, IdentityError> {
+        Ok(self.read::<PeerPositions>(PEERS_FILE)?.map(|stored| stored.positions).unwrap_or_default())
+    }
+
+    /// Stores the positions of the other nodes durably.
+    pub fn store_peer_positions(&self, positions: BTreeMap<i32, PeerPosition>) -> Result<(), IdentityError> {
+        self.write(PEERS_FILE, &PeerPositions { positions })
     }
 
     /// Returns the id of the directory: from its identity if it has one, else from `directory.json`. If there is
@@ -206,41 +245,18 @@ impl DataDir {
         let Some(text) = content.map_err(|source| IdentityError::Io { path: path.clone(), source })? else {
             return Ok(None);
         };
-        let text = checked(&text).ok_or_else(|| damaged(&path, "its checksum is wrong"))?;
-        serde_json::from_slice(&text).map(Some).map_err(|e| damaged(&path, e))
+        checksummed::decode(&text).map(Some).map_err(|e| damaged(&path, e))
     }
 
     fn write(&self, name: &str, content: &impl Serialize) -> Result<(), IdentityError> {
         let path = self.path.join(name);
-        let text = serde_json::to_string_pretty(content).map_err(|e| damaged(&path, e))?;
-        self.disk
-            .replace_file(&path, with_checksum(&text).as_bytes())
-            .map_err(|source| IdentityError::Io { path, source })
+        let text = checksummed::encode(content).map_err(|e| damaged(&path, e))?;
+        self.disk.replace_file(&path, &text).map_err(|source| IdentityError::Io { path, source })
     }
 }
 
 fn damaged(path: &Path, reason: impl ToString) -> IdentityError {
     IdentityError::Damaged { path: path.to_owned(), reason: reason.to_string() }
-}
-
-/// How a JSON object ends, and how its last field begins if that is the checksum of all the text before it.
-const END: &str = "\n}";
-const CHECKSUM: &str = ",\n  \"crc32c\": ";
-
-/// Adds the checksum to a JSON object.
-fn with_checksum(object: &str) -> String {
-    let fields = object.strip_suffix(END).unwrap_or(object);
-    format!("{fields}{CHECKSUM}{}{END}", crc32c(fields.as_bytes()))
-}
-
-/// Returns the object without its checksum; `None` if that is wrong. A text without one is returned as it is.
-fn checked(text: &[u8]) -> Option<Cow<'_, [u8]>> {
-    let Some(at) = text.windows(CHECKSUM.len()).rposition(|bytes| bytes == CHECKSUM.as_bytes()) else {
-        return Some(text.into());
-    };
-    let (fields, checksum) = text.split_at(at);
-    let expected = format!("{CHECKSUM}{}{END}", crc32c(fields));
-    (checksum == expected.as_bytes()).then(|| [fields, END.as_bytes()].concat().into())
 }
 
 #[cfg(test)]
@@ -260,6 +276,7 @@ mod tests {
             cluster_id: "c".into(),
             node_id: 2,
             incarnation: FIRST_INCARNATION,
+            metadata_incarnation: None,
             directory_id: Uuid::from_u128(2),
             registered: true,
             founders: [1, 2, 3].map(founder).into(),

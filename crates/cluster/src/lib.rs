@@ -29,6 +29,7 @@ pub mod announcer;
 pub mod automation;
 pub mod bootstrap;
 pub mod calls;
+pub mod checksummed;
 pub mod controller;
 mod deleted;
 pub mod demotion;

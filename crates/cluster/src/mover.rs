@@ -228,7 +228,7 @@ impl Mover {
     fn metadata_plan(&self, image: &MetadataImage, group: &Group) -> Destination {
         let brokers = brokers(image, condition(&self.liveness));
         let members = group.members();
-        let id_of = |b: i32| image.broker(b).map(|b| RaftNodeId::new(b.id, b.incarnation));
+        let id_of = |b: i32| image.broker(b).map(|b| raft_id(b.metadata_replica()));
         let current: BTreeSet<RaftNodeId> = members.voters();
         let voting: Vec<i32> = image
             .brokers()

@@ -180,6 +180,17 @@ fn digest(key: &[u8]) -> Key {
     digest.iter().take(size_of::<Key>()).fold(0, |key, byte| key << 8 | Key::from(*byte))
 }
 
+/// Calls `visit` with the offset of each record that a cleaning could drop from an entry that begins at `base`. Replicas
+/// that have completed the same cleaning have the same offsets, although their batches may differ.
+pub fn visit_offsets(body: &[u8], mut base: i64, mut visit: impl FnMut(i64)) {
+    for (header, range) in batches(body).flatten() {
+        for record in readable(&header, &body[range]).iter().flat_map(RecordSet::iter).flatten() {
+            visit(base + i64::from(record.offset_delta));
+        }
+        base += header.offsets().map_or(0, i64::from);
+    }
+}
+
 /// The records of a batch that can be cleaned. Control batches and unreadable batches are left unchanged.
 fn readable<'a>(header: &BatchHeader, batch: &'a [u8]) -> Option<RecordSet<'a>> {
     let records = RecordSet::open(batch, MAX_EXPANDED).ok().filter(|_| !header.is_control())?;

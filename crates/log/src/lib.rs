@@ -57,7 +57,7 @@ pub mod write_times;
 
 pub use batch::{BatchHeader, batches, patched_prefix};
 pub use builder::{BatchBuilder, gap};
-pub use cleaning::{AbortedRecords, Cleaned, Cleaning, LastOffsets, RecordFilter};
+pub use cleaning::{AbortedRecords, Cleaned, Cleaning, LastOffsets, RecordFilter, visit_offsets};
 pub use compressing::Compression;
 pub use compression::Codec;
 pub use control::{Control, ControlError};

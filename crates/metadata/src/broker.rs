@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::level::first_level_only;
+use super::partition::Replica;
 
 /// A broker's configured `node_id`.
 pub type BrokerId = i32;
@@ -49,6 +50,9 @@ pub struct Broker {
     /// Together with `id`, this is the Raft node id. A new data directory under the same id gets a new incarnation,
     /// so that a Raft node id never stands for two different logs.
     pub incarnation: u32,
+    /// The incarnation of its metadata replica, if a [renewal](Renewal) has made that another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata_incarnation: Option<u32>,
     /// The data directory that registered.
     pub directory_id: Uuid,
     /// Where it is reached.
@@ -74,6 +78,11 @@ pub struct Broker {
 }
 
 impl Broker {
+    /// Its replica of the metadata.
+    pub fn metadata_replica(&self) -> Replica {
+        Replica { broker: self.id, incarnation: self.metadata_incarnation.unwrap_or(self.incarnation) }
+    }
+
     /// Returns the address at which Kafka clients of a listener reach the broker; `None` if it has no such listener.
     pub fn kafka(&self, listener: &str) -> Option<&HostPort> {
         if listener == DEFAULT_LISTENER { Some(&self.endpoints.kafka) } else { self.listeners.get(listener) }
@@ -82,6 +91,31 @@ impl Broker {
     /// Whether one of the broker's listeners has this address.
     pub(super) fn is_at(&self, address: &HostPort) -> bool {
         self.endpoints.all().into_iter().chain(self.listeners.values()).any(|own| own == address)
+    }
+}
+
+/// The replicas that a broker gives up, because they may have forgotten a vote or an acknowledgement. They count as
+/// lost, as if the broker had returned with an empty disk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Renewal {
+    /// Its replica of the metadata.
+    Metadata,
+    /// Its replicas of partitions.
+    Partitions,
+    /// Both.
+    All,
+}
+
+impl Renewal {
+    /// Returns a broker's [`incarnation`](Broker::incarnation) and
+    /// [`metadata_incarnation`](Broker::metadata_incarnation) after a renewal that has allocated `new`.
+    pub fn incarnations(self, (own, of_metadata): (u32, Option<u32>), new: u32) -> (u32, Option<u32>) {
+        match self {
+            Self::Metadata => (own, Some(new)),
+            Self::Partitions => (new, of_metadata.or(Some(own))),
+            Self::All => (new, None),
+        }
     }
 }
 

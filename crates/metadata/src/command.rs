@@ -9,7 +9,7 @@ use chronik_util::{HostPort, VersionRange};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::broker::{BrokerId, Endpoints, Standing};
+use super::broker::{BrokerId, Endpoints, Renewal, Standing};
 use super::image::{AdminKey, Topic};
 use super::key::AccessKey;
 use super::level::{Level, first_level, first_level_only};
@@ -66,6 +66,18 @@ pub enum Command {
         /// What entitles the broker to register.
         #[serde(default)]
         standing: Standing,
+    },
+    /// Gives a broker that has lost acknowledged writes a new incarnation. Its data directory stays.
+    RenewBroker {
+        /// Which one.
+        id: BrokerId,
+        /// Its data directory.
+        directory_id: Uuid,
+        /// The incarnation of its metadata replica. With any other the command is rejected, so that a delayed copy
+        /// cannot retire the replica that the broker runs by then.
+        replaces: u32,
+        /// The replicas that it gives up.
+        renewal: Renewal,
     },
     /// Sets the addresses at which Kafka clients reach a broker besides `endpoints.kafka`. Replaces the earlier ones.
     SetListeners {
@@ -477,7 +489,7 @@ pub enum Outcome {
     },
     /// The broker is registered.
     BrokerRegistered {
-        /// Its part of the Raft node id (broker id, incarnation).
+        /// The incarnation of its metadata replica; after a renewal, the one that was allocated.
         incarnation: u32,
     },
     /// The broker's listeners are as described.

@@ -112,6 +112,14 @@ pub enum MetadataError {
         /// Whose directory it was.
         owner: BrokerId,
     },
+    /// A renewal does not name the broker's present metadata replica.
+    #[error("the metadata replica of node {id} has the incarnation {incarnation} by now")]
+    StaleRenewal {
+        /// The broker id.
+        id: BrokerId,
+        /// The present incarnation.
+        incarnation: u32,
+    },
     /// No broker of that id is registered.
     #[error("no node has the id {id}; the nodes are {}", listed(known))]
     UnknownBroker {
@@ -315,6 +323,7 @@ impl MetadataError {
             Self::BrokerIdTaken { .. } => "node_id_taken",
             Self::NotInvited { .. } => "not_invited",
             Self::DirectoryRetired { .. } => "directory_retired",
+            Self::StaleRenewal { .. } => "stale_renewal",
             Self::UnknownBroker { .. } => "unknown_node",
             Self::BrokerExists { .. } => "node_exists",
             Self::AddressTaken { .. } => "address_taken",

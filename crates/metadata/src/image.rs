@@ -365,10 +365,15 @@ impl MetadataImage {
         }
     }
 
-    /// Whether the replica's disk is permanently gone: its broker has been removed, or has come back with
-    /// another disk.
+    /// Whether the replica's disk is permanently gone: its broker has been removed, has come back with
+    /// another disk, or has given the replica up in a [renewal](crate::Renewal).
     pub fn is_lost(&self, replica: &Replica) -> bool {
         self.broker(replica.broker).is_none_or(|b| replica.incarnation < b.incarnation)
+    }
+
+    /// The same for a replica of the metadata.
+    pub fn is_lost_metadata_replica(&self, replica: &Replica) -> bool {
+        self.broker(replica.broker).is_none_or(|b| replica.incarnation < b.metadata_replica().incarnation)
     }
 
     /// Whether a majority of the partition's replicas may still exist, not counting those on the `damaged` brokers.

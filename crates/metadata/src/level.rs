@@ -59,6 +59,8 @@ pub const FIRST_LEVEL: Level = 1;
 /// Slow nodes are demoted, and topics can prefer racks for their leaders (`leader.preferred.racks`).
 /// 16: share groups read added partitions from their start, and dead letters are written with a principal's rights.
 /// A partition's clock no longer depends on the timestamps of its records.
+/// A broker that has lost acknowledged writes gets a new incarnation ([`Command::RenewBroker`]), and a partition can be
+/// recovered from the log of a lost replica.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 16 };
 
 /// The level from which a partition's clock is the time that a majority of the nodes supports.
@@ -81,6 +83,8 @@ pub(crate) const MANAGED_SOURCE_LEVEL: Level = 14;
 pub const DEMOTION_LEVEL: Level = 15;
 /// The level from which topics can prefer racks for their leaders.
 const LEADER_RACKS_LEVEL: Level = 15;
+/// The level from which a broker can give up replicas and keep its data directory.
+pub const RENEWAL_LEVEL: Level = 16;
 /// The level that introduced read replicas.
 const READ_REPLICA_LEVEL: Level = 13;
 /// The level from which on the second replica varies among the new partitions of a leader.
@@ -240,6 +244,7 @@ pub fn level_of(command: &Command) -> Level {
         | Command::ConfirmErasure { topics: _, broker: _, unverified: _ } => EXPIRY_LEVEL,
         Command::Link { change } => level_of_link_change(change),
         Command::SetRepairPhase { id: _, phase: _ } => REPAIR_LEVEL,
+        Command::RenewBroker { id: _, directory_id: _, replaces: _, renewal: _ } => RENEWAL_LEVEL,
         Command::SetArchiveId { id: _ } => ARCHIVE_ID_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,

@@ -38,7 +38,7 @@ mod user;
 mod tests;
 
 pub use apply::{MAX_ACLS, MAX_QUOTAS, check_acl};
-pub use broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION, Standing};
+pub use broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION, Renewal, Standing};
 pub use command::{Assignment, Command, MoveRequest, Outcome, RecoverRequest};
 pub use deleted::DeletedTopic;
 pub use erasure::{Erasure, TopicTombstone};
@@ -49,8 +49,8 @@ pub use level::{
     ACCESS_LEVEL, ARCHIVE_ID_LEVEL, COMPACTED_COPY_LEVEL, COMPACTION_LEVEL, CONSUMER_PROTOCOL_LEVEL,
     DEMOTION_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEVELS, LINK_LEVEL, Level, OFFSET_RECORD_LEVEL,
     PREFIX_LEVEL, PRODUCER_EXPIRY_LEVEL, PROGRESS_LEVEL, RECORD_ACCESS_LEVEL, RECOVER_FROM_ARCHIVE_LEVEL,
-    RELINK_LEVEL, REPAIR_LEVEL, REVISION_LEVEL, SHARE_GROUPS_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL,
-    UNDELETE_RECORDS_LEVEL, VALIDATION_LEVEL, level_of,
+    RELINK_LEVEL, RENEWAL_LEVEL, REPAIR_LEVEL, REVISION_LEVEL, SHARE_GROUPS_LEVEL, TRANSACTION_LEVEL,
+    UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL, VALIDATION_LEVEL, level_of,
 };
 pub use node_settings::NodeSettings;
 pub use operation::{Operation, OperationKind, OperationResult, OperationState, Progress};

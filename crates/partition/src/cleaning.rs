@@ -48,6 +48,17 @@ impl CleanedLog {
     }
 }
 
+/// A part of a log in which all replicas that have completed a cleaning have the same records.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CleanRange {
+    /// Its first offset. The records before it are deleted, or replaced by the prefix.
+    pub from: i64,
+    /// See [`Cleaning::below`].
+    pub below: i64,
+    /// See [`Cleaning::tombstones`].
+    pub tombstones: i64,
+}
+
 /// How much of a log could be cleaned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Cleanable {
@@ -170,6 +181,18 @@ impl LivePartition {
     /// How far this replica is known to be clean.
     pub fn cleaned(&self) -> CleanedLog {
         *self.cleaned.lock()
+    }
+
+    /// Returns the range that this replica has cleaned; `None` while it is cleaning, or if records are only in the archive.
+    pub fn clean_range(&self) -> Option<CleanRange> {
+        let (cleaned, state) = (self.cleaned(), self.state.lock());
+        let Cleaning { below, tombstones, .. } = state.cleaning().filter(|order| cleaned.fulfils(order))?;
+        let (first, prefix_end) = (state.first_kept(), state.prefix().end());
+        (state.local_log_start_offset() <= first).then_some(CleanRange {
+            from: first.max(prefix_end),
+            below,
+            tombstones,
+        })
     }
 
     /// The size in bytes of the records that this replica has not cleaned yet, whether or not cleaning was

@@ -56,7 +56,7 @@ use chronik_log::{PartitionState, Position};
 use chronik_raft::{Group, GroupId};
 
 pub use accumulator::{AppendError, AppendedAt, Appending, NewBatch};
-pub use cleaning::{Cleanable, CleanedLog, CleaningLimits};
+pub use cleaning::{CleanRange, Cleanable, CleanedLog, CleaningLimits};
 pub use deletion::{DeleteError, Expiring};
 pub use expiry::Expired;
 pub use machine::PartitionMachine;

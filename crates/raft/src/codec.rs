@@ -172,7 +172,7 @@ pub(super) fn decode_state(snapshot: wire::Snapshot) -> io::Result<(Option<LogId
 }
 
 /// Decodes a group's state from a WAL checkpoint.
-pub(super) fn decode_checkpoint(bytes: &[u8]) -> io::Result<wire::Snapshot> {
+pub fn decode_checkpoint(bytes: &[u8]) -> io::Result<wire::Snapshot> {
     prost::Message::decode(bytes).map_err(|e| invalid(format!("WAL checkpoint: {e}")))
 }
 

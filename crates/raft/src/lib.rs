@@ -28,6 +28,7 @@ pub mod transport;
 mod types;
 pub mod wire;
 
+pub use self::codec::decode_checkpoint;
 pub use self::core::{Progress, Replication, membership};
 pub use self::groups::{GroupSpec, Groups, liveness};
 pub use self::replica::change::ChangeError;

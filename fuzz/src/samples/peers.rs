@@ -22,7 +22,7 @@ fn raft_id(node: i32) -> u64 {
 }
 
 fn frame(bodies: Vec<Body>) -> Vec<u8> {
-    let envelope = |(id, body)| Envelope { id, group: 7, to: raft_id(1), body: Some(body) };
+    let envelope = |(id, body)| Envelope { id, group: 7, to: raft_id(1), body: Some(body), position: None };
     Frame { envelopes: (1..).zip(bodies).map(envelope).collect() }.encode_to_vec()
 }
 

@@ -24,7 +24,6 @@ mod undelete_expiry;
 mod unvalidated;
 mod verification;
 
-use std::path::Path;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -60,11 +59,11 @@ impl Maintenance {
         loads: Loads,
         scrub_states: ScrubStates,
         archive: Arc<Archive>,
-        kept_in: Option<&Path>,
     ) -> Self {
-        let cleaned = Arc::new(StateFile::open(kept_in, compaction::FILE));
+        let (disk, data_dir) = (context.groups.wal().disk(), &context.config.data_dir);
+        let cleaned = Arc::new(StateFile::open(disk, data_dir, compaction::FILE));
         let baselines = Mutex::new(retention::Baselines::new(&context));
-        let ended_files = Arc::new(StateFile::open(kept_in, erasure::FILE));
+        let ended_files = Arc::new(StateFile::open(disk, data_dir, erasure::FILE));
         Self { context, history, loads, scrub_states, archive, baselines, ended_files, cleaned }
     }
 

@@ -20,12 +20,16 @@
 //! follower; an operator may move it. The metadata log is not replaced: [`purge`](super::purge) removes its
 //! corrupt entries.
 //!
+//! After a renewal, the controller replaces all replicas of this node. Their [logs](crate::lost_logs) are given up under
+//! the conditions of steps 2 and 3.
+//!
 //! Must never: give up a corrupt log while no leader is known, or while the leader's log is not known to be
 //! whole. The corrupt log may hold the only copy that is left.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::{StreamExt, stream};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
@@ -34,7 +38,7 @@ use super::verification::VerifyRequest;
 use chronik_cluster::leaders::transfer_targets;
 use chronik_cluster::view::raft_id;
 use chronik_metadata::{
-    BrokerId, Command, MetadataImage, MoveRequest, Partition, ReadReplicaRequest, brokers_of,
+    BrokerId, Command, MetadataImage, MoveRequest, Partition, ReadReplicaRequest, Replica, brokers_of,
 };
 use chronik_raft::{Group, GroupId};
 
@@ -42,6 +46,8 @@ use chronik_raft::{Group, GroupId};
 const LOOK_AT_LED: Duration = Duration::from_millis(250);
 /// How often the node looks for corrupt replicas that can be replaced.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How many lost logs are verified at their leaders at the same time.
+const AT_ONCE: usize = 16;
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs until `stop`.
@@ -50,6 +56,7 @@ pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) 
         () = stop.cancelled() => {}
         () = maintenance.hand_over_corrupt() => {}
         () = maintenance.renew_corrupt() => {}
+        () = maintenance.release_lost_logs() => {}
     }
 }
 
@@ -90,6 +97,35 @@ impl Maintenance {
                     self.renew(leader, group).await;
                 }
             }
+        }
+    }
+
+    /// Releases each lost log once the partition can do without it.
+    async fn release_lost_logs(&self) {
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            let logs = self.context.partitions.lost_logs();
+            if !logs.is_empty() {
+                self.history.record_corruption();
+            }
+            stream::iter(logs)
+                .for_each_concurrent(AT_ONCE, |(group, owner)| self.release(group, owner))
+                .await;
+        }
+    }
+
+    async fn release(&self, group: GroupId, owner: Replica) {
+        let (image, me) = (self.context.metadata.image(), self.context.id());
+        let (Some((_, _, partition)), Some(leadership)) =
+            (image.partition(group), self.context.leadership(group))
+        else {
+            return;
+        };
+        let Some(log) = self.context.groups.wal().existing_group(group) else { return };
+        if can_do_without(me, &brokers_of(&partition.replicas), &leadership.isr)
+            && self.confirms(leadership.leader, &VerifyRequest::to_leader(raft_id(owner), &log)).await
+        {
+            self.context.partitions.release(group);
         }
     }
 

@@ -79,7 +79,8 @@ impl Placement {
         let log = groups.wal().group(id);
         // A corrupt log may have lost its owner's id as well. Then the owner is the replica that the metadata
         // names.
-        let owner = groups.owner(id).or_else(|| {
+        let lost = self.context.partitions.lost_log(id).map(raft_id);
+        let owner = lost.or_else(|| groups.owner(id)).or_else(|| {
             let image = self.context.metadata.image();
             image.partition(id)?.2.replica_on(self.context.id()).map(raft_id)
         })?;
@@ -88,11 +89,14 @@ impl Placement {
         let group = running.as_ref().and_then(|partition| partition.group()).filter(|g| !g.has_ended());
         let condition = match group {
             None if log.is_quarantined() => LogCondition::Quarantined,
+            None if lost.is_some() => LogCondition::Damaged,
             None => LogCondition::Stopped,
             Some(_) if log.damaged_entry().is_some() => LogCondition::Damaged,
             Some(_) => LogCondition::Whole,
         };
-        let (log_start_offset, high_watermark) = running.as_ref().map(|p| p.bounds()).unwrap_or_default();
+        // Without a running replica, only the offset up to which the log is purged is known.
+        let purged = if lost.is_some() { i64::try_from(state.purged_base).unwrap_or(i64::MAX) } else { 0 };
+        let (log_start_offset, high_watermark) = running.as_ref().map_or((purged, purged), |p| p.bounds());
         let sets = group.map(|group| group.members().voter_sets).unwrap_or_default();
         let end_offset = i64::try_from(state.end).unwrap_or(i64::MAX);
         Some(Log {

@@ -147,7 +147,7 @@ impl Placement {
         let (mut found, mut requests) = (Vec::new(), Vec::new());
         for (topic, index, partition) in dead {
             let (group, left) = (partition.group, left(image, partition));
-            let of_group = left.iter().filter_map(|r| logs.get(&r.broker)?.get(&group));
+            let of_group = candidates(image, &left, logs, group).into_iter();
             let mut recovery = PartitionRecovery {
                 topic: topic.name.clone(),
                 partition: index,
@@ -165,8 +165,11 @@ impl Placement {
                     let mut replicas = homes.get(&group).cloned().unwrap_or_default();
                     // Voters that are left stay, whatever is planned. A read replica becomes a voter if its log is used.
                     let staying = left.iter().filter(|r| **r == copy || !partition.read_replicas.contains(r));
-                    let missing = staying.map(|r| r.broker).filter(|id| !replicas.contains(id));
-                    replicas.extend(missing.collect::<Vec<_>>());
+                    for id in staying.map(|r| r.broker).chain([copy.broker]) {
+                        if !replicas.contains(&id) {
+                            replicas.push(id);
+                        }
+                    }
                     (recovery.from, recovery.to) = (Some(copy.broker), replicas.clone());
                     let restoring = None;
                     requests.push(RecoverRequest { group, copy, end_offset, replicas, damaged, restoring });
@@ -200,6 +203,15 @@ fn left(image: &MetadataImage, partition: &Partition) -> Vec<Replica> {
     partition.members().filter(|r| newest(r) && !image.is_lost(r)).collect()
 }
 
+/// The logs of the replicas that are `left`, and the lost logs that renewed nodes have kept.
+fn candidates<'l>(image: &MetadataImage, left: &[Replica], logs: &'l Logs, group: GroupId) -> Vec<&'l Log> {
+    let of_left =
+        left.iter().filter_map(|r| logs.get(&r.broker)?.get(&group).filter(|log| log.replica == *r));
+    let of_group = logs.values().filter_map(|logs| logs.get(&group));
+    let is_kept = |log: &&Log| image.registered(log.replica.broker) && image.is_lost(&log.replica);
+    of_left.chain(of_group.filter(is_kept)).collect()
+}
+
 /// Chooses the log that the partition continues with. The error says why the partition cannot continue.
 fn choose<'l>(
     image: &MetadataImage,
@@ -210,16 +222,15 @@ fn choose<'l>(
 ) -> Result<&'l Log, String> {
     const NOTHING: &str =
         "no replica is left: delete the topic and create it again, or restore it from the archive";
-    if let Some(silent) = left.iter().find(|r| !logs.contains_key(&r.broker)) {
-        let id = silent.broker;
+    // The node of a lost replica may have kept its log.
+    let members = image.partition(group).into_iter().flat_map(|(_, _, partition)| partition.members());
+    let mut holders = members.map(|r| r.broker).filter(|id| image.registered(*id));
+    if let Some(id) = holders.find(|id| !logs.contains_key(id)) {
         return Err(format!(
             "node {id} has a replica and is not responding: start that node, or declare it lost as well"
         ));
     }
-    let held: Vec<&Log> = left
-        .iter()
-        .filter_map(|r| logs.get(&r.broker)?.get(&group).filter(|log| log.replica == *r))
-        .collect();
+    let held = candidates(image, left, logs, group);
     let in_state = |condition| held.iter().find(|log| log.view.condition == condition);
     if let Some(log) = in_state(LogCondition::Stopped) {
         return Err(format!(

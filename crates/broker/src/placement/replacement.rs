@@ -48,7 +48,8 @@ impl Placement {
         self.context.groups.get(METADATA_GROUP).is_none_or(|group| {
             group.voters().iter().any(|voter| {
                 voter.broker() == node
-                    && image.is_lost(&Replica { broker: node, incarnation: voter.incarnation() })
+                    && image
+                        .is_lost_metadata_replica(&Replica { broker: node, incarnation: voter.incarnation() })
             })
         })
     }

@@ -42,11 +42,16 @@ pub enum StartError {
     /// The metadata group cannot run.
     #[error("the metadata group cannot start: {0}")]
     Metadata(std::io::Error),
-    /// This node's metadata log has lost something, perhaps a vote.
+    /// A peer has shown that this node has lost acknowledged writes. Its next start requests a renewal.
+    #[error("this node has lost acknowledged writes: {0}")]
+    LostWrites(String),
+    /// This node's WAL has lost something, perhaps a vote, and the cluster has not given it a new incarnation.
     #[error(
-        "the metadata log in {wal} is damaged (see the WAL's errors above): this node cannot use it. If other nodes have its data, set {wal} and {data_dir} aside and start with empty directories, so that it joins again; delete the old ones when all partitions are served again"
+        "the WAL in {wal} is damaged or has lost acknowledged writes (see the errors above), and this node cannot be rebuilt in place: {reason}. If other nodes have its data, set {wal} and {data_dir} aside and start with empty directories, so that it joins again; delete the old ones when all partitions are served again. If not, run `chronik-server recover-metadata`"
     )]
-    MetadataDamaged {
+    NotRenewed {
+        /// Why not.
+        reason: String,
         /// The WAL's directory.
         wal: PathBuf,
         /// The data directory.

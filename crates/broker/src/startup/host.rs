@@ -50,8 +50,8 @@ pub struct Host {
     pub network: Option<Arc<dyn PeerNetwork>>,
     /// Looks up `discovery.dns`.
     pub resolver: Resolver,
-    /// Whether files of this machine keep the node's notes: what it has not written into the cluster's history yet, and when it
-    /// has scrubbed which partition. If not, they are lost with the process.
+    /// Whether files of this machine keep the node's notes: what it has not written into the cluster's history yet.
+    /// If not, they are lost with the process.
     pub keeps_state_files: bool,
     /// The object store, in place of the configured one.
     pub store: Option<Store>,

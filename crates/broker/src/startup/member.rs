@@ -14,22 +14,23 @@ use tracing::error;
 use super::registration::{joining_node, register};
 use super::storage::Storage;
 use super::watchers::follow_members;
-use super::{Host, StartError, bind_on};
+use super::{Host, StartError, bind_on, positions};
 use chronik_cluster::MetadataLog;
 use chronik_cluster::address_book::peer_address;
 use chronik_cluster::admission::JoinAdmission;
 use chronik_cluster::announcer::Announcer;
 use chronik_cluster::calls::{Caller, Handlers};
 use chronik_cluster::identity::{DataDir, Identity};
-use chronik_cluster::joining::{self, JoiningNode};
+use chronik_cluster::joining::{self, Entry, JoiningNode};
 use chronik_cluster::metadata_state::MetadataState;
 use chronik_cluster::retirement::retirement;
+use chronik_cluster::view::raft_id;
 use chronik_metadata::LEVELS;
 use chronik_raft::liveness::Liveness;
 use chronik_raft::transport::announce::Announcement;
 use chronik_raft::transport::hello::Announced;
 use chronik_raft::transport::server::{Parts, Service, serve, serve_network};
-use chronik_raft::transport::{Dialer, PeerAddress, Peers};
+use chronik_raft::transport::{Dialer, PeerAddress, Peers, Positions};
 use chronik_raft::{Group, GroupSpec, Groups, METADATA_GROUP, RaftNodeId, Timing};
 use chronik_tls::NodeTls;
 
@@ -41,6 +42,7 @@ pub(super) struct Member {
     pub(super) groups: Groups,
     /// Which services answer the other nodes.
     pub(super) handlers: Handlers,
+    pub(super) positions: Positions,
     data_dir: DataDir,
     /// How this node introduces itself to other nodes.
     announced: Announced,
@@ -57,13 +59,13 @@ impl Member {
     /// joins a cluster, and waits for that as long as it takes.
     pub(super) async fn enter(
         config: &NodeConfig,
-        storage: Storage,
+        mut storage: Storage,
         tls: Option<&Arc<NodeTls>>,
         host: &Host,
         stop: &CancellationToken,
         tasks: &TaskTracker,
     ) -> Result<Self, StartError> {
-        let Storage { wal, checkpoints, identity: known, data_dir, directory_id } = storage;
+        let (known, directory_id) = (storage.identity.take(), storage.directory_id);
         let (timing, me) = (timing(config), config.node_id);
         let runtimes = &host.runtimes;
         let dialer = host.network.clone().map_or_else(|| Dialer::new(tls.cloned()), Dialer::over);
@@ -81,13 +83,21 @@ impl Member {
             parts: parts.clone(),
         };
         serve_peers(config, tls, &service, host, stop, tasks).await?;
-        let (identity, members) = if let Some(identity) = known {
-            (identity, configured_peers(config))
-        } else {
-            let entry = joining::enter(&data_dir, &node, &config.formation, &announced).await?;
-            (entry.identity, entry.members)
+        let Entry { identity, members } = match known {
+            None => joining::enter(&storage.data_dir, &node, &config.formation, &announced).await?,
+            Some(identity) => match storage.needed_renewal(&identity) {
+                None => Entry { identity, members: configured_peers(config) },
+                Some(renewal) => {
+                    let addresses = configured_peers(config).into_values().map(|it| it.raft).collect();
+                    storage.renew(config, (&node, &identity), renewal, addresses, &announced).await?
+                }
+            },
         };
 
+        let Storage { wal, checkpoints, data_dir, .. } = storage;
+        let positions = positions::load(&data_dir, &wal, &identity);
+        tasks.spawn(positions::store(data_dir.clone(), positions.clone(), stop.clone()));
+        let dialer = dialer.with_positions(positions.clone());
         let liveness = Liveness::new(me, timing, runtimes);
         let (cluster_id, events) = (identity.cluster_id.clone(), Arc::new(liveness.clone()));
         let peers = Peers::new(me, cluster_id, directory_id, dialer, events, runtimes);
@@ -102,7 +112,18 @@ impl Member {
         for (id, address) in &members {
             peers.connect(*id, address);
         }
-        Ok(Self { identity, liveness, peers, groups, handlers, data_dir, announced, admission, me: node })
+        Ok(Self {
+            identity,
+            liveness,
+            peers,
+            groups,
+            handlers,
+            positions,
+            data_dir,
+            announced,
+            admission,
+            me: node,
+        })
     }
 
     /// Starts this node's replica of the metadata, and returns once the node is registered there.
@@ -115,14 +136,8 @@ impl Member {
     ) -> Result<(MetadataLog, Arc<Group>, Duplicate), StartError> {
         let Self { identity, liveness, peers, groups, handlers, data_dir, announced, admission, .. } = self;
         let (founders, levels) = (founders(config, identity), known_levels(config));
-        let started = start_metadata(groups, liveness, peers, &founders, identity, levels, None).await;
-        let log = groups.wal().group(METADATA_GROUP);
-        let (metadata, group) = started.map_err(|e| match e {
-            StartError::Metadata(_) if log.is_quarantined() || log.damaged_entry().is_some() => {
-                StartError::MetadataDamaged { wal: config.wal_dir.clone(), data_dir: config.data_dir.clone() }
-            }
-            e => e,
-        })?;
+        let (metadata, group) =
+            start_metadata(groups, liveness, peers, &founders, identity, levels, None).await?;
         handlers.serve(&metadata, MetadataLog::propose_for_peer);
         admission.open((metadata.clone(), liveness.clone()));
         tasks.spawn(follow_members(
@@ -139,7 +154,8 @@ impl Member {
             // metadata.
             biased;
             why = metadata.lost() => return Err(StartError::MetadataLost(why)),
-            registered = register(config, &*host.wal.disk, identity, &metadata, peers) => registered?,
+            loss = positions::loss(&self.positions, groups.wal()) => return Err(loss),
+            registered = register(config, &*host.wal.disk, identity, &metadata, (peers, &self.positions)) => registered?,
             why = duplicate.clone() => return Err(StartError::Duplicate(why)),
             reason = retirement(&metadata, liveness) => return Err(StartError::Retired(reason)),
             why = group.ended() => return Err(StartError::MetadataStopped(why)),
@@ -274,7 +290,7 @@ pub(super) async fn start_metadata(
     let replica = |id: i32| RaftNodeId::new(id, chronik_metadata::FIRST_INCARNATION);
     let spec = GroupSpec {
         id: METADATA_GROUP,
-        me: RaftNodeId::new(identity.node_id, identity.incarnation),
+        me: raft_id(identity.metadata_replica()),
         founders: founders.iter().map(|id| replica(*id)).collect(),
         predecessor,
         preference: Vec::new(),

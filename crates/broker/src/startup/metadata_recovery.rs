@@ -6,6 +6,9 @@
 //! metadata group again, and removes the lost nodes from the cluster in the same step. Partitions are
 //! recovered separately: once the node runs, `chronikctl recover` shows what is left of them.
 //!
+//! Nodes that have lost acknowledged writes do not count as voters, and stay in the cluster. If this node is one of them,
+//! it gives up its replicas of partitions here. The others request their [renewal](super::renewal) once it runs.
+//!
 //! Must never: continue while a majority of the voters is left, without a node that still answers, or from an older copy than
 //! another node has.
 
@@ -26,9 +29,11 @@ use super::member::configured_peers;
 use super::{StartError, founders, known_levels, open_node_tls, start_metadata, timing};
 use crate::context::LEADERSHIP_POLL;
 use chronik_cluster::identity::{DataDir, Identity, IdentityError};
-use chronik_cluster::view::replica;
+use chronik_cluster::view::{raft_id, replica};
 use chronik_cluster::{MetadataLog, ProposalError, now_ms};
-use chronik_metadata::{BrokerId, Command, MetadataError, MetadataImage, Replica, listed};
+use chronik_metadata::{
+    BrokerId, Command, MetadataError, MetadataImage, Outcome, RENEWAL_LEVEL, Renewal, Replica, listed,
+};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::transport::hello::{self, HelloError, InitialVoter, PeerStatus};
 use chronik_raft::transport::{Dialer, Peers};
@@ -82,9 +87,8 @@ pub fn recover_metadata<'a>(
 
 async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> Result<String, RecoveryError> {
     let no_metadata = || RecoveryError::NoMetadata(config.data_dir.clone());
-    let identity = DataDir::new(Arc::new(LocalDisk), &config.data_dir)
-        .identity(config.node_id)?
-        .ok_or_else(no_metadata)?;
+    let data_dir = DataDir::new(Arc::new(LocalDisk), &config.data_dir);
+    let identity = data_dir.identity(config.node_id)?.ok_or_else(no_metadata)?;
     check_user(&config.data_dir.join("identity.json"))?;
     let dialer = Dialer::new(open_node_tls(config)?);
     let (wal, recovered) = Wal::open(&config.wal_dir, Options::with_file_size(config.wal_file_size))?;
@@ -95,10 +99,10 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
     let (cluster, directory, events) =
         (identity.cluster_id.clone(), identity.directory_id, Arc::new(liveness.clone()));
     let peers = Peers::new(identity.node_id, cluster, directory, dialer, events, &runtimes);
-    let checkpoints = recovered.app_states;
+    let (checkpoints, has_lost_writes) = (recovered.app_states, recovered.has_lost_writes);
     let groups = Groups::new(wal.clone(), peers.clone(), liveness.clone(), timing, &runtimes, checkpoints)
         .map_err(StartError::Metadata)?;
-    let copy = Copy { config, identity, last, liveness, peers, groups, runtimes };
+    let copy = Copy { config, data_dir, identity, last, has_lost_writes, liveness, peers, groups, runtimes };
     let summary = copy.recover(lost, accept_loss).await;
     copy.groups.stop(METADATA_GROUP).await;
     let closed = wal.close();
@@ -110,9 +114,12 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
 /// This node's copy of the metadata.
 struct Copy<'c> {
     config: &'c NodeConfig,
+    data_dir: DataDir,
     identity: Identity,
     /// The id of the last log entry.
     last: LogId,
+    /// Whether this node's WAL has lost acknowledged writes.
+    has_lost_writes: bool,
     liveness: Liveness,
     peers: Peers,
     groups: Groups,
@@ -135,7 +142,11 @@ impl Copy<'_> {
             image.partition_count(),
             listed(&Vec::from_iter(voters))
         );
-        if lost.is_empty() {
+        let mut outdated = Vec::from_iter(self.has_lost_writes.then_some(me));
+        let peers_agree = self.check_peers(&image, lost, &mut outdated).await;
+        if !outdated.is_empty() {
+            let _ = writeln!(summary, "Nodes that have lost acknowledged writes: {}.", listed(&outdated));
+        } else if lost.is_empty() {
             summary += "Start them. If the disks of most of them are permanently lost, specify those nodes with --lost.\n";
             return Ok(summary);
         }
@@ -145,10 +156,13 @@ impl Copy<'_> {
         let order = Command::Recover { lost: directories, partitions, metadata_from, now_ms: now_ms() };
         let mut without = MetadataImage::clone(&image);
         without.apply(order.clone())?;
-        let may_go_on = match check(me, &voter_sets, lost, &without) {
-            Ok(()) => self.check_peers(&image, lost).await,
-            refused => refused,
-        };
+        let renewal = self.renewal(&without);
+        let may_go_on = check(me, &voter_sets, (lost, &outdated), &without).and(peers_agree).and_then(|()| {
+            renewal
+                .iter()
+                .try_for_each(|command| without.apply(command.clone()).map(drop))
+                .map_err(|e| e.to_string())
+        });
         match may_go_on {
             Err(reason) if accept_loss => return Err(RecoveryError::Refused(reason)),
             Err(reason) => {
@@ -161,14 +175,26 @@ impl Copy<'_> {
             summary += "Nothing was changed. To continue with this copy and without the lost nodes, add --accept-loss.\n";
             return Ok(summary);
         }
-        self.go_on(order).await?;
-        let _ = writeln!(
-            summary,
-            "The metadata was recovered from this copy. Nodes {} were removed from the cluster: never start them with their old data.\n\
-             Start this node. Then check the partitions: chronikctl recover",
-            listed(lost)
-        );
+        self.go_on(order, renewal).await?;
+        summary += "The metadata was recovered from this copy.";
+        if !lost.is_empty() {
+            let lost = listed(lost);
+            let _ = write!(
+                summary,
+                " Nodes {lost} were removed from the cluster: never start them with their old data."
+            );
+        }
+        summary += "\nStart this node. Then check the partitions: chronikctl recover\n";
         Ok(summary)
+    }
+
+    /// The commands by which this node gives up its replicas of partitions, if it has lost writes.
+    fn renewal(&self, image: &MetadataImage) -> Vec<Command> {
+        let Identity { node_id: id, directory_id, .. } = self.identity;
+        let replaces = self.identity.metadata_replica().incarnation;
+        let raise = (image.level() < RENEWAL_LEVEL).then_some(Command::RaiseLevel { level: RENEWAL_LEVEL });
+        let renew = Command::RenewBroker { id, directory_id, replaces, renewal: Renewal::Partitions };
+        raise.into_iter().chain([renew]).filter(|_| self.has_lost_writes).collect()
     }
 
     /// The voters of the metadata group according to this copy: one set, or two during a change of members. Raft knows them only
@@ -193,8 +219,13 @@ impl Copy<'_> {
     }
 
     /// Queries the state of all other nodes. The lost nodes must not respond. All others must, and none may have a newer
-    /// copy, because its log would contradict the recovered metadata.
-    async fn check_peers(&self, image: &MetadataImage, lost: &[BrokerId]) -> Result<(), String> {
+    /// copy, because its log would contradict the recovered metadata. Adds those that await a renewal to `outdated`.
+    async fn check_peers(
+        &self,
+        image: &MetadataImage,
+        lost: &[BrokerId],
+        outdated: &mut Vec<BrokerId>,
+    ) -> Result<(), String> {
         let me = InitialVoter { id: self.identity.node_id, directory_id: self.identity.directory_id };
         let (own, configured) = ((self.last.term, self.last.index), configured_peers(self.config));
         // The commit index is stored lazily, so the image may lack a node that has just registered.
@@ -232,6 +263,7 @@ impl Copy<'_> {
                 return Err(format!("something answers at {address}, so node {id} may not be lost: {what}"));
             }
             let response = response.ok().filter(|response| response.directory_id == broker.directory_id);
+            outdated.extend(response.as_ref().filter(|response| response.awaits_renewal).map(|_| id));
             match response {
                 Some(_) if lost.contains(&id) => return Err(not_lost(id, &address)),
                 None if !lost.contains(&id) => {
@@ -251,17 +283,26 @@ impl Copy<'_> {
     }
 
     /// Bootstraps the metadata group again, and removes the lost nodes from the cluster.
-    async fn go_on(&self, order: Command) -> Result<(), RecoveryError> {
+    async fn go_on(&self, order: Command, renewal: Vec<Command>) -> Result<(), RecoveryError> {
         self.groups.stop(METADATA_GROUP).await;
-        let me = RaftNodeId::new(self.identity.node_id, self.identity.incarnation);
+        let me = raft_id(self.identity.metadata_replica());
         let metadata = self.open(Some(me)).await?;
         let stop = CancellationToken::new();
         let elects = self.liveness.clone().run(self.peers.clone(), stop.clone().cancelled_owned());
         let driver = self.runtimes.control().spawn(elects);
-        let outcome = metadata.propose(order, TIMEOUT).await;
+        let mut outcome = metadata.propose(order, TIMEOUT).await;
+        for command in renewal {
+            if outcome.is_ok() {
+                outcome = metadata.propose(command, TIMEOUT).await;
+            }
+        }
         stop.cancel();
         drop(driver.await);
         match outcome {
+            Ok(Outcome::BrokerRegistered { incarnation }) => {
+                self.data_dir.store(&self.identity.renewed(Renewal::Partitions, incarnation))?;
+                Ok(self.groups.wal().clear_lost_writes()?)
+            }
             Ok(_) => Ok(()),
             Err(ProposalError::Refused(e)) => Err(e.into()),
             Err(e) => Err(RecoveryError::Silent(e)),
@@ -273,11 +314,11 @@ fn not_lost(id: BrokerId, address: &str) -> String {
     format!("node {id} answers at {address}, so it is not lost: start the other nodes")
 }
 
-/// Checks whether the metadata may continue without the lost nodes. `without` is the metadata after their removal.
+/// Checks whether the metadata may continue without the lost nodes and the votes of the outdated ones. `without` is the metadata after their removal.
 fn check(
     me: BrokerId,
     voter_sets: &[Vec<Replica>],
-    lost: &[BrokerId],
+    (lost, outdated): (&[BrokerId], &[BrokerId]),
     without: &MetadataImage,
 ) -> Result<(), String> {
     if lost.contains(&me) {
@@ -285,10 +326,11 @@ fn check(
     }
     // If this node is the only voter, an earlier recovery bootstrapped the group again and was interrupted.
     let is_alone = voter_sets.iter().flatten().all(|r| r.broker == me);
-    if is_alone || !voter_sets.iter().all(|set| without.is_majority_left(set, &[])) {
+    let is_left = |r: &&Replica| !without.is_lost_metadata_replica(r) && !outdated.contains(&r.broker);
+    if is_alone || voter_sets.iter().any(|set| 2 * set.iter().filter(is_left).count() <= set.len()) {
         return Ok(());
     }
-    let left = voter_sets.iter().flatten().filter(|r| !without.is_lost(r));
+    let left = voter_sets.iter().flatten().filter(is_left);
     let left: BTreeSet<BrokerId> = left.map(|r| r.broker).collect();
     Err(format!("a majority of the metadata voters is left: start nodes {}", listed(&Vec::from_iter(left))))
 }
@@ -322,7 +364,7 @@ mod tests {
         let directories = lost.iter().map(|id| image.broker(*id).unwrap().directory_id).collect();
         let (partitions, metadata_from) = (Vec::new(), Some(1));
         image.apply(Command::Recover { lost: directories, partitions, metadata_from, now_ms: 0 }).unwrap();
-        check(1, &sets.iter().map(|set| voters(set)).collect::<Vec<_>>(), lost, &image)
+        check(1, &sets.iter().map(|set| voters(set)).collect::<Vec<_>>(), (lost, &[]), &image)
     }
 
     #[test]
@@ -331,6 +373,13 @@ mod tests {
         assert_eq!(without(&[&[1, 2]], &[2]), Ok(()));
         assert!(without(&[&[1, 2, 3]], &[3]).unwrap_err().contains("start nodes 1, 2"));
         assert!(without(&[&[1, 2, 3]], &[1]).unwrap_err().contains("node 1 is this node"));
+    }
+
+    #[test]
+    fn nodes_that_have_lost_writes_do_not_count_towards_the_majority() {
+        let with = |outdated| check(1, &[voters(&[1, 2, 3])], (&[], outdated), &image());
+        assert!(with(&[1]).unwrap_err().contains("start nodes 2, 3"));
+        assert_eq!((with(&[1, 2]), with(&[2, 3])), (Ok(()), Ok(())));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Starts and stops a node.
 //!
 //! The steps of a start: TLS → the probe port → data directory and WAL ([`storage`]) → the ports for other nodes, the
-//! cluster, its metadata ([`member`]) → services → Kafka listeners → admin API → [`readiness`]. The caller
+//! cluster, a [`renewal`] if the WAL has lost writes, the metadata ([`member`]) → services → Kafka listeners → admin API → [`readiness`]. The caller
 //! supplies the disk, threads, time and random ids ([`host`]).
 //!
 //! Must never: serve clients before this node's own registration is committed, or say that it is healthy before its replicas
@@ -14,8 +14,10 @@ mod listen;
 mod member;
 mod metadata_recovery;
 mod port_tls;
+mod positions;
 mod readiness;
 mod registration;
+mod renewal;
 mod storage;
 mod watchers;
 
@@ -49,6 +51,7 @@ use chronik_cluster::mover::Mover;
 use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::retirement::retirement;
 use chronik_kafka::Listener;
+use chronik_raft::transport::Positions;
 use chronik_raft::{Group, Runtimes};
 use chronik_sasl::Mechanism;
 use chronik_tls::Tls;
@@ -77,6 +80,7 @@ pub struct Running {
     stop: CancellationToken,
     tasks: TaskTracker,
     wal: Wal,
+    positions: Positions,
     _wal_work: Option<AbortOnDropHandle<()>>,
     _runtimes: Runtimes,
 }
@@ -95,6 +99,12 @@ impl Running {
             why = self.duplicate.clone() => why,
             why = self.metadata.ended() => format!("this node's replica of the metadata has stopped: {why}"),
         }
+    }
+
+    /// Waits until a peer shows that this node has lost acknowledged writes, and returns the error. The node must then
+    /// be started again. It need not be stopped first, since it has nothing to hand over.
+    pub async fn loss(&self) -> StartError {
+        positions::loss(&self.positions, &self.wal).await
     }
 
     /// Waits until this node is removed from the cluster or replaced, and returns the reason. The node must then be stopped.
@@ -169,7 +179,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
 
     let ports =
         Ports { tls: tls.shown(), node_tls: tls.nodes, readiness: readiness.clone(), ..Ports::default() };
-    let Member { identity, liveness, peers, groups, handlers, .. } = member;
+    let Member { identity, liveness, peers, groups, handlers, positions, .. } = member;
     let (partitions, caller) =
         (Partitions::new(config.node_id, groups.clone()), Caller::new(peers, liveness.clone()));
     handlers.serve_relayed(&caller, host.runtimes.serving());
@@ -220,6 +230,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         stop,
         tasks,
         wal,
+        positions,
         _wal_work: wal_work,
         _runtimes: runtimes,
     })

@@ -25,7 +25,7 @@ use chronik_cluster::{MetadataLog, ProposalError};
 use chronik_metadata::{
     ACCESS_LEVEL, AdminKey, Command, Endpoints, MetadataError, MetadataImage, Outcome, Standing,
 };
-use chronik_raft::transport::{Dialer, Peers};
+use chronik_raft::transport::{Dialer, Peers, Positions};
 use chronik_wal::disk::Disk;
 
 fn endpoints(config: &NodeConfig) -> Endpoints {
@@ -66,21 +66,32 @@ pub(super) fn joining_node(
 /// How long one attempt waits for the cluster before a warning is logged.
 const REGISTRATION_PATIENCE: Duration = Duration::from_secs(10);
 
-/// Registers this node with the cluster. Waits for a metadata leader as long as it takes.
+/// Registers this node with the cluster. Waits for a metadata leader as long as it takes. If the cluster knows the node
+/// under another incarnation, reports that to `positions` and never returns.
 pub(super) async fn register(
     config: &NodeConfig,
     disk: &dyn Disk,
     identity: &Identity,
     metadata: &MetadataLog,
-    peers: &Peers,
+    (peers, positions): (&Peers, &Positions),
 ) -> Result<(), StartError> {
     let (cluster_id, level) = (identity.cluster_id.clone(), identity.founding_level);
     propose_until_done(metadata, peers, Command::SetClusterId { cluster_id, level }).await?;
-    register_endpoints(config, identity, metadata, peers).await?;
+    let own = identity.metadata_replica().incarnation;
+    if let Outcome::BrokerRegistered { incarnation } =
+        register_endpoints(config, identity, metadata, peers).await?
+        && incarnation != own
+    {
+        positions
+            .report_loss(format!("the cluster knows it as incarnation {incarnation}, and its disk as {own}"));
+        return std::future::pending().await;
+    }
+    // An image from before a renewal would start the replicas that this node has given up.
     let applied = |image: &MetadataImage| {
-        let registered = image.broker(identity.node_id);
-        registered
-            .is_some_and(|b| b.directory_id == identity.directory_id && b.endpoints == endpoints(config))
+        image.broker(identity.node_id).is_some_and(|b| {
+            let is_renewed = b.incarnation >= identity.incarnation && b.metadata_replica().incarnation >= own;
+            b.directory_id == identity.directory_id && is_renewed && b.endpoints == endpoints(config)
+        })
     };
     while !metadata.wait_for(Instant::now() + REGISTRATION_PATIENCE, applied).await {
         warn!("waiting for this node's registration to appear in the metadata");
@@ -109,7 +120,7 @@ async fn register_endpoints(
     identity: &Identity,
     metadata: &MetadataLog,
     peers: &Peers,
-) -> Result<(), StartError> {
+) -> Result<Outcome, StartError> {
     let registration = |endpoints| Command::RegisterBroker {
         id: config.node_id,
         directory_id: identity.directory_id,
@@ -140,7 +151,7 @@ async fn register_endpoints(
                 let has_changed = |image: &MetadataImage| image.brokers() != before.brokers();
                 metadata.wait_for(Instant::now() + REGISTRATION_PATIENCE, has_changed).await;
             }
-            registered => return registered.map(drop),
+            registered => return registered,
         }
     }
 }

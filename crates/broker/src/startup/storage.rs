@@ -18,6 +18,8 @@ pub(super) struct Storage {
     pub(super) wal: Wal,
     /// The state of each group's application at the newest checkpoint.
     pub(super) checkpoints: HashMap<GroupId, Bytes>,
+    /// See [`Recovered::has_lost_writes`](chronik_wal::Recovered::has_lost_writes).
+    pub(super) has_lost_writes: bool,
     /// The identity of this node; `None` if it has not been in a cluster yet.
     pub(super) identity: Option<Identity>,
     pub(super) data_dir: DataDir,
@@ -40,7 +42,9 @@ impl Storage {
         };
         let (wal, recovered) = Wal::open(&config.wal_dir, options)?;
         for damage in &recovered.corruptions {
-            error!("WAL corruption: {damage:?}; this node does not serve the affected groups");
+            let consequence =
+                if damage.groups.is_empty() { "" } else { "; this node does not serve the affected groups" };
+            error!("WAL corruption: {damage:?}{consequence}");
         }
         if let Some(torn) = &recovered.torn_tail {
             warn!(
@@ -52,9 +56,21 @@ impl Storage {
 
         let log = wal.group(METADATA_GROUP);
         let wal_is_empty = log.state().last.is_none() && !log.is_quarantined();
-        data_dir.check_wal(&config.wal_dir, known.as_ref(), wal_is_empty)?;
+        let has_lost_writes = recovered.has_lost_writes && known.is_some();
+        if !has_lost_writes {
+            data_dir.check_wal(&config.wal_dir, known.as_ref(), wal_is_empty)?;
+            // A node that has not joined has acknowledged nothing.
+            wal.clear_lost_writes()?;
+        }
         let directory_id = data_dir.id(known.as_ref(), &*host.new_id)?;
-        Ok(Self { wal, checkpoints: recovered.app_states, identity: known, data_dir, directory_id })
+        Ok(Self {
+            wal,
+            checkpoints: recovered.app_states,
+            has_lost_writes,
+            identity: known,
+            data_dir,
+            directory_id,
+        })
     }
 }
 

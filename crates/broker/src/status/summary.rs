@@ -5,9 +5,10 @@ use chronik_common::admin::{
 };
 
 use super::StatusService;
+use chronik_cluster::view::raft_id;
 use chronik_log::epochs::leader_epoch;
 use chronik_metadata::{Broker, MetadataImage, Partition, Topic, brokers_of};
-use chronik_raft::{METADATA_GROUP, RaftNodeId};
+use chronik_raft::METADATA_GROUP;
 
 impl StatusService {
     pub(crate) fn health(&self) -> Health {
@@ -36,7 +37,7 @@ impl StatusService {
             reason(
                 "damaged_replicas",
                 format!(
-                    "{unsound} replicas on this node are corrupt or have stopped after an error: see its log"
+                    "{unsound} replicas on this node are corrupt or have stopped after an error: see its log, and `chronikctl recover` for partitions without another copy"
                 ),
             );
         }
@@ -124,7 +125,7 @@ impl StatusService {
         let voters = group.voters();
         let role = |b: &Broker| match () {
             () if leader_id == Some(b.id) => Role::Leader,
-            () if voters.contains(&RaftNodeId::new(b.id, b.incarnation)) => Role::Follower,
+            () if voters.contains(&raft_id(b.metadata_replica())) => Role::Follower,
             () => Role::Learner,
         };
         let member = |b: &Broker| Member {

@@ -98,6 +98,7 @@ fn introduction() -> Introduction {
         levels: VersionRange::only(1),
         address: PeerAddress::default(),
         cluster: Some(cluster),
+        outdated_metadata: None,
     }
 }
 

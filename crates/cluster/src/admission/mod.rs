@@ -6,6 +6,7 @@
 //! a member whose certificate is for another host than that member's.
 
 mod address_change;
+mod renewal;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -87,14 +88,15 @@ impl JoinAdmission {
     /// certificate needs an invitation.
     fn authorize_join(
         &self,
-        node: &JoiningNode,
+        node: BrokerId,
+        needs_invitation: bool,
         registration: &[u8],
         credentials: &Credentials,
     ) -> Result<(), String> {
         match &credentials.certificate {
-            Some(certificate) => self.recognise(node.id, certificate),
+            Some(certificate) => self.recognise(node, certificate),
             None if self.secret.verifies(Request::Join { registration }, &credentials.proof) => Ok(()),
-            None if self.secret.is_set() || (self.dialer.uses_tls() && !node.needs_invitation) => {
+            None if self.secret.is_set() || (self.dialer.uses_tls() && !needs_invitation) => {
                 Err(self.credentials_needed())
             }
             None => Ok(()),
@@ -137,10 +139,20 @@ impl Admission for JoinAdmission {
             let verdict = Verdict::Later(format!("node {} is still starting", self.me));
             return Box::pin(std::future::ready(verdict));
         };
+        if let Ok(command @ Command::RenewBroker { id, .. }) = serde_json::from_slice(&registration) {
+            let authorized = check_cluster(&cluster.id, &cluster_id).and_then(|()| {
+                self.authorize_join(id, false, &registration, &credentials).map_err(Verdict::Refused)
+            });
+            return match authorized {
+                Ok(()) => Box::pin(renewal::admit(registry, self.addresses.clone(), cluster, id, command)),
+                Err(verdict) => Box::pin(std::future::ready(verdict)),
+            };
+        }
         let me = self.me;
         let newcomer = JoiningNode::read(&registration).and_then(|newcomer| {
             check_cluster(&cluster.id, &cluster_id)?;
-            self.authorize_join(&newcomer, &registration, &credentials).map_err(Verdict::Refused)?;
+            self.authorize_join(newcomer.id, newcomer.needs_invitation, &registration, &credentials)
+                .map_err(Verdict::Refused)?;
             Ok(newcomer)
         });
         let addresses = self.addresses.clone();

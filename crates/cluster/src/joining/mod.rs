@@ -4,6 +4,8 @@
 //! Must never: leave a node with an identity that the others do not know of. The identity is durable before
 //! it is announced, and the directory id before any message is sent.
 
+mod renewal;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -99,7 +101,14 @@ pub fn introduction(node: &JoiningNode, formation: &Formation, identity: Option<
         Formation::Standalone | Formation::Seeds(_) => Vec::new(),
     };
     let (directory_id, levels, address) = (node.directory_id, node.levels, peer_address(&node.endpoints));
-    Introduction { directory_id, peers, levels, address, cluster: identity.map(Identity::cluster) }
+    Introduction {
+        directory_id,
+        peers,
+        levels,
+        address,
+        cluster: identity.map(Identity::cluster),
+        outdated_metadata: None,
+    }
 }
 
 /// Finds out where a fresh node belongs, stores its identity durably, and then announces it.
@@ -277,6 +286,9 @@ impl JoiningNode {
                     return Err(JoinError::Refused { cluster: cluster.id.clone(), node: self.id, reason });
                 }
                 Ok(Verdict::Later(reason)) => wait_reasons.log_once(*peer, &reason),
+                Ok(Verdict::OtherIncarnation(_)) => {
+                    wait_reasons.log_once(*peer, "unexpected response to a registration");
+                }
                 Err(e) => {
                     wait_reasons.log_once(*peer, &format!("node {peer} at {address} does not answer: {e}"));
                 }
@@ -311,6 +323,7 @@ impl JoiningNode {
             cluster_id,
             node_id: self.id,
             incarnation,
+            metadata_incarnation: None,
             directory_id: self.directory_id,
             registered: false,
             founders,

@@ -117,6 +117,7 @@ impl Machines {
             cluster_id: "c".into(),
             node_id: id,
             incarnation: FIRST_INCARNATION,
+            metadata_incarnation: None,
             directory_id: self.directory(id).directory_id,
             registered,
             founders,

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chronik_util::HostPort;
+use uuid::Uuid;
 
 use super::Applied;
-use crate::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION, Standing};
+use crate::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION, Renewal, Standing};
 use crate::command::Outcome;
 use crate::error::MetadataError;
 use crate::image::MetadataImage;
@@ -42,7 +43,7 @@ impl MetadataImage {
     /// Registers a broker. Its incarnation is determined here, whatever `broker` says.
     pub(super) fn register_broker(&mut self, mut broker: Broker, standing: Standing) -> Applied {
         let id = broker.id;
-        self.check_directory(&broker)?;
+        self.check_directory(id, broker.directory_id)?;
         self.check_knows_level(&broker)?;
         let known = self.brokers.get(&id);
         if known.is_none_or(|known| known.endpoints != broker.endpoints) {
@@ -55,6 +56,7 @@ impl MetadataImage {
                 broker.drained = known.drained;
                 if known.directory_id == broker.directory_id {
                     broker.listeners.clone_from(&known.listeners);
+                    broker.metadata_incarnation = known.metadata_incarnation;
                     known.incarnation
                 } else if standing == Standing::InitialVoter {
                     return Err(MetadataError::BrokerIdTaken {
@@ -73,7 +75,34 @@ impl MetadataImage {
             Arc::make_mut(&mut self.retired).insert(directory, id);
         }
         self.consume_invitation(id);
-        let incarnation = broker.incarnation;
+        let incarnation = broker.metadata_replica().incarnation;
+        Arc::make_mut(&mut self.brokers).insert(id, broker);
+        Ok(Outcome::BrokerRegistered { incarnation })
+    }
+
+    pub(super) fn renew_broker(
+        &mut self,
+        id: BrokerId,
+        directory: Uuid,
+        replaces: u32,
+        renewal: Renewal,
+    ) -> Applied {
+        self.check_directory(id, directory)?;
+        let mut broker = self.broker(id).ok_or_else(|| self.unknown_broker(id))?.clone();
+        if broker.directory_id != directory {
+            return Err(MetadataError::BrokerIdTaken {
+                id,
+                registered: broker.directory_id,
+                offered: directory,
+            });
+        }
+        let present = broker.metadata_replica().incarnation;
+        if present != replaces {
+            return Err(MetadataError::StaleRenewal { id, incarnation: present });
+        }
+        let incarnation = self.allocate_incarnation()?;
+        (broker.incarnation, broker.metadata_incarnation) =
+            renewal.incarnations((broker.incarnation, broker.metadata_incarnation), incarnation);
         Arc::make_mut(&mut self.brokers).insert(id, broker);
         Ok(Outcome::BrokerRegistered { incarnation })
     }
@@ -147,12 +176,10 @@ impl MetadataImage {
         Ok(allocated)
     }
 
-    fn check_directory(&self, broker: &Broker) -> Result<(), MetadataError> {
-        match self.retired.get(&broker.directory_id) {
+    fn check_directory(&self, id: BrokerId, directory: Uuid) -> Result<(), MetadataError> {
+        match self.retired.get(&directory) {
             None => Ok(()),
-            Some(&owner) => {
-                Err(MetadataError::DirectoryRetired { id: broker.id, directory: broker.directory_id, owner })
-            }
+            Some(&owner) => Err(MetadataError::DirectoryRetired { id, directory, owner }),
         }
     }
 

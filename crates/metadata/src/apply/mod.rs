@@ -48,6 +48,7 @@ impl MetadataImage {
                 let broker = Broker {
                     id,
                     incarnation: 0,
+                    metadata_incarnation: None,
                     directory_id,
                     endpoints,
                     listeners: BTreeMap::new(),
@@ -58,6 +59,9 @@ impl MetadataImage {
                     drained: false,
                 };
                 self.register_broker(broker, standing)
+            }
+            Command::RenewBroker { id, directory_id, replaces, renewal } => {
+                self.renew_broker(id, directory_id, replaces, renewal)
             }
             Command::SetListeners { id, listeners } => self.set_listeners(id, listeners),
             Command::InviteBroker { id, endpoints } => self.invite_broker(id, endpoints),

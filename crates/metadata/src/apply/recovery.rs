@@ -13,7 +13,7 @@ use crate::broker::BrokerId;
 use crate::command::{MoveRequest, Outcome, RecoverRequest};
 use crate::error::MetadataError;
 use crate::image::MetadataImage;
-use crate::level::RECOVERY_LEVEL;
+use crate::level::{RECOVERY_LEVEL, RENEWAL_LEVEL};
 use crate::partition::{Partition, Recovery, Replica};
 
 /// How far the counters are advanced if the metadata has lost the end of its log: numbers from there may be in use.
@@ -77,7 +77,9 @@ impl MetadataImage {
             return Err(MetadataError::MajorityLeft { partition: self.name_of(group) });
         }
         let is_left = |r: &Replica| !self.is_lost(r) && !damaged.contains(&r.broker);
-        if partition.replica_on(copy.broker) != Some(copy) || !is_left(&copy) {
+        // A renewed broker keeps the logs of its lost replicas.
+        let is_kept = self.level >= RENEWAL_LEVEL && self.registered(copy.broker) && self.is_lost(&copy);
+        if !is_kept && (partition.replica_on(copy.broker) != Some(copy) || !is_left(&copy)) {
             return Err(self.bad_move(group, &format!("has no such log on broker {}", copy.broker)));
         }
         if !replicas.contains(&copy.broker) {
@@ -86,7 +88,7 @@ impl MetadataImage {
         self.check_move(&MoveRequest::by_operator(group, replicas.clone()), &partition)?;
         let kept: Vec<Option<Replica>> = replicas
             .iter()
-            .map(|broker| partition.replica_on(*broker).filter(|r| is_left(r) && *r != copy))
+            .map(|broker| partition.replica_on(*broker).filter(|r| is_left(r) && r.broker != copy.broker))
             .collect();
         let mut target = Vec::with_capacity(replicas.len());
         for (kept, &broker) in kept.into_iter().zip(replicas) {

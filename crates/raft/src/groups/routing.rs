@@ -5,6 +5,7 @@
 use chronik_wal::Wal;
 
 use super::Groups;
+use crate::transport::Positions;
 use crate::transport::server::{BoxFuture, Replicas};
 use crate::types::{GroupId, RaftNodeId};
 use crate::wire::envelope::Body;
@@ -22,5 +23,9 @@ impl Replicas for Groups {
 
     fn wal(&self) -> &Wal {
         self.wal()
+    }
+
+    fn positions(&self) -> Option<&Positions> {
+        self.peers().dialer().positions.as_ref()
     }
 }

@@ -17,6 +17,7 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 use uuid::Uuid;
 
+use super::Positions;
 use super::peer_network::{PeerNetwork, PeerStream};
 use super::{PeerAddress, handshake};
 
@@ -35,6 +36,8 @@ pub struct Dialer {
     network: Option<Arc<dyn PeerNetwork>>,
     /// The addresses that this node advertises. Its streams state them.
     pub(super) sender: Option<PeerAddress>,
+    /// The position of this node's WAL, which its streams state too, and those of its peers.
+    pub(crate) positions: Option<Positions>,
     /// The name for which certificates must be valid, instead of the host that is dialled.
     server_name: Option<String>,
 }
@@ -54,6 +57,12 @@ impl Dialer {
     #[must_use]
     pub fn with_sender(self, address: PeerAddress) -> Self {
         Self { sender: Some(address), ..self }
+    }
+
+    /// Returns the same dialer for a node whose streams exchange these positions.
+    #[must_use]
+    pub fn with_positions(self, positions: Positions) -> Self {
+        Self { positions: Some(positions), ..self }
     }
 
     /// Returns a dialer that expects a certificate for this name at every address.

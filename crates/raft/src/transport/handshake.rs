@@ -22,6 +22,8 @@ pub const CLASS: &str = "chronik-class";
 pub const DIRECTORY: &str = "chronik-directory";
 /// The Raft and WAL addresses that the sender advertises. Older builds do not send them.
 pub const ADDRESS: &str = "chronik-address";
+/// The newest [position](super::positions) of the receiver that the sender knows. Both sides send it, if they know one.
+pub const POSITION: &str = "chronik-position";
 /// The newest protocol that the sender speaks. Both sides send it; builds that spoke protocol 1 did not.
 pub const NEWEST: &str = "chronik-protocol";
 /// The oldest protocol that the sender speaks. Builds that spoke protocol 2 did not send it: they spoke no other.

@@ -62,6 +62,8 @@ pub struct Introduction {
     pub address: PeerAddress,
     /// Its cluster, once it has one.
     pub cluster: Option<Cluster>,
+    /// Term and index of the last usable entry in its copy of the metadata, while it waits to replace that copy.
+    pub outdated_metadata: Option<(u64, u64)>,
 }
 
 /// What this node tells other nodes about itself at present. Cheap to clone.
@@ -82,6 +84,11 @@ impl Announced {
     /// Announces that this node belongs to the cluster. Call this only once that is on disk.
     pub fn belongs_to(&self, cluster: Cluster) {
         self.0.rcu(|now| Introduction { cluster: Some(cluster.clone()), ..Introduction::clone(now) });
+    }
+
+    /// Sets [`Introduction::outdated_metadata`].
+    pub fn set_outdated_metadata(&self, outdated_metadata: Option<(u64, u64)>) {
+        self.0.rcu(|now| Introduction { outdated_metadata, ..Introduction::clone(now) });
     }
 
     /// Announces that the cluster has committed something, so that others can join.
@@ -106,6 +113,8 @@ pub struct PeerStatus {
     pub cluster: Option<Cluster>,
     /// Term and index of the last entry in its copy of the metadata; 0 while it has none.
     pub metadata: (u64, u64),
+    /// Whether it has lost part of that copy, and so does not vote with it.
+    pub awaits_renewal: bool,
     /// The Raft address that it advertises; empty if it runs an older build.
     pub raft: String,
 }
@@ -119,6 +128,8 @@ pub enum Verdict {
     Refused(String),
     /// The node cannot join now, for this reason, and should ask again.
     Later(String),
+    /// A renewal does not name the incarnation of the node's metadata replica, which is this one.
+    OtherIncarnation(u32),
 }
 
 /// What a node that joined needs to know.
@@ -184,7 +195,15 @@ pub async fn query(dialer: &Dialer, address: &str, me: InitialVoter) -> Result<P
     };
     let cluster = Some(cluster).filter(|c| !c.id.is_empty());
     let metadata = (reply.metadata_term, reply.metadata_index);
-    Ok(PeerStatus { node_id, directory_id, levels, cluster, metadata, raft: reply.raft })
+    Ok(PeerStatus {
+        node_id,
+        directory_id,
+        levels,
+        cluster,
+        metadata,
+        awaits_renewal: reply.awaits_renewal,
+        raft: reply.raft,
+    })
 }
 
 /// Queries the peer at `address` (`host:port` of its `raft` port) to register a node with its cluster. `registration` is
@@ -210,6 +229,7 @@ pub async fn join(
         Some(Outcome::Joined(joined)) => Ok(Verdict::Joined(joined.try_into()?)),
         Some(Outcome::Refused(reason)) => Ok(Verdict::Refused(reason)),
         Some(Outcome::Later(reason)) => Ok(Verdict::Later(reason)),
+        Some(Outcome::OtherIncarnation(incarnation)) => Ok(Verdict::OtherIncarnation(incarnation)),
         None => Err(HelloError::NoResponse("unknown response type".into())),
     }
 }
@@ -287,6 +307,7 @@ impl From<Verdict> for wire::JoinReply {
             Verdict::Joined(joined) => Outcome::Joined(joined.into()),
             Verdict::Refused(reason) => Outcome::Refused(reason),
             Verdict::Later(reason) => Outcome::Later(reason),
+            Verdict::OtherIncarnation(incarnation) => Outcome::OtherIncarnation(incarnation),
         };
         Self { outcome: Some(outcome) }
     }

@@ -20,6 +20,7 @@ use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{debug, info, warn};
 
+use super::Positions;
 use super::dial::{ConnectError, ErrorKind};
 use super::direct::stream::Frames;
 use super::meter::RpcMeter;
@@ -188,7 +189,13 @@ impl Link {
             shared.next_id += 1;
             shared.ping = Some(shared.next_id);
             self.enqueue(
-                Envelope { id: shared.next_id, group: 0, to: 0, body: Some(Body::Ping(Ping {})) },
+                Envelope {
+                    id: shared.next_id,
+                    group: 0,
+                    to: 0,
+                    body: Some(Body::Ping(Ping {})),
+                    position: None,
+                },
                 None,
             );
         }
@@ -272,7 +279,7 @@ impl Link {
         let measured_since = is_raft.then(Instant::now);
         shared.pending.insert(id, Pending { responder, measured_since });
         // Queued under the lock, so that a link that goes down finds every request either here or in `pending`.
-        self.enqueue(Envelope { id, group, to, body: Some(body) }, budget);
+        self.enqueue(Envelope { id, group, to, body: Some(body), position: None }, budget);
         Ok(())
     }
 
@@ -293,7 +300,7 @@ impl Link {
     /// Sends a message that is not answered. Dropped if the link is down.
     pub fn notify(&self, group: u64, body: Body) {
         if self.is_up() {
-            self.enqueue(Envelope { id: 0, group, to: 0, body: Some(body) }, None);
+            self.enqueue(Envelope { id: 0, group, to: 0, body: Some(body), position: None }, None);
         }
     }
 
@@ -362,11 +369,20 @@ impl Runner {
             (shared.up, shared.wrong_response) = (true, None);
         }
         (self.on_event)(LinkEvent::Changed(LinkState::Up));
-        let send = frames
-            .run(futures::stream::poll_fn(|cx| queue.poll_recv(cx).map(|first| Some(pack(first?, queue)))));
+        let positions = self.target.dialer.positions.as_ref();
+        let send = frames.run(futures::stream::poll_fn(|cx| {
+            queue.poll_recv(cx).map(|first| {
+                let mut frame = pack(first?, queue);
+                if let Some(positions) = positions {
+                    positions.stamp(&mut frame);
+                }
+                Some(frame)
+            })
+        }));
         let receive = async {
             loop {
                 match responses.try_next().await {
+                    Ok(Some(_)) if positions.is_some_and(Positions::has_loss) => return,
                     Ok(Some(frame)) => self.deliver(frame),
                     Ok(None) => return,
                     Err(status) => {
@@ -383,6 +399,9 @@ impl Runner {
     }
 
     fn deliver(&self, frame: Frame) {
+        if let Some(positions) = &self.target.dialer.positions {
+            positions.note(self.target.peer, &frame);
+        }
         {
             let mut shared = self.shared.lock();
             shared.has_responded = true;

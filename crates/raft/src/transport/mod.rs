@@ -10,6 +10,7 @@
 //!   budget. [`target`] opens its stream.
 //! - [`meter`]: latency and errors of Raft's calls to a peer, for the metrics.
 //! - [`peers`]: the two links to every peer (control on the `raft` port, bulk on the `wal` port).
+//! - [`positions`]: what nodes remember of each other's WALs.
 //! - [`server`]: the responding side and its admission checks; [`session`]: one open stream.
 //!
 //! Must never: let bulk data delay control messages, queue without a bound in bytes, or talk to a node of another
@@ -26,6 +27,7 @@ mod listener;
 mod meter;
 mod peer_network;
 pub mod peers;
+pub mod positions;
 pub mod server;
 mod session;
 mod target;
@@ -38,6 +40,7 @@ pub use link::{Link, LinkError};
 pub use meter::RpcMeter;
 pub use peer_network::{PeerNetwork, PeerStream};
 pub use peers::{Class, PeerAddress, Peers};
+pub use positions::Positions;
 pub use server::{Admission, CallHandler, PeerEvents, Replicas, Standing, serve};
 
 /// The protocols that this build speaks. Two nodes use the newest protocol that both of them speak; if there is none,

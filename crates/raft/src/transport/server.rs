@@ -32,7 +32,7 @@ use super::wire::peer_server::{Peer, PeerServer};
 use super::wire::{
     AnnounceReply, AnnounceRequest, Frame, Gossip, HelloReply, HelloRequest, JoinReply, JoinRequest,
 };
-use super::{Class, MAX_FRAME_BYTES, PROTOCOLS, handshake, listener};
+use super::{Class, MAX_FRAME_BYTES, PROTOCOLS, Positions, handshake, listener};
 use crate::types::{GroupId, METADATA_GROUP, RaftNodeId};
 
 /// The largest HTTP/2 frame that a peer may send. It holds a whole [`Frame`] of messages, which would take 64 HTTP/2
@@ -62,6 +62,10 @@ pub trait Replicas: Send + Sync + 'static {
     fn deliver(&self, group: GroupId, to: RaftNodeId, message: Body) -> BoxFuture<Result<Body, String>>;
     /// The WAL that the replicas write to.
     fn wal(&self) -> &Wal;
+    /// The positions that the node's streams exchange, if they do.
+    fn positions(&self) -> Option<&Positions> {
+        None
+    }
 }
 
 /// Decides which nodes may take part in the cluster.
@@ -225,9 +229,9 @@ impl Peer for Service {
     async fn link(&self, request: Request<Streaming<Frame>>) -> Result<Response<Self::LinkStream>, Status> {
         let session = self.admit(request.metadata(), listener::certificate(&request))?;
         let (out, rx) = mpsc::channel(2);
-        tokio::spawn(session.run(request.into_inner().boxed(), out));
         let mut response = Response::new(ReceiverStream::new(rx));
-        handshake::advertise_protocols(response.metadata_mut());
+        *response.metadata_mut() = session.acceptance();
+        tokio::spawn(session.run(request.into_inner().boxed(), out));
         Ok(response)
     }
 }
@@ -249,8 +253,9 @@ impl Service {
         let Sender { id: from, directory, address, class, protocol } = self.check(headers)?;
         self.check_certificate(from, certificate.as_ref())?;
         self.check_address(from, &address)?;
-        if self.parts.get().is_none() {
-            return Err(self.still_starting());
+        let parts = self.parts.get().ok_or_else(|| self.still_starting())?;
+        if let Some(positions) = parts.groups.positions() {
+            positions.check(from, headers).map_err(Status::unavailable)?;
         }
         debug!(peer = from, %class, protocol, "incoming stream");
         Ok(Session { service: self.clone(), from, directory, address, class, certificate })
@@ -266,9 +271,7 @@ impl Service {
             Ok(session) => session,
             Err(rejection) => return opening::write(&mut socket, &rejection).await,
         };
-        let mut headers = MetadataMap::new();
-        handshake::advertise_protocols(&mut headers);
-        opening::write(&mut socket, &opening::with_headers(headers)).await?;
+        opening::write(&mut socket, &opening::with_headers(session.acceptance())).await?;
         let (writer, requests) = stream::split(socket, session.from);
         let (out, responses) = mpsc::channel(2);
         // A later rejection only ends the stream. The peer gets the reason when it reconnects.
@@ -283,7 +286,8 @@ impl Service {
 
     fn introduce(&self, to: i32) -> Result<HelloReply, Status> {
         let introduction = self.announced.get();
-        let Introduction { directory_id, peers, levels, address, cluster } = &*introduction;
+        let Introduction { directory_id, peers, levels, address, cluster, outdated_metadata } =
+            &*introduction;
         if cluster.is_none() && !peers.contains(&to) {
             return Err(Status::unavailable(format!(
                 "node {} has no cluster yet, and its configuration does not name node {to}",
@@ -293,6 +297,8 @@ impl Service {
         let cluster = cluster.as_ref();
         let metadata =
             self.parts.get().and_then(|parts| parts.groups.wal().group(METADATA_GROUP).state().last);
+        let (metadata_term, metadata_index) =
+            outdated_metadata.or(metadata.map(|last| (last.term, last.index))).unwrap_or_default();
         Ok(HelloReply {
             node_id: self.me as u32,
             cluster_id: cluster.map(|c| c.id.clone()).unwrap_or_default(),
@@ -304,8 +310,9 @@ impl Service {
             oldest_level: levels.oldest,
             newest_level: levels.newest,
             founding_level: cluster.map(|c| c.founding_level).unwrap_or_default(),
-            metadata_term: metadata.map_or(0, |last| last.term),
-            metadata_index: metadata.map_or(0, |last| last.index),
+            metadata_term,
+            metadata_index,
+            awaits_renewal: outdated_metadata.is_some(),
             raft: address.raft.clone(),
         })
     }

@@ -15,14 +15,15 @@ use chronik_tls::Certificate;
 use futures::stream::{FuturesUnordered, StreamExt, TryStreamExt};
 use tokio::sync::mpsc;
 use tonic::Status;
+use tonic::metadata::MetadataMap;
 use tracing::{debug, warn};
 
-use super::Class;
 use super::direct::stream::Frames;
 use super::link::FRAME_BYTES;
 use super::server::{BoxFuture, Parts, Service};
 use super::wire::envelope::Body;
 use super::wire::{CallReply, Envelope, Frame};
+use super::{Class, Positions, handshake};
 use crate::types::RaftNodeId;
 
 /// How often a peer's certificate and address are checked again. This node may not have known the peer yet when the
@@ -114,6 +115,16 @@ impl Pending {
 }
 
 impl Session {
+    /// The headers with which this node accepts the stream.
+    pub fn acceptance(&self) -> MetadataMap {
+        let mut headers = MetadataMap::new();
+        handshake::advertise_protocols(&mut headers);
+        if let Some(positions) = self.service.parts.get().and_then(|parts| parts.groups.positions()) {
+            positions.remind(self.from, &mut headers);
+        }
+        headers
+    }
+
     pub async fn run(self, inbound: Frames, out: mpsc::Sender<Result<Frame, Status>>) {
         let Some(parts) = self.service.parts.get() else { return };
         if self.class == Class::Control {
@@ -133,6 +144,7 @@ impl Session {
         out: mpsc::Sender<Result<Frame, Status>>,
     ) {
         let mut pending = Pending::default();
+        let positions = parts.groups.positions();
         let mut checks = tokio::time::interval(SENDER_CHECK_INTERVAL);
         loop {
             tokio::select! {
@@ -148,10 +160,14 @@ impl Session {
                     }
                 }
                 message = inbound.try_next(), if self.may_read(parts, &pending) => match message {
+                    Ok(Some(_)) if positions.is_some_and(Positions::has_loss) => return,
                     Ok(Some(frame)) => {
                         if let Err(retired) = self.service.check_standing_on_gossip(self.from, &self.directory, &frame) {
                             drop(out.send(Err(retired)).await);
                             return;
+                        }
+                        if let Some(positions) = positions {
+                            positions.note(self.from, &frame);
                         }
                         for envelope in frame.envelopes {
                             self.start(parts, envelope, &mut pending);
@@ -161,7 +177,10 @@ impl Session {
                 },
             }
             if !pending.ready.is_empty() {
-                let frame = collect_responses(&mut pending).await;
+                let mut frame = collect_responses(&mut pending).await;
+                if let Some(positions) = positions {
+                    positions.stamp(&mut frame);
+                }
                 if pending.drive_during(out.send(Ok(frame))).await.is_err() {
                     return;
                 }
@@ -193,7 +212,7 @@ impl Session {
     fn start(&self, parts: &Parts, envelope: Envelope, pending: &mut Pending) {
         let bytes = prost::Message::encoded_len(&envelope);
         let load = Load { bytes, is_call: matches!(envelope.body, Some(Body::Call(_))) };
-        let Envelope { id, group, to, body } = envelope;
+        let Envelope { id, group, to, body, .. } = envelope;
         let Some(body) = body else {
             warn!(peer = self.from, "ignored a message of an unknown kind");
             return;
@@ -230,7 +249,7 @@ impl Session {
         };
         let mut work: BoxFuture<(Envelope, Load)> = Box::pin(async move {
             let body = work.await.unwrap_or_else(Body::Failure);
-            (Envelope { id, group, to: 0, body: Some(body) }, load)
+            (Envelope { id, group, to: 0, body: Some(body), position: None }, load)
         });
         // The first poll happens here, so that messages reach their groups in the order received. It ignores tokio's
         // cooperative budget, which could otherwise let a later message overtake.

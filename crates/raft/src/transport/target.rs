@@ -116,12 +116,18 @@ impl Target {
         if let Some(Ok(address)) = self.dialer.sender.as_ref().map(|address| address.to_string().parse()) {
             headers.insert(handshake::ADDRESS, address);
         }
+        if let Some(positions) = &self.dialer.positions {
+            positions.remind(self.peer, &mut headers);
+        }
         Ok(headers)
     }
 
     fn agree(&self, response: &MetadataMap) -> Result<(), ConnectError> {
         let protocol = handshake::agree(self.me, PROTOCOLS, self.peer, handshake::protocols(response))
             .map_err(ConnectError::wrong_response)?;
+        if let Some(positions) = &self.dialer.positions {
+            positions.check(self.peer, response).map_err(ConnectError::new)?;
+        }
         debug!(peer = self.peer, class = %self.class, protocol, "connected");
         Ok(())
     }

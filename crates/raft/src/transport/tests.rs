@@ -350,7 +350,7 @@ async fn responses_and_failures_of_rafts_messages_are_counted_and_no_others() {
     let call = link.request(0, 0, question(), None);
     let [completed, refused, lost] = [0; 3].map(|_| link.request(0, 7, question(), None));
     for (id, body) in [(1, question()), (2, question()), (3, Body::Failure("no".into()))] {
-        let envelope = Envelope { id, group: 0, to: 0, body: Some(body) };
+        let envelope = Envelope { id, group: 0, to: 0, body: Some(body), position: None };
         for side in &sides {
             side.responses.send(Ok(Frame { envelopes: vec![envelope.clone()] })).unwrap();
         }

@@ -332,8 +332,8 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
         "damaged_replicas",
         Severity::Critical,
         damaged,
-        |n| format!("{n} with replicas that are corrupt or have stopped after an error; see the node's log for details"),
-        "node list",
+        |n| format!("{n} with replicas that are corrupt or have stopped after an error; see the node's log. Other replicas rebuild them; `recover` lists the partitions where they cannot"),
+        "recover",
     );
     let rejecting = snapshot.reports.iter().filter(|(_, known)| known.node.refuses_records);
     findings.add(

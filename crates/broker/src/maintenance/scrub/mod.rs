@@ -8,7 +8,8 @@
 //!    the entries that were committed when the turn began, a [`PIECE`] at a time, and pauses after each: see `scrub_rate`.
 //! 2. It asks the nodes of all replicas for one checksum of these entries, read from the disk ([`reading`]). What one of them has
 //!    purged is left out. A node that does not answer, or is older than this call, is not compared, and the group is scrubbed
-//!    again soon.
+//!    again soon. Compacted entries differ in their bytes, so replicas that have completed the same cleaning compare the offsets
+//!    of the records in them.
 //! 3. [`verdict`] decides. If an entry fails its own checksum, [`repair`](super::repair) replaces the
 //!    replica, as it always does. If intact copies differ, the leader finds the first entry that does, and
 //!    notifies all nodes of the group.
@@ -47,6 +48,7 @@ use chronik_common::admin::v1::Difference;
 use chronik_common::blocking;
 use chronik_common::config::settings;
 use chronik_metadata::{Replica, brokers_of};
+use chronik_partition::CleanRange;
 use chronik_raft::{Group, GroupId};
 use chronik_wal::{EntryHeader, GroupLog, WalError};
 
@@ -78,9 +80,12 @@ pub(crate) struct ChecksumRequest {
     /// The replica that is meant.
     replica: Replica,
     entries: Range<u64>,
-    /// The records before this offset are being cleaned, by each replica when it has time: they are read, but not compared.
+    /// The records before this offset are being cleaned, by each replica when it has time: their bytes are not compared.
     #[serde(default)]
     cleaned_below: i64,
+    /// The cleaning that the leader has completed, if it is not cleaning now.
+    #[serde(default)]
+    clean: Option<CleanRange>,
 }
 
 impl JsonCall for ChecksumRequest {
@@ -195,13 +200,13 @@ impl Maintenance {
 
     /// Asks all replicas for the checksum of these entries.
     async fn compare(&self, group: &Group, entries: Range<u64>) -> Verdict {
-        let cleaned_below = self.cleaned_below(group.id());
+        let (cleaned_below, clean) = (self.cleaned_below(group.id()), self.clean_range(group.id()));
         let readers = self.read_replicas(group);
         let responses =
             group.voters().into_iter().chain(readers.iter().copied().map(raft_id)).map(|member| {
                 let (id, replica) = (group.id(), replica(member));
                 let question =
-                    ChecksumRequest { group: id, replica, entries: entries.clone(), cleaned_below };
+                    ChecksumRequest { group: id, replica, entries: entries.clone(), cleaned_below, clean };
                 async move {
                     let response = if member == group.me() {
                         self.local_checksums(question).await
@@ -290,17 +295,29 @@ impl Maintenance {
 
     /// Reads what this node's replica has of some entries. `None` if the replica that is meant does not run here.
     async fn local_checksums(&self, question: ChecksumRequest) -> Option<ChecksumResponse> {
-        let ChecksumRequest { group, replica, entries, cleaned_below } = question;
+        let ChecksumRequest { group, replica, entries, cleaned_below, clean } = question;
         let group = self.context.groups.get(group).filter(|group| group.me() == raft_id(replica))?;
         // The leader did not know yet what it is to clean.
         if self.cleaned_below(group.id()) > cleaned_below {
             return None;
         }
         let log = group.log().clone();
+        let clean = clean.filter(|clean| self.clean_range(group.id()) == Some(*clean));
+        let clean_from = clean.map(|clean| clean.from as u64);
         let (response, bytes) =
-            blocking::run(move || reading::read(&log, entries, cleaned_below as u64)).await?;
+            blocking::run(move || reading::read(&log, entries, cleaned_below as u64, clean_from)).await?;
         self.scrub_states.count_read(bytes);
-        Some(response)
+        Some(match response {
+            // A later cleaning has begun meanwhile.
+            ChecksumResponse::Cleaned { sum, .. } if self.clean_range(group.id()) != clean => {
+                ChecksumResponse::Sum(sum)
+            }
+            response => response,
+        })
+    }
+
+    fn clean_range(&self, group: GroupId) -> Option<CleanRange> {
+        self.context.partitions.get(group)?.clean_range()
     }
 
     /// Offset below which the replicas of a group may have other bytes than each other.

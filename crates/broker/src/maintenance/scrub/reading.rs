@@ -13,13 +13,20 @@ use twox_hash::XxHash3_64;
 
 use super::PIECE;
 use super::verdict::ChecksumResponse;
-use chronik_log::Chunk;
+use chronik_log::{Chunk, visit_offsets};
 use chronik_wal::{Entry, EntryHeader, GroupLog, LogId, WalError};
 
 /// Reads these entries, and returns this replica's response about them, and how many bytes of bodies it has read.
-/// Those before the offset `cleaned_below` must be intact, and do not count otherwise.
-pub(super) fn read(log: &GroupLog, entries: Range<u64>, cleaned_below: u64) -> (ChecksumResponse, u64) {
-    let (mut sum, mut next, mut bytes) = (XxHash3_64::new(), entries.start, 0);
+/// Those before the offset `cleaned_below` must be intact, and their bytes do not count. If the replica is clean from the
+/// offset `clean_from` on, the offsets of their records are summed up separately.
+pub(super) fn read(
+    log: &GroupLog,
+    entries: Range<u64>,
+    cleaned_below: u64,
+    clean_from: Option<u64>,
+) -> (ChecksumResponse, u64) {
+    let (mut sum, mut offsets, mut next, mut bytes) =
+        (XxHash3_64::new(), XxHash3_64::new(), entries.start, 0);
     while next < entries.end {
         match log.examine(next..entries.end, PIECE) {
             Ok(piece) if piece.is_empty() => return (ChecksumResponse::Missing, bytes),
@@ -27,6 +34,10 @@ pub(super) fn read(log: &GroupLog, entries: Range<u64>, cleaned_below: u64) -> (
                 for entry in &piece {
                     if entry.base >= cleaned_below && !(cleaned_below > 0 && is_chunk(entry)) {
                         add(&mut sum, entry);
+                    } else if entry.count > 0 && clean_from.is_some_and(|from| entry.base >= from) {
+                        visit_offsets(&entry.body.to_bytes(), entry.base as i64, |offset| {
+                            offsets.write(&offset.to_le_bytes());
+                        });
                     }
                     bytes += entry.body.len() as u64;
                 }
@@ -37,7 +48,8 @@ pub(super) fn read(log: &GroupLog, entries: Range<u64>, cleaned_below: u64) -> (
             Err(_) => return (ChecksumResponse::Missing, bytes),
         }
     }
-    (ChecksumResponse::Sum(sum.finish()), bytes)
+    let (sum, offsets) = (sum.finish(), offsets.finish());
+    (clean_from.map_or(ChecksumResponse::Sum(sum), |_| ChecksumResponse::Cleaned { sum, offsets }), bytes)
 }
 
 /// Whether the entry has a part of a compacted prefix, which each replica cleans in its own time.
@@ -85,7 +97,7 @@ mod tests {
     fn responses(change: impl Fn(&mut Entry)) -> [ChecksumResponse; 2] {
         let dir = tempfile::tempdir().unwrap();
         let (_wal, log) = log(dir.path(), change);
-        [0..9, 5..9].map(|entries| read(&log, entries, 0).0)
+        [0..9, 5..9].map(|entries| read(&log, entries, 0, None).0)
     }
 
     #[test]
@@ -125,12 +137,12 @@ mod tests {
     fn missing_entries_are_reported() {
         let dir = tempfile::tempdir().unwrap();
         let (_wal, log) = log(dir.path(), |_| {});
-        assert_eq!(read(&log, 5..10, 0).0, ChecksumResponse::Missing);
+        assert_eq!(read(&log, 5..10, 0, None).0, ChecksumResponse::Missing);
         let (done, purged) = mpsc::channel();
         let upto = LogId { term: 3, leader: 1, index: 4 };
         log.purge(upto, 10, Box::new(move |result| drop(done.send(result)))).unwrap();
         purged.recv().unwrap().unwrap();
-        assert_eq!(read(&log, 0..9, 0).0, ChecksumResponse::Purged(5));
-        assert_eq!(read(&log, 9..9, 0), (ChecksumResponse::Sum(XxHash3_64::new().finish()), 0));
+        assert_eq!(read(&log, 0..9, 0, None).0, ChecksumResponse::Purged(5));
+        assert_eq!(read(&log, 9..9, 0, None), (ChecksumResponse::Sum(XxHash3_64::new().finish()), 0));
     }
 }

@@ -17,6 +17,7 @@ use chronik_common::admin::v1::Difference;
 use chronik_metadata::BrokerId;
 use chronik_raft::GroupId;
 use chronik_status::{CopyReport, DifferenceReport};
+use chronik_wal::disk::Disk;
 
 /// The name of the file.
 const FILE: &str = "scrub.json";
@@ -83,9 +84,9 @@ struct Inner {
 }
 
 impl ScrubStates {
-    /// Reads the file in the data directory, if there is one. Without a directory nothing is kept.
-    pub(crate) fn open(data_dir: Option<&Path>) -> Self {
-        let inner = Inner { kept: StateFile::open(data_dir, FILE), read_bytes: AtomicU64::new(0) };
+    /// Reads the file in the data directory, if there is one.
+    pub(crate) fn open(disk: &Arc<dyn Disk>, data_dir: &Path) -> Self {
+        let inner = Inner { kept: StateFile::open(disk, data_dir, FILE), read_bytes: AtomicU64::new(0) };
         Self { inner: Arc::new(inner) }
     }
 
@@ -145,6 +146,10 @@ mod tests {
     const HOUR_MS: i64 = 3_600_000;
     const DAY: Duration = Duration::from_hours(24);
 
+    fn open(data_dir: &Path) -> ScrubStates {
+        ScrubStates::open(&(Arc::new(chronik_wal::disk::LocalDisk) as Arc<dyn Disk>), data_dir)
+    }
+
     fn scrubbed(tried_at_ms: i64, scrubbed_at_ms: i64) -> ScrubState {
         ScrubState { tried_at_ms, scrubbed_at_ms: Some(scrubbed_at_ms), found: None }
     }
@@ -158,7 +163,7 @@ mod tests {
     #[test]
     fn the_group_that_has_waited_longest_is_next_and_none_before_the_interval() {
         let dir = tempfile::tempdir().unwrap();
-        let scrub_states = ScrubStates::open(Some(dir.path()));
+        let scrub_states = open(dir.path());
         scrub_states.note(1, scrubbed(3 * HOUR_MS, 3 * HOUR_MS));
         scrub_states.note(2, scrubbed(2 * HOUR_MS, 2 * HOUR_MS));
         scrub_states.note(3, scrubbed(4 * HOUR_MS, 1));
@@ -173,14 +178,14 @@ mod tests {
     #[test]
     fn what_is_known_outlives_a_restart() {
         let dir = tempfile::tempdir().unwrap();
-        let scrub_states = ScrubStates::open(Some(dir.path()));
+        let scrub_states = open(dir.path());
         scrub_states.note(7, differing(9));
         scrub_states.note(8, ScrubState::default());
         scrub_states.retain(|group| group == 7);
         scrub_states.save();
-        let again = ScrubStates::open(Some(dir.path()));
+        let again = open(dir.path());
         assert_eq!((again.of(7), again.of(8)), (differing(9), ScrubState::default()));
         std::fs::write(dir.path().join(FILE), "{").unwrap();
-        assert_eq!(ScrubStates::open(Some(dir.path())).of(7), ScrubState::default());
+        assert_eq!(open(dir.path()).of(7), ScrubState::default());
     }
 }

@@ -15,6 +15,13 @@ use chronik_metadata::BrokerId;
 pub(crate) enum ChecksumResponse {
     /// The checksum of the entries.
     Sum(u64),
+    /// The same from a replica that has completed the requested cleaning. Only sent to a leader that names one.
+    Cleaned {
+        /// The checksum of the entries that are not cleaned.
+        sum: u64,
+        /// The checksum of the offsets of the records that are left in the others.
+        offsets: u64,
+    },
     /// The log begins with this entry. Earlier ones are purged.
     Purged(u64),
     /// An entry fails its own checksum. The node of the replica sees to that.
@@ -43,13 +50,27 @@ pub(super) struct Copies {
     pub(super) is_decided: bool,
 }
 
+/// Compares the entries, and then the cleaned records of the replicas that have finished cleaning.
 pub(super) fn judge(responses: &BTreeMap<BrokerId, ChecksumResponse>, read_replicas: &[BrokerId]) -> Verdict {
+    let of_cleaned = responses.iter().map(|(node, response)| match response {
+        ChecksumResponse::Cleaned { offsets, .. } => (*node, ChecksumResponse::Sum(*offsets)),
+        _ => (*node, ChecksumResponse::Missing),
+    });
+    match (compare(responses, read_replicas), compare(&of_cleaned.collect(), read_replicas)) {
+        (Verdict::Same { .. }, cleaned @ Verdict::Differ(_)) => cleaned,
+        (entries, _) => entries,
+    }
+}
+
+fn compare(responses: &BTreeMap<BrokerId, ChecksumResponse>, read_replicas: &[BrokerId]) -> Verdict {
     let votes = |nodes: &[BrokerId]| nodes.iter().filter(|node| !read_replicas.contains(node)).count();
     let mut copies: BTreeMap<u64, Vec<BrokerId>> = BTreeMap::new();
     let mut purged = None;
     for (node, response) in responses {
         match response {
-            ChecksumResponse::Sum(sum) => copies.entry(*sum).or_default().push(*node),
+            ChecksumResponse::Sum(sum) | ChecksumResponse::Cleaned { sum, .. } => {
+                copies.entry(*sum).or_default().push(*node);
+            }
             ChecksumResponse::Purged(first) => purged = purged.max(Some(*first)),
             ChecksumResponse::Damaged | ChecksumResponse::Missing => {}
         }
@@ -121,6 +142,14 @@ mod tests {
         let judged = |sums: [u64; 4], readers| judge(&(1..).zip(sums.map(Sum)).collect(), readers);
         assert_eq!(judged([8, 8, 8, 7], &[1, 2, 3]), differ(&[&[4], &[1, 2, 3]], true));
         assert_eq!(judged([7, 8, 8, 8], &[3, 4]), differ(&[&[1], &[2, 3, 4]], false));
+    }
+
+    #[test]
+    fn cleaned_records_are_compared_among_the_replicas_that_have_finished_cleaning() {
+        let cleaned = |offsets| ChecksumResponse::Cleaned { sum: 7, offsets };
+        assert_eq!(judged(&[cleaned(1), Sum(7), cleaned(1)]), Verdict::Same { of_all: true });
+        assert_eq!(judged(&[cleaned(1), cleaned(2), cleaned(1)]), differ(&[&[1, 3], &[2]], true));
+        assert_eq!(judged(&[cleaned(1), cleaned(2), Sum(7)]), differ(&[&[1], &[2]], false));
     }
 
     #[test]

@@ -19,7 +19,7 @@ use crate::wire::envelope::Body;
 use crate::wire::{Append, Call, CallReply, Entry, Envelope, Frame, Handshake, Header, Snapshot};
 
 fn frame(bodies: impl IntoIterator<Item = Body>) -> Frame {
-    let envelope = |(id, body)| Envelope { id, group: 0, to: 0, body: Some(body) };
+    let envelope = |(id, body)| Envelope { id, group: 0, to: 0, body: Some(body), position: None };
     Frame { envelopes: (1..).zip(bodies).map(envelope).collect() }
 }
 

@@ -125,6 +125,6 @@ async fn an_older_build_gets_its_bulk_stream_over_grpc() {
 }
 
 fn one_call() -> impl futures::Stream<Item = Frame> {
-    let envelopes = vec![Envelope { id: 1, group: 0, to: 0, body: Some(question()) }];
+    let envelopes = vec![Envelope { id: 1, group: 0, to: 0, body: Some(question()), position: None }];
     futures::stream::iter([Frame { envelopes }]).chain(futures::stream::pending())
 }

@@ -55,6 +55,7 @@ pub(super) fn service(has_cluster: bool) -> Service {
             levels: VersionRange { oldest: 1, newest: 3 },
             address: PeerAddress::default(),
             cluster,
+            outdated_metadata: None,
         }),
         admission: Arc::new(TestAdmission),
         stop: CancellationToken::new(),
@@ -119,7 +120,9 @@ async fn a_stream_opens_only_between_nodes_that_may_talk() {
 #[tokio::test]
 async fn a_directory_that_is_retired_while_it_talks_is_cut_off_at_its_next_sign_of_life() {
     let service = service(true);
-    let frame = |body| Frame { envelopes: vec![Envelope { id: 0, group: 0, to: 0, body: Some(body) }] };
+    let frame = |body| Frame {
+        envelopes: vec![Envelope { id: 0, group: 0, to: 0, body: Some(body), position: None }],
+    };
     let (life, other) = (frame(Body::Gossip(Gossip::default())), frame(question()));
     let check = |directory: Uuid, frame| {
         service.check_standing_on_gossip(PEER, &directory.to_string(), frame).map_err(|status| status.code())
