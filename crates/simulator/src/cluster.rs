@@ -161,7 +161,12 @@ impl Cluster {
         order.shuffle(&mut self.random);
         for id in order {
             let Some(machine) = self.machines.get_mut(&id) else { continue };
-            if let Some(ending) = machine.run(self.now, STEP) {
+            let ending = machine.run(self.now, STEP);
+            if machine.has_sound_disk() && machine.has_found_loss() {
+                self.findings.push(format!("Node {id} reports lost writes on a sound disk."));
+                machine.disk_to_damage();
+            }
+            if let Some(ending) = ending {
                 let why = match ending {
                     Ending::Stopped => "has stopped".to_owned(),
                     Ending::Retired(why) => format!("is retired: {why}"),

@@ -320,6 +320,24 @@ impl Machine {
         self.has_rotted = false;
     }
 
+    /// Kills the process, and replaces the disk by another one, which counts as sound.
+    pub fn insert_disk(&mut self, disk: MemoryDisk) {
+        self.end_process(disk);
+        (self.has_rotted, self.starts_at) = (false, None);
+    }
+
+    /// Returns the disk itself, which no longer counts as sound.
+    pub fn disk_to_damage(&mut self) -> MemoryDisk {
+        self.has_rotted = true;
+        self.disk.clone()
+    }
+
+    /// Whether the node is starting, and has found that it has lost acknowledged writes.
+    pub fn has_found_loss(&self) -> bool {
+        let is_starting = self.process.as_ref().is_some_and(|process| process.life.node.lock().is_none());
+        is_starting && self.disk.exists(&self.config.wal_dir.join("LOST_WRITES")).unwrap_or(false)
+    }
+
     /// Lets the disk reject every change after so many more, until the process is started again.
     pub fn fail_disk_after(&self, changes: u64) {
         self.disk.fail_after(changes);
@@ -415,7 +433,7 @@ fn discard(disk: &MemoryDisk) {
 fn needs_empty_disk(error: &StartError) -> bool {
     match error {
         StartError::Identity(IdentityError::Io { source, .. }) => is_unreadable(source),
-        error => matches!(error, StartError::Identity(_) | StartError::MetadataDamaged { .. }),
+        error => matches!(error, StartError::Identity(_) | StartError::NotRenewed { .. }),
     }
 }
 
@@ -435,6 +453,10 @@ async fn run(config: NodeConfig, host: Host, life: Arc<Life>, uplink: Uplink) {
                 () = life.stop.notified() => Ending::Stopped,
                 why = running.retirement() => Ending::Retired(why),
                 why = running.failure() => Ending::Failed(why),
+                loss = running.loss() => {
+                    life.ending.lock().get_or_insert(Ending::Failed(loss.to_string()));
+                    return;
+                }
             };
             running.stop().await;
             ending

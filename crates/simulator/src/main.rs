@@ -18,6 +18,7 @@
 //!   place of the standby.
 //! - [`expiry`]: a run that checks when the records of slow topics, and their bytes, disappear.
 //! - [`verdicts`]: a run that checks a link's verdicts against [`kafka_model`], a source with Kafka's faults.
+//! - [`sweep`]: each kind of [`damage`] to each kind of file.
 //! - [`system`]: the clock and the random numbers of everything else in this process.
 
 #![allow(clippy::expect_used, clippy::panic, reason = "whoever simulates wants to know at once")]
@@ -26,6 +27,7 @@ mod ambush;
 mod archive;
 mod clients;
 mod cluster;
+mod damage;
 mod dns;
 mod drive;
 mod expiry;
@@ -43,6 +45,7 @@ mod run;
 mod shares;
 mod slow_nodes;
 mod store;
+mod sweep;
 mod system;
 mod trace;
 mod verdicts;
@@ -124,6 +127,9 @@ struct Args {
     /// Migrate from a model of Kafka with faults, and check the verdicts of link verify and link promote
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "health_rounds"])]
     verdicts: bool,
+    /// Damage each kind of file of one node in each way, for --minutes at most, and check every replica
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "repair", "shares", "slow_nodes", "health_rounds", "nodes", "log"])]
+    sweep: bool,
     /// The number of transactional producers
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(2..))]
     transactional: u16,
@@ -188,6 +194,9 @@ fn simulate(args: &Args) -> ExitCode {
         (line, findings.join("\n"), findings.is_empty())
     } else if args.groups {
         let (line, findings) = groups::run(plan, &trace);
+        (line, findings.join("\n"), findings.is_empty())
+    } else if args.sweep {
+        let (line, findings) = sweep::run(plan, &trace);
         (line, findings.join("\n"), findings.is_empty())
     } else if args.verdicts {
         let (line, findings) = verdicts::run(plan, &trace);

@@ -5,13 +5,18 @@
 //! healthy again, it may be another one. Only [`Nemesis::lose_two_disks`] breaks more.
 
 use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_cluster::identity::DataDir;
+use chronik_wal::disk::{Access, Disk, MemoryDisk};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
 use crate::cluster::Cluster;
+use crate::damage::{DATA_DIR, Damage, Region, WAL_DIR, segments, wal_files};
 use crate::dns::{Dns, RAFT_PORT, WAL_PORT};
 use crate::drive::STALLED;
 use crate::machine::Machine;
@@ -64,6 +69,10 @@ pub enum Fault {
     DiskIsFull,
     /// A sector of a disk is corrupt, or holds what belongs elsewhere.
     DiskRots,
+    /// A WAL file or segment is removed, shortened, zeroed or corrupted, while the node runs or after it is killed.
+    FileIsDamaged,
+    /// A snapshot of a disk is taken, or the machine comes back with the last one.
+    DiskIsRestored,
     /// A machine comes back with an empty disk.
     DiskIsLost,
     /// Another node joins the cluster.
@@ -83,11 +92,16 @@ pub enum Fault {
 impl Fault {
     /// Whether something that was synced is lost.
     fn loses_synced_data(self) -> bool {
-        matches!(self, Self::DiskRots | Self::DiskIsLost)
+        self.damages_disk() || self == Self::DiskIsLost
+    }
+
+    /// Whether the node continues with a disk that has lost something. Sparing [`Self::DiskRots`] spares all of these.
+    fn damages_disk(self) -> bool {
+        matches!(self, Self::DiskRots | Self::FileIsDamaged | Self::DiskIsRestored)
     }
 }
 
-const FAULTS: [(Fault, u32); 29] = [
+const FAULTS: [(Fault, u32); 31] = [
     (Fault::Kill, 10),
     (Fault::KillAll, 1),
     (Fault::PowerCut, 10),
@@ -110,6 +124,8 @@ const FAULTS: [(Fault, u32); 29] = [
     (Fault::DiskStalls, 5),
     (Fault::DiskIsFull, 3),
     (Fault::DiskRots, 4),
+    (Fault::FileIsDamaged, 6),
+    (Fault::DiskIsRestored, 8),
     (Fault::DiskIsLost, 3),
     (Fault::Join, 2),
     (Fault::AddressChanges, 4),
@@ -140,6 +156,8 @@ pub struct Nemesis {
     unlucky: MachineId,
     /// Until when it is that one.
     unlucky_until: Duration,
+    /// An earlier state of the bad disk.
+    snapshot: Option<MemoryDisk>,
     /// How often each fault was caused.
     caused: BTreeMap<Fault, u64>,
     /// The faults that are not caused.
@@ -176,6 +194,7 @@ impl Nemesis {
             ends: Vec::new(),
             unlucky,
             unlucky_until: SAME_DISK,
+            snapshot: None,
             caused,
             spared: Vec::new(),
         }
@@ -207,6 +226,7 @@ impl Nemesis {
     pub fn replace_disk(&mut self, cluster: &mut Cluster) {
         cluster.trace.line(cluster.now, format_args!("node {} gets another disk", self.unlucky));
         self.repair_everything(cluster);
+        self.snapshot = None;
         if let Some(machine) = cluster.machines.get_mut(&self.unlucky) {
             machine.cut_power();
             cluster.replace_disk(self.unlucky, cluster.now + self.pause);
@@ -239,6 +259,7 @@ impl Nemesis {
     /// Continues, and may damage the disk of another machine from now on. The cluster must be healthy.
     pub fn choose_disk(&mut self, cluster: &Cluster) {
         self.unlucky = cluster.members().choose(&mut self.random).copied().unwrap_or(self.unlucky);
+        self.snapshot = None;
         (self.unlucky_until, self.next) = (cluster.now + SAME_DISK, cluster.now + self.pause);
     }
 
@@ -272,7 +293,8 @@ impl Nemesis {
         let (one, other) = (ids[cluster.draw(ids.len())], ids[cluster.draw(ids.len())]);
         let time = self.while_();
         let one = if fault.loses_synced_data() { self.unlucky } else { one };
-        if self.spared.contains(fault) || (*fault == Fault::Join && cluster.members().len() >= MOST_NODES) {
+        let kind = if fault.damages_disk() { Fault::DiskRots } else { *fault };
+        if self.spared.contains(&kind) || (*fault == Fault::Join && cluster.members().len() >= MOST_NODES) {
             return;
         }
         self.cause(cluster, *fault, [one, other], time);
@@ -401,6 +423,10 @@ impl Nemesis {
                 self.ends.push((back, End::FreeDisk(one)));
             }
             Fault::DiskRots => on(&[one], &mut |machine| drop(machine.rot())),
+            Fault::FileIsDamaged => details = self.damage_file(cluster, one, back).unwrap_or_default(),
+            Fault::DiskIsRestored => {
+                details.push_str(self.restore_disk(cluster, one, back).unwrap_or_default());
+            }
             Fault::DiskIsLost => {
                 on(&[one], &mut Machine::cut_power);
                 cluster.replace_disk(one, back);
@@ -427,6 +453,53 @@ impl Nemesis {
         let what = format!("{fault:?}{details} node {one} ({other}) for {time:?}");
         cluster.trace.line(now, format_args!("{what}"));
         what
+    }
+
+    /// Damages a file of a node that serves, most often the newest WAL file. Returns the choice in words.
+    fn damage_file(&mut self, cluster: &mut Cluster, id: MachineId, back: Duration) -> Option<String> {
+        let machine = cluster.machines.get_mut(&id).filter(|machine| machine.endpoint().is_some())?;
+        if self.random.random_ratio(2, 3) {
+            machine.kill();
+            machine.start_at(back);
+        }
+        let disk = machine.disk_to_damage();
+        // After a later power failure the record could be too old to show the loss.
+        disk.open(&Path::new(WAL_DIR).join("TAIL"), Access::Write).and_then(|file| file.sync_all()).ok()?;
+        let mut files = [segments(&disk), wal_files(&disk)].concat();
+        let path = if self.random.random() { files.pop()? } else { files.choose(&mut self.random)?.clone() };
+        let damage = *Damage::all(&Region::ALL).choose(&mut self.random)?;
+        damage.apply(&disk, &path, self.snapshot.as_slice())?;
+        Some(format!(" [{} {damage:?}]", path.display()))
+    }
+
+    /// Restores the snapshot if every other member has stored a later position of the node. A majority that knows of
+    /// nothing later cannot detect the loss.
+    fn restore_disk(&mut self, cluster: &mut Cluster, id: MachineId, back: Duration) -> Option<&'static str> {
+        let stored = |disk: MemoryDisk| DataDir::new(Arc::new(disk), Path::new(DATA_DIR));
+        let identity = |disk: MemoryDisk| stored(disk).identity(id).ok().flatten().map(|it| it.directory_id);
+        let machine = cluster.machines.get(&id).filter(|machine| machine.endpoint().is_some())?;
+        let Some(snapshot) =
+            self.snapshot.take().filter(|it| identity(it.clone()) == identity(machine.disk()))
+        else {
+            self.snapshot = Some(machine.disk().crash(|| false));
+            return Some(" [snapshot taken]");
+        };
+        let newest = wal_files(&snapshot).pop()?;
+        let newest = u64::from_str_radix(&newest.file_stem()?.to_string_lossy(), 16).ok()?;
+        let knows_more = |other: &Machine| {
+            let positions = stored(other.disk().crash(|| false)).peer_positions().unwrap_or_default();
+            positions.get(&id).is_some_and(|position| position.file() > newest)
+        };
+        if !cluster.machines.values().filter(|it| it.id != id && !it.is_retired).all(knows_more) {
+            self.snapshot = Some(snapshot);
+            return None;
+        }
+        let machine = cluster.machines.get_mut(&id)?;
+        machine.cut_power();
+        machine.insert_disk(snapshot);
+        machine.disk_to_damage();
+        machine.start_at(back);
+        Some(" [restored]")
     }
 
     /// Cuts the connections to one port that a machine opens to these peers, or accepts from them, or both.

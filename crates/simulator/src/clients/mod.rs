@@ -38,7 +38,7 @@ use tokio::time::Instant;
 use crate::cluster::{Cluster, Endpoints};
 use crate::dns::Dns;
 use crate::trace::Trace;
-use session::Session;
+pub use session::Session;
 
 /// The history of a run, which all clients write.
 pub type History = Arc<Mutex<Vec<Operation>>>;

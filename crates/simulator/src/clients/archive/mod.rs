@@ -10,6 +10,7 @@ mod linked_archive;
 mod model;
 mod queues;
 mod requests;
+mod sweep;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -36,6 +37,7 @@ use checks::Checkpoint;
 use model::Topic;
 pub use model::{Record, Records};
 use requests::{TRANSACTIONAL_ID, batch, until};
+pub use sweep::SweepData;
 
 /// The topic that is always compacted, and never deleted.
 const TABLE: &str = "table";
@@ -61,6 +63,7 @@ const POLICIES: [(&str, &str, &str); 6] = [
 ];
 
 /// A producer, and its next sequence number in each topic.
+#[derive(Clone)]
 struct Producer {
     identity: ProducerIdentity,
     sequences: BTreeMap<Uuid, i32>,

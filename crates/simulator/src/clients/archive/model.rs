@@ -27,6 +27,8 @@ pub type Records = BTreeMap<i64, Record>;
 #[derive(Debug, Clone, Default)]
 pub struct Topic {
     pub id: Uuid,
+    /// Its Raft group, in the sweep.
+    pub group: u64,
     /// All that was acknowledged, and committed if it was in a transaction.
     pub records: Records,
     /// Whether the topic, or the one that it was restored from, has ever been compacted.

@@ -91,18 +91,22 @@ impl Workload {
             if let Err(wrong) = self.step(session).await {
                 return Some(Err(wrong));
             }
-            for group in Group::ALL {
-                admin::configure(session, group).await?;
-            }
-            let endpoints: Vec<_> = session.endpoints.lock().values().cloned().collect();
-            for endpoint in &endpoints {
-                let snapshot =
-                    session.call(endpoint, async |node| node.cluster_snapshot().await).await?.ok()?;
-                let has_all = snapshot.image.group_configs().len() == Group::ALL.len();
-                (has_all && snapshot.image.level() >= SHARE_GROUPS_LEVEL).then_some(())?;
-            }
-            (endpoints.len() >= 3).then_some(Ok(()))
+            Self::set_up_groups(session).await.map(Ok)
         })
+    }
+
+    /// Gives the groups their settings. `None` unless all nodes have them.
+    pub(super) async fn set_up_groups(session: &mut Session) -> Option<()> {
+        for group in Group::ALL {
+            admin::configure(session, group).await?;
+        }
+        let endpoints: Vec<_> = session.endpoints.lock().values().cloned().collect();
+        for endpoint in &endpoints {
+            let snapshot = session.call(endpoint, async |node| node.cluster_snapshot().await).await?.ok()?;
+            let has_all = snapshot.image.group_configs().len() == Group::ALL.len();
+            (has_all && snapshot.image.level() >= SHARE_GROUPS_LEVEL).then_some(())?;
+        }
+        (endpoints.len() >= 3).then_some(())
     }
 
     /// Consumes and checks the backlog, if the run has share groups.

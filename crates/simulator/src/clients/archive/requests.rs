@@ -24,6 +24,7 @@ use super::super::consumer::read_request;
 use super::super::offsets::coordinator_of;
 use super::super::session::{Connection, Session};
 use super::model::{Record, Records};
+use crate::network::MachineId;
 
 /// How long anything may take, although faults continue.
 pub const PATIENCE: Duration = Duration::from_mins(15);
@@ -121,6 +122,16 @@ impl Session {
 
     /// Reads a topic with `read_committed`. Returns the offsets that were read, which may begin later than when it was asked.
     pub(super) async fn read_all(&mut self, name: &str, id: Uuid) -> Option<(Range<i64>, Records)> {
+        self.read_replica(None, name, id).await
+    }
+
+    /// The same from the replica on one node; `None` is the leader.
+    pub(super) async fn read_replica(
+        &mut self,
+        replica: Option<MachineId>,
+        name: &str,
+        id: Uuid,
+    ) -> Option<(Range<i64>, Records)> {
         let (_, offsets) = self.offsets(name, Some(id)).await?;
         let (mut next, mut found) = (offsets.start, Records::new());
         while next < offsets.end {
@@ -132,7 +143,16 @@ impl Session {
                 )
                 .await
             };
-            let read = self.call_leader(name, Some(id), read).await.filter(|read| read.error.is_none())?;
+            let read = match replica {
+                None => self.call_leader(name, Some(id), read).await,
+                Some(replica) => {
+                    let topic = self.topic(name).await?;
+                    let (_, endpoint, connection) =
+                        self.connect(Some(replica)).filter(|(to, ..)| *to == replica)?;
+                    self.call(&endpoint, async move |node| read(node, connection, topic).await).await
+                }
+            };
+            let read = read.filter(|read| read.error.is_none())?;
             let (bytes, from, mut aborting) = (read.records.concat(), next, BTreeSet::new());
             let mut aborted: BTreeMap<i64, i64> =
                 read.aborted.iter().map(|(producer, first)| (*first, *producer)).collect();

@@ -1,0 +1,114 @@
+//! Damages whole files and regions of them, as operators, file systems and backup tools do.
+
+use std::io::IoSlice;
+use std::path::{Path, PathBuf};
+
+use chronik_wal::disk::{Access, Disk, MemoryDisk};
+
+pub const DATA_DIR: &str = "/data";
+pub const WAL_DIR: &str = "/data/wal";
+const PAGE: u64 = 4096;
+const SECTOR: u64 = 512;
+
+/// A part of a file. Only WAL files and segments have all of them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Region {
+    Header,
+    /// The checkpoint of a WAL file, or the first frame of a segment.
+    Start,
+    Middle,
+    /// The footer of a sealed file, or the last flush of the newest one.
+    End,
+    /// The last frame.
+    Trailer,
+}
+
+impl Region {
+    pub const ALL: [Self; 5] = [Self::Header, Self::Start, Self::Middle, Self::End, Self::Trailer];
+
+    /// An offset in the region of a file with this content.
+    fn offset(self, content: &[u8]) -> u64 {
+        let used = content.iter().rposition(|byte| *byte != 0).map_or(0, |last| last as u64 + 1);
+        let offset = match self {
+            Self::Header => 20,
+            Self::Start => PAGE + 70,
+            Self::Middle if used > PAGE => u64::midpoint(PAGE, used),
+            Self::Middle => used / 2,
+            Self::End => used.saturating_sub(120),
+            Self::Trailer => used.saturating_sub(3),
+        };
+        offset.min(used.saturating_sub(1))
+    }
+}
+
+/// What happens to a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Damage {
+    Removed,
+    /// It is overwritten with its content at an earlier time.
+    OlderCopy,
+    /// It ends in the region.
+    Shortened(Region),
+    /// A page from the region on has zeros.
+    Zeroed(Region),
+    BitFlipped(Region),
+}
+
+impl Damage {
+    /// All kinds of damage to a file with these regions.
+    pub fn all(regions: &[Region]) -> Vec<Self> {
+        let of_region = |it: &Region| [Self::Shortened(*it), Self::Zeroed(*it), Self::BitFlipped(*it)];
+        [Self::Removed, Self::OlderCopy].into_iter().chain(regions.iter().flat_map(of_region)).collect()
+    }
+
+    /// Damages a file durably. `earlier` are copies of the disk. `None` if that changes nothing, or the disk fails.
+    pub fn apply(self, disk: &MemoryDisk, path: &Path, earlier: &[MemoryDisk]) -> Option<()> {
+        let before = disk.read_file(path).ok()??;
+        let mut content = before.clone();
+        match self {
+            Self::Removed => {
+                return disk
+                    .remove_file(path)
+                    .and_then(|()| disk.sync_dir(path.parent().unwrap_or(path)))
+                    .ok();
+            }
+            Self::OlderCopy => {
+                content =
+                    earlier.iter().filter_map(|disk| disk.read_file(path).ok()?).find(|it| *it != before)?;
+            }
+            Self::Shortened(region) => content.truncate(region.offset(&before) as usize),
+            Self::Zeroed(region) => {
+                let from = region.offset(&before) / SECTOR * SECTOR;
+                content[from as usize..before.len().min((from + PAGE) as usize)].fill(0);
+            }
+            Self::BitFlipped(region) => *content.get_mut(region.offset(&before) as usize)? ^= 1,
+        }
+        let file = disk.open(path, Access::Write).ok().filter(|_| content != before)?;
+        file.set_size(content.len() as u64).ok()?;
+        for (number, sector) in content.chunks(SECTOR as usize).enumerate() {
+            let offset = number * SECTOR as usize;
+            if before.get(offset..offset + sector.len()) != Some(sector) {
+                file.write_all_at(&mut [IoSlice::new(sector)], offset as u64).ok()?;
+            }
+        }
+        file.sync_all().ok()
+    }
+}
+
+/// The files in a directory whose names end with `suffix`, in the order of their names.
+pub fn files(disk: &MemoryDisk, dir: &Path, suffix: &str) -> Vec<PathBuf> {
+    let mut names = disk.list(dir).unwrap_or_default();
+    names.retain(|name| name.ends_with(suffix));
+    names.sort();
+    names.iter().map(|name| dir.join(name)).collect()
+}
+
+/// The WAL files, oldest first.
+pub fn wal_files(disk: &MemoryDisk) -> Vec<PathBuf> {
+    files(disk, Path::new(WAL_DIR), ".wal")
+}
+
+/// The segments, in the order of their groups and entries.
+pub fn segments(disk: &MemoryDisk) -> Vec<PathBuf> {
+    files(disk, &Path::new(WAL_DIR).join("segments"), ".seg")
+}
