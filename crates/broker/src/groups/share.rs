@@ -28,10 +28,12 @@ impl chronik_coordinator::SharePartitions for PartitionLeaders {
         group: &'a str,
         changes: &'a [(Partition, StateChange)],
     ) -> BoxFuture<'a, Vec<Result<(), ResponseError>>> {
-        let (mut initializations, mut resets, mut deletions) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut initializations, mut additions) = (Vec::new(), Vec::new());
+        let (mut resets, mut deletions) = (Vec::new(), Vec::new());
         for &(partition, change) in changes {
             match change {
                 StateChange::Initialize => initializations.push(partition),
+                StateChange::InitializeAtStart => additions.push(partition),
                 StateChange::Reset(offset) => resets.push((partition.0, partition.1, offset)),
                 StateChange::Delete => deletions.push(partition),
             }
@@ -39,10 +41,12 @@ impl chronik_coordinator::SharePartitions for PartitionLeaders {
         let leaders = SharePartitions::new(self.0.clone());
         Box::pin(async move {
             let mut initialized = leaders.initialize(group, &initializations).await.into_iter();
+            let mut added = leaders.initialize_at_start(group, &additions).await.into_iter();
             let mut reset = leaders.reset(group, &resets).await.into_iter();
             let mut deleted = leaders.delete(group, &deletions).await.into_iter();
             let results = changes.iter().map_while(|(_, change)| match change {
                 StateChange::Initialize => initialized.next(),
+                StateChange::InitializeAtStart => added.next(),
                 StateChange::Reset(_) => reset.next(),
                 StateChange::Delete => deleted.next(),
             });

@@ -51,6 +51,26 @@ impl SharePartitions {
         self.run(group, operations.collect()).await.into_iter().map(|result| result.map(drop)).collect()
     }
 
+    /// Creates the group's state with the log start offset, or adopts the state that exists.
+    pub(crate) async fn initialize_at_start(
+        &self,
+        group: &str,
+        partitions: &[TopicPartition],
+    ) -> Vec<Result<(), ResponseError>> {
+        // Only a group without state has revision 0.
+        let create = Operation::Reset { start_offset: 0, revision: 0 };
+        let created =
+            self.run(group, partitions.iter().map(|partition| (*partition, create)).collect()).await;
+        let exists = Err(ResponseError::FencedStateEpoch);
+        let existing = partitions.iter().zip(&created).filter(|(_, result)| **result == exists);
+        let existing: Vec<_> = existing.map(|(partition, _)| *partition).collect();
+        let mut adopted = self.initialize(group, &existing).await.into_iter();
+        let results = created
+            .into_iter()
+            .map_while(|result| if result == exists { adopted.next() } else { Some(result.map(drop)) });
+        results.collect()
+    }
+
     /// Reads the committed start offsets and lags.
     pub(crate) async fn describe(
         &self,
@@ -170,5 +190,28 @@ impl SharePartitions {
             tokio::time::sleep(pause).await;
             pause = (pause * 2).min(LONGEST_PAUSE);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_node::TestNode;
+
+    #[tokio::test]
+    async fn an_initialization_at_the_start_never_rewinds_a_group() {
+        let alone = TestNode::start(|_| {}).await;
+        let topic = alone.topic("jobs", "-1").await;
+        for timestamp in 0..3 {
+            alone.append(topic, timestamp).await;
+        }
+        let leaders = SharePartitions::new(alone.node().context.clone());
+        assert_eq!(leaders.import("imported", &[(topic, 0, 2)]).await, [Ok(true)]);
+        for (group, start_offset) in [("new", 0), ("imported", 2)] {
+            assert_eq!(leaders.initialize_at_start(group, &[(topic, 0)]).await, [Ok(())]);
+            let offsets = leaders.describe(group, &[(topic, 0)]).await[0].unwrap();
+            assert_eq!((offsets.start_offset, offsets.lag), (start_offset, 3 - start_offset));
+        }
+        alone.stop().await;
     }
 }

@@ -52,6 +52,9 @@ pub struct GroupReport {
     /// The partitions in which a share group has state: topic and partition; ordered.
     #[serde(default)]
     pub share_partitions: Vec<(String, i32)>,
+    /// The other partitions of those topics that it will read from their start; ordered.
+    #[serde(default)]
+    pub added_partitions: Vec<(String, i32)>,
 }
 
 /// A member of a group.
@@ -175,6 +178,7 @@ fn share_group(group: &ShareGroup, catalog: &dyn Catalog) -> GroupReport {
         members: group.members().iter().map(member).collect(),
         is_share_group: true,
         share_partitions: named(group.initialized().iter(), catalog),
+        added_partitions: named(group.added(catalog).iter(), catalog),
         ..GroupReport::default()
     }
 }

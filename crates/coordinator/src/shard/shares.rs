@@ -51,9 +51,9 @@ impl Entry {
         }
         let share = self.share_group.as_mut()?;
         let partitions = Some(share.uninitialized()).filter(|partitions| !partitions.is_empty())?;
+        let changes = share.initializations(&partitions);
         let deletions = share.begin_initialization(&partitions);
-        let changes = partitions.into_iter().map(|partition| (partition, StateChange::Initialize));
-        Some(self.begin_operation(deletions, changes.collect()))
+        Some(self.begin_operation(deletions, changes))
     }
 
     /// Whether this is a share group that may have state in partitions.

@@ -157,8 +157,12 @@ impl ShareGroup {
             return;
         }
         let names: BTreeSet<_> = self.members.values().flat_map(|member| &member.profile.topics).collect();
-        let topics =
-            names.into_iter().filter_map(|name| Some((name.clone(), catalog.topic(name)?))).collect();
+        let topics: BTreeMap<_, _> =
+            names.iter().filter_map(|&name| Some((name.clone(), catalog.topic(name)?))).collect();
+        let deleted =
+            self.topics.iter().filter(|(name, old)| topics.get(*name).is_none_or(|new| new.id != old.id));
+        self.deleted_names.extend(deleted.map(|(name, _)| name.clone()));
+        self.deleted_names.retain(|name| names.contains(name));
         if self.topics != topics {
             (self.topics, self.is_target_outdated) = (topics, true);
         }

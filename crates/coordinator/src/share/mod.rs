@@ -92,6 +92,8 @@ pub struct ShareGroup {
     members: BTreeMap<StrBytes, ShareMember>,
     /// The subscribed topics that exist.
     topics: BTreeMap<StrBytes, KnownTopic>,
+    /// The subscribed names whose topic was deleted during the subscription. Not stored.
+    deleted_names: BTreeSet<StrBytes>,
     /// The version of the catalog that `topics` is from; `None` if subscriptions have changed since.
     catalog_version: Option<u64>,
     partitions: StatePartitions,
@@ -107,6 +109,7 @@ impl Default for ShareGroup {
             next_assignment_ms: 0,
             members: BTreeMap::new(),
             topics: BTreeMap::new(),
+            deleted_names: BTreeSet::new(),
             catalog_version: None,
             partitions: StatePartitions::default(),
             storage: Storage::of_new_group(),
@@ -159,6 +162,7 @@ impl ShareGroup {
         self.subscriptions_changed();
         if self.members.is_empty() {
             self.topics.clear();
+            self.deleted_names.clear();
             self.next_assignment_ms = 0;
         }
     }

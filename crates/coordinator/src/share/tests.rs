@@ -74,6 +74,33 @@ fn partitions_are_assigned_once_they_are_initialized() {
 }
 
 #[test]
+fn an_added_partition_is_read_from_its_start_by_every_attempt_and_coordinator() {
+    let mut s = Script::new();
+    let attempt = |s: &mut Script| {
+        s.beat("m", 0).unwrap();
+        let partitions = s.group.uninitialized();
+        let changes = s.group.initializations(&partitions);
+        s.group.begin_initialization(&partitions);
+        s.store(true);
+        s.reload();
+        changes
+    };
+    assert_eq!(attempt(&mut s), [0, 1].map(|index| ((A, index), StateChange::Initialize)));
+    s.group.complete_initialization(&[(A, 0)]);
+    s.beat("m", LEAVE).unwrap();
+    s.topics.0.lock()[0] = 3;
+    assert_eq!(s.group.added(&s.topics), [(A, 2)]);
+    for _ in 0..2 {
+        assert_eq!(
+            attempt(&mut s),
+            [((A, 1), StateChange::Initialize), ((A, 2), StateChange::InitializeAtStart)]
+        );
+    }
+    s.group.begin_deletion(&[A].into());
+    assert_eq!(attempt(&mut s), [0, 1, 2].map(|index| ((A, index), StateChange::Initialize)));
+}
+
+#[test]
 fn members_are_limited_fenced_and_expired() {
     let mut s = Script::new();
     let epochs = ["a", "b", "c"].map(|member| s.beat(member, 0).unwrap().epoch);

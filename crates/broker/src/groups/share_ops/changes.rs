@@ -103,6 +103,7 @@ impl ConsumerGroups {
     ) -> Result<(), ServiceError> {
         report.share_partitions =
             self.own_partitions(report, Some(&[topic.to_owned()]), Some(&[partition]))?;
+        report.added_partitions.clear();
         self.check_not_restoring(&report.share_partitions)?;
         self.add_start_offsets(report, None).await?;
         if report.offsets.is_empty() {
@@ -152,6 +153,7 @@ impl ConsumerGroups {
     ) -> Result<OffsetsAnswer, ServiceError> {
         report.share_partitions =
             self.own_partitions(&report, request.topics.as_deref(), request.partitions.as_deref())?;
+        report.added_partitions.clear();
         self.check_not_restoring(&report.share_partitions)?;
         self.add_start_offsets(&mut report, None).await?;
         let mut changes = self.plan_reset(&report.group, &report.offsets, &request).await?;

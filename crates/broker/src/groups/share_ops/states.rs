@@ -39,11 +39,11 @@ impl ConsumerGroups {
         reports.retain(|report| report.is_share_group);
         let mut actions = Vec::new();
         for report in &mut reports {
-            report
-                .share_partitions
-                .retain(|(topic, partition)| raft_group(&image, topic, *partition).is_some());
-            for (topic, partition) in &report.share_partitions {
-                let ranges = (max_in_flight / report.share_partitions.len()).max(1);
+            for partitions in [&mut report.share_partitions, &mut report.added_partitions] {
+                partitions.retain(|(topic, partition)| raft_group(&image, topic, *partition).is_some());
+            }
+            let ranges = (max_in_flight / report.share_partitions.len().max(1)).max(1);
+            for (topic, partition) in report.share_partitions.iter().chain(&report.added_partitions) {
                 actions.push((report.group.as_str(), topic.as_str(), *partition, Action::Status(ranges)));
             }
         }
@@ -54,8 +54,9 @@ impl ConsumerGroups {
             Some(*status)
         };
         let each = reports.into_iter().map(|report| {
-            let shares =
-                GroupShares(report.share_partitions.iter().map(|at| (at.clone(), status(at))).collect());
+            let partitions = report.share_partitions.iter().chain(&report.added_partitions);
+            let mut shares = GroupShares(partitions.map(|at| (at.clone(), status(at))).collect());
+            shares.start_at_zero(&report.added_partitions);
             shares.complete(report);
             (report.group.clone(), shares)
         });
@@ -76,7 +77,9 @@ impl ConsumerGroups {
         report: &mut GroupReport,
         topics: Option<&[String]>,
     ) -> Result<(), ServiceError> {
-        report.share_partitions.retain(|(topic, _)| topics.is_none_or(|topics| topics.contains(topic)));
+        for partitions in [&mut report.share_partitions, &mut report.added_partitions] {
+            partitions.retain(|(topic, _)| topics.is_none_or(|topics| topics.contains(topic)));
+        }
         self.shares_of(report, 0).await.map_or(Ok(()), |shares| shares.require_all())
     }
 }
@@ -105,6 +108,15 @@ impl GroupShares {
         })
     }
 
+    /// An added partition gets its state at a member's next heartbeat. Its whole log is the backlog until then.
+    fn start_at_zero(&mut self, added: &[(String, i32)]) {
+        for at in added {
+            if let Some(Some(status)) = self.0.get_mut(at) {
+                status.start_offset.get_or_insert(0);
+            }
+        }
+    }
+
     /// An unknown start offset becomes -1, so that the preview of a deletion counts all records as unread.
     fn complete(&self, report: &mut GroupReport) {
         let offsets = self.0.iter().filter_map(|((topic, index), status)| {
@@ -119,7 +131,7 @@ impl GroupShares {
     /// Corrects a position that was derived from the start offset alone, at which `markers` transaction markers follow.
     pub(in crate::groups) fn refine(&self, position: GroupPartition, markers: i64) -> GroupPartition {
         let status = self.status(&position);
-        let lag = status.and_then(|status| Some((status.lag? - markers).max(0)));
+        let lag = status.and_then(|status| status.lag.map(|lag| (lag - markers).max(0)).or(position.lag));
         GroupPartition {
             lag,
             first_unread_ms: position.first_unread_ms.filter(|_| lag > Some(0)),

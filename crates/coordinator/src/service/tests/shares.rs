@@ -37,6 +37,7 @@ impl SharePartitions for Leaders {
                     return Err(ResponseError::NotLeaderOrFollower);
                 }
                 StateChange::Initialize => Some(*offsets.entry(*partition).or_insert(-1)),
+                StateChange::InitializeAtStart => Some(*offsets.entry(*partition).or_insert(0)),
                 StateChange::Reset(offset) => offsets.insert(*partition, *offset),
                 StateChange::Delete => offsets.remove(partition),
             };
@@ -83,6 +84,7 @@ async fn an_unavailable_partition_is_assigned_later_by_the_next_coordinator() {
     assert_eq!(next.delete_group_named("g".into()).await, Err(ResponseError::NonEmptyGroup));
     assert_eq!(next.set_share_offsets("g", vec![((T, 0), 1)]).await, Err(ResponseError::NonEmptyGroup));
     receive(&next, 1000).await;
+    assert_eq!(leaders.start_offsets.lock()[&(T, 5)], -1, "it is no added partition");
     assert_eq!(beat(&next, -1).await.error_code, 0);
     assert_eq!(next.delete_group_named("g".into()).await, Ok(()));
     assert!(leaders.start_offsets.lock().is_empty());
@@ -155,4 +157,17 @@ async fn restored_partitions_are_adopted_while_a_member_waits_for_them() {
     assert_eq!(beat(&c, 0).await.error_code, 0);
     assert_eq!(c.adopt_share_partitions("g", vec![(T, 3)]).await, Ok(()));
     receive(&c, 1).await;
+}
+
+#[tokio::test]
+async fn a_topic_that_replaces_a_subscribed_one_is_read_from_its_start() {
+    let leaders = Arc::<Leaders>::default();
+    let c = start(&Arc::default(), &leaders);
+    receive(&c, 1000).await;
+    c.store.topics.lock().insert("t".into(), 0);
+    assert_eq!(beat(&c, 0).await.error_code, 0);
+    c.store.topics.lock().insert("t".into(), 2);
+    receive(&c, 1000).await;
+    let offsets = leaders.start_offsets.lock();
+    assert_eq!([offsets[&(T, 0)], offsets[&(Uuid::from_u128(2), 0)]], [-1, 0]);
 }
