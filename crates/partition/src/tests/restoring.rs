@@ -61,6 +61,29 @@ async fn a_transaction_whose_end_may_be_in_a_gap_does_not_end_with_the_next_one(
 }
 
 #[tokio::test]
+async fn a_gap_with_fewer_offsets_than_open_transactions_commits_none_of_them() {
+    let commit = |id| {
+        let (producer, outcome) = (chronik_log::ProducerEpoch { id, epoch: 0 }, chronik_log::Outcome::Commit);
+        chronik_log::Marker { producer, outcome, coordinator_epoch: 0, serial: 0 }.encode(0)
+    };
+    let node = Node::start().await;
+    let open = [7, 8, 9].map(|id| transactional(id, 0, 0)).into();
+    assert_eq!(node.partition.restore(node.term(), 0, open).await, Ok(3));
+    // Offset 3 had the abort marker of producer 8.
+    assert_eq!(node.partition.skip_to(node.term(), 4).await, Ok(4));
+
+    let node = node.restart().await;
+    let later = vec![transactional(8, 0, 1), commit(8), transactional(8, 0, 2), commit(8), commit(7)];
+    assert_eq!(node.partition.restore(node.term(), 4, later).await, Ok(9));
+    node.partition.abort_undecided(node.term()).await.unwrap();
+    let read = node.partition.read_records(0, 10_000, true, crate::Isolation::ReadCommitted).await.unwrap();
+    assert_eq!(read.last_stable_offset, 10);
+    let aborted: Vec<_> =
+        node.partition.state.lock().transactions().aborted(0..10).map(|it| (it.first, it.marker)).collect();
+    assert_eq!(aborted, [(1, 5), (0, 8), (2, 9)]);
+}
+
+#[tokio::test]
 async fn a_batch_is_either_rejected_by_the_fence_or_prevents_it() {
     let (node, long) = (Node::start().await, Duration::from_hours(1));
     assert!(node.partition.fence_if_empty(long));

@@ -1,4 +1,6 @@
 //! The offsets that consumer groups had committed, from the archived log of `__consumer_offsets`.
+//!
+//! Must never: apply the offsets of a transaction whose marker may be missing from the archive.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -87,6 +89,33 @@ impl Archive {
     }
 }
 
+/// Finds the records that take effect in one partition of `__consumer_offsets`.
+#[derive(Default)]
+struct Replay {
+    /// The records of open transactions, by producer id.
+    pending: HashMap<i64, Vec<StateRecord>>,
+    /// The offset after the last batch.
+    end: i64,
+}
+
+impl Replay {
+    fn batch(&mut self, base_offset: i64, batch: &[u8], apply: &mut (impl FnMut(StateRecord) + Send)) {
+        // A gap may have held an abort marker. The producer's next commit must not take its place.
+        if base_offset > self.end {
+            self.pending.clear();
+        }
+        let offsets = visit_batch(batch, &mut |logged| match logged {
+            Logged::Record(record) => apply(record),
+            Logged::Pending(producer_id, record) => self.pending.entry(producer_id).or_default().push(record),
+            Logged::Marker(producer_id, outcome) => {
+                let committed = self.pending.remove(&producer_id).filter(|_| outcome == Outcome::Commit);
+                committed.into_iter().flatten().for_each(&mut *apply);
+            }
+        });
+        self.end = base_offset + offsets;
+    }
+}
+
 /// Reads what groups had committed for these topics, at the time of the search. Adds a warning if the archive
 /// has lost a part of the log.
 pub(in crate::archive) async fn committed(
@@ -117,24 +146,15 @@ pub(in crate::archive) async fn committed(
     };
     let mut is_incomplete = false;
     for partition in 0..offsets.partitions {
-        let mut pending: HashMap<i64, Vec<StateRecord>> = HashMap::new();
-        let mut visit = |logged| match logged {
-            Logged::Record(record) => apply(record),
-            Logged::Pending(producer_id, record) => pending.entry(producer_id).or_default().push(record),
-            Logged::Marker(producer_id, outcome) => {
-                let committed = pending.remove(&producer_id).filter(|_| outcome == Outcome::Commit);
-                committed.into_iter().flatten().for_each(&mut apply);
-            }
-        };
         let log = search.log(offsets.id, partition, Copies::Only(None)).await?;
         let Some(extent) = log.extent(&search.store).await? else { continue };
         is_incomplete |= extent.missing > 0;
-        let mut at = extent.start;
+        let (mut at, mut replay) = (extent.start, Replay::default());
         while let Some(found) = log.read(&search.store, at).await?.filter(|_| at < extent.end) {
-            for (_, batch) in
+            for (header, batch) in
                 found.batches().into_iter().filter(|(header, _)| header.base_offset < extent.end)
             {
-                visit_batch(&batch, &mut visit);
+                replay.batch(header.base_offset, &batch, &mut apply);
             }
             is_incomplete |= !found.is_intact;
             at = found.offsets.end;
@@ -143,4 +163,34 @@ pub(in crate::archive) async fn committed(
     warnings.extend(is_incomplete.then(|| INCOMPLETE.to_owned()));
     all.retain(|_, of_group| !of_group.is_empty());
     Ok(all)
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_log::{BatchBuilder, Marker, ProducerEpoch};
+
+    use super::*;
+
+    #[test]
+    fn a_commit_does_not_apply_the_offsets_from_before_a_gap() {
+        let producer = ProducerEpoch { id: 1, epoch: 0 };
+        let offsets = |key: &str| {
+            let mut batch = BatchBuilder::transactional(producer, 0);
+            batch.push(0, Some(key.as_bytes()), None);
+            batch.finish().unwrap()
+        };
+        let commit = Marker { producer, outcome: Outcome::Commit, coordinator_epoch: 0, serial: 0 }.encode(0);
+        let (mut replay, mut applied) = (Replay::default(), Vec::new());
+        let log = [
+            (5, offsets("a")),
+            (6, commit.clone()),
+            (7, offsets("aborted")),
+            (9, offsets("b")),
+            (10, commit),
+        ];
+        for (base_offset, batch) in log {
+            replay.batch(base_offset, &batch, &mut |(key, _)| applied.push(key));
+        }
+        assert_eq!(applied, ["a", "b"]);
+    }
 }

@@ -328,6 +328,8 @@ impl Archive {
             partition.seal(*term, true, is_read_only).await?;
         } else if from.topic != partition.topic() {
             partition.forget_producers(*term).await?;
+        } else {
+            partition.abort_undecided(*term).await?;
         }
         propose(Command::FinishRestore { group: partition.id() }).await
     }

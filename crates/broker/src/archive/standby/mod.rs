@@ -6,7 +6,7 @@
 //!
 //! Offsets that groups have committed there are taken over every few minutes, and when the cluster is promoted.
 //!
-//! Must never: continue following once the cluster is promoted.
+//! Must never: continue following once the cluster is promoted, or store an offset beyond the records that it will have.
 
 pub(super) mod log_start;
 pub(super) mod records;
@@ -14,8 +14,7 @@ pub(super) mod records;
 mod tests;
 pub(super) mod topics;
 
-use std::collections::HashMap;
-use std::collections::hash_map::Entry;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,7 +23,7 @@ use tokio::time::Instant;
 use tracing::info;
 
 use super::Archive;
-use super::restore::offsets::{are_copies, committed};
+use super::restore::offsets::{Committed, are_copies, committed};
 use super::restore::shares::ArchivedShares;
 use crate::errors::{ServiceError, conflict, unavailable};
 use chronik_archive::StoreError;
@@ -70,7 +69,7 @@ impl Archive {
         if !request.without_archive {
             let lost = |e: StoreError| archive_lost(&e);
             obstacles = self.follow_topics(&cluster, &mut None).await.map_err(lost)?;
-            groups = self.follow_offsets(&cluster, &mut obstacles).await.map_err(lost)?;
+            groups = self.follow_offsets(&cluster, true, &mut obstacles).await.map_err(lost)?;
             groups += self.count_share_groups(&cluster, &mut obstacles).await.map_err(lost)?;
         }
         let end = Command::Follow { cluster: None };
@@ -85,8 +84,13 @@ impl Archive {
         Ok(Promoted { cluster, groups, waiting, obstacles })
     }
 
-    /// Gives the groups here the offsets that they have committed there, as far as the records are archived. Returns how many have some.
-    async fn follow_offsets(&self, cluster: &str, obstacles: &mut Vec<String>) -> Result<u64, StoreError> {
+    /// Gives the groups here the offsets that they have committed there, as far as the records will be here. Returns how many have some.
+    async fn follow_offsets(
+        &self,
+        cluster: &str,
+        is_promotion: bool,
+        obstacles: &mut Vec<String>,
+    ) -> Result<u64, StoreError> {
         let _alone = self.following.lock().await;
         let store = self.store().await?;
         let Some(settings) = settings::read(&store, cluster, None).await? else { return Ok(0) };
@@ -94,26 +98,23 @@ impl Archive {
             return Ok(0);
         };
         let topics: Vec<_> = settings.topics.iter().filter(|topic| !topic.internal).collect();
-        let search = Search::begin(store, cluster, &[offsets.id].into(), None).await?;
-        let (mut ends, mut count) = (HashMap::new(), 0);
-        for (group, offsets) in committed(&search, offsets, &topics, obstacles).await? {
-            let (mut here, are_copies) = (Vec::new(), are_copies(&offsets));
-            for ((topic, partition), (offset, metadata, _)) in offsets {
-                let Some(from) = topics.iter().find(|from| from.name == topic) else { continue };
-                let key = (from.id, partition);
-                if let Entry::Vacant(unknown) = ends.entry(key) {
-                    unknown.insert(self.end_of(&search, from, partition).await?);
-                }
-                let end = ends.get(&key).copied().unwrap_or_default();
-                here.push((topic, partition, offset.min(end), metadata));
-            }
+        let wanted =
+            topics.iter().filter(|_| is_promotion).map(|topic| topic.id).chain([offsets.id]).collect();
+        let search = Search::begin(store, cluster, &wanted, None).await?;
+        let groups = committed(&search, offsets, &topics, obstacles).await?;
+        let (ends, mut count) = (self.ends(&search, &topics, &groups, is_promotion).await?, 0);
+        for (group, offsets) in &groups {
+            let limited = offsets.iter().filter_map(|(at, (offset, metadata, _))| {
+                Some((at.0.clone(), at.1, *offset.min(ends.get(at)?), metadata.clone()))
+            });
+            let here: Vec<_> = limited.collect();
             if !self.follows(cluster) {
                 break;
             }
-            if self.put_offsets(&group, here.clone(), are_copies, true).await {
+            if self.put_offsets(group, here.clone(), are_copies(offsets), true).await {
                 count += 1;
             } else {
-                obstacles.push(self.offsets_warning(&group, &here).await);
+                obstacles.push(self.offsets_warning(group, &here).await);
             }
         }
         Ok(count)
@@ -133,16 +134,41 @@ impl Archive {
         Ok(shares.snapshots.all_groups().len() as u64)
     }
 
-    /// Up to where the archive has the records of a partition, or this node.
-    async fn end_of(&self, search: &Search, from: &TopicSettings, partition: i32) -> Result<i64, StoreError> {
-        let image = self.context.metadata.image();
-        let own = image.topic(&from.name).and_then(|own| own.partitions.get(partition as usize));
-        let own = own.and_then(|own| self.context.partitions.get(own.group));
-        let known = own.map_or(0, |own| own.bounds().1).max(search.noted(from.id, partition));
-        if known > 0 {
-            return Ok(known);
+    /// Where each partition with offsets will end at least. Only a promotion counts the records that are not copied yet,
+    /// because the archive may be lost before they are.
+    async fn ends<'g>(
+        &self,
+        search: &Search,
+        topics: &[&TopicSettings],
+        groups: &'g Committed,
+        is_promotion: bool,
+    ) -> Result<BTreeMap<&'g (String, i32), i64>, StoreError> {
+        let mut greatest: BTreeMap<_, i64> = BTreeMap::new();
+        for (at, (offset, ..)) in groups.values().flatten() {
+            greatest.entry(at).and_modify(|known| *known = *offset.max(known)).or_insert(*offset);
         }
-        Ok(search.log(from.id, partition, Copies::Only(None)).await?.end().unwrap_or_default())
+        let image = self.context.metadata.image();
+        let own =
+            |(topic, partition): &(String, i32)| image.topic(topic)?.partitions.get(*partition as usize);
+        let raft_groups: Vec<_> = greatest.keys().filter_map(|at| Some(own(at)?.group)).collect();
+        let (logs, mut ends) = (self.consumer_groups.readable_offsets(&raft_groups).await, BTreeMap::new());
+        for (at, offset) in greatest {
+            let planned = own(at).and_then(|own| own.restoring.as_ref()).map_or(0, |from| from.end);
+            let copied = own(at).and_then(|own| logs.get(&own.group)).map(|log| log.end);
+            let mut end = planned.max(copied.unwrap_or(0));
+            if offset > end
+                && is_promotion
+                && let Some(from) = topics.iter().find(|from| from.name == at.0)
+            {
+                // The end that tails and indexes name does not count: the objects with those records may be lost.
+                end = end.max(search.log(from.id, at.1, Copies::Best).await?.end().unwrap_or(0));
+            } else if offset > end && copied.is_none() {
+                // The offsets of the last round stay until the leader responds.
+                continue;
+            }
+            ends.insert(at, end);
+        }
+        Ok(ends)
     }
 }
 

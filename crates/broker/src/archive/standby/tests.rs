@@ -119,6 +119,10 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
     })
     .await;
     assert_eq!(standby.partition(own(&standby, "orders").unwrap()).bounds().1, 2);
+    // A promotion without the archive would continue there, so no offset may be greater.
+    standby.node().archive.follow_offsets(cluster.as_deref().unwrap(), false, &mut Vec::new()).await.unwrap();
+    let billing = standby.node().consumer_groups.describe_group("billing").await.unwrap();
+    assert_eq!(billing.partitions[0].committed, 2);
     follows(&regions, &standby, &lead, "orders", orders).await;
 
     // What changes there changes here.

@@ -51,7 +51,7 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationTok
             let obstacles = archive.follow_topics(cluster, &mut seen).await?;
             if is_due {
                 // Only the promotion reports groups that have members here, and offsets that the archive has lost.
-                archive.follow_offsets(cluster, &mut Vec::new()).await?;
+                archive.follow_offsets(cluster, false, &mut Vec::new()).await?;
             }
             Ok::<_, StoreError>((known != seen || seen.is_none()).then_some(obstacles))
         };
