@@ -104,6 +104,13 @@ impl Catalog for StateTopic {
         self.metadata.image().topic_by_id(&id).map(|topic| StrBytes::from_string(topic.name.clone()))
     }
 
+    fn recovery(&self, topic: &str, partition: i32) -> Option<chronik_coordinator::LogRecovery> {
+        let image = self.metadata.image();
+        let recovery =
+            image.topic(topic)?.partitions.get(usize::try_from(partition).ok()?)?.recovery.as_ref()?;
+        Some(chronik_coordinator::LogRecovery { reused_from: recovery.reused_from?, at_ms: recovery.at_ms })
+    }
+
     fn topic_names(&self) -> Vec<StrBytes> {
         self.metadata.image().topics().map(|topic| StrBytes::from_string(topic.name.clone())).collect()
     }

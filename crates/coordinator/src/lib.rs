@@ -36,8 +36,8 @@ use std::time::Duration;
 pub use service::{Client, Coordinator, GroupReport, GroupRequest, MayDescribe, MemberReport, partition_for};
 pub use shard::{LiveOffset, SteeringError, is_copy};
 pub use store::{
-    Catalog, GroupSettings, KnownTopic, Logged, OffsetStore, SharePartitions, StateLog, StateRecord,
-    TransactionStep,
+    Catalog, GroupSettings, KnownTopic, LogRecovery, Logged, OffsetStore, SharePartitions, StateLog,
+    StateRecord, TransactionStep,
 };
 
 /// The coordinator's settings.

@@ -9,7 +9,7 @@ use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
 use crate::consumer::Partition;
-use crate::records::OffsetFormat;
+use crate::records::{CommittedOffset, OffsetFormat};
 use crate::share::StateChange;
 
 /// A record of an internal topic: its key and its value. `None` in place of the value is a tombstone.
@@ -22,6 +22,23 @@ pub struct KnownTopic {
     pub id: Uuid,
     /// The number of partitions.
     pub partitions: i32,
+}
+
+/// The recovery of a partition that may have lost the end of its log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogRecovery {
+    /// The first offset that a new record has got, or will get.
+    pub reused_from: i64,
+    /// When the partition was recovered, in ms since the epoch.
+    pub at_ms: i64,
+}
+
+impl LogRecovery {
+    /// Returns where a group continues whose offset refers to lost records. It would skip the new ones otherwise.
+    pub(crate) fn rewinds(self, committed: &CommittedOffset) -> Option<i64> {
+        (committed.commit_timestamp_ms <= self.at_ms && committed.offset > self.reused_from)
+            .then_some(self.reused_from)
+    }
 }
 
 /// The timing of one group of the consumer protocol, in milliseconds. The defaults are Kafka's. Share groups have the same
@@ -49,6 +66,11 @@ pub trait Catalog: Send + Sync + 'static {
 
     /// Returns the name of the topic with this id.
     fn topic_name(&self, id: Uuid) -> Option<StrBytes>;
+
+    /// Returns the last recovery of a partition, if it had one.
+    fn recovery(&self, _topic: &str, _partition: i32) -> Option<LogRecovery> {
+        None
+    }
 
     /// Returns the names of all topics.
     fn topic_names(&self) -> Vec<StrBytes>;

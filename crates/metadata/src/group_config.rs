@@ -9,6 +9,7 @@ use std::sync::Arc;
 use super::command::Outcome;
 use super::error::MetadataError;
 use super::image::MetadataImage;
+use super::level::DEAD_LETTER_OWNER_LEVEL;
 
 /// The most groups that can have settings.
 const MAX_GROUPS: usize = 10_000;
@@ -20,6 +21,11 @@ impl MetadataImage {
     /// The settings of all groups that have any.
     pub fn group_configs(&self) -> &GroupConfigs {
         &self.group_configs
+    }
+
+    /// Whether every node that changes the dead-letter settings of a group also updates their owner.
+    pub fn has_dead_letter_owners(&self) -> bool {
+        self.level() >= DEAD_LETTER_OWNER_LEVEL
     }
 
     pub(super) fn alter_group_config(

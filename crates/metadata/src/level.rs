@@ -57,7 +57,7 @@ pub const FIRST_LEVEL: Level = 1;
 /// 15: the controller can repair the cluster automatically.
 /// Clients can use share groups.
 /// Slow nodes are demoted, and topics can prefer racks for their leaders (`leader.preferred.racks`).
-/// 16: share groups read added partitions from their start, and dead letters are written with a principal's rights.
+/// 16: dead letters are written with a principal's rights; a recovery records the first offset that it uses again.
 /// A partition's clock no longer depends on the timestamps of its records.
 /// A broker that has lost acknowledged writes gets a new incarnation ([`Command::RenewBroker`]), and a partition can be
 /// recovered from the log of a lost replica.
@@ -65,6 +65,10 @@ pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 16 
 
 /// The level from which a partition's clock is the time that a majority of the nodes supports.
 pub const AGREED_TIME_LEVEL: Level = 16;
+/// The level from which the settings of a group name the principal that has configured its dead letters.
+pub(super) const DEAD_LETTER_OWNER_LEVEL: Level = 16;
+/// The level from which a recovery records the first offset that new records get.
+pub(super) const REUSED_OFFSETS_LEVEL: Level = 16;
 /// The level from which the controller can repair the cluster automatically.
 pub const REPAIR_LEVEL: Level = 15;
 /// The level from which the metadata records which store has the archive.

@@ -92,6 +92,10 @@ pub struct Recovery {
     pub copy: Replica,
     /// The end of that log.
     pub end_offset: i64,
+    /// The end of that log with the records from the archive. New records get the offsets from here on, which lost
+    /// records may have had. `None` below feature level 16.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reused_from: Option<i64>,
     /// When, in milliseconds since 1970.
     pub at_ms: i64,
     /// Whether the partition has all its other replicas again.

@@ -51,6 +51,8 @@ struct Log {
     topics: Mutex<Topics>,
     /// The deleted topics that can be brought back.
     kept_topics: Mutex<Vec<Uuid>>,
+    /// The recovery that every partition has had.
+    recovery: Mutex<Option<crate::LogRecovery>>,
 }
 
 /// The number of each topic that was deleted (0) or created again. All other topics exist, and are the first of their
@@ -131,6 +133,10 @@ impl Catalog for Node {
 
     fn topic_name(&self, id: Uuid) -> Option<StrBytes> {
         self.topic_names().into_iter().find(|name| self.topic(name).is_some_and(|topic| topic.id == id))
+    }
+
+    fn recovery(&self, _: &str, _: i32) -> Option<crate::LogRecovery> {
+        *self.log.recovery.lock()
     }
 
     fn topic_names(&self) -> Vec<StrBytes> {

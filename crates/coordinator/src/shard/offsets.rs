@@ -224,7 +224,13 @@ impl Shard {
         let unstable = if stable { self.unstable(group) } else { BTreeSet::new() };
         let describe = |topic: &StrBytes, p: i32, offset: Option<&CommittedOffset>| {
             let is_unstable = unstable.contains(&(topic.clone(), p));
-            (p, if is_unstable { Err(ResponseError::UnstableOffsetCommit) } else { Ok(offset.cloned()) })
+            let offset = offset.cloned().map(|committed| {
+                match self.catalog.recovery(topic, p).and_then(|recovery| recovery.rewinds(&committed)) {
+                    Some(offset) => CommittedOffset { offset, leader_epoch: -1, ..committed },
+                    None => committed,
+                }
+            });
+            (p, if is_unstable { Err(ResponseError::UnstableOffsetCommit) } else { Ok(offset) })
         };
         let offsets = self.groups.get(group).map(|entry| &entry.offsets);
         if let Some(selected) = selection {

@@ -13,7 +13,7 @@ use crate::broker::BrokerId;
 use crate::command::{MoveRequest, Outcome, RecoverRequest};
 use crate::error::MetadataError;
 use crate::image::MetadataImage;
-use crate::level::{RECOVERY_LEVEL, RENEWAL_LEVEL};
+use crate::level::{RECOVERY_LEVEL, RENEWAL_LEVEL, REUSED_OFFSETS_LEVEL};
 use crate::partition::{Partition, Recovery, Replica};
 
 /// How far the counters are advanced if the metadata has lost the end of its log: numbers from there may be in use.
@@ -99,7 +99,10 @@ impl MetadataImage {
             target.push(replica);
         }
         let founders: Vec<Replica> = target.iter().copied().filter(|r| r.broker == copy.broker).collect();
-        let recovery = Some(Recovery { copy, end_offset, at_ms: now_ms, is_over: founders == target });
+        let archived_end = restoring.as_ref().or(partition.restoring.as_ref()).map_or(0, |from| from.end);
+        let reused_from = (self.level >= REUSED_OFFSETS_LEVEL).then_some(end_offset.max(archived_end));
+        let recovery =
+            Some(Recovery { copy, end_offset, reused_from, at_ms: now_ms, is_over: founders == target });
         let mut updated =
             Partition { replicas: founders.clone(), founders, moving: None, recovery, ..partition };
         // The new group does not know them. The controller adds new ones.

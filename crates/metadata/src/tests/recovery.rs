@@ -153,3 +153,28 @@ fn metadata_that_has_lost_its_end_gives_out_no_number_from_there() {
     };
     assert!(first > 1 << 39);
 }
+
+#[test]
+fn the_first_reused_offset_is_recorded_once_all_nodes_can_store_it() {
+    let reused_from = |level, archived_end: Option<i64>| {
+        let (mut image, mut request) = (before(), from((3, 1), &[4, 3]));
+        image.level = level;
+        request.restoring = archived_end.map(|end| crate::Restoring {
+            cluster: "own".to_owned(),
+            topic: uuid::Uuid::nil(),
+            partition: 0,
+            start: 0,
+            end,
+            missing: 0,
+            follows: false,
+            copy_ms: None,
+            at_ms: None,
+        });
+        image.apply(recover(&[1, 2], vec![request])).unwrap();
+        partition(&image, 1).recovery.as_ref().unwrap().reused_from
+    };
+    assert_eq!(
+        [reused_from(15, None), reused_from(16, None), reused_from(16, Some(9))],
+        [None, Some(7), Some(9)]
+    );
+}
