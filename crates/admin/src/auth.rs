@@ -12,7 +12,7 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, HeaderValue, Method};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use chronik_admin_types::v1::{Right, Role};
+use chronik_admin_types::v1::{AclFilter, Right, Role};
 use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_history::Recorder;
 use chronik_history::entry::{READ_RECORDS, WRITE_RECORDS};
@@ -165,9 +165,24 @@ fn allow_right(principal: &Principal, needed: Right) -> Result<(), ApiError> {
     }
     let detail =
         format!("this request requires the right {needed}, which the key {} lacks", principal.key_id);
-    let hint =
-        format!("an admin can create a key with it: chronikctl key create NAME --role read --allow {needed}");
+    let role = name(principal.role);
+    let hint = format!(
+        "an admin can create a key with it: chronikctl key create NAME --role {role} --allow {needed}"
+    );
     Err(Problem::new(403, "forbidden", "Forbidden", detail, hint).into())
+}
+
+/// Rejects a key that may not read a topic's records but gives them another name, to which other ACLs apply.
+pub(super) fn allow_new_name(
+    backend: &dyn AdminBackend,
+    principal: &Principal,
+    name: Option<&String>,
+    new_name: Option<&String>,
+) -> Result<(), ApiError> {
+    if new_name.is_none() || new_name == name || !backend.known_acls(AclFilter::default()).applied {
+        return Ok(());
+    }
+    allow_right(principal, Right::ReadRecords)
 }
 
 /// The name of a role in requests and answers.

@@ -47,11 +47,13 @@ pub struct Requester {
     pub key_name: String,
     /// Whether it has the role `admin`.
     pub is_admin: bool,
+    /// Its rights to records, including those of its role.
+    pub rights: BTreeSet<Right>,
 }
 
 impl From<Principal> for Requester {
-    fn from(Principal { key_id, key_name, role, .. }: Principal) -> Self {
-        Self { key_id, key_name, is_admin: role == Role::Admin }
+    fn from(Principal { key_id, key_name, role, allow }: Principal) -> Self {
+        Self { key_id, key_name, is_admin: role == Role::Admin, rights: Right::in_effect(role, &allow) }
     }
 }
 

@@ -78,7 +78,8 @@ impl Node {
         let registrar = Arc::new(Registrar::new(context.clone()));
         let records = Arc::new(Records::new(context.clone(), registrar.clone()));
         let history = Arc::new(History::new(context.clone(), records.clone(), recorder));
-        let topics = Arc::new(Topics::new(context.clone(), audit.clone()));
+        let access = Arc::new(Access::new(context.clone(), audit.clone()));
+        let topics = Arc::new(Topics::new(context.clone(), audit.clone(), access.clone()));
         let consumer_groups =
             Arc::new(ConsumerGroups::new(context.clone(), audit.clone(), topics.clone(), records.clone()));
         let transactions =
@@ -100,7 +101,6 @@ impl Node {
         ));
         let placement =
             Arc::new(Placement::new(context.clone(), audit.clone(), loads.clone(), archive.clone()));
-        let access = Arc::new(Access::new(context.clone(), audit.clone()));
         let (groups, moves) = (consumer_groups.clone(), placement.clone());
         let topic_changes = Arc::new(TopicChanges::new(
             context.clone(),

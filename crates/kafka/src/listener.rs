@@ -133,6 +133,7 @@ impl<B: Backend> Server<B> {
     /// Creates a server in front of `node` that counts its requests in `traffic`.
     pub fn new(node: Arc<B>, limits: Limits, traffic: Arc<Traffic>) -> Arc<Self> {
         Arc::new(Self {
+            meters: node.quota_meters(),
             node,
             budget: Arc::new(Budget::new(
                 limits.request_budget,
@@ -143,7 +144,6 @@ impl<B: Backend> Server<B> {
             hashing: Arc::new(Semaphore::new(HASHING)),
             limits,
             traffic,
-            meters: Arc::default(),
             log: LogRateLimiter::default(),
         })
     }

@@ -174,6 +174,9 @@ pub struct ShareGroupReport {
     /// How many discarded records it lists, if it has discarded one within the last day.
     #[prost(string, optional, tag = "4")]
     pub discarded: Option<String>,
+    /// Why no principal's rights cover its dead letters.
+    #[prost(string, optional, tag = "5")]
+    pub uncovered_dead_letters: Option<String>,
 }
 
 /// An automatic action. It is running if it has neither a start time nor a reason to wait.

@@ -61,7 +61,7 @@ pub struct Finding {
     /// `repair_scheduled`, `repair_running`, `repair_waiting`,
     /// `disk_stalled`, `disk_slow`, `thread_blocked`, `wal_port_unreachable`, `raft_port_unreachable`,
     /// `commits_stuck`, `blocked_partitions`, `listener_missing`, `token_keys_missing`, `token_keys_stale`,
-    /// `share_window_blocked`, `dead_letters_failing`, `share_records_discarded`,
+    /// `share_window_blocked`, `dead_letters_failing`, `dead_letters_uncovered`, `share_records_discarded`,
     /// `certificate_unusable`, `stuck_groups`, `inactive_groups`, `node_starting`, `node_not_reporting`.
     pub code: String,
     /// The severity.

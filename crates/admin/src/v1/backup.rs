@@ -13,7 +13,7 @@ use chronik_admin_types::v1::{
 use super::number;
 use crate::api_error::ApiError;
 use crate::audit::Audit;
-use crate::auth::allow;
+use crate::auth::{allow, allow_new_name};
 use crate::body::{RequestBody, read};
 use crate::caller::Principal;
 use crate::dry_run::{self, Proposal};
@@ -67,9 +67,9 @@ async fn restore(
     let object = named.map_or_else(|| "all topics".to_owned(), |topic| format!("topic {topic}"));
     let audit = Audit::new("topic.restore", object, request.dry_run, request.reason.as_ref());
     // A standby takes over the users and ACLs of the cluster that it follows.
-    if request.follow
-        && let Err(refusal) = allow(&key, Role::Admin)
-    {
+    let role = if request.follow { Role::Admin } else { Role::Operator };
+    let (name, new_name) = (request.topic.as_ref(), request.new_name.as_ref());
+    if let Err(refusal) = allow(&key, role).and_then(|()| allow_new_name(&*backend, &key, name, new_name)) {
         audit.end(refusal.code());
         return Err(refusal);
     }

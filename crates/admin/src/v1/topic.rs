@@ -1,9 +1,9 @@
 //! Creating, altering, trimming, deleting and erasing topics.
 
-use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use axum::{Extension, Json};
 use chronik_admin_types::v1::{
     ALTER_TOPIC, AlterTopicRequest, CREATE_TOPIC, ChangedValue, CreateTopicRequest, DELETE_TOPIC,
     DELETED_TOPICS, DeleteTopicRequest, DeletedTopics, ERASE_TOPIC, EraseTopicRequest, TOPIC_CLIENTS,
@@ -14,7 +14,9 @@ use chronik_admin_types::v1::{
 use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};
+use crate::auth::allow_new_name;
 use crate::body::{RequestBody, read};
+use crate::caller::Principal;
 use crate::route::{Backend, Route};
 
 /// The operations on topics.
@@ -140,12 +142,17 @@ async fn deleted(State(backend): Backend) -> Result<Json<DeletedTopics>, ApiErro
 
 async fn undelete(
     State(backend): Backend,
+    Extension(key): Extension<Principal>,
     Path(topic): Path<String>,
     body: Body,
 ) -> Result<Json<TopicAnswer>, ApiError> {
     let request: UndeleteTopicRequest = read(body).await?;
     let object = format!("topic {topic}");
     let audit = Audit::new("topic.undelete", object, request.dry_run, request.reason.as_ref());
+    if let Err(refusal) = allow_new_name(&*backend, &key, Some(&topic), request.new_name.as_ref()) {
+        audit.end(refusal.code());
+        return Err(refusal);
+    }
     audit.record(backend.undelete_topic(topic, request)).await.map(Json)
 }
 

@@ -12,6 +12,8 @@ pub(crate) mod users;
 
 use std::sync::Arc;
 
+use chronik_quota::Meters;
+
 use crate::audit::Audit;
 use crate::context::Context;
 use acls::Acls;
@@ -23,6 +25,8 @@ pub(crate) struct Access {
     pub(crate) audit: Audit,
     /// Decides what Kafka clients may do.
     acls: Acls,
+    /// What clients and their dead letters have used of their quotas.
+    pub(crate) meters: Arc<Meters>,
     /// Checks tokens; `None` if no tokens are accepted.
     pub(crate) tokens: Option<Arc<Tokens>>,
 }
@@ -31,6 +35,6 @@ impl Access {
     pub(crate) fn new(context: Arc<Context>, audit: Audit) -> Self {
         let acls = Acls::new(&context.config.acl, &context.metadata.image());
         let tokens = context.config.oauthbearer.clone().map(|config| Arc::new(Tokens::new(config)));
-        Self { context, audit, acls, tokens }
+        Self { context, audit, acls, meters: Arc::default(), tokens }
     }
 }

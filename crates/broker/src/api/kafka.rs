@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_acl::{Authorizer, Binding, Filter, Operation, ResourceType, Who};
-use chronik_quota::{QuotaChange, Quotas};
+use chronik_quota::{Meters, QuotaChange, Quotas};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, DeleteGroupsRequest, DeleteGroupsResponse,
@@ -119,6 +119,10 @@ impl Backend for Node {
 
     fn quotas(&self) -> Arc<Quotas> {
         self.context.metadata.image().quotas().clone()
+    }
+
+    fn quota_meters(&self) -> Arc<Meters> {
+        self.access.meters.clone()
     }
 
     fn alter_quotas(
@@ -358,7 +362,13 @@ impl Backend for Node {
                     ConfigResource::Group(_) => ("group.alter", object),
                     ConfigResource::ClientMetrics(_) => ("subscription.alter", object),
                 };
-                let altered = node.topics.alter_config(change, validate_only);
+                let sources = match &change.resource {
+                    ConfigResource::Group(id) if node.authorizer().is_some() => {
+                        node.consumer_groups.share_topics(id).await
+                    }
+                    _ => BTreeSet::new(),
+                };
+                let altered = node.topics.alter_config(&by, change, &sources, validate_only);
                 results.push(node.audit.audited_values(&by, what, sets, validate_only, altered).await);
             }
             results

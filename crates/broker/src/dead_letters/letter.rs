@@ -39,14 +39,18 @@ impl Origin<'_> {
     }
 }
 
+/// An upper bound of the bytes of a letter in its batch.
+pub(super) fn letter_bytes(letter: &NewRecord) -> usize {
+    let len = |bytes: &Option<RecordBytes>| bytes.as_ref().map_or(0, |bytes| bytes.len());
+    let headers = letter.headers.iter().map(|it| HEADER_OVERHEAD + it.key.len() + len(&it.value));
+    RECORD_OVERHEAD + len(&letter.key) + len(&letter.value) + headers.sum::<usize>()
+}
+
 /// Returns how many of the first letters fit into a batch of `max_bytes`; at least one.
 pub(super) fn batch_len(letters: &[NewRecord], max_bytes: usize) -> usize {
-    let len = |bytes: &Option<RecordBytes>| bytes.as_ref().map_or(0, |bytes| bytes.len());
     let mut size = BATCH_OVERHEAD;
     let fitting = letters.iter().take_while(|letter| {
-        size += RECORD_OVERHEAD + len(&letter.key) + len(&letter.value);
-        size +=
-            letter.headers.iter().map(|it| HEADER_OVERHEAD + it.key.len() + len(&it.value)).sum::<usize>();
+        size += letter_bytes(letter);
         size <= max_bytes
     });
     fitting.count().max(1)

@@ -2,7 +2,8 @@
 //! [`letter`] is committed in the dead-letter topic, and only then does the [`writer`] finish the record. A new leader
 //! repeats the last two steps, so a letter may be written twice.
 //!
-//! Must never: give up on a dead letter, write to a topic that has not opted in, or poll idle partitions.
+//! Must never: give up on a dead letter, write to a topic that has not opted in, exceed the rights of the principal that has
+//! configured the letters, or poll idle partitions.
 
 mod letter;
 mod writer;
@@ -101,7 +102,7 @@ async fn round(writer: &Writer, errors: &DeadLetterErrors, id: GroupId) -> Optio
         };
         let partition = topic.partitions.iter().position(|partition| partition.group == id)? as i32;
         match writer.write(&source, &Origin { group: &group, topic: &topic.name, partition }, &ranges).await {
-            Ok(()) => round.has_progress = true,
+            Ok(has_progress) => round.has_progress |= has_progress,
             Err(error) => {
                 let text = format!("{}; {}", error.message, error.remedy);
                 if errors.get(id, &group).is_none() {

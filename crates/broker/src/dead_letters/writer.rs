@@ -7,19 +7,25 @@ use chronik_common::CommandLine;
 use chronik_common::admin::v1::{IsolationLevel, ReadRecordsRequest, RecordView, WriteRecordsRequest};
 use chronik_common::config::settings;
 use chronik_log::share::Archiving;
-use chronik_metadata::{DEAD_LETTERS_ENABLE, Topic, max_message_bytes};
+use chronik_metadata::{DEAD_LETTERS_ENABLE, MetadataImage, Topic, max_message_bytes};
 use chronik_partition::LivePartition;
+use chronik_quota::{Allowance, Client, Key};
+use tokio::time::Instant;
 use tracing::{info, warn};
 
-use super::letter::{Origin, batch_len};
+use super::letter::{Origin, batch_len, letter_bytes};
 use crate::context::Context;
 use crate::errors::{ServiceError, conflict, shortened, topic_named, unavailable};
+use crate::group_config::dead_letter_rights::{Rules, owner};
 use crate::group_config::{dead_letter_prefix, share_settings};
 use crate::record_access::RecordAccess;
 use crate::topics::{METADATA_TIMEOUT, NewTopic, Topics};
 
 /// The most dead letters of a group that one round writes.
 const MAX_LETTERS: usize = 1_000;
+/// The client id under which dead letters count against quotas, and the user for those without an owner.
+const CLIENT_ID: &str = "dead-letters";
+const UNKNOWN_USER: &str = "ANONYMOUS";
 
 /// The services that dead letters need.
 pub(crate) struct Writer {
@@ -29,19 +35,27 @@ pub(crate) struct Writer {
 }
 
 impl Writer {
-    /// Writes the first dead letters of `ranges`, which are in order.
+    /// Writes the first dead letters of `ranges`, which are in order. Returns false if the quota allows none now.
     pub(super) async fn write(
         &self,
         source: &Arc<LivePartition>,
         origin: &Origin<'_>,
         ranges: &[Archiving],
-    ) -> Result<(), ServiceError> {
+    ) -> Result<bool, ServiceError> {
         let each = ranges.iter().flat_map(|range| range.offsets.clone().map(move |offset| (offset, range)));
         let mut pending: Vec<_> = each.take(MAX_LETTERS).collect();
-        let settings = share_settings(&self.context.config, &self.context.metadata.image(), origin.group);
+        let image = self.context.metadata.image();
+        let settings = share_settings(&self.context.config, &image, origin.group);
         let Some(name) = &settings.dead_letter_topic else {
-            return finish(source, origin.group, &pending).await;
+            return finish(source, origin.group, &pending).await.map(|()| true);
         };
+        self.check_rights(&image, origin)?;
+        let quota = self.quota(&image, origin.group);
+        let is_throttled =
+            || quota.as_ref().is_some_and(|quota| !quota.wait(Instant::now().into_std()).is_zero());
+        if is_throttled() {
+            return Ok(false);
+        }
         let target = self.target(name).await?;
         let mut originals = if settings.copies_dead_letters {
             self.read(source, origin, &mut pending).await?
@@ -53,6 +67,7 @@ impl Writer {
             .map(|(offset, range)| origin.letter(*offset, range, originals.remove(offset)))
             .collect();
         let max_bytes = max_message_bytes(&target, &self.context.topic_defaults()) as usize;
+        let max_bytes = max_bytes.min(quota.as_ref().map_or(usize::MAX, |quota| quota.most() as usize));
         let append = |records| {
             let (partition, topic_id) =
                 (origin.partition % target.partitions.len() as i32, Some(target.id.to_string()));
@@ -61,8 +76,9 @@ impl Writer {
                 WriteRecordsRequest { partition, records, topic_id, producer: None, reason: None },
             )
         };
-        while !letters.is_empty() {
+        while !letters.is_empty() && !is_throttled() {
             let len = batch_len(&letters, max_bytes);
+            let bytes: usize = letters[..len].iter().map(letter_bytes).sum();
             let batch: Vec<_> = pending.drain(..len).collect();
             match (append(letters.drain(..len).collect()).await, &*batch) {
                 // A copy that the topic can never take must not stop the group. The headers lead to the original.
@@ -80,9 +96,35 @@ impl Writer {
                 }
                 (result, _) => drop(result?),
             }
+            if let Some(quota) = &quota {
+                quota.charge(u32::try_from(bytes).unwrap_or(u32::MAX).into(), Instant::now().into_std());
+            }
             finish(source, origin.group, &batch).await?;
         }
-        Ok(())
+        Ok(true)
+    }
+
+    fn check_rights(&self, image: &MetadataImage, origin: &Origin<'_>) -> Result<(), ServiceError> {
+        let authorizer = self.topics.access.acl_authorizer();
+        let rules = Rules::new(&self.context.config, image, authorizer.as_deref());
+        rules.denial(origin.group, [origin.topic]).map_or(Ok(()), |denial| {
+            let remedy = "grant that right, or set the group's errors.deadletterqueue.topic.name again as a principal that has it";
+            Err(conflict("dead_letter_topic", denial, remedy))
+        })
+    }
+
+    /// The owner's `producer_byte_rate`, which its producers on this node share.
+    fn quota(&self, image: &MetadataImage, group: &str) -> Option<Allowance> {
+        let user = owner(image, group)
+            .and_then(|who| who.principal.split_once(':'))
+            .map_or(UNKNOWN_USER, |(_, name)| name);
+        let client = Client::Named { user, id: CLIENT_ID };
+        self.topics.access.meters.allowance(
+            image.quotas(),
+            Key::ProducerByteRate,
+            client,
+            Instant::now().into_std(),
+        )
     }
 
     /// Reads one page of the pending records, and removes those beyond it from `pending`.

@@ -1,5 +1,6 @@
 //! The settings of share groups and of groups that use the consumer protocol: reading, describing and validating them.
 
+pub(crate) mod dead_letter_rights;
 mod definitions;
 mod duration;
 

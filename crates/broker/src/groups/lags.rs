@@ -20,6 +20,7 @@ use super::ConsumerGroups;
 use super::offsets::stuck_on;
 use super::share_ops::GroupShares;
 use super::steering::is_paused;
+use crate::group_config::dead_letter_rights::Rules;
 use chronik_admin::{GroupLag, ShareMetrics};
 use chronik_cluster::now_ms;
 use chronik_coordinator::GroupReport;
@@ -77,7 +78,22 @@ pub(crate) struct Lags {
 }
 
 /// The lags of the groups that this node coordinates, by group and topic.
-pub(crate) type TopicLags = Arc<Vec<TopicLag>>;
+pub(crate) type TopicLags = Arc<LagReport>;
+
+/// The result of one examination of these groups.
+pub(crate) struct LagReport {
+    topics: Vec<TopicLag>,
+    /// The groups whose dead letters no principal's rights cover, with the reasons.
+    uncovered: Vec<(String, String)>,
+}
+
+impl std::ops::Deref for LagReport {
+    type Target = [TopicLag];
+
+    fn deref(&self) -> &[TopicLag] {
+        &self.topics
+    }
+}
 
 /// How far a group is behind in a topic.
 #[derive(Debug, Default, PartialEq)]
@@ -201,14 +217,32 @@ impl ConsumerGroups {
             return Some(known);
         }
         let (groups, shares) = self.coordinated_partitions().await?;
-        let known = Arc::new(
-            groups
-                .iter()
-                .flat_map(|(group, partitions)| lags_of(group, partitions, shares.get(&group.group)))
-                .collect(),
-        );
+        let topics = groups
+            .iter()
+            .flat_map(|(group, partitions)| lags_of(group, partitions, shares.get(&group.group)));
+        let uncovered = self.uncovered_dead_letters(groups.iter().map(|(report, _)| report));
+        let known = Arc::new(LagReport { topics: topics.collect(), uncovered });
         *self.lags.last.lock() = Some((Instant::now(), Arc::clone(&known)));
         Some(known)
+    }
+
+    /// A group can have settings before it exists, so this checks all that no other node coordinates.
+    fn uncovered_dead_letters<'r>(
+        &self,
+        reports: impl Iterator<Item = &'r GroupReport>,
+    ) -> Vec<(String, String)> {
+        let (image, authorizer) = (self.context.metadata.image(), self.topics.access.acl_authorizer());
+        let partitions: HashMap<_, _> =
+            reports.map(|report| (&*report.group, &report.share_partitions)).collect();
+        let sources = |group: &str| {
+            let topics =
+                partitions.get(group).copied().into_iter().flatten().map(|(topic, _)| topic.as_str());
+            self.coordinator_of(&image, group)
+                .is_none_or(|node| node == self.context.id())
+                .then(|| topics.collect())
+        };
+        let uncovered = Rules::new(&self.context.config, &image, authorizer.as_deref()).uncovered(sources);
+        uncovered.into_iter().take(MAX_REPORTED).map(|(group, reason)| (group.to_owned(), reason)).collect()
     }
 }
 
@@ -256,10 +290,19 @@ pub(crate) fn stuck_groups(topics: &[TopicLag]) -> Vec<StuckGroupReport> {
 }
 
 /// The share groups that need attention. Those that have only discarded records come last.
-pub(crate) fn share_findings(topics: &[TopicLag]) -> Vec<ShareGroupReport> {
-    let mut reports: Vec<_> = topics.iter().filter_map(|topic| topic.share_findings.as_ref()).collect();
-    reports.sort_by_key(|it| (it.blocking_record.is_none() && it.dead_letter_error.is_none(), &it.group));
-    reports.into_iter().take(MAX_REPORTED).cloned().collect()
+pub(crate) fn share_findings(lags: &LagReport) -> Vec<ShareGroupReport> {
+    let reports = lags.iter().filter_map(|topic| topic.share_findings.clone());
+    let mut reports: BTreeMap<_, _> = reports.map(|report| (report.group.clone(), report)).collect();
+    for (group, reason) in &lags.uncovered {
+        let new = || ShareGroupReport { group: group.clone(), ..ShareGroupReport::default() };
+        reports.entry(group.clone()).or_insert_with(new).uncovered_dead_letters = Some(reason.clone());
+    }
+    let mut reports: Vec<_> = reports.into_values().collect();
+    reports.sort_by_key(|it| {
+        (it.blocking_record.is_none() && it.dead_letter_error.is_none(), it.uncovered_dead_letters.is_none())
+    });
+    reports.truncate(MAX_REPORTED);
+    reports
 }
 
 /// Sums up the partitions of a group by topic.

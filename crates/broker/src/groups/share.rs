@@ -8,6 +8,7 @@ use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
 use super::ConsumerGroups;
+use super::queries::{GroupQuery, GroupReply};
 use crate::context::Context;
 use crate::share_partitions::SharePartitions;
 use chronik_coordinator::consumer::Partition;
@@ -56,6 +57,21 @@ impl chronik_coordinator::SharePartitions for PartitionLeaders {
 }
 
 impl ConsumerGroups {
+    /// The topics in which a share group has state; none if its coordinator does not respond.
+    pub(crate) async fn share_topics(&self, group: &str) -> BTreeSet<String> {
+        let Some(coordinator) = self.coordinator_of(&self.context.metadata.image(), group) else {
+            return BTreeSet::new();
+        };
+        match self.query_groups(coordinator, GroupQuery::Describe(group.to_owned())).await {
+            Some(GroupReply::Groups(reports)) => reports
+                .into_iter()
+                .flat_map(|report| report.share_partitions)
+                .map(|(topic, _)| topic)
+                .collect(),
+            _ => BTreeSet::new(),
+        }
+    }
+
     /// `AlterShareGroupOffsets`, for a Kafka client.
     pub(crate) async fn alter_share_offsets(
         &self,

@@ -2,15 +2,17 @@
 //!
 //! Must never: show a value that is not in force.
 
+use std::collections::BTreeSet;
+
 use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 
 use super::static_configs::static_configs;
 use super::{METADATA_TIMEOUT, Topics, another_outcome};
 use crate::errors::failure;
-use crate::group_config;
+use crate::group_config::{self, dead_letter_rights};
 use chronik_kafka::backend::{
-    AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigResource, ConfigSource, Failure,
+    AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigResource, ConfigSource, Failure, Identity,
 };
 use chronik_kafka::telemetry::{changed_subscription, describe_subscription};
 use chronik_metadata::{BrokerId, Command, Outcome, THROTTLES, Topic, describe_defaults};
@@ -37,14 +39,22 @@ impl Topics {
         }
     }
 
-    /// Sets and resets settings of a topic, a group or brokers.
-    pub(crate) async fn alter_config(&self, change: AlterConfig, validate_only: bool) -> Result<(), Failure> {
+    /// Sets and resets settings of a topic, a group or brokers. `sources` are the topics that a share group reads.
+    pub(crate) async fn alter_config(
+        &self,
+        by: &Identity,
+        change: AlterConfig,
+        sources: &BTreeSet<String>,
+        validate_only: bool,
+    ) -> Result<(), Failure> {
         let name = match change.resource {
             ConfigResource::Topic(name) => name,
             ConfigResource::ClientMetrics(name) => {
                 return self.alter_subscription(name, change.change, validate_only).await;
             }
-            ConfigResource::Group(id) => return self.alter_group(id, change.change, validate_only).await,
+            ConfigResource::Group(id) => {
+                return self.alter_group(by, id, change.change, sources, validate_only).await;
+            }
             ConfigResource::Broker(id) => return self.alter_brokers(id, change.change, validate_only).await,
         };
         let topic = self.known(&name)?;
@@ -60,14 +70,23 @@ impl Topics {
     /// Changes the settings of a group, and waits until this node knows of it.
     async fn alter_group(
         &self,
+        by: &Identity,
         group: String,
         change: ConfigChange,
+        sources: &BTreeSet<String>,
         validate_only: bool,
     ) -> Result<(), Failure> {
         let (config, image) = (&self.context.config, self.context.metadata.image());
         let changes =
             change.settings(&group_config::describe(config, &image, &group)?, ConfigSource::DynamicGroup)?;
-        let changes = group_config::validated(config, &image, &group, changes)?;
+        let mut changes = group_config::validated(config, &image, &group, changes)?;
+        let authorizer = self.access.acl_authorizer();
+        dead_letter_rights::Rules::new(config, &image, authorizer.as_deref()).authorize(
+            by,
+            &group,
+            sources,
+            &mut changes,
+        )?;
         let command = Command::AlterGroupConfig { group: group.clone(), changes };
         let outcome = self.carry_out(command, validate_only, METADATA_TIMEOUT).await.map_err(failure)?;
         let Outcome::GroupConfigAltered { values } = outcome else { return Err(failure(another_outcome())) };

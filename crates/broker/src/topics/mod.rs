@@ -27,6 +27,7 @@ use parking_lot::RwLock;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use crate::access::Access;
 use crate::audit::Audit;
 use crate::context::Context;
 use crate::errors::shortened;
@@ -86,6 +87,8 @@ fn another_outcome() -> ProposalError {
 pub(crate) struct Topics {
     context: Arc<Context>,
     audit: Audit,
+    /// Decides which topics a principal may use for dead letters.
+    pub(crate) access: Arc<Access>,
     /// Topics as clients see them.
     infos: RwLock<HashMap<Uuid, view::Cached>>,
     /// Limits how often the log says that a client has asked for a topic that was deleted a short while ago.
@@ -96,10 +99,11 @@ pub(crate) struct Topics {
 }
 
 impl Topics {
-    pub(crate) fn new(context: Arc<Context>, audit: Audit) -> Self {
+    pub(crate) fn new(context: Arc<Context>, audit: Audit, access: Arc<Access>) -> Self {
         Self {
             context,
             audit,
+            access,
             infos: RwLock::default(),
             rejected_creations: LogRateLimiter::one_in(Duration::from_mins(1)),
             producer_ids: tokio::sync::Mutex::new(0..0),

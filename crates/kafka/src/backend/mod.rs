@@ -29,7 +29,7 @@ use std::{fmt::Debug, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use chronik_acl::{Authorizer, Binding, Filter};
-use chronik_quota::{QuotaChange, Quotas};
+use chronik_quota::{Meters, QuotaChange, Quotas};
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -146,6 +146,10 @@ pub trait Backend:
     /// Returns the client quotas, in another `Arc` after every change. Called for every request, so it must
     /// be cheap.
     fn quotas(&self) -> Arc<Quotas>;
+    /// Returns the use of the quotas on this node, to which the node may add. A server calls this once.
+    fn quota_meters(&self) -> Arc<Meters> {
+        Arc::default()
+    }
     /// The broker settings that this crate acts on.
     fn settings(&self) -> Settings;
     /// All topics, ordered by name.

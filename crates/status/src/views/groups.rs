@@ -39,6 +39,10 @@ fn about_share_groups(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     add("dead_letters_failing", Severity::Warning, failing, "group describe", |it| {
         it.dead_letter_error.as_ref()
     });
+    let uncovered = "would write dead letters that no principal's rights cover";
+    add("dead_letters_uncovered", Severity::Info, uncovered, "group describe", |it| {
+        it.uncovered_dead_letters.as_ref()
+    });
     let discarded = "discarded records within the last day";
     add("share_records_discarded", Severity::Info, discarded, "group discarded", |it| it.discarded.as_ref());
 }

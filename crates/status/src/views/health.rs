@@ -119,6 +119,7 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "inactive_groups",
         "share_window_blocked",
         "dead_letters_failing",
+        "dead_letters_uncovered",
         "share_records_discarded",
         "token_keys_missing",
         "token_keys_stale",

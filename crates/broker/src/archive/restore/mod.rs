@@ -16,7 +16,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{AuditEntry, RestoreAnswer, RestoreReport, RestoreRequest, RestoredTopic};
+use chronik_common::admin::v1::{
+    AuditEntry, RestoreAnswer, RestoreReport, RestoreRequest, RestoredTopic, Right,
+};
 use chronik_common::{CommandLine, nearest};
 use futures::{StreamExt, TryStreamExt};
 use tracing::warn;
@@ -25,6 +27,7 @@ use uuid::{Builder, Uuid};
 
 use super::Archive;
 use crate::errors::{ServiceError, conflict, failure, shortened, unavailable, unknown};
+use crate::group_config::dead_letter_rights;
 use chronik_admin::Requester;
 use chronik_archive::access::{self, Way};
 use chronik_archive::search::{Copies, Extent, Search};
@@ -114,9 +117,15 @@ impl Archive {
         let shares = self.check_shares(&search, &chosen).await?;
         report.warnings.extend(self.share_warning(&shares));
         // A running group keeps its settings. Others need theirs before the first consumer fetches.
-        if !dry_run && self.context.metadata.image().cluster_id() != Some(&cluster) {
+        if self.context.metadata.image().cluster_id() != Some(&cluster) {
             let only = topic.as_ref().map(|_| shares.snapshots.all_groups());
-            self.restore_group_settings(&settings, only, &audit_entry(&cluster, &by)).await?;
+            let mut commands = self.missing_group_settings(&settings, only);
+            let names: Vec<_> =
+                chosen.iter().map(|from| new_name.as_ref().unwrap_or(&from.name).as_str()).collect();
+            report.warnings.extend(self.withhold_dead_letters(&mut commands, &names, &by));
+            for command in commands.into_iter().filter(|_| !dry_run) {
+                self.propose_audited(command, &audit_entry(&cluster, &by)).await?;
+            }
         }
         for from in &chosen {
             let name = new_name.as_ref().unwrap_or(&from.name);
@@ -332,13 +341,8 @@ impl Archive {
         (set, warnings)
     }
 
-    /// Adds the settings that groups lack here. With `only`, it does so for those of these groups that have none.
-    async fn restore_group_settings(
-        &self,
-        settings: &Settings,
-        only: Option<BTreeSet<&str>>,
-        entry: &AuditEntry,
-    ) -> Result<(), ServiceError> {
+    /// The commands that add the settings that groups lack here; with `only`, for those of these groups that have none.
+    fn missing_group_settings(&self, settings: &Settings, only: Option<BTreeSet<&str>>) -> Vec<Command> {
         let image = self.context.metadata.image();
         let mut theirs =
             settings.groups.clone().filter(|_| image.level() >= CONSUMER_PROTOCOL_LEVEL).unwrap_or_default();
@@ -347,10 +351,39 @@ impl Archive {
                 only.contains(group.as_str()) && !image.group_configs().contains_key(group)
             });
         }
-        for command in group_settings::changes(image.group_configs(), &theirs, Way::Add) {
-            self.propose_audited(command, entry).await?;
+        group_settings::changes(image.group_configs(), &theirs, Way::Add)
+    }
+
+    /// A key without both rights to records may direct dead letters only to a topic that it is `restoring`. Takes the other
+    /// dead-letter settings out of the commands, and returns warnings.
+    fn withhold_dead_letters(
+        &self,
+        commands: &mut [Command],
+        restoring: &[&str],
+        by: &Requester,
+    ) -> Vec<String> {
+        let (image, mut warnings) = (self.context.metadata.image(), Vec::new());
+        let has_rights =
+            [Right::ReadRecords, Right::WriteRecords].iter().all(|right| by.rights.contains(right));
+        if has_rights || !self.context.config.acl.enabled {
+            return warnings;
         }
-        Ok(())
+        for command in commands {
+            let Command::AlterGroupConfig { group, changes } = command else { continue };
+            let mut values = image.group_configs().get(group).cloned().unwrap_or_default();
+            values.extend(changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?))));
+            let Some(target) = dead_letter_rights::target(&values) else { continue };
+            let is_new = restoring.contains(&target) && image.topic(target).is_none();
+            if !is_new && changes.keys().any(|name| dead_letter_rights::is_setting(name)) {
+                changes.retain(|name, _| !dead_letter_rights::is_setting(name));
+                warnings.push(format!(
+                    "group {} does not get its dead-letter settings, because the key lacks records:read or records:write; \
+                     set them with a Kafka client that may write to {target}",
+                    chronik_link::shown(&*group)
+                ));
+            }
+        }
+        warnings
     }
 
     /// Adds the quotas that are missing here and, for an admin, the users and ACLs.
