@@ -88,6 +88,8 @@ def test_letters_need_the_rights_of_the_client_that_configured_them(nodes):
 
     (listed,) = until(uncovered, "health lists the group", 90)
     assert listed.startswith("group mails: User:mails")
+    checks = json.loads(nodes.any_node().ctl("doctor", "-o", "json").stdout)["checks"]
+    assert [(it["outcome"], it["found"]) for it in checks if it["check"] == "dead letters"] == [("warn", listed)]
     acl(nodes, "create", "mails", "write", "--topic", "dlq.mails")
     until(lambda: letters(nodes, "mails") == 1, "the letter is written")
 

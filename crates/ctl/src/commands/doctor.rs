@@ -199,7 +199,19 @@ fn versions(nodes: &[NodeView]) -> Check {
 
 /// Makes the checks whose verdict comes from the cluster itself, by the limits that it is configured with.
 fn judged(nodes: &[NodeView], report: &HealthReport, now_ms: i64) -> Vec<Check> {
-    vec![clocks(nodes, report), disks(nodes, report), certificates(nodes, report, now_ms), health(report)]
+    let checks = [clocks(nodes, report), disks(nodes, report), certificates(nodes, report, now_ms)];
+    checks.into_iter().chain(dead_letters(report)).chain([health(report)]).collect()
+}
+
+/// Lists the share groups whose dead letters no principal's rights cover.
+fn dead_letters(report: &HealthReport) -> Option<Check> {
+    let finding = report.findings.iter().find(|finding| finding.code == "dead_letters_uncovered")?;
+    let unnamed = finding.count.saturating_sub(finding.objects.len() as u64);
+    let groups: Vec<_> =
+        finding.objects.iter().cloned().chain((unnamed > 0).then(|| format!("and {unnamed} more"))).collect();
+    let remedy = "set errors.deadletterqueue.topic.name again as a principal that may write that topic and read the \
+        group's topics, or delete the setting";
+    Some(check("dead letters", Outcome::Warn, groups.join("; "), remedy))
 }
 
 fn clocks(nodes: &[NodeView], report: &HealthReport) -> Check {
