@@ -126,6 +126,25 @@ def test_the_defaults_install_and_upgrade(api):
 
 
 @pytest.mark.root
+def test_no_upgrade_or_restore_opens_a_port_that_was_closed(api):
+    def admitted(*settings):
+        """Whether the chart's policy admits every client after an upgrade with only these values; None without a policy."""
+        api.helm("upgrade", "--install", RELEASE, CHART, "--reset-values", *(f"--set=networkPolicy.{one}" for one in settings))
+        return 9092 in open_ports(api) if "chronik-ports" in api.items("networkpolicies") else None
+
+    restoring = "closedForRestore=true"
+    assert [admitted(restoring), admitted(restoring), admitted(), admitted()] == [False, False, True, True]
+    assert [admitted("allowClients=false"), admitted(), admitted(restoring), admitted()] == [False] * 4
+
+    api.helm("uninstall", RELEASE)
+    api.create("networkpolicies", {"metadata": {"name": "deny-all"}, "spec": {"podSelector": {}}})
+    assert [admitted(restoring), admitted(), admitted()] == [False, None, None]
+    assert [admitted("allowClients=false"), admitted()] == [False, False]
+    assert [admitted("allowClients=true", restoring), admitted("allowClients=true"), admitted()] == [False, True, True]
+    assert admitted("enabled=false", restoring) is None
+
+
+@pytest.mark.root
 def test_all_options_are_accepted(api):
     schema = json.loads((CHART / "values.schema.json").read_text())
     assert set(ALL_OPTIONS) == set(schema["properties"]) - {"global"}

@@ -60,8 +60,11 @@ networkPolicy:
   # Only this release's pods reach the ports between nodes. Needs a network plugin that enforces policies.
   enabled: true
   # Open all other ports to every source. Policies add up, so set this to false if your own policies restrict the clients.
-  # Unset: true, but Helm adds no policy to a namespace that already has others.
+  # Unset: an upgrade keeps the installed policy open or closed. An installation opens the ports, but adds no policy to a namespace
+  # that already has others. `helm template` and Argo CD cannot see any policy, and take unset as true.
   # allowClients: true
+  # Admit no clients until an upgrade without this value, which then decides as an installation does.
+  closedForRestore: false
 
 # Continuous backup (docs/backup.md).
 backup:

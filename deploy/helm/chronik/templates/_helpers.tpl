@@ -69,14 +69,32 @@ terminationMessagePolicy: FallbackToLogsOnError
 securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
 {{- end }}
 
-{{/* Policies add up, so the chart's must not open ports that an existing policy may have closed, unless the values say so. */}}
-{{- define "chronik.hasNetworkPolicy" -}}
+{{/*
+The chart's NetworkPolicy outside a restore: "open" to clients, "closed", or empty for none. Policies add up, so unless the values
+say so, it must not open ports that the installed policy or another one may have closed. A restore's policy counts as none.
+*/}}
+{{- define "chronik.networkPolicy" -}}
 {{- $policy := .Values.networkPolicy | default dict -}}
-{{- if dig "enabled" true $policy -}}
-{{- $own := lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace (printf "%s-ports" (include "chronik.name" .)) -}}
-{{- $all := (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace "").items -}}
-{{- if or (hasKey $policy "allowClients") $own (not $all) }}true{{ end -}}
+{{- $installed := "" -}}
+{{- $hasOthers := false -}}
+{{- if and (dig "enabled" true $policy) (not (hasKey $policy "allowClients")) -}}
+{{- range (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace "").items -}}
+{{- if ne .metadata.name (printf "%s-ports" (include "chronik.name" $)) -}}
+{{- $hasOthers = true -}}
+{{- else if not (hasKey (.metadata.annotations | default dict) "chronik/closed-for-restore") -}}
+{{- $installed = "closed" -}}
+{{- range .spec.ingress }}{{ if not .from }}{{ $installed = "open" }}{{ end }}{{ end -}}
 {{- end -}}
+{{- end -}}
+{{- $installed | default ($hasOthers | ternary "" "open") -}}
+{{- else if dig "enabled" true $policy -}}
+{{- $policy.allowClients | ternary "open" "closed" -}}
+{{- end -}}
+{{- end }}
+
+{{- define "chronik.isClosedForRestore" -}}
+{{- $policy := .Values.networkPolicy | default dict -}}
+{{- if and (dig "enabled" true $policy) $policy.closedForRestore }}true{{ end -}}
 {{- end }}
 
 {{/* The security settings of a Kafka listener, in TOML. */}}

@@ -1,11 +1,17 @@
-{{- $policy := .Values.networkPolicy | default dict }}
-{{- if include "chronik.hasNetworkPolicy" . }}
+{{- $policy := include "chronik.networkPolicy" . }}
+{{- $isClosedForRestore := include "chronik.isClosedForRestore" . }}
+{{- if or $policy $isClosedForRestore }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ include "chronik.name" . }}-ports
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "chronik.labels" . | nindent 4 }}
+  {{- /* A policy that is closed anyway must stay so after the restore. */}}
+  {{- if and $isClosedForRestore (ne $policy "closed") }}
+  annotations:
+    chronik/closed-for-restore: "true"
+  {{- end }}
 spec:
   podSelector:
     matchLabels: {{- include "chronik.selector" . | nindent 6 }}
@@ -14,7 +20,7 @@ spec:
     - from:
         - podSelector:
             matchLabels: {{- include "chronik.releaseLabels" . | nindent 14 }}
-    {{- if dig "allowClients" true $policy }}
+    {{- if and (eq $policy "open") (not $isClosedForRestore) }}
     # All ports but 5001 and 9291, since `config` may add listeners. Some network plugins ignore ranges.
     - ports:
         - {port: 9092}
