@@ -8,16 +8,19 @@ use std::time::Duration;
 
 use chronik_cluster::ProposalError;
 use chronik_common::admin::v1::Hazards;
-use chronik_history::{ExactChange, destructive, exact};
+use chronik_history::{ExactChange, destructive, exact, redundancy};
 use chronik_metadata::{Command, EXPIRY_LEVEL, Outcome, REVISION_LEVEL, Revision};
 use uuid::Uuid;
 
 use crate::context::Context;
 
 impl Context {
-    /// [Reports](destructive::report) the hazards of a command or of its dry run. Returns the topics at risk.
+    /// [Reports](destructive::report) the hazards of a command or of its dry run. Returns the topics whose records are
+    /// at risk.
     pub(crate) fn classify(&self, command: &Command) -> BTreeMap<Uuid, Hazards> {
-        let at_risk = destructive::of_settings(&self.metadata.image(), command, &self.topic_defaults());
+        let (image, defaults) = (self.metadata.image(), self.topic_defaults());
+        destructive::report(redundancy::of_settings(&image, command, &defaults));
+        let at_risk = destructive::of_settings(&image, command, &defaults);
         destructive::report(at_risk.values().flatten().copied());
         at_risk
     }

@@ -1,4 +1,5 @@
-//! The definition of a destructive change: one that can remove records or committed offsets, now or later.
+//! The definition of a destructive change: one that can remove records or committed offsets, now or later, or that
+//! lowers their [redundancy](crate::redundancy).
 //!
 //! Every change, by the admin API or by Kafka's, has a [`Note`](crate::Note), which takes its hazards from here. Most
 //! follow from the [action](of_action). Those of [settings](of_settings) depend on the values in force, so the code
@@ -29,19 +30,22 @@ pub fn of_settings(
     command: &Command,
     defaults: &TopicDefaults,
 ) -> BTreeMap<Uuid, Hazards> {
+    let changed = settings_after(before, command);
+    changed.map(|(after, subject)| between(before, &after, &subject, defaults)).unwrap_or_default()
+}
+
+/// The image after a change of settings, and the change's subject. `None` for other commands and rejected ones.
+pub(crate) fn settings_after(before: &MetadataImage, command: &Command) -> Option<(MetadataImage, Subject)> {
     let subject = match command {
         Command::AlterTopicConfig { topic, .. } | Command::AlterTopic { topic, .. } => {
             Subject::Topic { id: *topic }
         }
         Command::AlterBrokerConfig { broker, .. } => Subject::Brokers { broker: *broker },
         Command::Revert { revision } => revision.subject.clone(),
-        _ => return BTreeMap::new(),
+        _ => return None,
     };
     let mut after = before.clone();
-    match after.apply(command.clone()) {
-        Ok(_) => between(before, &after, &subject, defaults),
-        Err(_) => BTreeMap::new(),
-    }
+    after.apply(command.clone()).ok().map(|_| (after, subject))
 }
 
 /// The topics that keep less in `after` than in `before`, where the two differ in the values of `subject`.
@@ -50,6 +54,20 @@ pub fn between(
     after: &MetadataImage,
     subject: &Subject,
     defaults: &TopicDefaults,
+) -> BTreeMap<Uuid, Hazards> {
+    compare_topics(before, after, subject, defaults, of_topic)
+}
+
+/// A topic with the defaults that apply to it.
+pub(crate) type TopicSettings<'a> = (&'a Topic, &'a TopicDefaults);
+
+/// Applies `classify` to the old and new settings of each topic that `subject` affects.
+pub(crate) fn compare_topics(
+    before: &MetadataImage,
+    after: &MetadataImage,
+    subject: &Subject,
+    defaults: &TopicDefaults,
+    classify: fn(TopicSettings<'_>, TopicSettings<'_>) -> Hazards,
 ) -> BTreeMap<Uuid, Hazards> {
     let topics: Vec<_> = match subject {
         Subject::Topic { id } => before.topic_by_id(id).into_iter().collect(),
@@ -65,7 +83,7 @@ pub fn between(
     for broker in with_own_defaults.chain([None]) {
         let (old_defaults, new_defaults) = (defaults.at(before, broker), defaults.at(after, broker));
         for (old, new) in topics.iter().filter_map(|old| Some((old, after.topic_by_id(&old.id)?))) {
-            for hazard in of_topic((old, &old_defaults), (new, &new_defaults)) {
+            for hazard in classify((old, &old_defaults), (new, &new_defaults)) {
                 at_risk.entry(old.id).or_default().insert(hazard);
             }
         }
@@ -73,7 +91,7 @@ pub fn between(
     at_risk
 }
 
-fn of_topic(old: (&Topic, &TopicDefaults), new: (&Topic, &TopicDefaults)) -> Hazards {
+fn of_topic(old: TopicSettings<'_>, new: TopicSettings<'_>) -> Hazards {
     let retention = |(topic, defaults)| Retention {
         ms: retention_ms(topic, defaults),
         bytes: retention_bytes(topic, defaults),

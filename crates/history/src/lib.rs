@@ -18,6 +18,7 @@ pub mod exact;
 pub mod gathering;
 pub mod note;
 pub mod recorder;
+pub mod redundancy;
 pub mod timeline;
 pub mod topology;
 pub mod values;

@@ -15,7 +15,7 @@ pub const DESTRUCTIVE_HEADER: &str = "x-chronik-destructive";
 /// The hazards of a change. A change is destructive if it has any.
 pub type Hazards = BTreeSet<Hazard>;
 
-/// A way in which a change can remove records or committed offsets, now or later.
+/// A way in which a change can remove records or committed offsets, now or later, or lower their redundancy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -38,6 +38,10 @@ pub enum Hazard {
     OffsetReset,
     /// Committed offsets are deleted.
     OffsetDeletion,
+    /// A partition keeps fewer replicas.
+    FewerReplicas,
+    /// A lower `min.insync.replicas` lets a topic accept writes with fewer replicas in sync.
+    LowerMinIsr,
     /// A hazard that only a newer version knows.
     #[serde(other)]
     Other,

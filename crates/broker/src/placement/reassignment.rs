@@ -13,6 +13,7 @@ use crate::errors::failure;
 use crate::topics::reassignment;
 use chronik_cluster::calls::{Call, Message, Method};
 use chronik_cluster::view::raft_id;
+use chronik_history::{destructive, redundancy};
 use chronik_kafka::backend::{Failure, Identity, Reassign, Reassignment, TopicInfo};
 use chronik_metadata::{BrokerId, Command, MetadataImage, MoveRequest, Outcome, Partition, brokers_of};
 use chronik_raft::{GroupId, RaftNodeId};
@@ -75,6 +76,7 @@ impl Placement {
         };
         let image = self.context.metadata.image();
         let (_, _, partition) = image.partition(group).ok_or_else(unknown)?;
+        destructive::report(change.replicas.as_ref().and_then(|to| redundancy::of_move(partition, to.len())));
         // This node may not know the newest state of the partition yet, so the outcome of the command decides.
         let outcome = self.context.metadata.propose_planned(timeout, plan, failure).await?;
         let nothing = Outcome::MovesCancelled { groups: Vec::new() };

@@ -12,6 +12,7 @@
 mod progress;
 mod views;
 
+use chronik_common::admin::v1::Hazard;
 use chronik_common::admin::{
     AddNodeAnswer, AddNodeRequest, Membership, OperationView, RebalanceRequest, RemoveNodeRequest,
 };
@@ -22,6 +23,8 @@ use crate::errors::{ErrorKind, ServiceError, TIMEOUT, conflict, invalid};
 use chronik_cluster::invitation::InvitedNode;
 use chronik_cluster::reports::Reports;
 use chronik_cluster::{ProposalError, now_ms, view};
+use chronik_history::destructive;
+use chronik_history::redundancy::Reduction;
 use chronik_metadata::{
     BrokerId, Command, Endpoints, MetadataError, MetadataImage, Operation, OperationKind, OperationResult,
     OperationState, Outcome,
@@ -184,8 +187,12 @@ impl Placement {
         reports: &Reports,
     ) -> Result<OperationView, ServiceError> {
         let already_runs = image.running_operation().is_some_and(|running| running.id == simulated.id);
+        let reduction = Reduction::of(image, &kind, &self.context.topic_defaults());
+        destructive::report(reduction.as_ref().map(|_| Hazard::FewerReplicas));
         if dry_run {
-            return Ok(Self::dry_view(image, &simulated, &plan, reports));
+            let mut view = Self::dry_view(image, &simulated, &plan, reports);
+            view.message.extend(reduction.map(|reduction| format!("; {}", reduction.describe())));
+            return Ok(view);
         }
         if !already_runs {
             if let Some(supersede) = image.supersede_for(&kind, now_ms()) {
