@@ -100,7 +100,7 @@ def test_a_script_gets_a_warning_and_continues(three, filled, tmp_path):
     alter = f"topic alter {filled} --set"
     assert run(three, f"{alter} retention.ms=-1").stderr == ""
     assert "Retention will delete records earlier" in run(three, f"undo {last(three, filled)['id']}").stderr
-    assert run(three, f"{alter} retention.ms={50 * HOUR_MS} --yes").stderr == ""
+    assert run(three, f"{alter} retention.ms={50 * HOUR_MS} --yes").stderr == f"Cluster: http://{three.nodes[0].at('admin')}\n"
     assert "Retention will delete records earlier" in run(three, f"{alter} retention.ms={40 * HOUR_MS}").stderr
     (tmp_path / "state.yaml").write_text(f"topics: [{{name: {filled}, config: {{retention.ms: {30 * HOUR_MS}}}}}]")
     assert run(three, f"apply -f {tmp_path / 'state.yaml'} -o json").stderr.startswith("warning: ")

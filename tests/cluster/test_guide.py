@@ -105,10 +105,10 @@ def test_every_block_says_what_it_is():
 
 @pytest.mark.parametrize("block", all_blocks("toml"), ids=str)
 def test_every_setting_is_taken_by_a_node(block, tmp_path):
-    """A command that finds the nodes through a configuration reads it as the node does, and says 2 if it is wrong."""
+    """A command that finds its key through a configuration reads it as the node does, and says 2 if it is wrong."""
     file = tmp_path / "node.toml"
     file.write_text(block.text)
-    done = ctl("node", "list", "--config", str(file), home=tmp_path)
+    done = ctl("node", "list", "--config", str(file), "--admin", "127.0.0.1:1", home=tmp_path)
     assert done.returncode != 2, f"docs/{block}: {done.stderr}"
 
 

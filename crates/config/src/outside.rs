@@ -94,6 +94,13 @@ impl Environment {
         }
         self
     }
+
+    /// Returns the same environment with `name` unset.
+    #[must_use]
+    pub fn without(mut self, name: &str) -> Self {
+        self.0.remove(name);
+        self
+    }
 }
 
 impl<N: Into<String>, V: Into<String>> FromIterator<(N, V)> for Environment {

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::process::ExitCode;
 
+use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{
     CHRONIKCTL, CommandError, Console, EXIT_CODES, Output, Report, Session, Terminal, deliver,
 };
@@ -49,6 +50,7 @@ use crate::commands::why::WhyArgs;
 use crate::support::call::Call;
 use crate::support::contexts::{self, Contexts, File, InUse, choose, overlay};
 use crate::support::help::{self, GLOBAL_FLAGS};
+use crate::support::target::Target;
 use crate::support::{completion, input};
 
 /// Inspect and manage a Chronik cluster.
@@ -261,7 +263,15 @@ impl Cli {
         };
         let program = contexts::program(in_use.as_ref());
         let session = Session { program: &program, environment: &environment, console: terminal };
-        self.command.execute(&Call { session: &session, in_use: in_use.as_ref() }, commit).await
+        let call = Call { session: &session, in_use: in_use.as_ref(), target: Target::default() };
+        let mut result = self.command.execute(&call, commit).await;
+        match &mut result {
+            Ok(_) => call.target.announce(terminal),
+            Err(CommandError::Admin(AdminError::Refused { problem, .. })) => call.address(&mut problem.hint),
+            Err(CommandError::Foreign { text, .. }) => call.address(text),
+            Err(_) => {}
+        }
+        result
     }
 
     fn context_in_use(

@@ -342,7 +342,7 @@ async fn the_dashboard_sends_the_same_request_as_its_command() {
             (FakeNode::responding(&[(409, &refusal)]), FakeNode::responding(&[(409, &refusal)]));
         let line = act.command();
         let mut arguments: Vec<_> = line.split(' ').skip(1).collect();
-        if matches!(act, Act::RemoveNode(_)) {
+        if matches!(act, Act::RemoveNode(_) | Act::MoveReplicas { .. }) {
             arguments.push("--yes");
         }
         command.run_ctl(&arguments);

@@ -79,7 +79,7 @@ pub fn draw(state: &State, theme: Theme, frame: &mut Frame<'_>) {
     match &state.mode {
         Mode::Help(scrolled) => overlay::help(state.scene(), *scrolled, buffer, area),
         Mode::Move(prompt) => overlay::prompt(prompt, state.data(), buffer, area),
-        Mode::Dialog(dialog) => overlay::dialog(dialog, buffer, area),
+        Mode::Dialog(dialog) => overlay::dialog(dialog, state, buffer, area),
         _ => {}
     }
     theme.finish(buffer);

@@ -1,7 +1,7 @@
 //! The commands that `chronik-server cluster` has as well, with the flags that every change takes in `chronikctl`.
 //!
-//! They run in scripts, so they are confirmed only if the context asks for it. Except for `remove-node`, `--context` on
-//! the command line is confirmation enough.
+//! They run in scripts, so a script has to confirm them only if the context asks for it. Except for `remove-node`,
+//! `--context` on the command line is confirmation enough.
 
 use chronik_common::admin::command::{
     self as shared, AddNodeArgs, CancelArgs, CommandError, ListArgs, RebalanceArgs, RemoveNodeArgs, Report,
@@ -11,7 +11,7 @@ use chronik_common::admin::{CancelRequest, Proposal};
 use clap::{Args, Subcommand};
 
 use crate::support::call::Call;
-use crate::support::confirm::{self, Risk};
+use crate::support::confirm::Risk;
 use crate::support::preview::validate;
 
 /// A command about a cluster.
@@ -69,9 +69,7 @@ pub struct WithDryRun<A: Args> {
 
 impl ClusterCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let pass = |what: &str, yes, dry_run| {
-            confirm::pass(call.in_use, call.session.console, what, Risk::Harmless, yes, dry_run)
-        };
+        let pass = |what: &str, yes, dry_run| call.pass_with(what, Risk::Harmless, yes, dry_run);
         let operation = |command| shared::ClusterCommand::Operation { command };
         let command = match self {
             Self::Status(args) => shared::ClusterCommand::Status(args),
@@ -85,12 +83,15 @@ impl ClusterCommand {
                 shared::ClusterCommand::AddNode(args)
             }
             Self::RemoveNode(args) => {
+                // The context's question names the client's cluster, but its refusal comes before the client's error.
+                let client = call.client(&args.common);
                 pass(&format!("remove node {}", args.node_id), args.yes, args.follow.dry_run)?;
-                shared::ClusterCommand::RemoveNode(args)
+                return args.run(&client?, call.session).await;
             }
-            Self::Rebalance(WithYes { args, .. }) => {
+            Self::Rebalance(WithYes { args, yes }) => {
+                let client = call.client(&args.common);
                 pass("rebalance the cluster", true, args.follow.dry_run)?;
-                shared::ClusterCommand::Rebalance(args)
+                return args.run(&client?, call.session, yes).await;
             }
             Self::Operation(OperationCommand::List(args)) => operation(shared::OperationCommand::List(args)),
             Self::Operation(OperationCommand::Show(args)) => operation(shared::OperationCommand::Show(args)),
@@ -115,6 +116,7 @@ impl ClusterCommand {
                 operation(shared::OperationCommand::Cancel(args))
             }
         };
+        call.target.note_flags(command.common());
         command.answer(call.session).await
     }
 }

@@ -17,7 +17,10 @@ pub const SELECTION_HELP: &str = "\
 Which context a command uses:
   The one given by --context, else by CHRONIK_CONTEXT, else the current one. An explicitly chosen context still
   applies with --admin and --config: its key and its protected or read-only setting are used. The current context
-  is ignored if --admin, --config, CHRONIK_ADMIN_URL or CHRONIK_CONFIG specifies the nodes.";
+  is ignored if --admin, --config, CHRONIK_ADMIN_URL or CHRONIK_CONFIG specifies the nodes.
+
+  --context overrides the variables for everything that the context defines: its addresses, key, certificates and
+  schema registry. Variables override any other context. Flags override both.";
 
 /// The subcommands for contexts.
 #[derive(Debug, Clone, Subcommand)]

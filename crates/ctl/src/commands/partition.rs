@@ -2,7 +2,10 @@
 
 use std::cmp::Reverse;
 
-use chronik_common::admin::command::{CommandError, CommonArgs, FollowArgs, Report, conclude, node_id};
+use chronik_common::admin::AdminClient;
+use chronik_common::admin::command::{
+    CommandError, CommonArgs, FollowArgs, Report, conclude, node_id, start_moves,
+};
 use chronik_common::admin::units::{bytes, duration, grouped};
 use chronik_common::admin::v1::{
     Difference, MoveReplicasRequest, PartitionView, Recovered, TransferLeaderAnswer, TransferLeaderRequest,
@@ -11,7 +14,7 @@ use clap::{Args, Subcommand, ValueEnum};
 
 use crate::commands::raft;
 use crate::support::call::{Call, help_end, render_response};
-use crate::support::confirm::{self, ChangeArgs, Risk};
+use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::topic_partition;
 use crate::support::table::{Column, facts, ids, known, missing, more, number, render, text, whole};
 use crate::support::{completion, time};
@@ -166,7 +169,7 @@ pub struct MoveArgs {
     #[command(flatten)]
     pub which: PartitionArgs,
 
-    /// Nodes that will hold the replicas, the preferred leader first
+    /// Ids of the nodes that will hold the replicas, the preferred leader first; all other replicas are deleted
     #[arg(long, value_name = "IDS", required = true, value_delimiter = ',', value_parser = node_id())]
     pub replicas: Vec<i32>,
 
@@ -287,12 +290,19 @@ impl MoveArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let (topic, number) = self.which.partition;
-        let effect = format!("move {topic}-{number} to the nodes {}", ids(&self.replicas));
+        let nodes = if self.replicas.len() == 1 { "node" } else { "the nodes" };
+        let effect = format!("move {topic}-{number} to {nodes} {}", ids(&self.replicas));
         let (session, dry_run) = (call.session, self.follow.dry_run);
-        confirm::pass(call.in_use, session.console, &effect, Risk::Harmless, self.yes, dry_run)?;
-        let request =
-            MoveReplicasRequest { replicas: self.replicas, dry_run, reason: self.follow.reason.clone() };
-        let view = client.move_replicas(&topic, number, &request).await?;
+        call.pass_with(&effect, Risk::Harmless, self.yes, dry_run)?;
+        let send = async |client: &AdminClient, dry_run| {
+            let (replicas, reason) = (self.replicas.clone(), self.follow.reason.clone());
+            client.move_replicas(&topic, number, &MoveReplicasRequest { replicas, dry_run, reason }).await
+        };
+        let view = if dry_run {
+            send(&client, true).await?
+        } else {
+            start_moves(&client, session.console, &effect, self.yes, send).await?
+        };
         conclude(view, &client, &self.follow, &self.common, session).await
     }
 }

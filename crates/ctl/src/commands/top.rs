@@ -6,6 +6,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use chronik_common::CommandLine;
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CHRONIKCTL, CommandError, CommonArgs, Output, Report};
 use chronik_common::config::Environment;
@@ -14,7 +15,7 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use crate::support::call::{Call, help_end};
-use crate::support::confirm::{self, Risk};
+use crate::support::confirm::Risk;
 use crate::support::contexts::{Colour, InUse};
 use crate::support::schema_registry::RegistrySettings;
 
@@ -85,15 +86,15 @@ impl TopArgs {
                 "top only shows tables; use the list commands with --output".into(),
             ));
         }
+        let client = match self.replay {
+            // A recording is shown without a cluster, and without a key for one.
+            Some(_) => AdminClient::new(Vec::new(), None).map_err(CommandError::Internal),
+            None => call.client(&self.common),
+        };
         if self.rw {
             may_arm(call)?;
         }
-        let client = match self.replay {
-            // A recording is shown without a cluster, and without a key for one.
-            Some(_) => AdminClient::new(Vec::new(), None).map_err(CommandError::Internal)?,
-            None => call.client(&self.common)?,
-        };
-        match chronik_tui::run(self.options(call), client).await {
+        match chronik_tui::run(self.options(call), client?).await {
             Ok(exit_code) => Ok(Report { text: String::new(), exit_code }),
             Err(TopError::Admin(error)) => Err(error.into()),
             Err(error) => {
@@ -109,7 +110,10 @@ impl TopArgs {
             call.session.console.note(&format!("Records are not decoded: {error}"));
             None
         });
+        let context = call.in_use.filter(|in_use| in_use.named_by_flag);
+        let flags = context.map(|in_use| CommandLine::default().option("--context", &in_use.name));
         TopOptions {
+            flags: flags.unwrap_or_default().then(self.common.as_typed()),
             view: self.view,
             armed: self.rw,
             once: self.once,
@@ -160,7 +164,7 @@ fn may_arm(call: &Call<'_>) -> Result<(), CommandError> {
     if !console.is_attended() {
         return Err(CommandError::Usage("not a terminal: leave out --rw, or run top in a terminal".into()));
     }
-    confirm::pass(call.in_use, console, "allow changes on the dashboard", Risk::Harmless, false, false)
+    call.pass_with("allow changes on the dashboard", Risk::Harmless, false, false)
 }
 
 #[cfg(test)]
@@ -171,6 +175,7 @@ mod tests {
     use super::*;
     use crate::support::confirm::tests::Person;
     use crate::support::contexts::Context;
+    use crate::support::target::Target;
 
     fn context(protected: bool, read_only: bool) -> InUse {
         let context = Context { protected, read_only, colour: Some(Colour::Red), ..Context::default() };
@@ -181,7 +186,8 @@ mod tests {
     fn armed(in_use: Option<&InUse>, types: Option<&'static str>) -> Result<(), String> {
         let environment = Environment::default();
         let session = Session { program: "chronikctl", environment: &environment, console: &Person(types) };
-        may_arm(&Call { session: &session, in_use }).map_err(|error| error.to_string())
+        may_arm(&Call { session: &session, in_use, target: Target::default() })
+            .map_err(|error| error.to_string())
     }
 
     #[test]

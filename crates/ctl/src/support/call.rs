@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::confirm::{self, ChangeArgs, Risk};
 use super::contexts::InUse;
 use super::schema_registry::RegistrySettings;
+use super::target::Target;
 
 /// What a command gets from its caller.
 pub struct Call<'c> {
@@ -15,12 +16,32 @@ pub struct Call<'c> {
     pub session: &'c Session<'c>,
     /// The context in use, if there is one.
     pub in_use: Option<&'c InUse>,
+    /// The cluster that the command addresses.
+    pub target: Target,
 }
 
 impl Call<'_> {
-    /// Returns a client for the nodes that flags, variables, context and configuration name, in this order.
+    /// Returns a client for the nodes that flags, `--context`, variables, another context and the configuration name, in
+    /// this order.
     pub fn client(&self, common: &CommonArgs) -> Result<AdminClient, CommandError> {
-        common.client(self.session.environment)
+        let environment = self.session.environment;
+        let mut client = common.client(environment)?;
+        // A context also applies to nodes that flags or a variable name, and these may belong to another cluster.
+        if let Some(InUse { name, context, .. }) = self.in_use
+            && common.admin.is_empty()
+            && common.config.is_none()
+            && environment.get("CHRONIK_ADMIN_URL") == Some(&context.admin.join(","))
+        {
+            client = client.in_context(name);
+        }
+        self.target.note_client(&client);
+        self.target.note_flags(common);
+        Ok(client)
+    }
+
+    /// Makes the commands that a sentence suggests address the same cluster.
+    pub fn address(&self, sentence: &mut String) {
+        self.target.address(self.session.program, sentence);
     }
 
     /// Returns a decoder for the schema registry that flags, variables or the context name, if any does.
@@ -30,7 +51,18 @@ impl Call<'_> {
 
     /// Lets a change pass, or returns why not; see [`confirm::pass`].
     pub fn pass(&self, change: &ChangeArgs, effect: &str, risk: Risk<'_>) -> Result<(), CommandError> {
-        confirm::pass(self.in_use, self.session.console, effect, risk, change.intent.yes, change.dry_run)
+        self.pass_with(effect, risk, change.intent.yes, change.dry_run)
+    }
+
+    /// Like [`Call::pass`], for a command that has other arguments.
+    pub fn pass_with(
+        &self,
+        effect: &str,
+        risk: Risk<'_>,
+        yes: bool,
+        dry_run: bool,
+    ) -> Result<(), CommandError> {
+        confirm::pass(self.in_use, self.session.console, &self.target, effect, risk, yes, dry_run)
     }
 
     /// Whether a user is present who has not confirmed the change yet. Such a user is shown what the change

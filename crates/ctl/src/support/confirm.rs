@@ -3,10 +3,11 @@
 //!
 //! It never judges whether a change is safe: the server's dry run reports that.
 
-use chronik_common::admin::command::{CommandError, Console};
+use chronik_common::admin::command::{CommandError, Console, agree, cluster_line};
 use clap::Args;
 
 use super::contexts::InUse;
+use super::target::Target;
 
 /// The arguments of every command that changes the cluster.
 #[derive(Debug, Clone, Default, Args)]
@@ -49,6 +50,7 @@ pub enum Risk<'a> {
 pub fn pass(
     in_use: Option<&InUse>,
     console: &dyn Console,
+    target: &Target,
     effect: &str,
     risk: Risk<'_>,
     yes: bool,
@@ -64,6 +66,7 @@ pub fn pass(
             "context \"{name}\" is read-only: cannot {effect}; use another context, or --dry-run to see the plan"
         )));
     }
+    target.note_change(risk != Risk::Harmless);
     let guarded = in_use.filter(|in_use| in_use.context.protected);
     let agreed = match guarded {
         Some(in_use) => yes && in_use.named_by_flag,
@@ -81,31 +84,26 @@ pub fn pass(
             None => format!("not a terminal: pass --yes to {effect}, or --dry-run to see the plan"),
         }));
     }
-    prompt(console, effect, risk, guarded)
+    prompt(console, target, effect, risk, guarded)
 }
 
 fn prompt(
     console: &dyn Console,
+    target: &Target,
     effect: &str,
     risk: Risk<'_>,
     guarded: Option<&InUse>,
 ) -> Result<(), CommandError> {
     let place =
         guarded.map(|in_use| format!(" in the protected context \"{}\"", in_use.name)).unwrap_or_default();
-    let (question, expected) = match risk {
-        Risk::Final(name) => (format!("This will {effect}{place}.\nType {name} to confirm: "), vec![name]),
-        Risk::Harmless | Risk::Destructive => {
-            (format!("This will {effect}{place}. Continue? [y/N] "), vec!["y", "Y", "yes"])
-        }
-    };
-    let typed = console.ask(&question).map_err(|error| CommandError::NotConfirmed(error.to_string()))?;
-    if expected.contains(&typed.trim()) {
-        return Ok(());
+    let cluster = target.for_naming().map(|client| cluster_line(client) + "\n").unwrap_or_default();
+    let statement = format!("{cluster}This will {effect}{place}.");
+    let Risk::Final(name) = risk else { return agree(console, &statement) };
+    let typed = console.ask(&format!("{statement}\nType {name} to confirm: "));
+    match typed.map_err(|error| CommandError::NotConfirmed(error.to_string()))?.trim() {
+        typed if typed == name => Ok(()),
+        typed => Err(CommandError::NotConfirmed(format!("\"{typed}\" is not {name}"))),
     }
-    Err(CommandError::NotConfirmed(match risk {
-        Risk::Final(name) => format!("\"{}\" is not {name}", typed.trim()),
-        Risk::Harmless | Risk::Destructive => "not confirmed".to_owned(),
-    }))
 }
 
 #[cfg(test)]
@@ -144,7 +142,7 @@ pub(crate) mod tests {
 
     /// Returns the exit code of the answer; 0 if the change may pass.
     fn code(in_use: Option<&InUse>, types: Option<&'static str>, risk: Risk<'_>, yes: bool) -> u8 {
-        pass(in_use, &Person(types), "delete topic a", risk, yes, false)
+        pass(in_use, &Person(types), &Target::default(), "delete topic a", risk, yes, false)
             .map_or_else(|e| e.exit_code(), |()| 0)
     }
 
@@ -175,13 +173,15 @@ pub(crate) mod tests {
     #[test]
     fn a_dry_run_always_passes() {
         let read_only = context(true, true, false);
-        pass(Some(&read_only), &Person(None), "delete topic a", Risk::Final("a"), false, true).unwrap();
+        let target = Target::default();
+        pass(Some(&read_only), &Person(None), &target, "delete topic a", Risk::Final("a"), false, true)
+            .unwrap();
     }
 
     #[test]
     fn the_hint_names_the_way_out() {
         let error = |in_use: Option<&InUse>| {
-            pass(in_use, &Person(None), "delete topic a", Risk::Final("a"), false, false)
+            pass(in_use, &Person(None), &Target::default(), "delete topic a", Risk::Final("a"), false, false)
                 .unwrap_err()
                 .to_string()
         };

@@ -179,12 +179,36 @@ pub fn unknown(name: &str, contexts: &Contexts) -> CommandError {
     CommandError::Usage(format!("there is no context \"{name}\"; {hint}"))
 }
 
-/// Completes the environment: variables that are not set get the values of the context.
+/// Removes the variables for everything that a context defines.
+fn without_overridden(environment: Environment, context: &Context) -> Environment {
+    let has_certificate = context.cert_file.is_some() || context.key_file.is_some();
+    let variables = [
+        ("CHRONIK_ADMIN_URL", true),
+        ("CHRONIK_ADMIN_API_KEY", context.api_key_file.is_some()),
+        ("CHRONIK_ADMIN_API_KEY_FILE", context.api_key_file.is_some()),
+        ("CHRONIK_ADMIN_CA_FILE", context.ca_file.is_some()),
+        ("CHRONIK_ADMIN_CERT_FILE", has_certificate),
+        ("CHRONIK_ADMIN_KEY_FILE", has_certificate),
+    ];
+    let overridden = variables.into_iter().filter(|(_, is_defined)| *is_defined);
+    let environment = overridden.fold(environment, |environment, (name, _)| environment.without(name));
+    context.schema_registry.without_overridden(environment)
+}
+
+/// Gives the variables the values of the context. A context that `--context` names replaces their values; any other
+/// fills only those that are not set.
 ///
 /// # Errors
-/// If the context's key file cannot be read.
-pub fn overlay(environment: Environment, in_use: &InUse) -> Result<Environment, CommandError> {
+/// If the context has no address, or its key file cannot be read.
+pub fn overlay(mut environment: Environment, in_use: &InUse) -> Result<Environment, CommandError> {
     let Context { admin, api_key_file, ca_file, cert_file, key_file, .. } = &in_use.context;
+    if admin.iter().all(String::is_empty) {
+        let text = format!("context \"{}\" has no address; repeat \"context add\" with --admin", in_use.name);
+        return Err(CommandError::Usage(text));
+    }
+    if in_use.named_by_flag {
+        environment = without_overridden(environment, &in_use.context);
+    }
     let mut environment = environment.or("CHRONIK_ADMIN_URL", admin.join(","));
     let files = [
         ("CHRONIK_ADMIN_CA_FILE", ca_file),
@@ -249,12 +273,37 @@ mod tests {
     }
 
     #[test]
-    fn variables_win_over_the_context() {
+    fn variables_win_over_the_current_context() {
         let in_use = choose(&contexts(), None, None, false).unwrap().unwrap();
         let overlaid = overlay(Environment::default(), &in_use).unwrap();
         assert_eq!(overlaid.get("CHRONIK_ADMIN_URL"), Some("http://a:1,http://b:1"));
         let set: Environment = [("CHRONIK_ADMIN_URL", "http://c:1")].into_iter().collect();
         assert_eq!(overlay(set, &in_use).unwrap().get("CHRONIK_ADMIN_URL"), Some("http://c:1"));
+    }
+
+    #[test]
+    fn the_flag_overrides_the_variables_for_all_that_its_context_defines() {
+        let names = ["URL", "API_KEY", "API_KEY_FILE", "CA_FILE", "CERT_FILE", "KEY_FILE"]
+            .map(|name| format!("CHRONIK_ADMIN_{name}"));
+        let values = |context: Context| {
+            let exported = names.iter().map(|name| (name.as_str(), "other")).collect();
+            let overlaid = overlay(exported, &InUse { name: "prod".into(), context, named_by_flag: true })?;
+            Ok::<_, CommandError>(names.each_ref().map(|name| overlaid.get(name).unwrap_or("-")).join(" "))
+        };
+        let bare = Context { admin: vec!["p:1".into()], ..Context::default() };
+        assert_eq!(values(bare.clone()).unwrap(), "p:1 other other other other other");
+
+        let key = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&key, "own\n").unwrap();
+        let full = Context {
+            api_key_file: Some(key.path().into()),
+            ca_file: Some("ca".into()),
+            cert_file: Some("cert".into()),
+            key_file: Some("key".into()),
+            ..bare
+        };
+        assert_eq!(values(full).unwrap(), "p:1 own - ca cert key");
+        assert!(values(Context::default()).unwrap_err().to_string().contains("has no address"));
     }
 
     #[test]

@@ -16,6 +16,7 @@ pub(crate) mod records;
 pub(crate) mod schema_registry;
 pub(crate) mod share_group;
 pub(crate) mod table;
+pub(crate) mod target;
 pub(crate) mod time;
 pub(crate) mod undo;
 pub(crate) mod waiting;

@@ -3,7 +3,7 @@
 //! Must never: stop a script that needed no `--yes` in an earlier release, or write to standard error before an error
 //! that a script parses.
 
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, CommonArgs, Report, unconfirmed_warning};
 use chronik_common::admin::v1::{Hazard, Hazards};
 use chronik_common::admin::{AdminClient, AdminError, Proposal};
 use chronik_common::screen::{hanging, width};
@@ -29,9 +29,10 @@ pub(crate) struct Warning(pub Option<String>);
 
 impl Warning {
     pub(crate) fn print(self, call: &Call<'_>) {
-        if let Some(preview) = self.0 {
-            let head = "warning: a change that can remove records was made without --yes. Its preview:";
-            call.session.console.note(format!("{head}\n{preview}").trim_end());
+        if let Some(preview) = self.0
+            && let Some(client) = call.target.for_naming()
+        {
+            call.session.console.note(&unconfirmed_warning(client, &preview));
         }
     }
 }
@@ -55,17 +56,9 @@ pub(crate) async fn review(
     }
     match client.with_hazards(dry_run).await {
         Ok((preview, hazards)) => confirm(call, change, what, preview, &hazards, Risk::Harmless),
-        Err(error) if is_unavailable(&error) => Err(error.into()),
+        Err(error) if error.is_unavailable() => Err(error.into()),
         // The change itself decides the exit code, and leaves an entry in the audit log if it is rejected.
         Err(error) => Ok(Warning(Some(format!("The dry run failed: {error}")))),
-    }
-}
-
-/// Whether no node can make any change now.
-fn is_unavailable(error: &AdminError) -> bool {
-    match error {
-        AdminError::Refused { problem, .. } => problem.code == "no_leader",
-        other => matches!(other, AdminError::Unreachable(_)),
     }
 }
 
@@ -103,6 +96,7 @@ pub(crate) fn later_losses(hazards: &Hazards) -> String {
         Hazard::EarlierCompaction => {
             Some("\nCompaction will delete superseded records or tombstones earlier than before.\n")
         }
+        Hazard::LowerMinIsr => Some("\nWrites will be accepted with fewer replicas in sync than before.\n"),
         _ => None,
     };
     hazards.iter().filter_map(explain).collect()

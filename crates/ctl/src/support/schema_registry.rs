@@ -1,4 +1,5 @@
-//! The schema registry that a command uses, from flags, variables and the context, in this order.
+//! The schema registry that a command uses, from flags, variables and the context, in this order. A context that
+//! `--context` names comes before the variables.
 //!
 //! Must never: send a context's credentials to a registry other than the context's; store or print a password.
 
@@ -64,6 +65,23 @@ impl RegistrySettings {
             None => return Err("the schema registry has no URL; pass --schema-registry".into()),
         }
         self.timeout().map(drop)
+    }
+
+    /// Removes the variables that these settings of a context override: all of them if they name another registry.
+    pub(crate) fn without_overridden(&self, environment: Environment) -> Environment {
+        let exported = Self::of_variables(&environment).url;
+        let is_other = self.url.is_some() && exported.is_some() && exported != self.url;
+        let variables = [
+            ("URL", self.url.is_some()),
+            ("USER", self.user.is_some()),
+            ("PASSWORD", self.password_file.is_some()),
+            ("PASSWORD_FILE", self.password_file.is_some()),
+            ("CA_FILE", self.ca_file.is_some()),
+            ("TIMEOUT", self.timeout.is_some()),
+        ];
+        let overridden = variables.into_iter().filter(|(_, is_defined)| is_other || *is_defined);
+        overridden
+            .fold(environment, |rest, (name, _)| rest.without(&format!("CHRONIK_SCHEMA_REGISTRY_{name}")))
     }
 
     /// Returns the decoder for these flags, or `None` if no registry is configured.
@@ -142,6 +160,25 @@ impl RegistrySettings {
         match self.timeout.as_deref().map_or(Ok(DEFAULT_TIMEOUT), duration) {
             Ok(Duration::ZERO) => Err("--schema-registry-timeout must be above 0, such as 5s".into()),
             parsed => parsed.map_err(|why| format!("--schema-registry-timeout: {why}")),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_named_context_gets_no_credentials_that_were_exported_for_another_registry() {
+        let context = RegistrySettings { url: Some("http://own:1".into()), ..RegistrySettings::default() };
+        for (exported, has_credentials) in [("http://other:1", false), ("http://own:1", true), ("", true)] {
+            let environment = context.without_overridden(Environment::from_iter([
+                ("CHRONIK_SCHEMA_REGISTRY_URL", exported),
+                ("CHRONIK_SCHEMA_REGISTRY_USER", "alice"),
+                (PASSWORD, "secret"),
+            ]));
+            let config = RegistrySettings::default().config(&environment, Some(&context)).unwrap().unwrap();
+            assert_eq!((&*config.urls, config.credentials.is_some()), ("http://own:1", has_credentials));
         }
     }
 }

@@ -13,7 +13,7 @@ use ratatui::widgets::{Block, Clear, Paragraph, Widget};
 use super::text::broken;
 use super::theme::{ACCENT, BOLD, INK, WARNING};
 use crate::cmd::{self, Scene};
-use crate::state::{Data, Dialog, Prompt};
+use crate::state::{Data, Dialog, Prompt, State};
 
 pub(crate) fn help(scene: Scene, scrolled: usize, buffer: &mut Buffer, area: Rect) {
     let lines = cmd::help(scene).map(|(keys, what)| format!("{keys:<12}{what}")).collect();
@@ -37,13 +37,18 @@ pub(crate) fn prompt(prompt: &Prompt, data: Data<'_>, buffer: &mut Buffer, area:
     window(buffer, area, &format!(" Move {}-{} ", prompt.topic, prompt.partition), head, Vec::new(), 0);
 }
 
-/// Draws the confirmation dialog. The buttons come first and stay in place, because a long plan must not push
-/// them off the screen.
-pub(crate) fn dialog(dialog: &Dialog, buffer: &mut Buffer, area: Rect) {
+/// Draws the confirmation dialog. The buttons and the cluster come first and stay in place, because a long plan must
+/// not push them off the screen.
+pub(crate) fn dialog(dialog: &Dialog, state: &State, buffer: &mut Buffer, area: Rect) {
     let (cancel, confirm) =
         if dialog.on_confirm { ("  Cancel  ", "> Do it <") } else { ("> Cancel <", "  Do it  ") };
-    let head = vec![Line::styled(format!("{cancel}   {confirm}"), BOLD)];
-    let mut lines = vec![format!("same as  {}", dialog.act.command()), String::new()];
+    let mut head = vec![Line::styled(format!("{cancel}   {confirm}"), BOLD)];
+    if let Some(cluster) = state.cluster() {
+        head.extend(
+            broken(&format!("cluster  {}", visible(&cluster)), inside(area)).into_iter().map(Line::raw),
+        );
+    }
+    let mut lines = vec![format!("same as  {}", state.addressed(&dialog.act.command())), String::new()];
     match &dialog.plan {
         None => lines.push("fetching the plan".into()),
         Some(Err(error)) => lines.push(format!("! {error}")),

@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_common::CommandLine;
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_schema::Decoder;
 use tokio::sync::mpsc;
@@ -55,6 +56,8 @@ pub struct TopOptions {
     pub mouse: bool,
     /// The context that names the cluster. It is not used for a recording, which may be of another cluster.
     pub context: Option<Context>,
+    /// The flags by which another command addresses the same cluster.
+    pub flags: CommandLine,
     /// Decodes the records that name a schema.
     pub decoder: Option<Arc<Decoder>>,
 }
@@ -108,6 +111,7 @@ pub async fn run(options: TopOptions, client: AdminClient) -> Result<u8, TopErro
         return interactive(&options, state, None, None, sender, receiver).await.map(|()| 0);
     }
     state.context.clone_from(&options.context);
+    state.flags.clone_from(&options.flags);
     let tasks = network::start(&client, &sender);
     let ended = interactive(&options, state, Some(client), None, sender, receiver).await;
     for task in tasks {

@@ -156,7 +156,7 @@ impl State {
         let is_chosen = !self.is_in_map() || self.cursor.is_put();
         let selected = self.selected_index().filter(|_| is_chosen);
         let command = selected.and_then(|index| self.rows().command(self.data(), index));
-        let command = command.unwrap_or_else(|| map::next_command(self.data()).to_owned());
+        let command = self.addressed(command.as_deref().unwrap_or_else(|| map::next_command(self.data())));
         self.notice = format!("copied: {command}");
         vec![Action::Copy(command)]
     }

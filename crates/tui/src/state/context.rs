@@ -1,4 +1,26 @@
-//! The name that the user has given to the cluster.
+//! The name that the user has given to the cluster, and the flags that address it.
+
+use chronik_common::CommandLine;
+
+use super::State;
+use crate::event::Link;
+
+impl State {
+    /// Names the cluster by its context and by the node that the dashboard is connected to, as far as they are known.
+    pub(crate) fn cluster(&self) -> Option<String> {
+        match (&self.context, &self.link) {
+            (Some(context), Some(Link::Connected(url))) => Some(format!("{} at {url}", context.name)),
+            (Some(context), _) => Some(context.name.clone()),
+            (None, Some(Link::Connected(url))) => Some(url.clone()),
+            (None, _) => None,
+        }
+    }
+
+    /// Completes a command of `chronikctl`, so that it addresses this cluster.
+    pub(crate) fn addressed(&self, command: &str) -> String {
+        CommandLine::parse(command).then(self.flags.clone()).to_string()
+    }
+}
 
 /// The context that names the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -22,6 +22,8 @@ mod records;
 mod replay;
 mod travel;
 
+use chronik_common::CommandLine;
+
 use crate::act::Act;
 use crate::cmd::{Scene, Steer};
 use crate::event::{Event, Link, Question};
@@ -103,6 +105,8 @@ pub struct State {
     armed: bool,
     /// The context that names the cluster.
     pub context: Option<Context>,
+    /// The flags by which another command addresses the same cluster.
+    pub flags: CommandLine,
     /// The recording and the position in it, if one is shown.
     replay: Option<Replay>,
     /// Whether the cluster is a demonstration, whose nodes may be killed.

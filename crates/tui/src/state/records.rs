@@ -95,6 +95,7 @@ impl State {
             Key::Char('b') => pane.toggle_hex(columns),
             Key::Char('y') => {
                 if let Some(command) = pane.command() {
+                    let command = self.addressed(&command);
                     self.notice = format!("copied: {command}");
                     return vec![Action::Copy(command)];
                 }

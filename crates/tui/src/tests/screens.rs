@@ -123,6 +123,19 @@ fn a_question_shows_the_plan_the_command_and_cancel_first() {
 }
 
 #[test]
+fn a_question_and_a_copied_command_address_the_cluster_of_the_dashboard() {
+    let mut state = dashboard(View::Partitions, true);
+    state.context = Some(Context { name: "staging".into(), colour: None });
+    state.flags = chronik_common::CommandLine::default().option("--context", "staging");
+    let copied = state.on(Event::Key(Key::Char('y')));
+    assert_eq!(copied, [Action::Copy("chronikctl partition describe orders-3 --context staging".into())]);
+    types(&mut state, "jt");
+    let shown = screen(&state, 120, 16).to_string();
+    assert!(shown.contains("cluster  staging at http://host1:"), "{shown}");
+    assert!(shown.contains("--to 2 --context staging"), "{shown}");
+}
+
+#[test]
 fn the_help_names_every_key() {
     let mut state = dashboard(View::Nodes, false);
     types(&mut state, "?");

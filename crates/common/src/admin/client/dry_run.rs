@@ -84,7 +84,12 @@ impl AdminClient {
     ) -> Result<(T, Hazards), AdminError> {
         let client = Self { hazards: Arc::default(), ..self.clone() };
         let response = send(&client).await?;
-        Ok((response, client.hazards.lock().unwrap_or_else(PoisonError::into_inner).clone()))
+        Ok((response, client.hazards()))
+    }
+
+    /// The hazards that the nodes have reported so far, except inside [`AdminClient::with_hazards`].
+    pub fn hazards(&self) -> Hazards {
+        self.hazards.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Like [`AdminClient::audit`], with the hazards of each change.

@@ -118,6 +118,14 @@ fn retried(error: Option<&AdminError>) -> String {
 }
 
 impl AdminError {
+    /// Whether no node can make any change now.
+    pub fn is_unavailable(&self) -> bool {
+        match self {
+            Self::Refused { problem, .. } => problem.code == "no_leader",
+            other => matches!(other, Self::Unreachable(_)),
+        }
+    }
+
     /// Returns the exit code of a command that ends because of this error.
     pub fn exit_code(&self) -> u8 {
         match self {

@@ -76,6 +76,8 @@ pub struct AdminClient {
     undoable: Arc<Mutex<Vec<String>>>,
     /// See [`AdminClient::with_hazards`].
     hazards: Arc<Mutex<Hazards>>,
+    /// See [`AdminClient::in_context`].
+    context: Option<String>,
 }
 
 impl AdminClient {
@@ -103,7 +105,23 @@ impl AdminClient {
             stale: Arc::default(),
             undoable: Arc::default(),
             hazards: Arc::default(),
+            context: None,
         })
+    }
+
+    /// Notes the name of the context that the addresses come from.
+    #[must_use]
+    pub fn in_context(self, name: &str) -> Self {
+        Self { context: Some(name.to_owned()), ..self }
+    }
+
+    /// Names the cluster for a user: by its context, if any, and by the node that the next request goes to.
+    pub fn cluster(&self) -> String {
+        let url = self.in_order().next().map(|(_, url)| url.to_string()).unwrap_or_default();
+        match &self.context {
+            Some(name) => format!("context \"{}\" at {url}", crate::screen::visible(name)),
+            None => url,
+        }
     }
 
     /// The state of the cluster.

@@ -1,5 +1,6 @@
 //! Which nodes to ask, and with which key.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use chronik_util::text_file;
@@ -9,7 +10,11 @@ use super::CommandError;
 use crate::CommandLine;
 use crate::admin::ADMIN_KEY_FILE;
 use crate::admin::client::{AdminClient, AdminUrl, ClientTls};
-use crate::config::{ApiKey, CLUSTER_CONFIG_FILE, Environment, Flags, NodeConfig, load};
+use crate::config::{ApiKey, CLUSTER_CONFIG_FILE, Environment, Flags, Formation, NodeConfig, load};
+
+/// The settings that locate a standalone node.
+const ADDRESS_SETTINGS: [&str; 5] =
+    ["admin_port", "bind.admin", "advertise.admin", "bind.kafka", "advertise.kafka"];
 
 /// The arguments that every command has.
 #[derive(Debug, Clone, Default, Args)]
@@ -89,7 +94,7 @@ impl CommonArgs {
     }
 
     /// Returns these arguments for another command line.
-    pub(super) fn as_typed(&self) -> CommandLine {
+    pub fn as_typed(&self) -> CommandLine {
         let path = |path: &PathBuf| path.display().to_string();
         let admin = self.admin.iter().map(|url| ("--admin", url.clone()));
         let files = [
@@ -121,12 +126,19 @@ impl CommonArgs {
             return Ok((urls.map_err(CommandError::Usage)?, None));
         }
         let config = self.read_config(environment)?;
+        let named_file = self.config.as_deref().or_else(|| environment.get("CHRONIK_CONFIG").map(Path::new));
+        if let Some(path) = named_file {
+            require_address(path, &config)?;
+        }
         let tls = config.admin_tls.is_some();
         let urls: Result<_, _> = config.admin_addresses().iter().map(|at| AdminUrl::of(at, tls)).collect();
         Ok((urls.map_err(CommandError::Usage)?, Some(config)))
     }
 
     fn read_config(&self, environment: &Environment) -> Result<NodeConfig, CommandError> {
+        if let Some(path) = &self.config {
+            require_settings(path)?;
+        }
         let of_the_service = Some(PathBuf::from(CLUSTER_CONFIG_FILE)).filter(|file| file.exists());
         let flags = Flags { config: self.config.clone(), default_config: of_the_service, ..Flags::default() };
         Ok(load(&flags, environment)?)
@@ -163,6 +175,40 @@ impl CommonArgs {
     }
 }
 
+/// Rejects a configuration file that has only comments and white space, such as one whose download has failed.
+///
+/// # Errors
+/// If the file is empty. Other faults are reported when it is loaded.
+pub fn require_settings(path: &Path) -> Result<(), CommandError> {
+    let is_blank = |line: &str| line.is_empty() || line.starts_with('#');
+    // A pipe can be read only once.
+    if path.is_file() && text_file::read(path).is_ok_and(|text| text.lines().map(str::trim).all(is_blank)) {
+        let text = format!("{} has no settings; pass a node's configuration to --config", path.display());
+        return Err(CommandError::Usage(text));
+    }
+    Ok(())
+}
+
+/// Rejects a configuration that leads to this machine only by default. That of a standalone node may have no address, but
+/// then its data directory is here.
+fn require_address(path: &Path, config: &NodeConfig) -> Result<(), CommandError> {
+    let has_address = !matches!(config.formation, Formation::Standalone)
+        || ADDRESS_SETTINGS.iter().any(|name| config.is_set(name));
+    let has_node = || {
+        // Only the node's user may be able to read the directory.
+        let identity = std::fs::metadata(config.data_dir.join("identity.json"));
+        identity.err().is_none_or(|error| error.kind() == ErrorKind::PermissionDenied)
+    };
+    if has_address || (path.is_file() && has_node()) {
+        return Ok(());
+    }
+    Err(CommandError::Usage(format!(
+        "{} has no address, and no node has its data in {}; name a node's configuration, or pass --admin",
+        path.display(),
+        config.data_dir.display()
+    )))
+}
+
 fn read_key(path: &Path) -> Result<ApiKey, String> {
     let text = text_file::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
     text.parse().map_err(|error| format!("{}: {error}", path.display()))
@@ -186,6 +232,29 @@ mod tests {
         );
         let common = CommonArgs { config: Some("/etc/chronik/node1.toml".into()), ..CommonArgs::default() };
         assert_eq!(common.as_typed().to_string(), "--config /etc/chronik/node1.toml");
+    }
+
+    #[test]
+    fn a_configuration_that_names_no_node_does_not_mean_localhost() {
+        let folder = tempfile::tempdir().unwrap();
+        let (file, data) = (folder.path().join("node.toml"), folder.path().join("data"));
+        let environment = Environment::from_iter([("CHRONIK_DATA_DIR", data.to_str().unwrap())]);
+        let first_node = |text: &str| {
+            std::fs::write(&file, text).unwrap();
+            let common = CommonArgs { config: Some(file.clone()), ..CommonArgs::default() };
+            common.target_nodes(&environment).map(|(urls, _)| urls[0].to_string()).map_err(|e| e.to_string())
+        };
+        assert!(first_node("node_id = 1\n").unwrap_err().contains("has no address"));
+        assert_eq!(first_node("[advertise]\nadmin = \"a:1\"\n").unwrap(), "http://a:1");
+
+        std::fs::create_dir(&data).unwrap();
+        std::fs::write(data.join("identity.json"), "{}").unwrap();
+        assert_eq!(first_node("node_id = 1\n").unwrap(), "http://localhost:10001");
+        for text in ["", " \r\n", "# node_id = 1\n", "\u{feff}", "\u{feff}# a comment"] {
+            assert!(first_node(text).unwrap_err().contains("has no settings"), "{text:?}");
+        }
+        let device = CommonArgs { config: Some("/dev/null".into()), ..CommonArgs::default() };
+        assert_eq!(device.target_nodes(&environment).unwrap_err().exit_code(), 2);
     }
 
     #[test]

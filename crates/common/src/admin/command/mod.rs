@@ -7,6 +7,7 @@
 mod add_node;
 mod connection;
 mod console;
+mod destructive;
 mod error;
 mod follow;
 mod operation;
@@ -27,8 +28,9 @@ use clap::Subcommand;
 use clap::builder::RangedI64ValueParser;
 
 pub use add_node::AddNodeArgs;
-pub use connection::{CommonArgs, Output};
+pub use connection::{CommonArgs, Output, require_settings};
 pub use console::{Console, Terminal};
+pub use destructive::{agree, cluster_line, start_moves, unconfirmed_warning};
 pub use error::CommandError;
 pub use follow::{FollowArgs, conclude};
 pub use operation::{CancelArgs, ListArgs, OperationCommand, ShowArgs, WatchArgs};
@@ -136,8 +138,14 @@ impl ClusterCommand {
         match self {
             Self::Status(args) => Box::pin(async move { args.run(session).await }),
             Self::AddNode(args) => Box::pin(args.run(session)),
-            Self::RemoveNode(args) => Box::pin(args.run(session)),
-            Self::Rebalance(args) => Box::pin(args.run(session)),
+            Self::RemoveNode(args) => {
+                Box::pin(async move { args.run(&args.common.client(session.environment)?, session).await })
+            }
+            Self::Rebalance(args) => {
+                Box::pin(
+                    async move { args.run(&args.common.client(session.environment)?, session, false).await },
+                )
+            }
             Self::Operation { command } => Box::pin(command.run(session)),
         }
     }

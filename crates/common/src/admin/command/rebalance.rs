@@ -3,8 +3,8 @@
 use clap::Args;
 
 use super::follow::{FollowArgs, conclude};
-use super::{CommandError, CommonArgs, HELP_END, Report, Session};
-use crate::admin::RebalanceRequest;
+use super::{CommandError, CommonArgs, HELP_END, Report, Session, start_moves};
+use crate::admin::{AdminClient, RebalanceRequest};
 
 /// The arguments of `rebalance`.
 #[derive(Debug, Clone, Default, Args)]
@@ -14,7 +14,7 @@ pub struct RebalanceArgs {
     #[arg(long = "topic", value_name = "TOPIC")]
     pub topics: Vec<String>,
 
-    /// Set the replication factor of every partition
+    /// Set the replication factor of every partition; a lower one deletes replicas
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..=255), conflicts_with = "leaders_only")]
     pub replication_factor: Option<i16>,
 
@@ -32,16 +32,33 @@ pub struct RebalanceArgs {
 }
 
 impl RebalanceArgs {
-    pub(super) async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let client = self.common.client(session.environment)?;
-        let request = RebalanceRequest {
-            topics: (!self.topics.is_empty()).then_some(self.topics),
-            replication_factor: self.replication_factor,
-            leaders_only: self.leaders_only,
-            dry_run: self.follow.dry_run,
-            reason: self.follow.reason.clone(),
+    /// Runs the command with this client. `yes` confirms a lower replication factor.
+    ///
+    /// # Errors
+    /// If the user does not confirm, or a request fails.
+    pub async fn run(
+        &self,
+        client: &AdminClient,
+        session: &Session<'_>,
+        yes: bool,
+    ) -> Result<Report, CommandError> {
+        let send = async |client: &AdminClient, dry_run| {
+            let request = RebalanceRequest {
+                topics: (!self.topics.is_empty()).then(|| self.topics.clone()),
+                replication_factor: self.replication_factor,
+                leaders_only: self.leaders_only,
+                dry_run,
+                reason: self.follow.reason.clone(),
+            };
+            client.rebalance(&request).await
         };
-        let view = client.rebalance(&request).await?;
-        conclude(view, &client, &self.follow, &self.common, session).await
+        let view = match self.replication_factor {
+            Some(factor) if !self.follow.dry_run => {
+                let effect = format!("lower the replication factor to {factor}");
+                start_moves(client, session.console, &effect, yes, send).await?
+            }
+            _ => send(client, self.follow.dry_run).await?,
+        };
+        conclude(view, client, &self.follow, &self.common, session).await
     }
 }

@@ -3,8 +3,8 @@
 use clap::Args;
 
 use super::follow::{FollowArgs, conclude};
-use super::{CommandError, CommonArgs, Console, HELP_END, Report, Session, node_id};
-use crate::admin::RemoveNodeRequest;
+use super::{CommandError, CommonArgs, Console, HELP_END, Report, Session, cluster_line, node_id};
+use crate::admin::{AdminClient, RemoveNodeRequest};
 
 /// The arguments of `remove-node`.
 #[derive(Debug, Clone, Args)]
@@ -32,10 +32,14 @@ pub struct RemoveNodeArgs {
 }
 
 impl RemoveNodeArgs {
-    pub(super) async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let client = self.common.client(session.environment)?;
-        if self.force && !self.yes && !self.follow.dry_run && session.console.is_attended() {
-            confirm(self.node_id, session.console)?;
+    /// Runs the command with this client.
+    ///
+    /// # Errors
+    /// If the user does not confirm, or a request fails.
+    pub async fn run(&self, client: &AdminClient, session: &Session<'_>) -> Result<Report, CommandError> {
+        let prompts = self.force && !self.yes && !self.follow.dry_run && session.console.is_attended();
+        if prompts {
+            confirm(self.node_id, &cluster_line(client), session.console)?;
         }
         let request = RemoveNodeRequest {
             node_id: self.node_id,
@@ -44,14 +48,17 @@ impl RemoveNodeArgs {
             reason: self.follow.reason.clone(),
         };
         let view = client.remove_node(&request).await?;
-        conclude(view, &client, &self.follow, &self.common, session).await
+        if !prompts && !self.follow.dry_run {
+            session.console.note(&cluster_line(client));
+        }
+        conclude(view, client, &self.follow, &self.common, session).await
     }
 }
 
 /// The id has to be typed: a habit of typing "y" removes the wrong node.
-fn confirm(node_id: i32, console: &dyn Console) -> Result<(), CommandError> {
+fn confirm(node_id: i32, cluster: &str, console: &dyn Console) -> Result<(), CommandError> {
     let question = format!(
-        "Node {node_id} will be removed immediately, before its replicas are rebuilt elsewhere. If it is still running, data that exists only on this node is lost.\nType its id to confirm: "
+        "{cluster}\nNode {node_id} will be removed immediately, before its replicas are rebuilt elsewhere. If it is still running, data that exists only on this node is lost.\nType its id to confirm: "
     );
     let typed = console.ask(&question).map_err(|error| CommandError::NotConfirmed(error.to_string()))?;
     if typed.trim() == node_id.to_string() {

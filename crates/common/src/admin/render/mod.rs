@@ -16,7 +16,7 @@ use crate::screen::{line, paragraph};
 use super::units;
 pub use group::{explain_stuck, stuck_partition};
 pub use operation::{render_added, render_operation, render_operations};
-pub use plan::{render_plan, render_plan_within};
+pub use plan::{render_plan, render_plan_within, render_preview};
 pub use progress::progress_line;
 pub use share::{explain_share, holder, in_flight, offset_range};
 pub use status::{is_behind, problems, render_status};

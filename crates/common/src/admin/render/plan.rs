@@ -5,7 +5,7 @@ use super::table::{Column, number, prose, render, text};
 use super::units::{bytes, count};
 use super::{blockers, ids};
 use crate::admin::{OperationView, PlannedMove};
-use crate::screen::{line, paragraph};
+use crate::screen::{hanging, line, paragraph};
 
 /// Renders the response to a dry run, as wide as its contents.
 pub fn render_plan(view: &OperationView) -> String {
@@ -26,6 +26,22 @@ pub fn render_plan_within(view: &OperationView, width: Option<u16>) -> String {
     if !view.message.is_empty() {
         line(&mut out, format_args!("{}", view.message));
     }
+    blockers(&mut out, "Blockers", &view.blocked_on);
+    out
+}
+
+/// How many moves a preview shows, so that it fits on a screen with its question.
+const PREVIEW_MOVES: usize = 10;
+
+/// Renders the response to a dry run briefly, for a question or a warning.
+pub fn render_preview(view: &OperationView, width: Option<u16>) -> String {
+    let shown = view.plan.get(..PREVIEW_MOVES).unwrap_or(&view.plan);
+    let mut out = if shown.is_empty() { String::new() } else { moves(shown, width) };
+    if let others @ 1.. = view.partitions_total.saturating_sub(shown.len() as u64) {
+        line(&mut out, format_args!("and {}", count(others, "other partition")));
+    }
+    out.push('\n');
+    hanging(&mut out, "", &view.message, width);
     blockers(&mut out, "Blockers", &view.blocked_on);
     out
 }

@@ -62,7 +62,8 @@ async fn a_removal_is_waited_for_and_its_progress_reported_once_per_change() {
     let node = FakeNode::with(replies.to_vec()).await;
     let (result, output) = run_on("remove-node 4", &[&node], &FakeConsole::log()).await;
     assert_eq!(text_of(result), (render_operation(&removed(), None), 0));
-    insta::assert_snapshot!(output, @"
+    insta::assert_snapshot!(output.replace(&node.url(), "URL"), @"
+    Cluster: URL
       waiting for my-topic-0: lost contact with node 5
     Operation 7: moving 10%, 5/12 partitions, 1.2 GiB/3.0 GiB, 2 min 5 s left
     Operation 7: moving 42%, 5/12 partitions, 1.2 GiB/3.0 GiB, 2 min 5 s left

@@ -139,7 +139,7 @@ impl DiffArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let file = self.source.read()?;
         let client = call.client(&self.common)?;
-        let plan = self.source.plan(&file, &client).await?;
+        let plan = self.source.plan(call, &file, &client).await?;
         call.warn_if_stale(&client);
         show(&self.common, "Diff", &plan, if plan.is_empty() { 0 } else { DIFFERS })
     }
@@ -157,7 +157,7 @@ impl ApplyArgs {
             )));
         }
         let client = call.client(&common)?;
-        let mut plan = source.plan(&file, &client).await?;
+        let mut plan = source.plan(call, &file, &client).await?;
         if client.was_stale() {
             let text = "no node has a quorum, so nothing can be applied; see chronikctl health".to_owned();
             return Err(CommandError::Foreign { text, code: "no_leader", exit_code: 1 });
@@ -196,6 +196,9 @@ impl ApplyArgs {
             Ok(password)
         };
         let exit_code = execute::apply(&mut plan.changes, console, send).await;
+        for error in plan.changes.iter_mut().filter_map(|change| change.error.as_mut()) {
+            call.address(error);
+        }
         if common.output == Output::Name && exit_code != 0 {
             // A list of names has no place for errors.
             console.note(render::result(&plan, width()).trim_end());
@@ -247,14 +250,18 @@ impl FileArgs {
         Ok(file)
     }
 
-    async fn plan(&self, file: &File, client: &AdminClient) -> Result<Plan, CommandError> {
+    async fn plan(&self, call: &Call<'_>, file: &File, client: &AdminClient) -> Result<Plan, CommandError> {
         let cluster_id = client.members().await?.cluster_id;
         plan::check_cluster(file, self.cluster_id.as_deref(), cluster_id.as_deref())
             .map_err(|why| usage(&why))?;
         let needs_details = |name: &str, listed: &Topic| plan::needs_details(file, name, listed, self.prune);
         let mut state = cluster::read(client, &file.state.sections(), needs_details).await?;
         state.cluster_id = cluster_id;
-        Ok(Plan::new(file, &state, self.prune))
+        let mut plan = Plan::new(file, &state, self.prune);
+        for blocker in &mut plan.blockers {
+            call.address(blocker);
+        }
+        Ok(plan)
     }
 }
 

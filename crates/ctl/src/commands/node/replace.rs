@@ -71,9 +71,9 @@ impl ReplaceArgs {
         if self.change.dry_run || (self.successor.is_some() && call.decides(&self.change)) {
             let plan = self.check(&client).await?;
             if self.change.dry_run || plan.without_majority_total > 0 {
-                return self.report(&plan, None);
+                return self.report(call, &plan, None);
             }
-            console.note(&self.describe(&plan, true, width()));
+            console.note(&self.describe(call, &plan, true, width()));
         }
         match self.successor {
             Some(new) => {
@@ -84,10 +84,11 @@ impl ReplaceArgs {
         }
         let mut replacement = self.check(&client).await?;
         if replacement.without_majority_total > 0 {
-            return self.report(&replacement, None);
+            return self.report(call, &replacement, None);
         }
         let request = self.request(false);
         retried(|| client.replace_node(id, &request)).await?;
+        call.target.announce(console);
         if let Some(invitation) = self.invitation(&client).await? {
             retried(|| client.add_node(&invitation)).await?;
         }
@@ -96,7 +97,7 @@ impl ReplaceArgs {
             self.advance(&client, &replacement).await
         };
         let stopped = follow(console, self.timeout, poll).await?;
-        self.report(&replacement, stopped)
+        self.report(call, &replacement, stopped)
     }
 
     fn request(&self, dry_run: bool) -> ReplaceNodeRequest {
@@ -167,8 +168,13 @@ impl ReplaceArgs {
         })
     }
 
-    fn report(&self, replacement: &NodeReplacement, stopped: Option<u8>) -> Result<Report, CommandError> {
-        let text = |width| self.describe(replacement, self.change.dry_run, width);
+    fn report(
+        &self,
+        call: &Call<'_>,
+        replacement: &NodeReplacement,
+        stopped: Option<u8>,
+    ) -> Result<Report, CommandError> {
+        let text = |width| self.describe(call, replacement, self.change.dry_run, width);
         let report = render_response(&self.common, "NodeReplacement", replacement, text, || {
             vec![self.node_id.to_string()]
         })?;
@@ -176,15 +182,25 @@ impl ReplaceArgs {
         Ok(Report { exit_code, ..report })
     }
 
-    fn describe(&self, replacement: &NodeReplacement, is_plan: bool, width: Option<u16>) -> String {
+    fn describe(
+        &self,
+        call: &Call<'_>,
+        replacement: &NodeReplacement,
+        is_plan: bool,
+        width: Option<u16>,
+    ) -> String {
+        let command = |words: &str| call.session.command(words, &self.common);
         let (id, replicas) = (self.node_id, count(replacement.pending_replicas, "replica"));
         let text = match (replacement.state, self.successor) {
             (state, _) if replacement.without_majority_total > 0 => format!(
                 "Without the disk of node {id}, a majority of the replicas is lost in {} ({}), so they cannot be \
-                 rebuilt. To see what survives: chronikctl recover{}",
+                 rebuilt. To see what survives: {}",
                 count(replacement.without_majority_total, "partition"),
                 replacement.without_majority.join(", "),
-                if state == ReplacementState::Waiting { format!(" --lost {id}") } else { String::new() },
+                match state {
+                    ReplacementState::Waiting => command(&format!("recover --lost {id}")),
+                    _ => command("recover"),
+                },
             ),
             (ReplacementState::Done, _) if replacement.is_member => {
                 format!("Node {id} is up, and all its replicas are in sync.")

@@ -45,7 +45,7 @@ impl RestartPlanArgs {
         let client = call.client(&self.common)?;
         let nodes = client.nodes().await?.nodes;
         call.warn_if_stale(&client);
-        let plan = Plan { steps: steps(&nodes, call.session.program) };
+        let plan = Plan { steps: steps(&nodes, |words| call.session.command(words, &self.common)) };
         let names = || plan.steps.iter().map(|step| step.node_id.to_string()).collect();
         render_response(&self.common, "RestartPlan", &plan, |_| render(&plan), names)
     }
@@ -53,7 +53,7 @@ impl RestartPlanArgs {
 
 /// Puts the nodes in order. Those that are down come first, because no other node may be stopped while one is down. The
 /// leader of the metadata comes last, so that the leadership moves only once.
-fn steps(nodes: &[NodeView], program: &str) -> Vec<Step> {
+fn steps(nodes: &[NodeView], command: impl Fn(&str) -> String) -> Vec<Step> {
     let mut members: Vec<_> = nodes.iter().filter(|node| node.state != NodeState::Invited).collect();
     members.sort_by_key(|node| (node.alive, node.role == Some(Role::Leader), node.node_id));
     let step = |node: &&NodeView| {
@@ -64,9 +64,8 @@ fn steps(nodes: &[NodeView], program: &str) -> Vec<Step> {
             _ => "",
         };
         let restart = CommandLine::new("ssh -n").operand(host);
-        let command =
-            format!("{program} node can-stop {id} --wait && {restart} sudo systemctl restart chronik");
-        Step { node_id: id, why, command }
+        let wait = command(&format!("node can-stop {id} --wait"));
+        Step { node_id: id, why, command: format!("{wait} && {restart} sudo systemctl restart chronik") }
     };
     members.iter().map(step).collect()
 }
@@ -108,6 +107,9 @@ mod tests {
             node(4, false, "follower"),
             guest,
         ];
-        insta::assert_snapshot!("restart_plan", render(&Plan { steps: steps(&nodes, "chronikctl") }));
+        insta::assert_snapshot!(
+            "restart_plan",
+            render(&Plan { steps: steps(&nodes, |words| format!("chronikctl {words}")) })
+        );
     }
 }

@@ -49,6 +49,8 @@ fn deployed_nodes(call: &Call<'_>) -> Option<i32> {
 
 impl ScaleDownArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        // A question names the client's cluster. A deployment that does not shrink needs no client.
+        let client = call.client(&self.common);
         call.pass(&self.change, &format!("remove all nodes above node {}", self.highest), Risk::Harmless)?;
         if let Some(deployed) = deployed_nodes(call).filter(|deployed| *deployed <= self.highest)
             && let Err(error) = self.check_reachable(call).await
@@ -64,12 +66,16 @@ impl ScaleDownArgs {
                 Vec::new,
             );
         }
-        let client = call.client(&self.common)?;
+        let client = client?;
         let started = Instant::now();
         let mut removed = Vec::new();
         // The nodes are listed again after each removal, because one may have joined meanwhile.
         while let Some(node) = self.next_node(&client, &removed).await? {
             let (view, is_removal) = self.start_or_find_running(&client, node).await?;
+            if is_removal && !self.change.dry_run {
+                call.target.note_change(true);
+                call.target.announce(call.session.console);
+            }
             let timeout = self.timeout.map(|seconds| seconds.saturating_sub(started.elapsed().as_secs()));
             let follow = FollowArgs { dry_run: self.change.dry_run, timeout, ..FollowArgs::default() };
             let report = conclude(view, &client, &follow, &self.common, call.session).await?;
