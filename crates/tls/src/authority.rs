@@ -20,6 +20,8 @@ const CA_VALIDITY: Duration = Duration::from_hours(24 * 3650);
 const CLOCK_SKEW: Duration = Duration::from_hours(1);
 /// The longest common name that a certificate can have, in characters (RFC 5280, appendix A.1).
 const MAX_NAME: usize = 64;
+/// The last line of a certificate (RFC 7468).
+const PEM_END: &str = "-----END CERTIFICATE-----";
 
 /// Why a CA cannot be used, or cannot sign.
 #[derive(Debug, thiserror::Error)]
@@ -84,8 +86,19 @@ impl Authority {
         Ok(Self { pem, issuer: Issuer::new(params, key), ends })
     }
 
-    /// Opens a CA that was created before. `pem` is its certificate and `key` its private key, both PEM.
-    pub fn open(pem: &str, key: &str) -> Result<Self, AuthorityError> {
+    /// Opens a CA that was created before. `trusted` has its certificate, possibly among others, and `key` is its
+    /// private key; both are PEM.
+    pub fn open(trusted: &str, key: &str) -> Result<Self, AuthorityError> {
+        for certificate in trusted.split_inclusive(PEM_END) {
+            match Self::open_one(&format!("{}\n", certificate.trim()), key) {
+                Err(AuthorityError::Foreign) => {}
+                result => return result,
+            }
+        }
+        Err(AuthorityError::Foreign)
+    }
+
+    fn open_one(pem: &str, key: &str) -> Result<Self, AuthorityError> {
         let key = KeyPair::from_pem(key)?;
         let der = CertificateDer::from_pem_slice(pem.as_bytes()).map_err(|_| AuthorityError::Foreign)?;
         let parsed = Parsed::from_der(&der).map_err(|_| AuthorityError::Foreign)?;

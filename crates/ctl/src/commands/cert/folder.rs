@@ -1,7 +1,11 @@
 //! The folder with the CAs of a cluster and the certificates that they have signed: one folder for each host,
 //! and two files for each client. The names tell who signed a certificate and who shows it.
 //!
-//! Must never: overwrite a private key or a CA, or let others read a key.
+//! The `.pem` file of a CA has all trusted CAs of its purpose, and its `.key` file selects the one that signs. A CA that
+//! is trusted but does not sign yet has its key in a `.next.key` file.
+//!
+//! Must never: overwrite a private key unless new keys were requested; sign an old key with the next CA; let others read
+//! a key.
 
 use std::fs::Permissions;
 use std::io::{self, Write};
@@ -39,6 +43,16 @@ const NODES: Signer = Signer {
 /// The names of a node's certificates in the folder of its host.
 const SERVER: &str = "server";
 const NODE: &str = "node";
+
+/// The ending of the key of a CA that does not sign yet.
+const NEXT_KEY: &str = "next.key";
+
+/// Whether a renewal replaces the private keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Keys {
+    Keep,
+    Replace,
+}
 
 /// The folder with everything that was signed.
 pub(super) struct Folder(pub PathBuf);
@@ -88,7 +102,8 @@ impl Entry {
     }
 
     pub(super) fn of_client(name: &str) -> Result<Self, CommandError> {
-        let is_taken = [CLIENTS, NODES].iter().any(|signer| signer.file == name);
+        let is_taken =
+            [CLIENTS, NODES].iter().any(|signer| name.strip_suffix(".next").unwrap_or(name) == signer.file);
         let is_file = !name.is_empty() && !name.starts_with(['.', '-']);
         if is_taken || !is_file || name.chars().any(|c| c == '/' || c.is_control()) || name.len() > 64 {
             let text = format!("\"{name}\" is not a valid client name: it must be usable as a file name");
@@ -124,7 +139,7 @@ impl Folder {
                 self.found(signer)?;
                 made.authorities.push((signer.file, signer.does));
             }
-            let authority = self.authority(signer)?;
+            let authority = self.authority(signer, "key")?;
             for entry in entries {
                 let (certificate, key) = (self.at(&entry.file, "pem"), self.key(&entry.file)?);
                 let signed = entry.sign(&authority, &key, days).map_err(|e| unusable(&certificate, &e))?;
@@ -162,32 +177,128 @@ impl Folder {
         Ok(())
     }
 
-    /// Signs all certificates again, and returns their names.
-    pub(super) fn renew(&self, days: u32) -> Result<Vec<String>, CommandError> {
+    /// Signs all certificates again, and returns their names. With new keys, the next CAs replace the present ones.
+    pub(super) fn renew(&self, days: u32, keys: Keys) -> Result<Vec<String>, CommandError> {
         let entries = self.entries()?;
         if entries.is_empty() {
             let text =
                 format!("there is no certificate in {}; create some with \"cert create\"", self.0.display());
             return Err(CommandError::Usage(text));
         }
+        let successors = if keys == Keys::Replace { self.with_successor() } else { Vec::new() };
         let mut signed = Vec::new();
         for signer in [CLIENTS, NODES] {
             let of_signer: Vec<_> = entries.iter().filter(|entry| entry.signer == signer).collect();
             if of_signer.is_empty() {
                 continue;
             }
-            let authority = self.authority(signer)?;
+            let authority =
+                self.authority(signer, if successors.contains(&signer) { NEXT_KEY } else { "key" })?;
             for entry in of_signer {
-                let (certificate, key) = (self.at(&entry.file, "pem"), read(&self.at(&entry.file, "key"))?);
+                let certificate = self.at(&entry.file, "pem");
+                let key = match keys {
+                    Keys::Keep => read(&self.at(&entry.file, "key"))?,
+                    Keys::Replace => generate_key()?,
+                };
                 let text = entry.sign(&authority, &key, days).map_err(|e| unusable(&certificate, &e))?;
-                signed.push((format!("{}.pem", entry.file), certificate, text));
+                signed.push((&entry.file, key, text));
             }
         }
         // All or none: an error is found before any file is replaced.
-        for (_, certificate, text) in &signed {
-            put(certificate, text, Put::Replace)?;
+        for (file, key, text) in &signed {
+            if keys == Keys::Replace {
+                put(&self.at(file, "key"), key, Put::ReplaceSecret)?;
+            }
+            put(&self.at(file, "pem"), text, Put::Replace)?;
         }
-        Ok(signed.into_iter().map(|(name, ..)| name).collect())
+        // The CAs change last, so that an interrupted run can be repeated.
+        for signer in successors {
+            let next = self.at(signer.file, NEXT_KEY);
+            std::fs::rename(&next, self.at(signer.file, "key")).map_err(|error| unusable(&next, &error))?;
+        }
+        Ok(signed.into_iter().map(|(file, ..)| format!("{file}.pem")).collect())
+    }
+
+    /// Adds a successor to the file of each CA, unless it has one that does not sign yet. Returns the names of the files.
+    pub(super) fn add_authorities(&self) -> Result<Vec<String>, CommandError> {
+        let mut files = Vec::new();
+        for signer in self.signers()? {
+            let (path, key) = (self.at(signer.file, "pem"), self.key(&format!("{}.next", signer.file))?);
+            let mut trusted = read(&path)?;
+            if Authority::open(&trusted, &key).is_err() {
+                let next =
+                    Authority::create(signer.purpose, &key).map_err(|error| unusable(&path, &error))?;
+                trusted = format!("{}\n{}", trusted.trim_end(), next.pem());
+            }
+            files.extend(self.trust(signer, &trusted)?);
+        }
+        Ok(files)
+    }
+
+    /// Leaves only the CA that signs in the file of each CA. Returns the names of the files.
+    pub(super) fn drop_old_authorities(&self) -> Result<Vec<String>, CommandError> {
+        if !self.with_successor().is_empty() {
+            let text = "the old CAs still sign the certificates; run \"cert renew --new-keys\" first";
+            return Err(CommandError::Usage(text.into()));
+        }
+        if !self.trusts_old_authority()? {
+            let text = format!("{} has no old CA; begin with \"cert renew --add-ca\"", self.0.display());
+            return Err(CommandError::Usage(text));
+        }
+        let open = |signer| Ok((signer, self.authority(signer, "key")?));
+        let signing: Vec<_> = self.signers()?.into_iter().map(open).collect::<Result<_, CommandError>>()?;
+        let mut files = Vec::new();
+        for (signer, authority) in signing {
+            files.extend(self.trust(signer, authority.pem())?);
+        }
+        Ok(files)
+    }
+
+    /// Whether the file of a CA has more than one certificate.
+    pub(super) fn trusts_old_authority(&self) -> Result<bool, CommandError> {
+        for signer in self.signers()? {
+            let path = self.at(signer.file, "pem");
+            if pem::certificates(&path).map_err(|error| CommandError::Usage(error.to_string()))?.len() > 1 {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the client certificates that cannot be renewed, because their keys are elsewhere.
+    pub(super) fn clients_without_key(&self) -> Result<Vec<String>, CommandError> {
+        let lacks_key = |client: &str| Entry::of_client(client).is_ok() && !self.at(client, "key").exists();
+        Ok(names(&self.0)?
+            .into_iter()
+            .filter(|name| name.strip_suffix(".pem").is_some_and(lacks_key))
+            .collect())
+    }
+
+    /// Returns the CAs that exist.
+    fn signers(&self) -> Result<Vec<Signer>, CommandError> {
+        let signers: Vec<_> =
+            [CLIENTS, NODES].into_iter().filter(|it| self.at(it.file, "pem").exists()).collect();
+        if signers.is_empty() {
+            let text = format!("there is no CA in {}; pass its directory to --dir", self.0.display());
+            return Err(CommandError::Usage(text));
+        }
+        Ok(signers)
+    }
+
+    fn with_successor(&self) -> Vec<Signer> {
+        [CLIENTS, NODES].into_iter().filter(|signer| self.at(signer.file, NEXT_KEY).exists()).collect()
+    }
+
+    /// Replaces the hosts' copies of the file of a CA, and then the file. Returns their names.
+    fn trust(&self, signer: Signer, trusted: &str) -> Result<Vec<String>, CommandError> {
+        let name = format!("{}.pem", signer.file);
+        let copies = names(&self.0)?.into_iter().map(|host| format!("{host}/{name}"));
+        let mut files: Vec<_> = copies.filter(|copy| self.0.join(copy).exists()).collect();
+        files.push(name);
+        for file in &files {
+            put(&self.0.join(file), trusted, Put::Replace)?;
+        }
+        Ok(files)
     }
 
     /// Returns the certificates that exist, each for the hosts that it names.
@@ -221,8 +332,9 @@ impl Folder {
         put(&certificate, authority.pem(), Put::Once)
     }
 
-    fn authority(&self, signer: Signer) -> Result<Authority, CommandError> {
-        let (certificate, key) = (self.at(signer.file, "pem"), self.at(signer.file, "key"));
+    /// Opens the CA whose key is in the file with this ending.
+    fn authority(&self, signer: Signer, ending: &str) -> Result<Authority, CommandError> {
+        let (certificate, key) = (self.at(signer.file, "pem"), self.at(signer.file, ending));
         Authority::open(&read(&certificate)?, &read(&key)?).map_err(|error| unusable(&certificate, &error))
     }
 
@@ -230,8 +342,7 @@ impl Folder {
     fn key(&self, file: &str) -> Result<String, CommandError> {
         let path = self.at(file, "key");
         if !path.exists() {
-            let key = new_key().map_err(|error| CommandError::Internal(error.to_string()))?;
-            put(&path, &key, Put::Secret)?;
+            put(&path, &generate_key()?, Put::Secret)?;
         }
         read(&path)
     }
@@ -239,6 +350,10 @@ impl Folder {
     fn at(&self, file: &str, ending: &str) -> PathBuf {
         self.0.join(format!("{file}.{ending}"))
     }
+}
+
+fn generate_key() -> Result<String, CommandError> {
+    new_key().map_err(|error| CommandError::Internal(error.to_string()))
 }
 
 fn names(folder: &Path) -> Result<Vec<String>, CommandError> {
@@ -270,19 +385,21 @@ enum Put {
     Once,
     /// Never replaces a file, and lets nobody but its owner read it.
     Secret,
+    /// Replaces the file if it exists, and lets only its owner read it.
+    ReplaceSecret,
 }
 
 /// Writes a file. A concurrent reader finds the whole text or nothing of it.
 fn put(path: &Path, text: &str, how: Put) -> Result<(), CommandError> {
     let folder = path.parent().unwrap_or(Path::new("."));
-    let mode = if how == Put::Secret { 0o600 } else { 0o644 };
+    let mode = if matches!(how, Put::Secret | Put::ReplaceSecret) { 0o600 } else { 0o644 };
     let write = || {
         std::fs::create_dir_all(folder)?;
         let mut file =
             tempfile::Builder::new().permissions(Permissions::from_mode(mode)).tempfile_in(folder)?;
         file.write_all(text.as_bytes())?;
         file.as_file().sync_all()?;
-        if how == Put::Replace {
+        if matches!(how, Put::Replace | Put::ReplaceSecret) {
             file.persist(path)?
         } else {
             file.persist_noclobber(path)?

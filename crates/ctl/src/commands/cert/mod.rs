@@ -5,14 +5,15 @@
 
 mod folder;
 mod nodes;
+mod rotation;
 
 use std::path::{Path, PathBuf};
 
-use chronik_common::admin::command::{CommandError, Report};
+use chronik_common::admin::command::{CommandError, Report, require_settings};
 use chronik_common::config::{CLUSTER_CONFIG_FILE, Flags, load};
 use chronik_common::screen::{line, visible_lines};
 use clap::{Args, Subcommand};
-use folder::{Entry, Folder, Made};
+use folder::{Entry, Folder, Keys, Made};
 use nodes::Node;
 
 use crate::support::call::{Call, help_end};
@@ -31,7 +32,10 @@ pub enum CertCommand {
         long_about = "Create certificates for the nodes of a configuration, for hosts or for clients, and the CAs that sign them.\n\nExisting files in the directory, including the CAs, are kept, so the command can be repeated when a node or a client is added."
     )]
     Create(CreateArgs),
-    /// Renew all certificates in a directory for the same hosts; keys and CAs are kept
+    /// Renew all certificates in a directory for the same hosts, or replace their keys and CAs
+    #[command(
+        long_about = "Renew all certificates in a directory for the same hosts, or replace their keys and CAs.\n\nWithout options, keys and CAs are kept. A certificate is accepted for as long as its CA is trusted, so a leaked key takes three steps: --add-ca, --new-keys and --drop-old-ca. Copy the changed files to all nodes and clients after each step."
+    )]
     Renew(RenewArgs),
 }
 
@@ -67,8 +71,20 @@ pub struct CreateArgs {
 
 /// The arguments of `cert renew`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["cert renew", "cert renew --dir /root/chronik-tls --days 90"]))]
+#[command(after_help = help_end(&["cert renew", "cert renew --dir /root/chronik-tls --days 90", "cert renew --new-keys"]))]
 pub struct RenewArgs {
+    /// Create new CAs, and add them to the trusted ones; no certificate is renewed
+    #[arg(long, group = "step", conflicts_with = "days")]
+    pub add_ca: bool,
+
+    /// Give every certificate a new key; after --add-ca, the new CAs sign from now on
+    #[arg(long, group = "step")]
+    pub new_keys: bool,
+
+    /// Remove the replaced CAs from the trusted ones; no certificate is renewed
+    #[arg(long, group = "step", conflicts_with = "days")]
+    pub drop_old_ca: bool,
+
     /// Where the files are.
     #[command(flatten)]
     pub signing: SigningArgs,
@@ -125,6 +141,7 @@ impl CreateArgs {
         if is_said && self.config.is_none() {
             return Ok(nodes::on(&self.host));
         }
+        self.config.as_deref().map(require_settings).transpose()?;
         let of_the_service = Some(PathBuf::from(CLUSTER_CONFIG_FILE)).filter(|file| file.exists());
         let flags = Flags { config: self.config.clone(), default_config: of_the_service, ..Flags::default() };
         Ok(nodes::of(&load(&flags, call.session.environment)?))
@@ -134,12 +151,20 @@ impl CreateArgs {
 impl RenewArgs {
     fn run(self) -> Result<Report, CommandError> {
         let SigningArgs { dir, days } = self.signing;
-        let renewed = Folder(dir.clone()).renew(days)?;
-        let text = format!(
-            "Renewed for {days} days, in {}: {}.\nCopy them to where they are used. The keys are unchanged, and no node needs a restart.\n",
-            dir.display(),
-            renewed.join(", ")
-        );
+        let folder = Folder(dir);
+        let text = if self.add_ca {
+            rotation::add_authorities(&folder)?
+        } else if self.new_keys {
+            rotation::replace_keys(&folder, days)?
+        } else if self.drop_old_ca {
+            rotation::drop_old_authorities(&folder)?
+        } else {
+            format!(
+                "Renewed for {days} days, in {}: {}.\nCopy them to where they are used. The keys are unchanged, and no node needs a restart.\n",
+                folder.0.display(),
+                folder.renew(days, Keys::Keep)?.join(", ")
+            )
+        };
         Ok(Report { text: visible_lines(&text).into_owned(), exit_code: 0 })
     }
 }

@@ -119,7 +119,7 @@ fn only_the_owner_reads_a_key_and_none_is_overwritten() {
     assert_eq!(again.new, ["n2/server.pem", "bob.pem", "n2/node.pem"]);
     assert_eq!(again.kept, ["n1/server.pem", "n1/node.pem", "alice.pem"]);
     assert!(again.authorities.is_empty());
-    assert_eq!(folder.renew(30).unwrap().len(), 6);
+    assert_eq!(folder.renew(30, Keys::Keep).unwrap().len(), 6);
     assert_eq!(read(), before);
     assert_eq!(std::fs::read(folder.0.join("ca.pem")).unwrap(), authority);
 }
@@ -131,7 +131,7 @@ fn a_host_that_gets_another_name_keeps_those_it_has() {
     nodes[0].clients_reach_it_by("kafka.example.com");
     assert_eq!(folder.create(entries(&nodes, &[]), 365).unwrap().new, ["n1/server.pem"]);
     assert_eq!(folder.create(entries(&on_hosts(&["n1"]), &[]), 365).unwrap().new, [""; 0]);
-    folder.renew(365).unwrap();
+    folder.renew(365, Keys::Keep).unwrap();
     let files = chronik_common::pem::certificates(&folder.0.join("n1/server.pem")).unwrap();
     assert_eq!(chronik_tls::hosts(&files[0]), ["kafka.example.com", "n1"]);
 }
@@ -151,7 +151,83 @@ fn names_that_are_no_files_or_no_hosts_are_refused() {
 fn an_authority_of_somebody_else_signs_nothing() {
     let (_place, folder, _) = made(&on_hosts(&["n1"]), &[]);
     std::fs::copy(folder.0.join("nodes-ca.pem"), folder.0.join("ca.pem")).unwrap();
-    let error = folder.renew(365).unwrap_err().to_string();
+    let error = folder.renew(365, Keys::Keep).unwrap_err().to_string();
     assert!(error.contains("another authority"), "{error}");
-    assert!(Folder(folder.0.join("nowhere")).renew(365).is_err());
+    assert!(Folder(folder.0.join("nowhere")).renew(365, Keys::Keep).is_err());
+}
+
+/// The files that a host has at one moment.
+fn copy_of_host(folder: &Folder, host: &str) -> tempfile::TempDir {
+    let copy = tempfile::tempdir().unwrap();
+    for file in std::fs::read_dir(folder.0.join(host)).unwrap().map(Result::unwrap) {
+        std::fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
+    }
+    copy
+}
+
+/// Whether a node with the files of `server` accepts one with those of `client`.
+async fn accepts(server: &tempfile::TempDir, client: &tempfile::TempDir) -> bool {
+    let node = |files: &Path| {
+        Arc::new(NodeTls::open(&loaded(files, &settings(files)).node_tls.unwrap(), Vec::new()).unwrap())
+    };
+    let (server, client) = (node(server.path()), node(client.path()));
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let at = listener.local_addr().unwrap();
+    let (address, stream) = (HostPort::new("localhost", at.port()), TcpStream::connect(at).await.unwrap());
+    let accepted = async { server.accept(listener.accept().await.unwrap().0).await };
+    tokio::join!(accepted, client.connect(&address, stream)).0.is_ok()
+}
+
+#[tokio::test]
+async fn nodes_one_step_apart_connect_and_the_last_step_rejects_the_old_key() {
+    let (_place, folder, _) = made(&on_hosts(&["localhost"]), &[]);
+    let mut stages = vec![copy_of_host(&folder, "localhost")];
+    folder.add_authorities().unwrap();
+    // A scheduled renewal between the steps must not give the old key a certificate of the new CA.
+    folder.renew(365, Keys::Keep).unwrap();
+    stages.push(copy_of_host(&folder, "localhost"));
+    folder.renew(365, Keys::Replace).unwrap();
+    stages.push(copy_of_host(&folder, "localhost"));
+    folder.drop_old_authorities().unwrap();
+    stages.push(copy_of_host(&folder, "localhost"));
+
+    for pair in stages.windows(2) {
+        assert!(accepts(&pair[0], &pair[1]).await && accepts(&pair[1], &pair[0]).await);
+    }
+    // This stage trusts the new CA, so only the server can reject the connection.
+    assert!(!accepts(&stages[3], &stages[1]).await);
+}
+
+#[test]
+fn the_steps_replace_every_key_and_run_only_in_order() {
+    let (_place, folder, _) = made(&on_hosts(&["n1"]), &["alice", "bob"]);
+    std::fs::remove_file(folder.0.join("bob.key")).unwrap();
+    let read = |file: &str| std::fs::read_to_string(folder.0.join(file)).unwrap();
+    let keys = ["ca.key", "nodes-ca.key", "alice.key", "n1/server.key", "n1/node.key"];
+    let refusal = || folder.drop_old_authorities().unwrap_err().to_string();
+
+    assert!(
+        rotation::replace_keys(&folder, 365).unwrap().contains("accepted until their certificates expire")
+    );
+    assert!(refusal().contains("--add-ca"));
+    let before = keys.map(read);
+    folder.add_authorities().unwrap();
+    let trusted = read("ca.pem");
+    folder.add_authorities().unwrap();
+    assert_eq!((read("ca.pem"), read("n1/ca.pem")), (trusted.clone(), trusted));
+    assert!(refusal().contains("--new-keys"));
+
+    let report = rotation::replace_keys(&folder, 365).unwrap();
+    assert!(report.contains("elsewhere: bob.pem") && report.contains("--drop-old-ca"), "{report}");
+    for (key, old) in keys.into_iter().zip(before) {
+        assert_ne!(read(key), old, "{key}");
+        assert_eq!(
+            std::fs::metadata(folder.0.join(key)).unwrap().permissions().mode() & 0o777,
+            0o600,
+            "{key}"
+        );
+    }
+    folder.drop_old_authorities().unwrap();
+    assert!(!folder.trusts_old_authority().unwrap());
+    assert_eq!(folder.renew(365, Keys::Keep).unwrap().len(), 3);
 }
