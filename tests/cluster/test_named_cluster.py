@@ -1,4 +1,4 @@
-"""A command changes the cluster that the operator named, names it, and deletes replicas only after a question or with a warning."""
+"""A command changes and names the cluster that the operator named, and deletes replicas only after a question or a warning."""
 
 import json
 import subprocess
