@@ -115,6 +115,7 @@ impl CommonArgs {
         &self,
         environment: &Environment,
     ) -> Result<(Vec<AdminUrl>, Option<NodeConfig>), CommandError> {
+        self.config.as_deref().map(require_settings).transpose()?;
         let variable = environment.get("CHRONIK_ADMIN_URL").map(|urls| urls.split(',').map(str::trim));
         let named: Option<Vec<&str>> = match (self.admin.is_empty(), &self.config, variable) {
             (false, _, _) => Some(self.admin.iter().flat_map(|urls| urls.split(',')).collect()),
@@ -136,9 +137,6 @@ impl CommonArgs {
     }
 
     fn read_config(&self, environment: &Environment) -> Result<NodeConfig, CommandError> {
-        if let Some(path) = &self.config {
-            require_settings(path)?;
-        }
         let of_the_service = Some(PathBuf::from(CLUSTER_CONFIG_FILE)).filter(|file| file.exists());
         let flags = Flags { config: self.config.clone(), default_config: of_the_service, ..Flags::default() };
         Ok(load(&flags, environment)?)
