@@ -18,7 +18,7 @@ use uuid::Uuid;
 use crate::failures::Failures;
 use crate::lost_logs::{LostLogs, lost_owner};
 use chronik_cluster::view::raft_id;
-use chronik_metadata::{BrokerId, MetadataImage, Replica, Topic, brokers_of};
+use chronik_metadata::{AGREED_TIME_LEVEL, BrokerId, MetadataImage, Replica, Topic, brokers_of};
 use chronik_partition::{ChangedPartitions, LivePartition, NodeWide, PartitionMachine, RemoteLogReader};
 use chronik_raft::{Group, GroupId, GroupSpec, Groups, RaftNodeId};
 
@@ -204,6 +204,9 @@ impl Partitions {
         futures::stream::iter(released)
             .for_each_concurrent(AT_ONCE, |group| self.remove(group, "the leader has all of this lost log"))
             .await;
+        if image.level() >= AGREED_TIME_LEVEL {
+            self.shared.stop_producer_clocks();
+        }
         let mut keeping = FuturesUnordered::new();
         for topic in topics {
             for (index, partition) in (0..).zip(&topic.partitions) {

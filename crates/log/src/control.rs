@@ -29,6 +29,7 @@ const RETAIN: u8 = 12;
 const UNDELETE_FROM: u8 = 13;
 const SEAL: u8 = 14;
 const EXPIRE_PRODUCERS: u8 = 20;
+const STOP_PRODUCER_CLOCK: u8 = 21;
 
 /// The content of a control entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -70,6 +71,8 @@ pub enum Control {
     ForgetCopied(i64),
     /// Expires the producers that have no open transaction, and no batch from this offset on.
     ExpireProducers(i64),
+    /// The timestamps of later batches expire no producer. Only [`Control::ExpireProducers`] does.
+    StopProducerClock,
     /// Dates records without a timestamp.
     Stamp(Stamp),
     /// Stores the partition's [baseline](super::state::PartitionState::baseline), and deletes expired records.
@@ -151,6 +154,7 @@ impl Control {
                 }
             }
             Self::ForgetProducers => out.put_u8(FORGET_PRODUCERS),
+            Self::StopProducerClock => out.put_u8(STOP_PRODUCER_CLOCK),
             Self::Validated => out.put_u8(VALIDATED),
             Self::Chunk(chunk) => chunk.encode(&mut out),
             Self::Undelete => out.put_u8(UNDELETE),
@@ -220,10 +224,12 @@ impl Control {
             Some((&FORGET_PRODUCERS, [])) => Ok(Self::ForgetProducers),
             Some((&UNDELETE, [])) => Ok(Self::Undelete),
             Some((&FORGET_DELETED, [])) => Ok(Self::ForgetDeleted),
+            Some((&STOP_PRODUCER_CLOCK, [])) => Ok(Self::StopProducerClock),
             Some((&VALIDATED, [])) => Ok(Self::Validated),
-            Some((&kind @ (FORGET_PRODUCERS | UNDELETE | FORGET_DELETED | VALIDATED), _)) => {
-                Err(ControlError::Malformed { kind, length })
-            }
+            Some((
+                &kind @ (FORGET_PRODUCERS | UNDELETE | FORGET_DELETED | VALIDATED | STOP_PRODUCER_CLOCK),
+                _,
+            )) => Err(ControlError::Malformed { kind, length }),
             Some((&kind, _)) => Err(ControlError::Unknown(kind)),
             None => Err(ControlError::Malformed { kind: 0, length }),
         }
@@ -244,6 +250,7 @@ mod tests {
             Control::LocalLogStart(7),
             Control::ForgetCopied(7),
             Control::ExpireProducers(7),
+            Control::StopProducerClock,
             Control::Seal(7),
             Control::SetAside { below: 7, at_ms: -1 },
             Control::Undelete,

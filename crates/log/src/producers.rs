@@ -3,8 +3,11 @@
 //!
 //! The state has the epoch and the last five batches of each producer id. The leader calls
 //! [`Producers::check`] before it proposes a batch (through [`InFlightBatches`](super::Tail), which tracks proposed
-//! batches). Every replica calls [`Producers::record`] when it applies a batch. Time here is the time of the
-//! log, never a clock, since the replicas must agree.
+//! batches). Every replica calls [`Producers::record`] when it applies a batch.
+//!
+//! The replicas must agree on which producers have expired, so the leader decides that with control entries. Below
+//! feature level 16 they also expire by the time of the log, which follows the timestamps of the batches. After days
+//! without a batch, that time passes a day within seconds. So from level 16 the leader stops it.
 //!
 //! An unknown producer must begin with sequence number 0. Another number is accepted only when the producer
 //! resends the same batch with nothing before it. The reason is that clients send several batches before the
@@ -37,12 +40,15 @@ pub const MAX_PRODUCERS: usize = 4096;
 const EVICTED_AT_ONCE: usize = MAX_PRODUCERS / 8;
 /// How many producers are left after that. With this many, an unknown producer was probably known once and dropped.
 const KEPT_AFTER_EVICTION: usize = MAX_PRODUCERS - EVICTED_AT_ONCE;
-/// The default and maximum of `producer.id.expiration.ms`. The leader enforces a shorter time with control entries.
+/// The default and maximum of `producer.id.expiration.ms`.
 pub const EXPIRATION_MS: i64 = 24 * 60 * 60 * 1000;
 
 /// The most that one batch may advance the time of the log. Timestamps come from producers: a single one from a wrong
 /// clock must not expire all producers. A day of real time still passes within 144 batches.
 const MAX_CLOCK_STEP_MS: i64 = 10 * 60 * 1000;
+
+/// The time of a log whose clock is stopped. No timestamp is later.
+const STOPPED: i64 = i64::MAX;
 
 /// The fields of a batch that the idempotence check needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -171,11 +177,11 @@ pub(super) fn check_order(batch: &Sequenced, epoch: i16, last: i32) -> Verdict {
     }
 }
 
-/// The producers that wrote to the partition within the last 24 hours of the log's time.
+/// The producers that wrote to the partition and have not expired.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Producers {
     known: HashMap<i64, Producer>,
-    /// Time of the log: rises with the timestamps of the applied batches. 0 before the first.
+    /// Time of the log: rises with the timestamps of the applied batches. 0 before the first, or [`STOPPED`].
     now_ms: i64,
     /// Time of the log when expired producers were last removed.
     swept_ms: i64,
@@ -238,6 +244,15 @@ impl Producers {
     /// Forgets all such producers.
     pub(super) fn expire(&mut self, offset: i64, transactions: &Transactions) {
         self.known.retain(|id, producer| !producer.is_idle_since(offset, transactions.of(*id)));
+    }
+
+    /// Whether the timestamps of batches can still expire producers.
+    pub fn has_running_clock(&self) -> bool {
+        self.now_ms != STOPPED
+    }
+
+    pub(super) fn stop_clock(&mut self) {
+        self.now_ms = STOPPED;
     }
 
     /// The base offsets of the batches that may be sent again.

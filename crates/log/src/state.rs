@@ -364,6 +364,7 @@ impl PartitionState {
                 self.producers.expire(below, &self.transactions);
                 self.transactions.expire(below);
             }
+            Control::StopProducerClock => self.producers.stop_clock(),
             Control::Validated => self.validated_from = self.validated_from.or(Some(self.end)),
             Control::Clean { below, tombstones, at_ms } => {
                 let before = self.cleaning.unwrap_or_default();

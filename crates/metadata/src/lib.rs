@@ -45,6 +45,7 @@ pub use erasure::{Erasure, TopicTombstone};
 pub use error::{MetadataError, listed};
 pub use image::{AclEntries, AdminKey, MetadataImage, PartitionRef, Topic};
 pub use key::{AccessKey, FIRST_KEY, MAX_KEYS};
+pub use level::AGREED_TIME_LEVEL;
 pub use level::{
     ACCESS_LEVEL, ARCHIVE_ID_LEVEL, COMPACTED_COPY_LEVEL, COMPACTION_LEVEL, CONSUMER_PROTOCOL_LEVEL,
     DEMOTION_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEVELS, LINK_LEVEL, Level, OFFSET_RECORD_LEVEL,

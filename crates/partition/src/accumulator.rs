@@ -215,6 +215,12 @@ impl LivePartition {
         }
     }
 
+    /// Whether a batch of an idempotent producer is queued.
+    pub(super) fn has_queued_sequenced(&self) -> bool {
+        let is_sequenced = |queued: &Queued| matches!(&queued.item, Item::Batch(batch, _) if batch.summary.sequenced().is_some());
+        self.queue.inner.lock().waiting.iter().any(is_sequenced)
+    }
+
     /// Takes the next batches that fit into one entry.
     pub(super) fn take_queued(&self) -> Vec<Queued> {
         let mut inner = self.queue.inner.lock();

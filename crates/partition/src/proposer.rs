@@ -32,6 +32,7 @@ use super::accumulator::{Queued, reply, wait_for_disk};
 use super::proposal::{PendingResponses, ProposalBuilder, Uncommitted};
 use super::tick::Permit;
 use super::{AppendError, AppendedAt, LivePartition};
+use chronik_log::Control;
 use chronik_raft::{Command, Group, ProposeError, Reply};
 use chronik_wal::DiskSpaceLevel;
 
@@ -66,10 +67,24 @@ pub(super) async fn run(partition: Arc<LivePartition>) {
     while partition.has_work() {
         let permit = next_permit(&partition).await;
         match partition.ready().await {
+            Ok((_, term)) if must_stop_producer_clock(&partition) => {
+                drop(permit);
+                if let Err(e) = partition.propose(term, Control::StopProducerClock).await {
+                    reject(partition.take_queued(), e);
+                }
+            }
             Ok((group, term)) => Proposer::new(&partition, group, term).run(permit).await,
             Err(e) => reject(partition.take_queued(), e),
         }
     }
+}
+
+/// Whether the timestamp of a queued batch could expire other producers, and a control entry can prevent that.
+fn must_stop_producer_clock(partition: &LivePartition) -> bool {
+    let has_running_clock = partition.state.lock().producers().has_running_clock();
+    has_running_clock
+        && partition.node.stops_producer_clocks.load(Ordering::Relaxed)
+        && partition.has_queued_sequenced()
 }
 
 pub(super) async fn next_permit(partition: &LivePartition) -> Option<Permit> {
@@ -124,11 +139,12 @@ impl<'a> Proposer<'a> {
     }
 
     /// Whether all proposals in flight are in the log. One that Raft has temporarily rejected is proposed
-    /// again, and must not be overtaken.
+    /// again, and must not be overtaken. A control entry that is due also comes before the next proposal.
     fn may_follow(&self) -> bool {
         !self.has_failed
             && self.uncommitted.end() == Some(self.group.log().state().end as i64)
             && self.partition.ready_term() == Some(self.term)
+            && !must_stop_producer_clock(self.partition)
     }
 
     fn begin(&mut self, permit: Option<Permit>) {

@@ -1,10 +1,9 @@
-//! Enforces a `producer.id.expiration.ms` that is shorter than the day after which each replica forgets a
-//! producer by itself.
+//! Enforces `producer.id.expiration.ms`.
 //!
 //! The replicas must agree even if their settings differ, so the leader decides and writes a control entry.
 //!
 //! Must never: expire a producer early. Its age therefore comes from this node's samples of the high watermark,
-//! not from the timestamps of its records.
+//! by the monotonic clock, and not from any date. A restart begins the samples again.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -16,7 +15,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::Maintenance;
 use chronik_common::config::settings;
-use chronik_log::producers::EXPIRATION_MS;
 use chronik_metadata::PRODUCER_EXPIRY_LEVEL;
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
@@ -33,9 +31,7 @@ type Sample = BTreeMap<GroupId, i64>;
 /// Runs until `stop`.
 pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
     let expiration = maintenance.context.config.get(&settings::PRODUCER_ID_EXPIRATION);
-    if expiration < Duration::from_millis(EXPIRATION_MS.unsigned_abs()) {
-        stop.run_until_cancelled(maintenance.keep_expiring_producers(expiration)).await;
-    }
+    stop.run_until_cancelled(maintenance.keep_expiring_producers(expiration)).await;
 }
 
 impl Maintenance {

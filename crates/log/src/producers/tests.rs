@@ -107,6 +107,17 @@ fn a_later_batch_or_an_open_transaction_keeps_a_producer_from_expiring() {
 }
 
 #[test]
+fn no_timestamps_expire_a_producer_once_the_clock_is_stopped() {
+    let mut producers = after(&[batch(0, 0, 0)]);
+    producers.stop_clock();
+    let mut stored = BytesMut::new();
+    producers.encode(&mut stored);
+    let mut producers = Producers::decode(&mut Reader::new(&stored)).unwrap();
+    pass(&mut producers, (0..1_000).map(|day| day * EXPIRATION_MS).chain([i64::MAX]));
+    assert!(!producers.has_running_clock() && producers.get(1).is_some());
+}
+
+#[test]
 fn one_timestamp_from_a_broken_clock_expires_no_producer() {
     let mut producers = after(&[batch(0, 0, 0)]);
     pass(&mut producers, [i64::MAX, i64::MIN, -1, 0].into_iter());

@@ -27,6 +27,26 @@ async fn a_duplicate_in_the_same_proposal_waits_for_it_and_gets_the_same_offset(
 }
 
 #[tokio::test]
+async fn a_retry_after_quiet_days_is_a_duplicate() {
+    const FRIDAY_MS: i64 = 1_800_000_000_000;
+    const MONDAY_MS: i64 = FRIDAY_MS + 3 * 86_400_000;
+    let dated = |producer, sequence, ms: i64| {
+        let mut bytes = BytesMut::from(&sequenced(producer, 0, sequence, 1)[..]);
+        bytes[27..43].copy_from_slice(&[ms.to_be_bytes(); 2].concat());
+        sealed(bytes)
+    };
+    let node = Node::start().await;
+    node.partition.node.stop_producer_clocks();
+    node.append(&dated(1, 0, FRIDAY_MS)).await.unwrap();
+    assert_eq!(node.append(&dated(2, 0, MONDAY_MS)).await, Ok(1));
+    let others: Vec<_> = (1..200).map(|sequence| node.queue(&dated(1, sequence, MONDAY_MS))).collect();
+    for other in others {
+        append_result(other).await.unwrap();
+    }
+    assert_eq!(node.append(&dated(2, 0, MONDAY_MS)).await, Ok(1));
+}
+
+#[tokio::test]
 async fn a_gap_is_out_of_order_against_the_log_and_against_the_proposal() {
     let node = Node::start().await;
     let [begun, gap, next] = [(0, 2), (5, 1), (2, 1)].map(|(s, n)| node.queue(&sequenced(9, 0, s, n)));
