@@ -48,6 +48,7 @@ debian_packages() { # [--all]
     fi
     # Without root, the tests that need these are skipped.
     have adduser adduser
+    have faketime faketime
     have dpkg-shlibdeps dpkg-dev
     have fish fish
     have ip iproute2

@@ -23,6 +23,7 @@ mod access;
 mod api;
 mod archive;
 mod audit;
+mod clocks;
 mod context;
 mod dead_letters;
 mod erasure;

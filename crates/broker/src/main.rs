@@ -218,6 +218,7 @@ async fn serve(config: NodeConfig) -> ExitCode {
             return ExitCode::FAILURE;
         }
     }
+    chronik_common::clock::become_node();
     let start = async { chronik_broker::start(config.clone(), Host::real(threads)?, last_lines).await };
     let running = match start.await {
         Ok(running) => running,

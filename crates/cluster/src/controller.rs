@@ -46,7 +46,7 @@ use super::live_config::LiveConfig;
 use super::loads::Loads;
 use super::reports::{self, Reports};
 use super::view::{condition, plan, requests};
-use super::{MetadataLog, ProposalError, now_ms};
+use super::{MetadataLog, ProposalError, expiry_ms, now_ms};
 use chronik_config::settings;
 use chronik_metadata::{
     Broker, BrokerId, Command, DeletedTopic, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest,
@@ -224,7 +224,7 @@ impl Controller {
     /// Permanently deletes soft-deleted topics whose undelete window has expired or whose disk space is
     /// needed.
     async fn purge_deleted_topics(&mut self, image: &MetadataImage) -> Result<(), ProposalError> {
-        let oldest_ms = now_ms().saturating_sub_unsigned(self.undelete_within.as_millis() as u64);
+        let oldest_ms = expiry_ms().saturating_sub_unsigned(self.undelete_within.as_millis() as u64);
         let is_short = |replica: Replica| self.liveness.room(replica.broker) != DiskSpaceLevel::Ample;
         let is_due = |deleted: &DeletedTopic| {
             deleted.at_ms <= oldest_ms

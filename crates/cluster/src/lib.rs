@@ -11,6 +11,7 @@
 //! - [`metadata_state`]: the state machine of the metadata group; [`metadata_log`]: proposals to the group from any
 //!   node.
 //! - [`read_index`]: confirms that this node's metadata is current.
+//! - [`agreed_time`]: the time that a majority of the nodes supports.
 //! - [`demotion`]: keeps leaderships away from this node while it is slow.
 //! - [`deleted`]: the names of topics that were deleted a short while ago.
 //! - [`calls`]: requests that one node makes of another over the peer streams.
@@ -25,6 +26,7 @@
 
 pub mod address_book;
 pub mod admission;
+pub mod agreed_time;
 pub mod announcer;
 pub mod automation;
 pub mod bootstrap;
@@ -51,5 +53,5 @@ pub mod reports;
 pub mod retirement;
 pub mod view;
 
-pub use chronik_util::now_ms;
+pub use chronik_util::{expiry_ms, now_ms};
 pub use metadata_log::{MetadataLog, ProposalError};

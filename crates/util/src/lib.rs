@@ -16,7 +16,7 @@ mod versions;
 /// The name of the Kafka listener that every node has, at `bind.kafka`.
 pub const DEFAULT_LISTENER: &str = "default";
 
-pub use clock::now_ms;
+pub use clock::{expiry_ms, now_ms};
 pub use command_line::CommandLine;
 pub use config_source::ConfigSource;
 pub use host_port::{HostPort, HostPortError};

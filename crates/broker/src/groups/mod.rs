@@ -77,6 +77,9 @@ impl ConsumerGroups {
             share_group_max_size: context.config.get(&settings::GROUP_SHARE_MAX_SIZE),
             offset_metadata_max_bytes: context.config.get(&settings::OFFSET_METADATA_MAX_BYTES),
             offsets_retention: context.config.offsets_retention,
+            retention_check_interval: CoordinatorConfig::default()
+                .retention_check_interval
+                .min(context.config.offsets_retention / 2),
             members_max_bytes: context.resources.group_members(),
             offsets_max_bytes: context.resources.committed_offsets(),
             ..CoordinatorConfig::default()

@@ -26,8 +26,8 @@ use tracing::{debug, info, warn};
 
 use super::Maintenance;
 use chronik_cluster::calls::{JsonCall, Method};
-use chronik_cluster::now_ms;
 use chronik_cluster::view::{raft_id, replica};
+use chronik_cluster::{expiry_ms, now_ms};
 use chronik_log::Cleaning;
 use chronik_metadata::{Compaction, PREFIX_LEVEL, Replica, compaction};
 use chronik_partition::{Checked, Cleanable, CleanedLog, CleaningLimits, LivePartition, PrefixError};
@@ -147,18 +147,19 @@ impl Maintenance {
         if partition.ready_term().is_none() || partition.try_lock_log().is_none() {
             return;
         }
-        let (id, now_ms) = (partition.id(), now_ms());
+        let (id, expiry_ms) = (partition.id(), expiry_ms());
         let before = partition.cleaning().unwrap_or_default();
         let Compaction { segment_ms, segment_bytes, min_lag_ms, max_lag_ms, .. } = *compaction;
         let at_most = self.archive.may_delete(id, i64::MAX);
         let limits = CleaningLimits { at_most, segment_ms, segment_bytes, min_lag_ms, max_lag_ms };
-        let due =
-            partition.cleanable(limits, now_ms, |cleanable| is_due(cleanable, compaction, now_ms)).await;
+        let due = partition
+            .cleanable(limits, expiry_ms, |cleanable| is_due(cleanable, compaction, expiry_ms))
+            .await;
         let due = due.inspect_err(|error| self.warn_of_unknown_age(partition, error)).ok().flatten();
         let mut below = due.map_or(before.below, |due| due.until);
         if compaction.min_lag_ms > 0 {
             let dirty = before.below.max(partition.bounds().0)..below;
-            let oldest_kept = now_ms.saturating_sub(compaction.min_lag_ms).saturating_add(1);
+            let oldest_kept = expiry_ms.saturating_sub(compaction.min_lag_ms).saturating_add(1);
             if let Checked::NewerAt(offset) | Checked::Below(offset) =
                 self.check_age(partition, dirty, oldest_kept).await
             {
@@ -170,7 +171,7 @@ impl Maintenance {
         // Records that are only in the archive cannot be cleaned, so the tombstones that delete them have to stay.
         let may_go = next_tombstones > before.tombstones
             && is_all_local(partition)
-            && now_ms.saturating_sub(before.since_ms) >= compaction.tombstones_ms
+            && expiry_ms.saturating_sub(before.since_ms) >= compaction.tombstones_ms
             && (below > before.next_tombstones || has_tombstones())
             && self.is_clean_everywhere(partition, before.next_tombstones).await;
         let tombstones = if may_go { next_tombstones } else { before.tombstones };
@@ -184,7 +185,7 @@ impl Maintenance {
         if topic.and_then(|topic| chronik_metadata::compaction(topic, &defaults)) != Some(*compaction) {
             return;
         }
-        match tokio::time::timeout(TIMEOUT, partition.propose_cleaning(below, tombstones, now_ms)).await {
+        match tokio::time::timeout(TIMEOUT, partition.propose_cleaning(below, tombstones, now_ms())).await {
             Ok(Ok(())) => debug!(group = id, below, tombstones, "requested log compaction"),
             Ok(Err(e)) => info!(group = id, "cannot request log compaction: {e}"),
             Err(_) => info!(group = id, "cannot request log compaction: no quorum is responding"),
@@ -245,7 +246,7 @@ impl Maintenance {
             let voters = partition.group().map(|group| group.voters()).unwrap_or_default();
             let all_have_space =
                 || self.context.has_room() && voters.iter().all(|voter| has_space(voter.broker()));
-            let has_waited = now_ms().saturating_sub(order.since_ms) >= compaction.tombstones_ms;
+            let has_waited = expiry_ms().saturating_sub(order.since_ms) >= compaction.tombstones_ms;
             let old_markers = if has_waited { order.next_tombstones } else { order.tombstones };
             partition.rewrite_prefix(term, order.below, old_markers, all_have_space).await?;
         }

@@ -23,7 +23,7 @@ use tracing::{debug, warn};
 use super::Maintenance;
 use super::unvalidated::READ_TIME;
 use crate::expiry::ExpiryRule;
-use chronik_cluster::now_ms;
+use chronik_cluster::{expiry_ms, now_ms};
 use chronik_log::Retention;
 use chronik_metadata::{EXPIRY_LEVEL, Topic};
 use chronik_partition::{DeleteError, LivePartition};
@@ -127,7 +127,7 @@ impl Maintenance {
         rule.retention = retention;
         let (start, deadline) = (partition.local_log_start_offset(), Instant::now() + READ_TIME);
         let archived = start..self.archive.readable_below(partition);
-        let found = partition.find_expired(archived, retention, rule.delay_ms(), now_ms(), deadline).await;
+        let found = partition.find_expired(archived, retention, rule.delay_ms(), expiry_ms(), deadline).await;
         let offset = found.below.max(self.archived_alone(partition).unwrap_or(0));
         if offset <= start {
             return;
@@ -158,7 +158,7 @@ impl Maintenance {
     pub(super) fn archived_alone(&self, partition: &LivePartition) -> Option<i64> {
         let image = self.context.metadata.image();
         let retention = self.context.local_retention(image.topic_by_id(&partition.topic())?)?;
-        let expired = partition.expired_from(partition.bounds().0, retention, now_ms());
+        let expired = partition.expired_from(partition.bounds().0, retention, expiry_ms());
         Some(expired.min(self.archive.readable_below(partition)))
     }
 
@@ -270,7 +270,7 @@ impl Maintenance {
         }
         let (rule, first) = (self.context.expiry_rule(partition, topic, &defaults), partition.bounds().0);
         let archived = first..self.archive.may_delete(group, i64::MAX);
-        let found = self.context.find_expired(partition, archived, rule, now_ms(), 2 * READ_TIME).await;
+        let found = self.context.find_expired(partition, archived, rule, expiry_ms(), 2 * READ_TIME).await;
         if let Some(error) = &found.error {
             self.warn_of_unknown_age(partition, error);
         }

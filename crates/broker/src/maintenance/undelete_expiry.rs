@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info};
 
 use super::Maintenance;
-use chronik_cluster::now_ms;
+use chronik_cluster::expiry_ms;
 use chronik_log::Deleted;
 use chronik_partition::LivePartition;
 
@@ -46,7 +46,7 @@ pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) 
 impl Maintenance {
     fn is_over(&self, partition: &LivePartition, deleted: Deleted) -> bool {
         let within = self.context.config.upkeep.undelete_within.unwrap_or_default();
-        now_ms().saturating_sub(deleted.at_ms) >= within.as_millis() as i64
+        expiry_ms().saturating_sub(deleted.at_ms) >= within.as_millis() as i64
             || partition.keeps_too_much(self.archived_alone(partition).unwrap_or(0))
             || !self.context.keeps_deleted_records(partition.id())
     }

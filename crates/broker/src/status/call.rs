@@ -3,8 +3,9 @@
 use bytes::Bytes;
 use prost::Message;
 
-use chronik_cluster::calls::{self, Call, Method};
-use chronik_status::NodeReportRequest;
+use chronik_cluster::calls::{self, Call, Caller, Method};
+use chronik_metadata::BrokerId;
+use chronik_status::{NodeReport, NodeReportRequest};
 
 /// Asks a node for its report. Request and reply are protobuf, because a report of thousands of groups is asked for every second.
 pub(crate) struct NodeReportCall(pub(super) NodeReportRequest);
@@ -31,4 +32,11 @@ impl Call for NodeReportCall {
     fn decode_reply(reply: Bytes) -> Result<Bytes, String> {
         Ok(reply)
     }
+}
+
+/// Returns the clock of the node's machine from its report, in ms since the epoch.
+pub(crate) async fn reported_clock_ms(caller: &Caller, node: BrokerId) -> Option<i64> {
+    let request = NodeReportRequest { without_groups: true, ..NodeReportRequest::default() };
+    let report = caller.call(node, NodeReportCall(request)).await.ok()?;
+    Some(NodeReport::decode(report).ok()?.now_ms)
 }

@@ -43,6 +43,7 @@ use crate::records::Records;
 use crate::transactions::Transactions;
 use chronik_cluster::now_ms;
 use chronik_common::blocking;
+use chronik_common::clock::system_ms;
 use chronik_metadata::{BrokerId, compaction};
 use chronik_raft::{Group, GroupId, METADATA_GROUP};
 use chronik_status::{
@@ -61,7 +62,7 @@ const LAGS_TIMEOUT: Duration = Duration::from_millis(300);
 /// How long to wait for another node's report.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(crate) use call::NodeReportCall;
+pub(crate) use call::{NodeReportCall, reported_clock_ms};
 pub(crate) use health_history::judge;
 pub(crate) use load_history::measure;
 
@@ -278,9 +279,9 @@ impl StatusService {
 
     /// Returns the node's encoded report, and what this node's clock showed half way between request and response.
     async fn request_report(&self, node: BrokerId, request: NodeReportRequest) -> Option<(Bytes, i64)> {
-        let sent_ms = now_ms();
+        let sent_ms = system_ms();
         let response = self.context.caller.call_within(TIMEOUT, node, NodeReportCall(request)).await?;
-        Some((response, i64::midpoint(sent_ms, now_ms())))
+        Some((response, i64::midpoint(sent_ms, system_ms())))
     }
 
     /// Answers another node's request for a report.
@@ -319,7 +320,7 @@ impl StatusService {
         }
         NodeReport {
             node: self.context.id(),
-            now_ms: now_ms(),
+            now_ms: system_ms(),
             uptime_ms: self.uptime_ms(Instant::now()),
             memory: usage.map(|u| u.memory),
             cpu_us: usage.map(|u| u.cpu_us),
@@ -342,7 +343,7 @@ impl StatusService {
             notices: self.notices(),
             open_ports: self.context.config.open_ports().iter().map(ToString::to_string).collect(),
             certificate_expires_ms: self.ports.certificate_expires_ms(),
-            certificate_problems: self.ports.certificate_problems(now_ms()),
+            certificate_problems: self.ports.certificate_problems(system_ms()),
             token_keys: self.tokens.as_ref().and_then(|tokens| tokens.failure()),
             share_groups: lags.as_ref().map(|lags| share_findings(lags)).unwrap_or_default(),
             stuck_groups: lags.as_ref().map(|lags| stuck_groups(lags)).unwrap_or_default(),

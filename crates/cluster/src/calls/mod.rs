@@ -56,6 +56,8 @@ pub enum Method {
     Traffic = 95,
     /// Respond at once, so that the caller can measure the round trip.
     Echo = 96,
+    /// Report the node's clock and its agreed time.
+    Clock = 97,
     /// Read a range of a group's log from disk and return its checksum.
     Scrub = 13,
     /// Deliver the result of comparing a group's replicas.
@@ -108,7 +110,9 @@ impl Method {
     /// Returns the stream that the call takes: bulk data must not delay control messages.
     fn class(self) -> Class {
         match self {
-            Self::ProposeMetadata | Self::HandOver | Self::Relay | Self::ReadIndex => Class::Control,
+            Self::ProposeMetadata | Self::HandOver | Self::Relay | Self::ReadIndex | Self::Clock => {
+                Class::Control
+            }
             Self::Produce
             | Self::ListOffset
             | Self::RecordOffsets

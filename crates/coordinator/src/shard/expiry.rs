@@ -15,6 +15,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use chronik_util::expiry_ms;
 use kafka_protocol::protocol::StrBytes;
 use tokio::sync::oneshot;
 
@@ -57,7 +58,7 @@ impl Shard {
     /// Forgets offsets that have expired, and groups without members that have no other offsets. What does not fit
     /// into the queue is found again the next time.
     pub(super) fn forget_expired(&mut self, retention_ms: i64) {
-        let now_ms = self.now().unix_ms;
+        let now_ms = expiry_ms();
         let in_transactions = self.pending.places().map(|(group, _)| group);
         let busy: HashSet<StrBytes> = self.queue.groups().chain(in_transactions).cloned().collect();
         let idle: Vec<StrBytes> = self.groups.keys().filter(|id| !busy.contains(*id)).cloned().collect();

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use chronik_log::epochs::leader_epoch;
-use chronik_util::now_ms;
+use chronik_util::{expiry_ms, now_ms};
 use futures::future::join_all;
 use kafka_protocol::ResponseError;
 use parking_lot::Mutex;
@@ -228,9 +228,8 @@ impl<C: Cluster> Shard<C> {
     async fn forget_expired(&self) -> Result<Infallible, ResponseError> {
         loop {
             sleep((self.id_expiration / 10).clamp(TICK, EXPIRY_CHECK)).await;
-            let now = now_ms();
-            let last_use = now.saturating_sub(self.id_expiration.as_millis() as i64);
-            self.with(|ledger| ledger.forget_expired(last_use, now))?;
+            let last_use = expiry_ms().saturating_sub(self.id_expiration.as_millis() as i64);
+            self.with(|ledger| ledger.forget_expired(last_use, now_ms()))?;
             self.changed.notify_one();
         }
     }

@@ -4,7 +4,7 @@
 //! Once a day each leader lists the objects of its partitions, which also shows whether one is missing. It
 //! deletes those below the log start of a week ago (`keep_deleted`), and those that a [compacted
 //! copy](crate::archive::upload::compacted) of that age replaces. The leader of the metadata deletes the
-//! topics that were deleted by then. Ages are measured by the store's clock if the node's is ahead of it.
+//! topics that were deleted by then. Ages are measured by the store's clock if the agreed time is ahead of it.
 //!
 //! Must never: delete what the cluster still has, what is being restored, or what another cluster has
 //! written.
@@ -22,7 +22,7 @@ use chronik_archive::StoreError;
 use chronik_archive::gc::expired::{being_restored, clean_partition, clean_topics, store_time_ms};
 use chronik_archive::schedule::millis;
 use chronik_archive::search::Search;
-use chronik_cluster::now_ms;
+use chronik_cluster::expiry_ms;
 
 /// How many partitions are cleaned at the same time.
 const AT_ONCE: usize = 8;
@@ -50,11 +50,11 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationTok
 }
 
 impl Archive {
-    /// The time by this node's clock or by the store's, whichever is earlier.
+    /// The agreed time or the store's, whichever is earlier.
     async fn safe_now_ms(&self) -> Result<i64, StoreError> {
         let (store, image) = (self.own_store().await?, self.context.metadata.image());
         let Some(cluster) = image.cluster_id() else { return Ok(0) };
-        Ok(store_time_ms(&store, cluster, (self.context.new_id)()).await?.min(now_ms()))
+        Ok(store_time_ms(&store, cluster, (self.context.new_id)()).await?.min(expiry_ms()))
     }
 
     /// Cleans the store of what had been deleted for long at `now_ms`. Returns how many objects with records are gone.

@@ -7,7 +7,7 @@ use tracing::{debug, info};
 
 use crate::archive::Archive;
 use chronik_archive::{StoreError, gc};
-use chronik_cluster::now_ms;
+use chronik_cluster::expiry_ms;
 
 /// Sweeps again and again until `stop`.
 pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
@@ -18,7 +18,7 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationTok
             // A new leader, and one that has failed, does not wait for a whole interval.
             pause = archive.schedule.sweeps / 4;
             if archive.context.metadata.leader() == Some(archive.context.id()) {
-                match archive.sweep(now_ms()).await {
+                match archive.sweep(expiry_ms()).await {
                     Ok(tails) => {
                         debug!(
                             tails,

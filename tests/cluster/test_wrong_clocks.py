@@ -1,0 +1,98 @@
+"""Nodes expire records, and date them, by the time that a majority of their clocks supports."""
+
+import contextlib
+import pathlib
+import time
+
+import checker
+import cluster as clusters
+import linking
+import pytest
+import wire
+from waiting import until
+
+DAY_MS = 24 * 60 * 60 * 1000
+LIBRARY = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
+QUICK = clusters.merged(clusters.UNHURRIED, {"retention_check_interval_ms": 200})
+
+pytestmark = [pytest.mark.kills, pytest.mark.skipif(not LIBRARY, reason="needs libfaketime")]
+
+
+class WithClock(clusters.Node):
+    """A node whose date can be set while it runs."""
+
+    def __init__(self, node_id, directory):
+        super().__init__(node_id, directory)
+        self.clock = self.directory / "clock"
+        self.set_clock(0)
+
+    def set_clock(self, days):
+        new = self.clock.with_suffix(".new")
+        new.write_text(f"{days:+}d\n")
+        new.rename(self.clock)
+
+    def environment(self):
+        faked = {"LD_PRELOAD": str(LIBRARY), "FAKETIME_TIMESTAMP_FILE": str(self.clock), "FAKETIME_CACHE_DURATION": "1"}
+        return super().environment() | faked | {"DONT_FAKE_MONOTONIC": "1"}
+
+
+def now_ms():
+    return int(time.time() * 1000)
+
+
+def write(cluster, topic, age_days=0):
+    batch = wire.record_batch([b"value"], now_ms() - age_days * DAY_MS)
+    linking.append(cluster.leader(topic).address, topic, batch)
+
+
+def wait_for_deletion(cluster, topic):
+    """Returns the log's offsets once its first record is deleted."""
+
+    def bounds():
+        with contextlib.suppress(OSError, wire.KafkaError), wire.Connection(cluster.leader(topic).address) as connection:
+            start, end = connection.bounds(topic, 0)
+            return (start, end) if start > 0 else None
+        return None
+
+    return until(bounds, f"retention deletes from {topic}", 60)
+
+
+def set_wrong(cluster, node, days):
+    node.set_clock(days)
+    until(lambda: "clock_skew" in linking.findings(cluster), "health reports the clock", 60, 0.2)
+
+
+def deleted_topics(node):
+    return {deleted["topic"]: deleted["deleted_at_ms"] for deleted in node.admin("/admin/v1/deleted-topics")["topics"]}
+
+
+def test_a_clock_that_is_ahead_deletes_only_expired_records_until_a_majority_agrees(topic):
+    later = f"{topic}-later"
+    with clusters.Cluster(3, WithClock, QUICK) as three:
+        for name in topic, later:
+            checker.create(three, name, 1, config={"retention.ms": DAY_MS})
+        wrong = three.leader(topic)
+        set_wrong(three, wrong, 3650)
+        write(three, topic, 2)
+        write(three, topic)
+        assert wait_for_deletion(three, topic) == (1, 2)
+
+        write(three, later)
+        three.others(wrong)[0].set_clock(3650)
+        assert wait_for_deletion(three, later) == (1, 1)
+
+
+@pytest.mark.parametrize("days", [-3650, 3650])
+def test_one_of_two_nodes_starts_with_a_wrong_clock_and_stores_the_agreed_time(topic, days):
+    with clusters.Cluster(3, WithClock, QUICK) as three:
+        checker.create(three, topic, 1)
+        wrong, stopped, _ = three.nodes
+        wrong.stop()
+        stopped.kill()
+        wrong.set_clock(days)
+        wrong.start()
+        three.wait_ready(wrong)
+        before = now_ms()
+        assert wrong.ctl("topic", "delete", topic, "--yes").returncode == 0
+        deleted_ms = until(lambda: deleted_topics(wrong).get(topic), "the topic can be undeleted")
+        assert before - 1000 <= deleted_ms <= now_ms() + 1000
