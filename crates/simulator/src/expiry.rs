@@ -1,7 +1,7 @@
 //! A run that checks the time limits of slow topics, with [these clients](crate::clients::expiry).
 //!
 //! Faults and calm alternate. In the end the cluster is idle, and the bytes of the expired records must leave
-//! all disks and the object store in time.
+//! all disks and the object store in time. With `--clocks`, one [clock](crate::clocks) is wrong most of the time.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,8 +9,10 @@ use std::time::Duration;
 use chronik_archive::schedule::Schedule;
 use chronik_wal::disk::Disk;
 
+use crate::clients::clocks::{self as clock_clients, SharedNotes};
 use crate::clients::expiry::{self, Due, KINDS, MARK, SharedModel};
 use crate::clients::{Clients, patient};
+use crate::clocks;
 use crate::cluster::{Cluster, ERASE_WITHIN, STEP};
 use crate::nemesis::{Fault, Nemesis};
 use crate::run::Plan;
@@ -24,7 +26,9 @@ const CALM: Duration = Duration::from_secs(100);
 const PATIENCE: Duration = Duration::from_mins(5);
 /// How often a condition is checked.
 const POLL: Duration = Duration::from_mins(1);
-/// The bounds assume true clocks, and exempt the files that are set aside because of corruption.
+/// How long the cluster is idle before and after days are skipped: requests end, and the nodes agree on the date.
+const IDLE: Duration = Duration::from_secs(5);
+/// The bounds assume a majority of true clocks, and exempt the files that are set aside because of corruption.
 const SPARED: [Fault; 4] = [Fault::DateJumps, Fault::DiskRots, Fault::DiskFails, Fault::Join];
 
 struct Run {
@@ -32,14 +36,22 @@ struct Run {
     clients: Clients,
     store: SharedStore,
     model: SharedModel,
+    /// Present in a run with wrong clocks.
+    clock_notes: Option<SharedNotes>,
 }
 
 /// Runs the cluster. Returns a summary in one line, and what was wrong, in whole sentences.
-pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
+pub fn run(plan: Plan, trace: &Trace, has_wrong_clocks: bool) -> (String, Vec<String>) {
     let store = SharedStore::new(plan.seed);
     // The fourth node has the read replicas.
     let cluster = Cluster::new(plan.nodes.max(4), plan.seed, trace.clone(), Some(store.clone()));
-    let mut run = Run { cluster, clients: Clients::new(), store, model: SharedModel::default() };
+    let clock_notes = has_wrong_clocks.then(SharedNotes::default);
+    let mut run = Run { cluster, clients: Clients::new(), store, model: SharedModel::default(), clock_notes };
+    if let Some(notes) = run.clock_notes.clone() {
+        clocks::configure(&mut run.cluster);
+        let session = run.clients.session_in(&mut run.cluster, "deleter".into());
+        run.clients.keep(clock_clients::write(session, run.model.clone(), notes));
+    }
     for kind in KINDS {
         let mut session = |role| run.clients.session_in(&mut run.cluster, format!("{kind:?}-{role}"));
         run.clients.keep(expiry::write(session("writer"), kind, run.model.clone()));
@@ -48,6 +60,8 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
     let mut nemesis = plan.faults_every.map(|pause| Nemesis::new(plan.seed, pause));
     if let Some(nemesis) = &mut nemesis {
         nemesis.spared.extend(SPARED);
+        // A disk that runs low ends the time in which topics can be undeleted.
+        nemesis.spared.extend(has_wrong_clocks.then_some(Fault::DiskIsFull));
     }
     let result = run.alternate(plan.time, nemesis.as_mut()).and_then(|()| run.check_erasure());
     let findings: Vec<String> = result.err().into_iter().chain(run.cluster.findings.drain(..)).collect();
@@ -71,6 +85,7 @@ impl Run {
             self.cluster.step();
             if let Some(nemesis) = &mut nemesis {
                 nemesis.act(&mut self.cluster);
+                clocks::correct_if_undecidable(&mut self.cluster);
             }
         }
         self.model.lock().finding.take().map_or(Ok(()), Err)
@@ -88,13 +103,17 @@ impl Run {
     }
 
     fn alternate(&mut self, until: Duration, mut nemesis: Option<&mut Nemesis>) -> Result<(), String> {
-        loop {
+        for round in 0.. {
             self.model.lock().calm_since_ms.get_or_insert_with(date_ms);
-            self.pass(CALM, None)?;
+            match self.clock_notes.clone() {
+                Some(notes) => self.pass_with_wrong_clock(round, notes)?,
+                None => self.pass(CALM, None)?,
+            }
             if self.cluster.now >= until {
-                return Ok(());
+                break;
             }
             let Some(nemesis) = nemesis.as_deref_mut() else { continue };
+            clocks::restart_wrong_node(&mut self.cluster);
             self.model.lock().calm_since_ms = None;
             self.pass(FAULTY, Some(nemesis))?;
             nemesis.withdraw(&mut self.cluster);
@@ -103,6 +122,32 @@ impl Run {
                 return Err(finding);
             }
         }
+        match &self.clock_notes {
+            Some(notes) if notes.lock().expired.contains(&0) => {
+                Err("No deleted topic or no committed offset has expired. The run may be too short.".into())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// A time without faults, in which a clock becomes wrong. Every other round begins with idle days.
+    fn pass_with_wrong_clock(&mut self, round: u64, notes: SharedNotes) -> Result<(), String> {
+        clocks::correct(&mut self.cluster);
+        self.pass(IDLE, None)?;
+        clocks::set_one_wrong(&mut self.cluster);
+        if round % 2 == 1 {
+            self.model.lock().is_idle = true;
+            self.pass(IDLE, None)?;
+            clocks::skip_days(&mut self.cluster);
+            self.model.lock().calm_since_ms = Some(date_ms());
+            self.pass(IDLE, None)?;
+            self.model.lock().is_idle = false;
+        }
+        self.pass(CALM, None)?;
+        let mut session = |name: &str| self.clients.session_in(&mut self.cluster, name.into());
+        let (auditor, payer) = (session("auditor"), session("payer"));
+        self.complete(clock_clients::audit(auditor, notes))??;
+        self.complete(clock_clients::check_retry(payer))?
     }
 
     fn check_erasure(&mut self) -> Result<(), String> {

@@ -13,6 +13,7 @@ use chronik_broker::{Host, Node, StartError, start};
 use chronik_cluster::identity::IdentityError;
 use chronik_config::{Advertised, Formation, NodeConfig, Peer};
 use chronik_kafka::{Limits, Server};
+use chronik_util::clock::NodeClock;
 use chronik_util::{DEFAULT_LISTENER, HostPort, clock};
 use chronik_wal::disk::{Access, Disk, MemoryDisk, is_unreadable};
 use parking_lot::Mutex;
@@ -53,6 +54,8 @@ pub struct Machine {
     pub drift: i32,
     /// How far the date of the machine is off, in milliseconds.
     pub date_is_off_by: i64,
+    /// The time that the process has agreed with the other nodes.
+    node_clock: Arc<NodeClock>,
     pub drive: Drive,
     /// The cluster does not want this node any more.
     pub is_retired: bool,
@@ -165,6 +168,7 @@ impl Machine {
             frozen_since: None,
             drift: 0,
             date_is_off_by: 0,
+            node_clock: Arc::default(),
             drive: Drive::default(),
             is_retired: false,
             store: None,
@@ -211,6 +215,11 @@ impl Machine {
         self.config.rack = Some(rack);
     }
 
+    /// Changes how long committed offsets are kept, from the node's next start on.
+    pub fn set_offsets_retention(&mut self, retention: Duration) {
+        self.config.offsets_retention = retention;
+    }
+
     /// Writes the current addresses of all machines into the configuration, for the next start.
     pub fn update_addresses(&mut self) {
         let (dns, config) = (self.network.dns(), &mut self.config);
@@ -240,6 +249,7 @@ impl Machine {
         self.starts_at = None;
         self.life += 1;
         self.network.power_on(self.id, self.life);
+        self.node_clock = Arc::default();
         self.set_clock();
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
         let runtime = runtime.expect("a runtime without I/O needs nothing of the system");
@@ -411,6 +421,7 @@ impl Machine {
 
     fn set_clock(&self) {
         clock::simulate(system::date_ms() + self.date_is_off_by);
+        clock::simulate_node(self.node_clock.clone());
     }
 }
 

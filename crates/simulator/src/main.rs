@@ -16,7 +16,8 @@
 //! - [`ambush`]: faults in the middle of each step of a transaction.
 //! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store; [`link`]: a cluster link in
 //!   place of the standby.
-//! - [`expiry`]: a run that checks when the records of slow topics, and their bytes, disappear.
+//! - [`expiry`]: a run that checks when the records of slow topics, and their bytes, disappear; [`clocks`]: its
+//!   wrong clocks and idle days.
 //! - [`verdicts`]: a run that checks a link's verdicts against [`kafka_model`], a source with Kafka's faults.
 //! - [`sweep`]: each kind of [`damage`] to each kind of file.
 //! - [`system`]: the clock and the random numbers of everything else in this process.
@@ -26,6 +27,7 @@
 mod ambush;
 mod archive;
 mod clients;
+mod clocks;
 mod cluster;
 mod damage;
 mod dns;
@@ -124,6 +126,9 @@ struct Args {
     /// Write a trickle of records, and check when they become unreadable and when their bytes are gone
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link"])]
     expiry: bool,
+    /// With --expiry: also set one clock wrong by up to ten years, and let days pass without a write
+    #[arg(long, requires = "expiry")]
+    clocks: bool,
     /// Migrate from a model of Kafka with faults, and check the verdicts of link verify and link promote
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "health_rounds"])]
     verdicts: bool,
@@ -178,7 +183,7 @@ fn simulate(args: &Args) -> ExitCode {
     let trace = Trace::new(file);
     let (line, details, is_good) = if args.archive || args.link || args.expiry {
         let (line, findings) = if args.expiry {
-            expiry::run(plan, &trace)
+            expiry::run(plan, &trace, args.clocks)
         } else {
             archive::run(plan, &trace, args.link, args.restores, args.shares)
         };

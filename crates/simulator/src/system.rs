@@ -17,6 +17,8 @@ use libc::{c_int, c_uint, c_void, clockid_t, size_t, ssize_t, timespec};
 
 /// The time since the simulation began, in microseconds.
 static NOW: AtomicU64 = AtomicU64::new(0);
+/// How far all dates have [skipped](skip) ahead, in seconds.
+static SKIPPED: AtomicU64 = AtomicU64::new(0);
 /// The state of the random numbers, as in `SplitMix64`.
 static RANDOM: AtomicU64 = AtomicU64::new(0);
 
@@ -34,9 +36,19 @@ pub fn set_time(now: Duration) {
     NOW.store(now.as_micros() as u64, Ordering::Relaxed);
 }
 
+/// Advances the date, and no monotonic clock.
+pub fn skip(time: Duration) {
+    SKIPPED.fetch_add(time.as_secs(), Ordering::Relaxed);
+}
+
+/// The date at the beginning of the simulation plus the skipped time, in seconds since 1970.
+fn date_origin() -> u64 {
+    BEGAN + SKIPPED.load(Ordering::Relaxed)
+}
+
 /// Returns what a correct clock shows, in milliseconds since 1970.
 pub fn date_ms() -> i64 {
-    (BEGAN * 1000 + NOW.load(Ordering::Relaxed) / 1000) as i64
+    (date_origin() * 1000 + NOW.load(Ordering::Relaxed) / 1000) as i64
 }
 
 fn next_random() -> u64 {
@@ -68,7 +80,7 @@ unsafe extern "C" fn getrandom(buffer: *mut c_void, length: size_t, _: c_uint) -
 #[unsafe(no_mangle)]
 unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_int {
     let now = NOW.load(Ordering::Relaxed);
-    let began = if clock == libc::CLOCK_REALTIME { BEGAN } else { RAN_FOR };
+    let began = if clock == libc::CLOCK_REALTIME { date_origin() } else { RAN_FOR };
     let shown =
         timespec { tv_sec: (began + now / 1_000_000) as i64, tv_nsec: (now % 1_000_000 * 1000) as i64 };
     // SAFETY: the caller promises that `time` is its own.

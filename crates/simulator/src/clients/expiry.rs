@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use chronik_kafka::Backend;
 use chronik_log::{BatchBuilder, batches};
+use chronik_util::clock::TOLERANCE_MS;
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
 use rand::RngExt;
@@ -39,12 +40,14 @@ pub enum Kind {
     Plain,
     /// Most records have no timestamp.
     Untimed,
+    /// The leader sets the timestamps.
+    AppendTime,
     Tiered,
     /// Each key is written twice. Its first record expires, and its second stays.
     Compacted,
 }
 
-pub const KINDS: [Kind; 4] = [Kind::Plain, Kind::Untimed, Kind::Tiered, Kind::Compacted];
+pub const KINDS: [Kind; 5] = [Kind::Plain, Kind::Untimed, Kind::AppendTime, Kind::Tiered, Kind::Compacted];
 
 /// When a record must be gone, apart from the check interval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -74,6 +77,8 @@ pub struct Model {
     /// Since when the cluster is healthy and nothing breaks.
     pub calm_since_ms: Option<i64>,
     pub stops_writing: bool,
+    /// Whether the writers pause.
+    pub is_idle: bool,
     /// The first broken promise.
     pub finding: Option<String>,
 }
@@ -98,6 +103,7 @@ pub async fn write(mut session: Session, kind: Kind, model: SharedModel) {
     ];
     match kind {
         Kind::Plain | Kind::Untimed => {}
+        Kind::AppendTime => settings.push(("message.timestamp.type", "LogAppendTime")),
         Kind::Tiered => settings.extend([("remote.storage.enable", "true"), ("local.retention.ms", "20000")]),
         Kind::Compacted => settings.extend([
             ("cleanup.policy", "compact"),
@@ -109,6 +115,9 @@ pub async fn write(mut session: Session, kind: Kind, model: SharedModel) {
     let mut to_replace = None;
     while !model.lock().stops_writing {
         tokio::time::sleep(Duration::from_millis(session.random.random_range(500..8_000))).await;
+        if model.lock().is_idle {
+            continue;
+        }
         let Some(topic) = session.topic(&name).await else {
             create(&mut session, &name, 1, &settings).await;
             continue;
@@ -139,7 +148,10 @@ pub async fn write(mut session: Session, kind: Kind, model: SharedModel) {
                 (now_ms + MIN_LAG_MS, Due::Never)
             }
             // A record with a timestamp waits for those before it.
-            (Kind::Untimed, _) => (now_ms + LIMIT_MS, Due::Undated(date_ms())),
+            (Kind::Untimed, _) => (now_ms + LIMIT_MS - TOLERANCE_MS, Due::Undated(date_ms())),
+            (Kind::AppendTime, _) => {
+                (now_ms + LIMIT_MS - TOLERANCE_MS, Due::At(date_ms() + LIMIT_MS + SEGMENT_MS))
+            }
             _ => (now_ms + LIMIT_MS, due),
         };
         records.insert(id, Record { kind, offset, kept_until_ms, due, is_gone: false });

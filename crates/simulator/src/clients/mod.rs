@@ -4,6 +4,7 @@
 //! listeners use, so all is simulated but the encoding of requests.
 
 pub mod archive;
+pub mod clocks;
 mod consumer;
 mod coverage;
 pub mod expiry;

@@ -12,6 +12,7 @@ use kafka_protocol::error::ResponseError;
 use rand::RngExt;
 
 use super::session::{Session, name_of};
+use crate::system::date_ms;
 
 /// How long a node may take to append a batch.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -207,13 +208,13 @@ pub async fn send(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, 
 }
 
 /// A batch with one record for each value. Some are large, so that files fill up.
-fn batch(session: &mut Session, values: &[u64], producer: Option<(ProducerIdentity, i32)>) -> Bytes {
+pub fn batch(session: &mut Session, values: &[u64], producer: Option<(ProducerIdentity, i32)>) -> Bytes {
     let mut builder = BatchBuilder::new();
     let size = if session.random.random_bool(0.05) { 20_000 } else { session.random.random_range(8..200) };
     for value in values {
         let mut bytes = vec![b'x'; size];
         bytes[..8].copy_from_slice(&value.to_be_bytes());
-        builder.push(chronik_util::now_ms(), None, Some(&bytes));
+        builder.push(date_ms(), None, Some(&bytes));
     }
     let plain = builder.finish().unwrap_or_default();
     let Some((identity, sequence)) = producer else { return plain };
