@@ -27,8 +27,9 @@ use crate::status::reported_clock_ms;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a start waits for an agreed time, and how often it polls meanwhile.
+/// How long a start waits for an agreed time. It polls more often meanwhile, and gives up on a call sooner.
 const START_TIMEOUT: Duration = Duration::from_secs(3);
+const START_CALL_TIMEOUT: Duration = Duration::from_secs(1);
 const START_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Requests a node's clock and its agreed time.
@@ -119,9 +120,10 @@ impl Clocks {
     async fn run(self: Arc<Self>) {
         let (started, mut logged) = (Instant::now(), Agreement::OwnClockIsCorrect);
         loop {
-            self.poll().await;
+            let is_starting = started.elapsed() < START_TIMEOUT;
+            drop(timeout(if is_starting { START_CALL_TIMEOUT } else { CALL_TIMEOUT }, self.poll()).await);
             let agreement = Agreement::of(*self.agreed.borrow());
-            if !agreement.is_reached() && started.elapsed() < START_TIMEOUT {
+            if is_starting && !agreement.is_reached() {
                 sleep(START_POLL_INTERVAL).await;
                 continue;
             }
@@ -161,17 +163,14 @@ impl Clocks {
 
     async fn read(&self, node: BrokerId) -> Option<Reading> {
         let (caller, earliest) = (&self.context.caller, monotonic_ms());
-        let response = async {
-            match caller.call(node, ClockRequest).await {
-                Ok(response) => Some(response),
-                // An older version has its clock only in its status report.
-                Err(_) if self.context.metadata.image().level() < AGREED_TIME_LEVEL => {
-                    Some(ClockResponse { clock_ms: reported_clock_ms(caller, node).await?, agreed_ms: None })
-                }
-                Err(_) => None,
+        let ClockResponse { clock_ms, agreed_ms } = match caller.call(node, ClockRequest).await {
+            Ok(response) => response,
+            // An older version has its clock only in its status report.
+            Err(_) if self.context.metadata.image().level() < AGREED_TIME_LEVEL => {
+                ClockResponse { clock_ms: reported_clock_ms(caller, node).await?, agreed_ms: None }
             }
+            Err(_) => return None,
         };
-        let ClockResponse { clock_ms, agreed_ms } = timeout(CALL_TIMEOUT, response).await.ok()??;
         let agreed = agreed_ms.map(|[earliest, latest]| Bounds { earliest, latest });
         Some(Reading::new(clock_ms, agreed, Bounds { earliest, latest: monotonic_ms() }))
     }
