@@ -133,8 +133,11 @@ impl Copy<'_> {
         let voters: BTreeSet<BrokerId> = voter_sets.iter().flatten().map(|r| r.broker).collect();
         let image = metadata.image();
         let mut summary = format!(
-            "Node {me} has the metadata up to entry {} of term {}: {} nodes, {} topics, {} partitions.\n\
+            "Cluster: {}, in {}\n\
+             Node {me} has the metadata up to entry {} of term {}: {} nodes, {} topics, {} partitions.\n\
              Voters: {}.\n",
+            self.identity.cluster_id,
+            self.config.data_dir.display(),
             self.last.index,
             self.last.term,
             image.brokers().len(),

@@ -200,6 +200,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         resources,
     };
     let node = Node::new(context, ports, last_lines, keeps_state_files, store, dialer);
+    crate::clocks::start(node.context.clone(), &handlers, &stop, &tasks).await;
     peers::serve(&node, &handlers);
     node.context.partitions.reconcile(&node.context.metadata.image()).await;
     begin(&node, runtimes.serving(), &stop, &tasks);
