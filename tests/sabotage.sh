@@ -42,6 +42,8 @@ for name in "${names[@]}"; do
     (cd "$copy" && cargo build --quiet --profile quick --locked --bin chronik-simulator)
     began=$SECONDS found= options=(--minutes 15 --faults-every 5)
     if [[ $name == expiry-* ]]; then options=(--expiry --minutes 6 --faults-every 8); fi
+    if [[ $name == clock-* ]]; then options=(--expiry --clocks --minutes 6 --faults-every 8); fi
+    if [[ $name == damage-* ]]; then options=(--sweep --minutes 600); fi
     if [[ $name == repair-* ]]; then options=(--repair --minutes 25); fi
     if [[ $name == archive-* ]]; then options=(--archive --minutes 70); fi
     if [[ $name == liveness-* ]]; then options=(--minutes 0); fi

@@ -2,6 +2,7 @@
 
 import contextlib
 import math
+import shutil
 
 import checker
 import clients
@@ -97,14 +98,20 @@ def test_a_damaged_replica_is_made_again_from_the_others(fresh_cluster, topic):
 
 
 def test_a_node_that_lost_its_wal_does_not_come_back_as_if_nothing_had_happened(fresh_cluster, topic):
-    """Votes and acknowledgements that it gave are forgotten: it must not give them a second time. With its whole data
-    directory empty it comes back as another replica: see test_join."""
+    """Votes and acknowledgements that it gave are forgotten, so it comes back as another replica. If the manifest is gone
+    too, the WAL's volume may not be mounted, and the node does not start."""
     clients.CONFLUENT.run(fresh_cluster, "create", topic=topic, partitions=1, replication=3)
     fresh_cluster.wait_in_sync(topic)
     victim = fresh_cluster.nodes[2]
     victim.kill()
     for path in (victim.directory / "data").rglob("*.wal"):
         path.unlink()
+    victim.start()
+    until(lambda: victim.says("the cluster has renewed this node"), "the node gets a new incarnation")
+    fresh_cluster.wait_settled()
+
+    victim.kill()
+    shutil.rmtree(victim.directory / "data" / "wal")
     victim.start()
     assert victim.process.wait(timeout=20) == 1
     assert "is empty" in victim.log_tail(3)

@@ -178,3 +178,40 @@ fn the_first_reused_offset_is_recorded_once_all_nodes_can_store_it() {
         [None, Some(7), Some(9)]
     );
 }
+
+fn renew(id: BrokerId, replaces: u32, renewal: Renewal) -> Command {
+    Command::RenewBroker { id, directory_id: directory(id, 1), replaces, renewal }
+}
+
+#[test]
+fn a_renewal_gives_up_the_named_replicas_once() {
+    let old = Replica { broker: 1, incarnation: 1 };
+    for (renewal, lost) in [
+        (Renewal::All, (true, true)),
+        (Renewal::Metadata, (false, true)),
+        (Renewal::Partitions, (true, false)),
+    ] {
+        let mut image = before();
+        image.apply(Command::RaiseLevel { level: RENEWAL_LEVEL }).unwrap();
+        assert_eq!(image.apply(renew(1, 1, renewal)), Ok(Outcome::BrokerRegistered { incarnation: 2 }));
+        assert_eq!((image.is_lost(&old), image.is_lost_metadata_replica(&old)), lost, "{renewal:?}");
+        assert!(!image.is_retired(&directory(1, 1)));
+        if renewal != Renewal::Partitions {
+            let stale = MetadataError::StaleRenewal { id: 1, incarnation: 2 };
+            assert_eq!(image.apply(renew(1, 1, renewal)), Err(stale));
+        }
+    }
+}
+
+#[test]
+fn a_partition_continues_with_the_log_that_a_renewed_broker_has_kept() {
+    let mut image = cluster(3);
+    image.apply(Command::RaiseLevel { level: RENEWAL_LEVEL }).unwrap();
+    image.apply(explicit("a", 1, &[&[2]])).unwrap();
+    image.apply(renew(2, 1, Renewal::All)).unwrap();
+    assert_eq!(image.apply(recover(&[], vec![from((2, 1), &[2])])), Ok(Outcome::Recovered));
+    let updated = partition(&image, 1);
+    let founder = updated.replica_on(2).unwrap();
+    assert!(!image.is_lost(&founder));
+    assert_eq!(updated.predecessor(founder), Some(Replica { broker: 2, incarnation: 1 }));
+}

@@ -134,6 +134,20 @@ mod tests {
     }
 
     #[test]
+    fn a_cleaned_range_is_compared_by_the_offsets_of_its_records() {
+        let response = |records: usize, value: &[u8], clean_from| {
+            let mut batch = chronik_log::BatchBuilder::new();
+            (0..records).for_each(|_| batch.push(0, Some(b"key"), Some(value)));
+            let (dir, body) = (tempfile::tempdir().unwrap(), batch.finish().unwrap());
+            let (_wal, log) = log(dir.path(), |entry| entry.body = Body::One(body.clone()));
+            read(&log, 0..9, 18, clean_from).0
+        };
+        assert_eq!(response(1, b"a", Some(0)), response(1, b"b", Some(0)), "the bytes may differ");
+        assert_ne!(response(1, b"a", Some(0)), response(2, b"a", Some(0)), "a removed record is back");
+        assert_eq!(response(1, b"a", None), response(2, b"a", None), "one replica is still cleaning");
+    }
+
+    #[test]
     fn missing_entries_are_reported() {
         let dir = tempfile::tempdir().unwrap();
         let (_wal, log) = log(dir.path(), |_| {});
