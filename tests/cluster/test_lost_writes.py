@@ -103,10 +103,10 @@ def test_the_only_copy_is_kept_for_recover(topic):
         wal_files(victim)[-1].unlink()
         victim.start()
 
-        def remedies():
-            return [it["next"] for it in one.admin("/admin/v1/health")["findings"] if it["code"] == "damaged_replicas"]
+        def findings():
+            return {it["code"]: it["message"] for it in one.admin("/admin/v1/health")["findings"]}
 
-        until(lambda: remedies() == ["chronikctl recover"], lambda: f"health names recover: {remedies()}")
+        until(lambda: "`recover`" in findings().get("damaged_replicas", ""), lambda: f"health names recover: {findings()}")
         until(lambda: [it["from"] for it in recover(one)["partitions"]] == [victim.id], "recover offers the kept log")
         assert cluster.partitions(topic)[0].leader == -1, "the loss must be accepted first"
         recover(one, "--accept-loss", "--yes")

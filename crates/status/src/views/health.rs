@@ -334,7 +334,7 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
         Severity::Critical,
         damaged,
         |n| format!("{n} with replicas that are corrupt or have stopped after an error; see the node's log. Other replicas rebuild them; `recover` lists the partitions where they cannot"),
-        "recover",
+        "node list",
     );
     let rejecting = snapshot.reports.iter().filter(|(_, known)| known.node.refuses_records);
     findings.add(
