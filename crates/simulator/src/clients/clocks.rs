@@ -33,7 +33,7 @@ const BATCHES_BEFORE_RETRY: i32 = 160;
 
 /// When something that expires was requested, and when that was confirmed.
 #[derive(Debug, Clone, Copy)]
-struct Written {
+struct ChangeTimes {
     requested_ms: i64,
     confirmed_ms: i64,
 }
@@ -41,9 +41,9 @@ struct Written {
 /// The confirmed changes that have not been seen to expire.
 #[derive(Debug, Default)]
 pub struct Notes {
-    deleted_topics: BTreeMap<String, Written>,
+    deleted_topics: BTreeMap<String, ChangeTimes>,
     /// The groups that have committed one offset each.
-    groups: BTreeMap<String, Written>,
+    groups: BTreeMap<String, ChangeTimes>,
     /// How many topics and groups have expired.
     pub expired: [usize; 2],
 }
@@ -61,7 +61,7 @@ pub async fn write(mut session: Session, model: SharedModel, notes: SharedNotes)
             create(&mut session, PAYMENTS, 1, &[("retention.ms", "-1")]).await;
         }
         let (name, requested_ms) = (format!("expiring-{number}"), date_ms());
-        let written = || Written { requested_ms, confirmed_ms: date_ms() };
+        let written = || ChangeTimes { requested_ms, confirmed_ms: date_ms() };
         let request = commit_request(&name, PAYMENTS, 0, 1).with_generation_id_or_member_epoch(-1);
         let response = call_coordinator(&mut session, &name, 8, request).await;
         if response.is_some_and(|response| response.topics[0].partitions[0].error_code == 0) {
@@ -114,7 +114,12 @@ pub async fn audit(mut session: Session, notes: SharedNotes) -> Result<(), Strin
     Ok(())
 }
 
-fn has_expired(subject: &str, written: Written, retention: Duration, exists: bool) -> Result<bool, String> {
+fn has_expired(
+    subject: &str,
+    written: ChangeTimes,
+    retention: Duration,
+    exists: bool,
+) -> Result<bool, String> {
     let oldest_kept_ms = date_ms() - retention.as_millis() as i64;
     let (early_ms, late_ms) = (written.requested_ms - oldest_kept_ms, oldest_kept_ms - written.confirmed_ms);
     if !exists && early_ms > TOLERANCE_MS {
