@@ -25,7 +25,7 @@ HEADER = """\
 mod api {{
 """
 # rustdoc names the module that defines an item of another crate. Most are public at the root of their crate; these are not.
-PUBLIC_MODULES = {"serde_core": "serde", "clap_builder": "clap", "url": "reqwest"}
+PUBLIC_MODULES = {"serde_core": "serde", "clap_builder": "clap", "url": "reqwest", "DeserializeOwned": "serde::de"}
 PUBLIC_MODULES |= {"RangedI64ValueParser": "clap::builder", "TokenRules": "chronik_sasl::oauthbearer"}
 # Traits that no other crate can implement, because their methods name a private type.
 SEALED_TRAITS = {"FromValue"}

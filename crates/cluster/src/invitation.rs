@@ -89,6 +89,7 @@ mod tests {
                     levels,
                     cluster,
                     metadata: (0, 0),
+                    awaits_renewal: false,
                     raft: String::new(),
                 }),
             )

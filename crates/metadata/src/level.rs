@@ -63,7 +63,7 @@ pub const FIRST_LEVEL: Level = 1;
 /// recovered from the log of a lost replica.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 16 };
 
-/// The level from which a partition's clock is the time that a majority of the nodes supports.
+/// The level from which every node reports its agreed time, and only leaders expire producers.
 pub const AGREED_TIME_LEVEL: Level = 16;
 /// The level from which the settings of a group name the principal that has configured its dead letters.
 pub(super) const DEAD_LETTER_OWNER_LEVEL: Level = 16;

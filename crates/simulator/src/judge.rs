@@ -50,6 +50,10 @@ struct Log {
 type Table<'a> = BTreeMap<&'a Bytes, u32>;
 
 impl Log {
+    fn offsets_of(&self, key: &Bytes) -> Vec<i64> {
+        self.records.iter().filter(|(_, (its, _))| its == key).map(|(offset, _)| *offset).collect()
+    }
+
     fn table(&self, end: i64) -> Table<'_> {
         let mut table = Table::new();
         for (_, (key, value)) in self.records.range(..end) {
@@ -115,8 +119,15 @@ impl Replicas {
             let Some(end) = logs.iter().map(|(_, log)| log.end).min().filter(|_| below > 0) else { continue };
             for pair in logs.windows(2) {
                 let [(one, log), (other, its)] = pair else { continue };
-                if log.table(end) != its.table(end) {
-                    findings.push(format!("Nodes {one} and {other} have other values in group {group}."));
+                let (ours, theirs) = (log.table(end), its.table(end));
+                if let Some(key) =
+                    ours.keys().chain(theirs.keys()).find(|key| ours.get(*key) != theirs.get(*key))
+                {
+                    findings.push(format!(
+                        "Nodes {one} and {other} have other values in group {group}: the key {key:?} is at {:?} and at {:?}.",
+                        log.offsets_of(key),
+                        its.offsets_of(key)
+                    ));
                 }
             }
         }

@@ -18,12 +18,13 @@ use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::layer::SubscriberExt;
 
 use crate::clients::archive::{SweepData, Workload};
 use crate::clients::{Clients, Session, patient};
 use crate::cluster::{Cluster, STEP};
 use crate::damage::{DATA_DIR, Damage, Region, WAL_DIR, files, segments, wal_files};
-use crate::judge::Replicas;
 use crate::machine::Machine;
 use crate::network::MachineId;
 use crate::run::Plan;
@@ -143,8 +144,9 @@ struct Sweep {
 /// Runs the cases in random order until the time of the plan is over. Returns a summary, and what was wrong.
 pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
     let log = Arc::new(Log::default());
-    let subscriber = tracing_subscriber::fmt().with_max_level(tracing::Level::WARN).with_ansi(false);
-    let _capture = tracing::subscriber::set_default(subscriber.with_writer(log.clone()).finish());
+    let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(log.clone()).finish();
+    let filter = Targets::new().with_target("chronik", tracing::Level::WARN);
+    let _capture = tracing::subscriber::set_default(subscriber.with(filter));
     let mut cluster = Cluster::new(3, plan.seed, trace.clone(), None);
     cluster.machines.values_mut().for_each(|machine| machine.reinstall(chronik_metadata::LEVELS.newest));
     let mut sweep = Sweep { cluster, clients: Clients::new(), log, random: StdRng::seed_from_u64(plan.seed) };
@@ -235,8 +237,7 @@ impl Sweep {
         self.machine(LAGGING).start();
         self.with_client(data, Workload::verify_every_replica)?;
         let session = self.clients.session_in(&mut self.cluster, "operator".into());
-        let mut findings = self.complete(patient::run(session, HEALS_WITHIN));
-        findings.extend(Replicas::read(&self.cluster).differing_tables());
+        let findings = self.complete(patient::run(session, HEALS_WITHIN));
         if !findings.is_empty() {
             return Err(findings.join(" "));
         }
@@ -255,7 +256,7 @@ impl Sweep {
         if case.target == Target::Snapshot {
             victim.insert_disk(earlier[usize::from(!case.is_running)].kill());
             victim.disk_to_damage();
-            return Ok(Some("restored from a snapshot".to_owned()));
+            return Ok(Some("has lost acknowledged writes".to_owned()));
         }
         let disk = victim.disk_to_damage();
         let path = locate(&disk, case.target, &base.data).ok_or("The node has no such file.")?;

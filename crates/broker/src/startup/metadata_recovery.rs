@@ -317,7 +317,8 @@ fn not_lost(id: BrokerId, address: &str) -> String {
     format!("node {id} answers at {address}, so it is not lost: start the other nodes")
 }
 
-/// Checks whether the metadata may continue without the lost nodes and the votes of the outdated ones. `without` is the metadata after their removal.
+/// Checks whether the metadata may continue without the lost nodes and the votes of the outdated ones. `without` is the
+/// metadata after the removal of the lost ones.
 fn check(
     me: BrokerId,
     voter_sets: &[Vec<Replica>],

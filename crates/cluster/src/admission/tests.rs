@@ -144,6 +144,7 @@ impl Fixture {
             levels: LEVELS,
             address: peer_address(&endpoints(1)),
             cluster: Some(cluster),
+            outdated_metadata: None,
         });
         let registry = FakeRegistry::founded_by(&founders);
         let admission = JoinAdmission::new(1, announced, secret, Dialer::over(Arc::new(NoNetwork)));

@@ -15,7 +15,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chronik_util::now_ms;
+use chronik_util::clock::system_ms;
 use futures::{Stream, TryStreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftLogReader, RaftSnapshotBuilder};
@@ -187,7 +187,7 @@ impl Machine {
     fn encode(&self, position: &Position) -> wire::Snapshot {
         let state = encode_state(position.last.as_ref(), &position.membership, self.app.encode());
         let (end, base) = (self.app.end_offset(), position.base.clone());
-        wire::Snapshot { end, base, replica: self.me, taken_at_ms: now_ms(), ..state }
+        wire::Snapshot { end, base, replica: self.me, taken_at_ms: system_ms(), ..state }
     }
 
     /// Saves the present state in the WAL, together with this replica's id as the owner of the log. Durable on return.

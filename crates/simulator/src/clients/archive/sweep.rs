@@ -57,7 +57,7 @@ impl Workload {
         }
     }
 
-    /// Leaves each node with segments of plain and of compacted records, and with a WAL file that still has the records
+    /// Leaves each node with segments of plain and of compacted records, and with WAL files that still have the records
     /// which compaction has removed. One key of the table is deleted, and its tombstone is gone.
     pub async fn fill(mut self, mut session: Session) -> Result<Self, String> {
         let session = &mut session;
@@ -70,26 +70,32 @@ impl Workload {
             topic.group = snapshot.image.topic(name).map_or(0, |topic| topic.partitions[0].group);
         }
         until!("the share groups have their settings", Self::set_up_groups(session).await);
+        for _ in 0..BATCHES_PER_FILE {
+            self.write(session, TABLE, 20).await?;
+        }
+        for _ in 0..BATCHES_PER_FILE * 2 / 3 {
+            self.write(session, PLAIN, 20).await?;
+        }
         for _ in 0..4 {
             self.transact(session).await?;
         }
         self.drain_queues(session).await?;
-        for _ in 0..BATCHES_PER_FILE {
-            self.write(session, TABLE, 20).await?;
-        }
         sleep(COMPACTION_TIME).await;
-        for _ in 0..BATCHES_PER_FILE * 2 / 3 {
-            self.write(session, PLAIN, 20).await?;
-        }
         for value in [Some(u64::MAX), None] {
             self.send(session, TABLE, vec![Record { key: KEYS, value }]).await?;
-            self.write(session, TABLE, 10).await?;
+            self.write_unrelated_key(session).await?;
             sleep(COMPACTION_TIME).await;
         }
-        self.write(session, TABLE, 10).await?;
+        self.write_unrelated_key(session).await?;
         self.drain_queues(session).await?;
         sleep(COMPACTION_TIME).await;
         Ok(self)
+    }
+
+    /// Makes a cleaning of the table due that changes none of its older records.
+    async fn write_unrelated_key(&mut self, session: &mut Session) -> Result<(), String> {
+        let records = (0..10).map(|_| Record { key: KEYS + 1, ..self.record() }).collect();
+        self.send(session, TABLE, records).await
     }
 
     pub async fn write_plain(mut self, mut session: Session) -> Result<Self, String> {
