@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Shows which faults the simulator finds: puts each patch of tests/sabotage into a copy of the sources, and runs clusters until one
 # breaks a promise. With names, only these: tests/sabotage.sh fsync-forgotten
-# A patch with a line "Test: NAME" is too rarely reached in a whole cluster. That test of crates/broker/tests/raft_integration must fail.
+# A patch with a line "Test: NAME" is too rarely reached in a whole cluster. That test of crates/partition/tests/raft_integration must fail.
 # With a line "Cluster test: FILE::NAME", that test of tests/cluster must fail.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -19,7 +19,7 @@ for name in "${names[@]}"; do
     head -1 "$patch"
     git -C "$copy" checkout --quiet . && git -C "$copy" apply "$patch"
     if test=$(grep -oP -m1 '^Test: \K.*' "$patch"); then
-        told=$(cd "$copy" && cargo test --profile quick --locked -p chronik-broker --test raft_integration "$test" 2>&1) || true
+        told=$(cd "$copy" && cargo test --profile quick --locked -p chronik-partition --test raft_integration "$test" 2>&1) || true
         if [[ $told == *"$test ... FAILED"* ]]; then
             printf '  found by %s\n' "$test"
         else

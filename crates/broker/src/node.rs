@@ -6,26 +6,26 @@ use chronik_cluster::loads::Loads;
 use chronik_history::{Recorder, values_of};
 use chronik_kafka::Clients;
 
-use crate::access::Access;
 use crate::archive::Archive;
-use crate::audit::Audit;
-use crate::context::{Context, topic_defaults};
-use crate::groups::ConsumerGroups;
-use crate::history::History;
-use crate::last_lines::LastLines;
+use crate::base::audit::Audit;
+use crate::base::context::{Context, topic_defaults};
+use crate::base::last_lines::LastLines;
+use crate::base::ports::Ports;
+use crate::changes::topic_changes::TopicChanges;
+use crate::changes::undo::Undo;
+use crate::coordinators::groups::ConsumerGroups;
+use crate::coordinators::share_copy::ShareCopy;
+use crate::coordinators::transactions::Transactions;
+use crate::data::access::Access;
+use crate::data::history::History;
+use crate::data::record_access::RecordAccess;
+use crate::data::records::Records;
+use crate::data::topics::Topics;
+use crate::data::transaction_registrar::Registrar;
 use crate::link::Links;
 use crate::maintenance::{Maintenance, ScrubStates};
 use crate::placement::Placement;
-use crate::ports::Ports;
-use crate::record_access::RecordAccess;
-use crate::records::Records;
-use crate::share_copy::ShareCopy;
 use crate::status::StatusService;
-use crate::topic_changes::TopicChanges;
-use crate::topics::Topics;
-use crate::transaction_registrar::Registrar;
-use crate::transactions::Transactions;
-use crate::undo::Undo;
 
 /// A running node. Cheap to clone.
 #[derive(Clone)]

@@ -9,8 +9,8 @@ use chronik_common::config::{Environment, Flags, NodeConfig, load};
 use tempfile::TempDir;
 use uuid::Uuid;
 
-use crate::last_lines::LastLines;
-use crate::topics::NewTopic;
+use crate::base::last_lines::LastLines;
+use crate::data::topics::NewTopic;
 use crate::{Host, Node, Running, start};
 use chronik_log::{BatchBuilder, Limits, validate_produce};
 use chronik_partition::{LivePartition, NewBatch};

@@ -26,7 +26,7 @@ use futures::future::BoxFuture;
 
 use super::problem::problem;
 use crate::Node;
-use crate::erasure::request as erasure;
+use crate::maintenance::erasure::request as erasure;
 use chronik_admin::{
     AdminBackend, BackupAdmin, FirstKey, GroupAdmin, MetricsSnapshot, Neighbours, NodeAdmin, Observe,
     PartitionAdmin, ResponseFuture, TopicAdmin, TransactionAdmin, UndoAdmin,

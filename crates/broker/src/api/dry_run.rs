@@ -12,8 +12,8 @@ use super::access::quotas::quota_changes;
 use super::access::users::{credentials, hashed};
 use super::problem::problem;
 use crate::Node;
-use crate::access::acls::check_new;
-use crate::errors::ServiceError;
+use crate::base::errors::ServiceError;
+use crate::data::access::acls::check_new;
 
 impl DryRun for Node {
     fn validate(&self, proposal: Proposal) -> ResponseFuture<()> {

@@ -15,10 +15,10 @@ use kafka_protocol::messages::{
 use uuid::Uuid;
 
 use crate::Node;
-use crate::audit::Audit;
-use crate::errors::failure;
-use crate::records::{FetchWatch, Pipeline};
-use crate::state_topic::StateTopic;
+use crate::base::audit::Audit;
+use crate::base::errors::failure;
+use crate::coordinators::state_topic::StateTopic;
+use crate::data::records::{FetchWatch, Pipeline};
 use chronik_coordinator::GroupRequest;
 use chronik_history::Subject;
 use chronik_kafka::backend::{

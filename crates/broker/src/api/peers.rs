@@ -7,19 +7,19 @@ use chronik_cluster::read_index::ReadIndex;
 use super::admin::AdminRequest;
 use crate::Node;
 use crate::archive::Archive;
-use crate::context::Context;
-use crate::groups::ConsumerGroups;
-use crate::history::History;
+use crate::base::context::Context;
+use crate::changes::topic_changes::TopicChanges;
+use crate::changes::undo::Undo;
+use crate::coordinators::groups::ConsumerGroups;
+use crate::coordinators::share_partitions::SharePartitions;
+use crate::coordinators::transactions::Transactions;
+use crate::data::history::History;
+use crate::data::record_access::RecordAccess;
+use crate::data::records::Records;
 use crate::link::Links;
 use crate::maintenance::Maintenance;
 use crate::placement::Placement;
-use crate::record_access::RecordAccess;
-use crate::records::Records;
-use crate::share_partitions::SharePartitions;
 use crate::status::StatusService;
-use crate::topic_changes::TopicChanges;
-use crate::transactions::Transactions;
-use crate::undo::Undo;
 
 /// Lets the services answer calls from other nodes. Proposals to the metadata are answered already, and `serve_admin` adds those
 /// of the admin API.

@@ -2,7 +2,7 @@
 
 use chronik_common::admin::Problem;
 
-use crate::errors::{ErrorKind, ServiceError};
+use crate::base::errors::{ErrorKind, ServiceError};
 
 /// The admin API's response to an error.
 pub(super) fn problem(error: impl Into<ServiceError>) -> Problem {
@@ -26,7 +26,7 @@ mod tests {
     use kafka_protocol::error::ResponseError;
 
     use super::*;
-    use crate::errors::failure;
+    use crate::base::errors::failure;
     use chronik_cluster::ProposalError;
     use chronik_metadata::MetadataError;
 

@@ -4,7 +4,8 @@ use chronik_admin::{ResponseFuture, SettingsStore};
 use chronik_common::admin::v1::{AlterSettingsRequest, AlteredSettingsWithEffect, LiveSettings};
 
 use super::problem::problem;
-use crate::{Node, node_settings};
+use crate::Node;
+use crate::changes::node_settings;
 
 impl SettingsStore for Node {
     fn live_settings(&self) -> LiveSettings {

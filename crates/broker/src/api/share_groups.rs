@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
-use crate::share_partitions::SharePartitions;
-use crate::{Node, group_config};
+use crate::Node;
+use crate::coordinators::share_partitions::SharePartitions;
+use crate::data::group_config;
 use chronik_kafka::ShareSessions;
 use chronik_kafka::backend::{Identity, ShareGroupApi, SharePosition, ShareSettings};
 use chronik_metadata::SHARE_GROUPS_LEVEL;

@@ -7,8 +7,8 @@ use tracing::warn;
 use uuid::Uuid;
 
 use crate::Node;
-use crate::context::Context;
-use crate::share_partitions::error_code;
+use crate::base::context::Context;
+use crate::coordinators::share_partitions::error_code;
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::{
     AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, Failure, LeaderHint,

@@ -5,7 +5,7 @@ use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
 use crate::Node;
-use crate::transaction_registrar::Writer;
+use crate::data::transaction_registrar::Writer;
 use chronik_coordinator::transactions::{Partitions, Transaction};
 use chronik_kafka::backend::{
     Addition, Client, GroupApi, Identity, InTransaction, ProducerIdentity, ProducerInfo, TransactionApi,

@@ -1,4 +1,4 @@
-//! The archive's part in the [erasure](crate::erasure) of deleted topics.
+//! The archive's part in the [erasure](crate::maintenance::erasure) of deleted topics.
 
 use std::collections::BTreeSet;
 

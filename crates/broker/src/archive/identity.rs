@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
 use super::Archive;
-use crate::errors::TIMEOUT;
+use crate::base::errors::TIMEOUT;
 use chronik_archive::{Store, StoreError, identity, names, settings};
 use chronik_cluster::ProposalError;
 use chronik_metadata::{ARCHIVE_ID_LEVEL, Command, is_tiered};

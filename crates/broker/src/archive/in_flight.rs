@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::errors::{ServiceError, unavailable};
+use crate::base::errors::{ServiceError, unavailable};
 use chronik_archive::shared_task::{SharedTask, begin};
 
 /// How long a client waits for the response. The admin API closes connections that take longer than half a

@@ -46,10 +46,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
-use crate::audit::Audit;
-use crate::context::Context;
-use crate::groups::ConsumerGroups;
-use crate::share_copy::ShareCopy;
+use crate::base::audit::Audit;
+use crate::base::context::Context;
+use crate::coordinators::groups::ConsumerGroups;
+use crate::coordinators::share_copy::ShareCopy;
 use chronik_admin::Requester;
 use chronik_archive::lazy_store::LazyStore;
 use chronik_archive::progress::UploadProgress;

@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
-use crate::context::Context;
+use crate::base::context::Context;
 use chronik_archive::lazy_store::LazyStore;
 use chronik_archive::remote_read::{CachedSegment, ReadScope, SegmentFetcher};
 use chronik_archive::{PartitionKey, StoreError};

@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::Archive;
 use super::restore::{lost, no_archive};
-use crate::errors::{ServiceError, partition_named};
+use crate::base::errors::{ServiceError, partition_named};
 use chronik_archive::search::{ArchivedLog, Copies, Extent, Search};
 use chronik_archive::shared_task::{SharedTask, begin};
 use chronik_archive::verify::{clusters, read_back};

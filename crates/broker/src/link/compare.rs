@@ -20,7 +20,7 @@ use super::manage::link_named;
 use super::runs::{Gauge, Polled, Runs};
 use super::survey::{CHECK_INTERVAL, ELECTED_WITHIN, Survey, cut};
 use super::verify::origin;
-use crate::errors::{ServiceError, conflict, topic_named};
+use crate::base::errors::{ServiceError, conflict, topic_named};
 
 /// How long a running link may take to copy a commit, plus the time of some readings of all groups.
 const COPIED_WITHIN: Duration = Duration::from_secs(8);

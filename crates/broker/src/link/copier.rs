@@ -28,7 +28,7 @@ use tracing::{debug, warn};
 use uuid::Uuid;
 
 use super::{Links, Remote, fetcher};
-use crate::errors::TIMEOUT;
+use crate::base::errors::TIMEOUT;
 
 /// How often leaderships are looked at.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);

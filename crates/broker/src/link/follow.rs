@@ -21,7 +21,7 @@ use tracing::{info, warn};
 use uuid::Uuid;
 
 use super::Links;
-use crate::errors::{ErrorKind, ServiceError};
+use crate::base::errors::{ErrorKind, ServiceError};
 
 /// The pause between two rounds, and how soon a new metadata leader begins.
 const INTERVAL: Duration = Duration::from_secs(3);

@@ -19,7 +19,7 @@ use chronik_metadata::link::{Connection, CredentialsRef, Link, LinkChange, Optio
 use tokio::time::timeout;
 
 use super::Links;
-use crate::errors::{ServiceError, TIMEOUT, conflict, invalid, shortened, unknown};
+use crate::base::errors::{ServiceError, TIMEOUT, conflict, invalid, shortened, unknown};
 
 /// How long the source may take to answer before a change.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(15);

@@ -46,10 +46,10 @@ use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use uuid::Uuid;
 
 use crate::archive::Archive;
-use crate::audit::Audit;
-use crate::context::Context;
-use crate::errors::{ServiceError, TIMEOUT};
-use crate::groups::ConsumerGroups;
+use crate::base::audit::Audit;
+use crate::base::context::Context;
+use crate::base::errors::{ServiceError, TIMEOUT};
+use crate::coordinators::groups::ConsumerGroups;
 
 /// The service for cluster links.
 pub(crate) struct Links {

@@ -25,7 +25,7 @@ use super::evidence::{Candidates, Evidence, IDLE, Purpose};
 use super::manage::link_named;
 use super::runs::{Gauge, Polled, Runs};
 use super::survey::cut;
-use crate::errors::{ServiceError, conflict, invalid, topic_named, unavailable};
+use crate::base::errors::{ServiceError, conflict, invalid, topic_named, unavailable};
 
 const MAX_IDLE_MS: u64 = 10_000;
 /// How long the checks may take if they must end within one request.

@@ -16,8 +16,8 @@ use tracing::info;
 
 use super::Links;
 use super::manage::link_named;
-use crate::errors::{ServiceError, conflict, invalid, shortened, unavailable};
-use crate::topic_changes::{Removal, TopicChanges};
+use crate::base::errors::{ServiceError, conflict, invalid, shortened, unavailable};
+use crate::changes::topic_changes::{Removal, TopicChanges};
 
 /// How many topics are previewed, or deleted, at the same time.
 const AT_ONCE: usize = 8;

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
-use crate::errors::{ServiceError, unavailable};
+use crate::base::errors::{ServiceError, unavailable};
 
 /// How long a request waits, and how long a run waits for the next request.
 const WAIT: Duration = Duration::from_secs(3);

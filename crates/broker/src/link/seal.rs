@@ -13,7 +13,7 @@ use futures::{StreamExt, stream};
 use tokio::time::timeout;
 
 use super::Links;
-use crate::errors::TIMEOUT;
+use crate::base::errors::TIMEOUT;
 
 /// How often leaderships are looked at while a promotion is in progress.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);

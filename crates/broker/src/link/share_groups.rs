@@ -12,8 +12,8 @@ use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
 use super::Links;
-use crate::group_config;
-use crate::share_partitions::{ShareOffsets, SharePartitions};
+use crate::coordinators::share_partitions::{ShareOffsets, SharePartitions};
+use crate::data::group_config;
 
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 

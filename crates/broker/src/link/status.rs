@@ -21,7 +21,7 @@ use uuid::Uuid;
 
 use super::Links;
 use super::manage::link_named;
-use crate::errors::ServiceError;
+use crate::base::errors::ServiceError;
 
 /// How long to wait for another node's report.
 const TIMEOUT: Duration = Duration::from_secs(2);

@@ -26,7 +26,7 @@ use super::runs::{Gauge, Polled, Runs};
 use super::status::{LinkCall, LinkReply};
 use super::survey::{CHECK_INTERVAL, ELECTED_WITHIN};
 use super::{Links, Remote};
-use crate::errors::{ServiceError, conflict, partition_named, topic_named, unavailable};
+use crate::base::errors::{ServiceError, conflict, partition_named, topic_named, unavailable};
 
 /// How long the partition's leader may take to respond.
 const TIMEOUT: Duration = Duration::from_secs(25);

@@ -11,7 +11,7 @@
 //! - [`handover`]: handing leadership over before the node stops.
 
 mod compaction;
-mod erasure;
+pub(crate) mod erasure;
 mod handover;
 mod loads;
 mod producers;
@@ -31,8 +31,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::archive::Archive;
-use crate::context::Context;
-use crate::history::History;
+use crate::base::context::Context;
+use crate::data::history::History;
 use chronik_cluster::loads::Loads;
 
 pub(crate) use scrub::ScrubStates;
@@ -63,7 +63,7 @@ impl Maintenance {
         let (disk, data_dir) = (context.groups.wal().disk(), &context.config.data_dir);
         let cleaned = Arc::new(StateFile::open(disk, data_dir, compaction::FILE));
         let baselines = Mutex::new(retention::Baselines::new(&context));
-        let ended_files = Arc::new(StateFile::open(disk, data_dir, erasure::FILE));
+        let ended_files = Arc::new(StateFile::open(disk, data_dir, erasure::records::FILE));
         Self { context, history, loads, scrub_states, archive, baselines, ended_files, cleaned }
     }
 
@@ -80,7 +80,7 @@ impl Maintenance {
         tasks.spawn(compaction::run(self.clone(), stop.clone()));
         tasks.spawn(producers::run(self.clone(), stop.clone()));
         tasks.spawn(purge::run(self.clone(), stop.clone()));
-        tasks.spawn(erasure::run(self.clone(), stop.clone()));
+        tasks.spawn(erasure::records::run(self.clone(), stop.clone()));
         tasks.spawn(repair::run(self.clone(), stop.clone()));
         tasks.spawn(scrub::run(self.clone(), stop.clone()));
     }

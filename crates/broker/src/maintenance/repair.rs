@@ -20,7 +20,7 @@
 //! follower; an operator may move it. The metadata log is not replaced: [`purge`](super::purge) removes its
 //! corrupt entries.
 //!
-//! After a renewal, the controller replaces all replicas of this node. Their [logs](crate::lost_logs) are given up under
+//! After a renewal, the controller replaces all replicas of this node. Their [logs](crate::base::lost_logs) are given up under
 //! the conditions of steps 2 and 3.
 //!
 //! Must never: give up a corrupt log while no leader is known, or while the leader's log is not known to be

@@ -8,7 +8,7 @@ use chronik_common::admin::v1::{DrainAnswer, LeadershipMove};
 use tokio::time::Instant;
 
 use super::Placement;
-use crate::errors::{ServiceError, TIMEOUT};
+use crate::base::errors::{ServiceError, TIMEOUT};
 use chronik_metadata::{BrokerId, Command, MetadataError, MetadataImage, brokers_of};
 use chronik_raft::GroupId;
 use chronik_raft::liveness::Leadership;

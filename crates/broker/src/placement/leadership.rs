@@ -7,7 +7,7 @@ use chronik_common::admin::v1::{LeadershipMove, TransferLeaderAnswer, TransferLe
 use tokio::time::Instant;
 
 use super::Placement;
-use crate::errors::{ServiceError, TIMEOUT, conflict, invalid, partition_named, unavailable};
+use crate::base::errors::{ServiceError, TIMEOUT, conflict, invalid, partition_named, unavailable};
 use chronik_cluster::leaders::is_drained;
 use chronik_metadata::{BrokerId, Command, MetadataImage, MoveRequest, Partition, brokers_of, listed};
 use chronik_raft::GroupId;

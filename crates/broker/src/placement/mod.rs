@@ -26,8 +26,8 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use crate::archive::Archive;
-use crate::audit::Audit;
-use crate::context::Context;
+use crate::base::audit::Audit;
+use crate::base::context::Context;
 use chronik_cluster::disk_usage::{self, DiskUsage, DiskUsageRequest};
 use chronik_cluster::loads::Loads;
 use chronik_cluster::reports::{self, Report, ReportRequest, Reports};

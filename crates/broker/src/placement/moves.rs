@@ -4,7 +4,7 @@ use chronik_common::admin::v1::MoveReplicasRequest;
 use chronik_common::admin::{BlockedOn, OperationView};
 
 use super::Placement;
-use crate::errors::{ErrorKind, ServiceError, partition_named};
+use crate::base::errors::{ErrorKind, ServiceError, partition_named};
 use chronik_log::epochs::leader_epoch;
 use chronik_metadata::{BrokerId, OperationKind, brokers_of};
 use chronik_planner::{Move, Plan, Why};

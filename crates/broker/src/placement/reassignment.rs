@@ -9,8 +9,8 @@ use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 
 use super::Placement;
-use crate::errors::failure;
-use crate::topics::reassignment;
+use crate::base::errors::failure;
+use crate::data::topics::reassignment;
 use chronik_cluster::calls::{Call, Message, Method};
 use chronik_cluster::view::raft_id;
 use chronik_history::{destructive, redundancy};

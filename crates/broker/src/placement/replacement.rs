@@ -8,7 +8,7 @@ use chronik_common::admin::v1::{NodeReplacement, ReplacementState};
 use chronik_common::config::NODE_IDS;
 
 use super::Placement;
-use crate::errors::{ServiceError, conflict, invalid};
+use crate::base::errors::{ServiceError, conflict, invalid};
 use chronik_metadata::{BrokerId, GroupId, METADATA_GROUP, MetadataError, MetadataImage, Replica};
 
 /// The most partitions that a response names.

@@ -4,7 +4,7 @@ use super::drain::{relief, returns};
 use super::leadership::TransferTarget;
 use super::moves::check_epoch;
 use super::samples::cluster;
-use crate::errors::{ErrorKind, ServiceError, partition_named, topic_named};
+use crate::base::errors::{ErrorKind, ServiceError, partition_named, topic_named};
 use chronik_metadata::MetadataImage;
 use chronik_raft::liveness::Leadership;
 

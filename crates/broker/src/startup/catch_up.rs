@@ -14,7 +14,7 @@ use chronik_raft::{GroupId, METADATA_GROUP};
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
-use crate::context::Context;
+use crate::base::context::Context;
 use crate::placement::Placement;
 
 /// How far a replica may lag and still count as caught up. Producers wait that long if its leader then needs it.

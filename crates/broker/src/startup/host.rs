@@ -14,8 +14,8 @@ use rand::{RngExt, SeedableRng};
 use uuid::{Builder, Uuid};
 
 use super::StartError;
-use crate::context::NewId;
-use crate::resources::Resources;
+use crate::base::context::NewId;
+use crate::base::resources::Resources;
 use chronik_archive::Store;
 use chronik_cluster::discovery::{Resolver, system_resolver};
 use chronik_raft::Runtimes;

@@ -27,7 +27,7 @@ use uuid::Uuid;
 
 use super::member::configured_peers;
 use super::{StartError, founders, known_levels, open_node_tls, start_metadata, timing};
-use crate::context::LEADERSHIP_POLL;
+use crate::base::context::LEADERSHIP_POLL;
 use chronik_cluster::identity::{DataDir, Identity, IdentityError};
 use chronik_cluster::view::{raft_id, replica};
 use chronik_cluster::{MetadataLog, ProposalError, now_ms};

@@ -8,6 +8,7 @@
 //! are open.
 
 mod catch_up;
+mod clocks;
 mod error;
 mod host;
 mod listen;
@@ -34,11 +35,11 @@ use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use tracing::{error, info, warn};
 
 use crate::api::peers;
-use crate::context::{Context, topic_defaults};
-use crate::history::watch_the_cluster;
-use crate::last_lines::LastLines;
-use crate::partitions::Partitions;
-use crate::ports::Ports;
+use crate::base::context::{Context, topic_defaults};
+use crate::base::last_lines::LastLines;
+use crate::base::partitions::Partitions;
+use crate::base::ports::Ports;
+use crate::data::history::watch_the_cluster;
 use crate::{Node, status};
 use chronik_admin::{Api, Readiness};
 use chronik_cluster::automation::Automation;
@@ -200,7 +201,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         resources,
     };
     let node = Node::new(context, ports, last_lines, keeps_state_files, store, dialer);
-    crate::clocks::start(node.context.clone(), &handlers, &stop, &tasks).await;
+    crate::startup::clocks::start(node.context.clone(), &handlers, &stop, &tasks).await;
     peers::serve(&node, &handlers);
     node.context.partitions.reconcile(&node.context.metadata.image()).await;
     begin(&node, runtimes.serving(), &stop, &tasks);
@@ -291,24 +292,24 @@ fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTr
     // It starts the tasks of the coordinators, which belong where their clients are served.
     tasks.spawn_on(follow_leadership(node.clone(), stop.clone()), serving);
     tasks.spawn(watch_the_cluster(node.history.clone(), stop.clone()));
-    let writer = crate::dead_letters::Writer {
+    let writer = crate::coordinators::dead_letters::Writer {
         context: node.context.clone(),
         topics: node.topics.clone(),
         records: node.record_access.clone(),
     };
-    tasks.spawn(crate::dead_letters::run(
+    tasks.spawn(crate::coordinators::dead_letters::run(
         writer,
         node.consumer_groups.dead_letter_errors.clone(),
         stop.clone(),
     ));
-    tasks.spawn(crate::audit::run(node.audit.clone(), stop.clone()));
-    tasks.spawn(crate::history::record(node.history.clone(), stop.clone()));
-    tasks.spawn(crate::history::record_automation(node.history.clone(), stop.clone()));
+    tasks.spawn(crate::base::audit::run(node.audit.clone(), stop.clone()));
+    tasks.spawn(crate::data::history::record(node.history.clone(), stop.clone()));
+    tasks.spawn(crate::data::history::record_automation(node.history.clone(), stop.clone()));
     tasks.spawn(status::measure(node.status.clone(), stop.clone()));
     tasks.spawn(status::judge(node.status.clone(), stop.clone()));
-    tasks.spawn(crate::transactions::watch(node.transactions.clone(), stop.clone()));
+    tasks.spawn(crate::coordinators::transactions::watch(node.transactions.clone(), stop.clone()));
     node.archive.begin(stop, tasks);
-    crate::erasure::begin(node.context.clone(), node.archive.clone(), stop, tasks);
+    crate::maintenance::erasure::begin(node.context.clone(), node.archive.clone(), stop, tasks);
     node.links.begin(stop, tasks);
     node.maintenance.begin(stop, tasks);
 }

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
 use super::catch_up::{CatchUp, MAX_LAG};
-use crate::context::Context;
+use crate::base::context::Context;
 use crate::placement::Placement;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);

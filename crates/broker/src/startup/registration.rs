@@ -14,8 +14,8 @@ use tracing::{error, info, warn};
 use uuid::Uuid;
 
 use super::{Host, StartError, known_levels};
-use crate::context::Context;
-use crate::last_lines::SECRET;
+use crate::base::context::Context;
+use crate::base::last_lines::SECRET;
 use chronik_cluster::address_book::peer_address;
 use chronik_cluster::discovery::Discovery;
 use chronik_cluster::identity::Identity;

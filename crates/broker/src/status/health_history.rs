@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::StatusService;
-use crate::context::Context;
+use crate::base::context::Context;
 use chronik_cluster::calls::{JsonCall, Method};
 use chronik_status::{ClusterSnapshot, Elections, Hour, Since, views};
 

@@ -11,7 +11,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
 use super::StatusService;
-use crate::machine;
+use crate::base::machine;
 use chronik_cluster::now_ms;
 use chronik_status::hour::STEP_MS;
 use chronik_status::{Latencies, Percentiles, Reading};

@@ -10,8 +10,8 @@ use chronik_common::admin::v1::{PartitionState, Severity};
 use chronik_common::blocking;
 
 use super::StatusService;
-use crate::groups::TopicLag;
-use crate::machine;
+use crate::base::machine;
+use crate::coordinators::groups::TopicLag;
 use chronik_admin::{
     FollowerLag, FsyncTimes, GroupMetrics, MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc,
     ProcessMetrics, WalMetrics,

@@ -29,18 +29,20 @@ use futures::future::join_all;
 use prost::Message;
 use tokio::time::Instant;
 
-use crate::access::Tokens;
 use crate::archive::Archive;
-use crate::context::Context;
-use crate::errors::{ServiceError, unavailable};
-use crate::groups::{ConsumerGroups, TopicLags, USABLE, expiring, share_findings, stuck_groups};
+use crate::base::context::Context;
+use crate::base::errors::{ServiceError, unavailable};
+use crate::base::machine;
+use crate::base::ports::Ports;
+use crate::coordinators::groups::{
+    ConsumerGroups, TopicLags, USABLE, expiring, share_findings, stuck_groups,
+};
+use crate::coordinators::transactions::Transactions;
+use crate::data::access::Tokens;
+use crate::data::records::Records;
 use crate::link::Links;
-use crate::machine;
 use crate::maintenance::ScrubStates;
 use crate::placement::Placement;
-use crate::ports::Ports;
-use crate::records::Records;
-use crate::transactions::Transactions;
 use chronik_cluster::now_ms;
 use chronik_common::blocking;
 use chronik_common::clock::system_ms;

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::StatusService;
-use crate::errors::{ServiceError, topic_named, unknown};
+use crate::base::errors::{ServiceError, topic_named, unknown};
 
 /// How long to wait for another node's flows.
 const TIMEOUT: Duration = Duration::from_secs(2);

@@ -1,4 +1,4 @@
-//! The top-level modules of the broker and of Raft have no import cycle, Raft's core is pure, and the broker's
+//! The modules of the broker and of Raft import only lower layers, Raft's core is pure, and the broker's
 //! services know nothing of HTTP.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
@@ -28,9 +28,9 @@ fn code(path: &Path) -> String {
     code.replace(&"super::".repeat(depth), "crate::")
 }
 
-/// Returns the names that follow `crate::`, in lower case so that `Node` stands for its module.
-fn imports(code: &str) -> BTreeSet<String> {
-    let paths = code.split("crate::").skip(1).flat_map(|rest| match rest.strip_prefix('{') {
+/// Returns the names that follow `prefix`, in lower case so that `Node` stands for its module.
+fn imports(code: &str, prefix: &str) -> BTreeSet<String> {
+    let paths = code.split(prefix).skip(1).flat_map(|rest| match rest.strip_prefix('{') {
         Some(list) => list.split(';').next().unwrap().split(',').collect(),
         None => vec![rest],
     });
@@ -40,24 +40,25 @@ fn imports(code: &str) -> BTreeSet<String> {
     paths.map(first_name).collect()
 }
 
-/// Returns what each top-level module of a crate imports.
-fn modules(of: &str) -> BTreeMap<String, BTreeSet<String>> {
+/// Returns the imports of each module in a directory, whose path from the root of the crate is `prefix`.
+fn modules(directory: &Path, prefix: &str) -> BTreeMap<String, BTreeSet<String>> {
     let mut modules: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for entry in fs::read_dir(sources(of)).unwrap() {
+    for entry in fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();
-        modules.entry(name).or_default().extend(imports(&code(&path)));
+        modules.entry(name).or_default().extend(imports(&code(&path), prefix));
     }
     modules
 }
 
-#[test]
-fn the_modules_of_raft_import_only_lower_layers() {
-    let layers =
-        ["types", "timing", "runtimes", "wire", "codec", "transport", "storage", "core", "replica", "groups"];
-    let mut modules = modules("raft");
-    modules.retain(|name, _| name != "lib" && name != "tests");
-    assert!(modules["codec"].contains("types"), "imports were not found: {modules:?}");
+/// Asserts that each top-level module of a crate imports only itself and the modules before it.
+fn assert_layers(of: &str, layers: &[&str]) {
+    let mut modules = modules(&sources(of), "crate::");
+    modules.retain(|name, _| !["lib", "bin"].contains(&name.as_str()) && !name.starts_with("test"));
+    assert!(
+        modules.values().any(|imports| imports.contains(layers[0])),
+        "imports were not found: {modules:?}"
+    );
     for (name, imports) in &modules {
         let layer = layers.iter().position(|layer| layer == name);
         let allowed = &layers[..layer.map_or(0, |layer| layer + 1)];
@@ -66,6 +67,31 @@ fn the_modules_of_raft_import_only_lower_layers() {
         let others: Vec<_> = imports.iter().filter(|import| !allowed.contains(&import.as_str())).collect();
         assert!(others.is_empty(), "`{name}` imports {others:?}, but may import only {allowed:?}");
     }
+}
+
+#[test]
+fn the_modules_of_raft_import_only_lower_layers() {
+    assert_layers(
+        "raft",
+        &[
+            "types",
+            "timing",
+            "runtimes",
+            "wire",
+            "codec",
+            "transport",
+            "storage",
+            "core",
+            "replica",
+            "groups",
+        ],
+    );
+}
+
+#[test]
+fn the_modules_of_the_broker_import_only_lower_layers() {
+    let layers = "base data coordinators changes archive link placement maintenance status node api startup";
+    assert_layers("broker", &layers.split(' ').collect::<Vec<_>>());
 }
 
 #[test]
@@ -79,19 +105,21 @@ fn the_core_of_raft_has_no_clock_task_lock_or_storage() {
 }
 
 #[test]
-fn the_modules_of_the_broker_have_no_import_cycle() {
-    let mut modules = modules("broker");
-    assert!(modules["node"].contains("records"), "imports were not found: {modules:?}");
+fn the_modules_of_a_layer_of_the_broker_have_no_import_cycle() {
     let imports_no_other = |modules: &BTreeMap<String, BTreeSet<String>>| {
         let is_leaf = |name: &&String| {
             modules[*name].iter().all(|other| other == *name || !modules.contains_key(other))
         };
         modules.keys().find(is_leaf).cloned()
     };
-    while let Some(name) = imports_no_other(&modules) {
-        modules.remove(&name);
+    for layer in ["base", "data", "coordinators", "changes"] {
+        let mut modules = modules(&sources("broker").join(layer), &format!("crate::{layer}::"));
+        assert!(modules.values().any(|imports| !imports.is_empty()), "imports were not found: {modules:?}");
+        while let Some(name) = imports_no_other(&modules) {
+            modules.remove(&name);
+        }
+        assert!(modules.is_empty(), "these modules are in a cycle or import one: {modules:#?}");
     }
-    assert!(modules.is_empty(), "these modules are in a cycle or import one: {modules:#?}");
 }
 
 #[test]

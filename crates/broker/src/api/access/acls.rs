@@ -6,8 +6,8 @@ use chronik_acl::{Binding, Filter};
 use chronik_common::admin::v1::{AclEntry, AclFilter, Acls as KnownAcls};
 
 use crate::Node;
-use crate::access::acls::check_new;
 use crate::api::problem::problem;
+use crate::data::access::acls::check_new;
 use chronik_admin::{AclStore, ResponseFuture};
 use chronik_cluster::ProposalError;
 use chronik_kafka::MAX_CHANGES;

@@ -7,7 +7,7 @@ use chronik_quota::{Entity, Limits, QuotaChange};
 
 use crate::Node;
 use crate::api::problem::problem;
-use crate::errors::{ServiceError, invalid};
+use crate::base::errors::{ServiceError, invalid};
 use chronik_admin::{QuotaStore, ResponseFuture};
 
 impl QuotaStore for Node {

@@ -7,9 +7,9 @@ use chronik_common::blocking::compute;
 use chronik_common::now_ms;
 
 use crate::Node;
-use crate::access::users::TIMEOUT;
 use crate::api::problem::problem;
-use crate::errors::{ServiceError, failure, invalid};
+use crate::base::errors::{ServiceError, failure, invalid};
+use crate::data::access::users::TIMEOUT;
 use chronik_admin::{ResponseFuture, UserStore, key_with_secret};
 use chronik_kafka::backend::{Failure, Identity, Users};
 use chronik_metadata::HidingKey;

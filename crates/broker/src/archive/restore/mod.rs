@@ -26,8 +26,8 @@ use twox_hash::XxHash3_64;
 use uuid::{Builder, Uuid};
 
 use super::Archive;
-use crate::errors::{ServiceError, conflict, failure, shortened, unavailable, unknown};
-use crate::group_config::dead_letter_rights;
+use crate::base::errors::{ServiceError, conflict, failure, shortened, unavailable, unknown};
+use crate::data::group_config::dead_letter_rights;
 use chronik_admin::Requester;
 use chronik_archive::access::{self, Way};
 use chronik_archive::search::{Copies, Extent, Search};

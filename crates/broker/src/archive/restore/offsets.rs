@@ -17,8 +17,8 @@ use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use crate::archive::Archive;
-use crate::context::LEADERSHIP_POLL;
-use crate::state_topic::visit_batch;
+use crate::base::context::LEADERSHIP_POLL;
+use crate::coordinators::state_topic::visit_batch;
 
 /// How long a coordinator may take to be elected, and to learn of a restored topic.
 const STORED_WITHIN: Duration = Duration::from_secs(10);

@@ -17,9 +17,9 @@ use tokio::time::{Instant, sleep};
 
 use super::TIMEOUT;
 use crate::archive::Archive;
-use crate::context::LEADERSHIP_POLL;
-use crate::errors::{ServiceError, failure};
-use crate::topics::auto_created::is_auto_created;
+use crate::base::context::LEADERSHIP_POLL;
+use crate::base::errors::{ServiceError, failure};
+use crate::data::topics::auto_created::is_auto_created;
 use chronik_admin::Requester;
 use chronik_cluster::calls::{JsonCall, Method};
 use chronik_cluster::now_ms;

@@ -1,7 +1,7 @@
 //! Gives restored partitions their records: each leader gets them from the object store and appends them.
 //!
 //! A new leader resumes at the log end. While a partition is restored, clients see it without a leader, so
-//! that they wait; see [`topics::view`](crate::topics). In a standby cluster the partition then keeps
+//! that they wait; see [`topics::view`](crate::data::topics). In a standby cluster the partition then keeps
 //! [following](crate::archive::standby), and only its promotion ends that.
 //!
 //! Must never: give a record another offset, or let producers in before all records are there.

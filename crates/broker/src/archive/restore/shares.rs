@@ -22,9 +22,9 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::archive::Archive;
-use crate::errors::{ServiceError, conflict};
-use crate::share_copy::REFRESH_INTERVAL;
-use crate::state_topic::visit_batch;
+use crate::base::errors::{ServiceError, conflict};
+use crate::coordinators::share_copy::REFRESH_INTERVAL;
+use crate::coordinators::state_topic::visit_batch;
 
 const INCOMPLETE: &str = "the archive lacks a part of __share_group_state, so share groups may have earlier positions or none; \
     check them with chronikctl group describe before their consumers start";

@@ -25,7 +25,7 @@ use tracing::info;
 use super::Archive;
 use super::restore::offsets::{Committed, are_copies, committed};
 use super::restore::shares::ArchivedShares;
-use crate::errors::{ServiceError, conflict, unavailable};
+use crate::base::errors::{ServiceError, conflict, unavailable};
 use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Search};
 use chronik_archive::settings::{self, TopicSettings};

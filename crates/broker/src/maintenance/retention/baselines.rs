@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use crate::context::Context;
-use crate::expiry::ExpiryRule;
+use crate::base::context::Context;
+use crate::base::expiry::ExpiryRule;
 use chronik_log::Retention;
 use chronik_metadata::{EXPIRY_LEVEL, MetadataImage, TopicDefaults};
 use chronik_raft::GroupId;

@@ -8,7 +8,7 @@ use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
 use super::*;
-use crate::state_topic::StateTopic;
+use crate::coordinators::state_topic::StateTopic;
 use crate::test_node::{TEST_TIMEOUT, TestNode, one_record};
 use chronik_coordinator::{Logged, StateLog};
 use chronik_kafka::backend::Failure;

@@ -19,7 +19,7 @@ use chronik_common::admin::{
 use chronik_common::config::NODE_IDS;
 
 use super::Placement;
-use crate::errors::{ErrorKind, ServiceError, TIMEOUT, conflict, invalid};
+use crate::base::errors::{ErrorKind, ServiceError, TIMEOUT, conflict, invalid};
 use chronik_cluster::invitation::InvitedNode;
 use chronik_cluster::reports::Reports;
 use chronik_cluster::{ProposalError, now_ms, view};

@@ -5,7 +5,7 @@ use chronik_common::admin::{
 };
 
 use super::Placement;
-use crate::errors::{ServiceError, unknown};
+use crate::base::errors::{ServiceError, unknown};
 use chronik_cluster::now_ms;
 use chronik_cluster::reports::Reports;
 use chronik_cluster::view::{Condition, describe_load_change, view};

@@ -1,0 +1,168 @@
+//! What every service of a node builds on: its configuration, the metadata, which nodes are alive and which of them lead, the
+//! replicas on this node, and calls to other nodes.
+//!
+//! Must never: keep what belongs to one service.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::config::NodeConfig;
+use futures::future::join_all;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use crate::base::errors::{ServiceError, unavailable};
+use crate::base::partitions::Partitions;
+use crate::base::resources::Resources;
+use chronik_cluster::MetadataLog;
+use chronik_cluster::automation::Automation;
+use chronik_cluster::calls::Caller;
+use chronik_cluster::live_config::LiveConfig;
+use chronik_cluster::read_index::ReadIndex;
+use chronik_log::Retention;
+use chronik_metadata::{
+    BrokerId, DynamicDefaults, MetadataImage, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL,
+    is_tiered, local_retention_bytes, local_retention_ms,
+};
+use chronik_partition::LivePartition;
+use chronik_raft::liveness::{Leadership, Liveness};
+use chronik_raft::{GroupId, Groups};
+use chronik_wal::DiskSpaceLevel;
+
+/// How often leadership is checked while a caller waits for a change of it.
+pub(crate) const LEADERSHIP_POLL: Duration = Duration::from_millis(20);
+
+/// Generates unique ids.
+pub type NewId = Arc<dyn Fn() -> Uuid + Send + Sync>;
+
+/// The parts of a node that all of its services share.
+pub(crate) struct Context {
+    /// The configuration at the start. Settings that can change at run time are read from `live_config`.
+    pub(crate) config: NodeConfig,
+    pub(crate) live_config: Arc<LiveConfig>,
+    pub(crate) metadata: MetadataLog,
+    pub(crate) read_index: Arc<ReadIndex>,
+    /// The Raft groups of this node, including the metadata group.
+    pub(crate) groups: Groups,
+    pub(crate) liveness: Liveness,
+    pub(crate) partitions: Partitions,
+    pub(crate) caller: Caller,
+    pub(crate) automation: Automation,
+    pub(crate) new_id: NewId,
+    /// The memory and file descriptors that the node may use.
+    pub(crate) resources: Resources,
+}
+
+impl Context {
+    /// This node's broker id.
+    pub(crate) fn id(&self) -> BrokerId {
+        self.caller.me()
+    }
+
+    /// Returns an image with every change that was committed before the call.
+    pub(crate) async fn current_image(&self) -> Result<Arc<MetadataImage>, ServiceError> {
+        if self.read_index.clone().confirm().await {
+            return Ok(self.metadata.image());
+        }
+        let message = "no metadata leader confirms that this node's metadata is current";
+        Err(unavailable("no_leader", message, "see chronikctl health"))
+    }
+
+    /// The group's leader, as far as this node knows.
+    pub(crate) fn leadership(&self, group: GroupId) -> Option<Leadership> {
+        self.liveness.leadership(group)
+    }
+
+    /// Whether this node leads the group.
+    pub(crate) fn leads(&self, group: GroupId) -> bool {
+        self.groups.get(group).is_some_and(|group| group.leads().is_some())
+    }
+
+    /// Returns this node's replica if it can [confirm](LivePartition::confirm_leadership) that it leads.
+    pub(crate) async fn confirmed_leader(&self, group: GroupId) -> Option<Arc<LivePartition>> {
+        let partition = self.partitions.get(group)?;
+        partition.confirm_leadership().await.map(|_| partition)
+    }
+
+    /// Returns those of the groups in which this node can confirm that it leads.
+    pub(crate) async fn confirm_leaderships(&self, groups: Vec<GroupId>) -> BTreeSet<GroupId> {
+        let confirmed = join_all(groups.into_iter().map(|group| self.confirmed_leader(group))).await;
+        confirmed.into_iter().flatten().map(|partition| partition.id()).collect()
+    }
+
+    /// Whether the records of a leader on the broker `from` get into the log on the broker `to`.
+    pub(crate) fn replicates(&self, from: BrokerId, to: BrokerId) -> bool {
+        from == to
+            || (self.liveness.can_replicate(from, to) && self.liveness.room(to) != DiskSpaceLevel::Full)
+    }
+
+    /// Waits until `shown` holds for the leadership of the group, or until the deadline. Returns whether it holds.
+    pub(crate) async fn wait_for_leadership(
+        &self,
+        group: GroupId,
+        deadline: Instant,
+        shown: impl Fn(&Leadership) -> bool,
+    ) -> bool {
+        while !self.leadership(group).is_some_and(|now| shown(&now)) {
+            if Instant::now() >= deadline {
+                return false;
+            }
+            // A change between the check and this wait is not signalled, so the wait is short and the check is repeated.
+            let look = deadline.min(Instant::now() + LEADERSHIP_POLL);
+            drop(tokio::time::timeout_at(look, self.liveness.changed()).await);
+        }
+        true
+    }
+
+    /// The Raft group of a topic's partition.
+    pub(crate) fn group_of(&self, topic: &Uuid, partition: i32) -> Option<GroupId> {
+        let image = self.metadata.image();
+        Some(image.topic_by_id(topic)?.partitions.get(usize::try_from(partition).ok()?)?.group)
+    }
+
+    /// The values of the settings that a topic does not set itself.
+    pub(crate) fn topic_defaults(&self) -> TopicDefaults {
+        topic_defaults(&self.config).at(&self.metadata.image(), Some(self.id()))
+    }
+
+    /// What stays on the brokers' disks of a topic whose old records are in the object store alone; `None` for all others.
+    pub(crate) fn local_retention(&self, topic: &Topic) -> Option<Retention> {
+        let defaults = &self.topic_defaults();
+        let (ms, bytes) = (local_retention_ms(topic, defaults), local_retention_bytes(topic, defaults));
+        (is_tiered(topic) && self.config.object_store.is_some()).then_some(Retention { ms, bytes })
+    }
+
+    /// Whether records that are deleted from a partition now can be undeleted for a while: all its disks must
+    /// have space for them.
+    pub(crate) fn keeps_deleted_records(&self, group: GroupId) -> bool {
+        let image = self.metadata.image();
+        let has_room = |replica: Replica| self.liveness.room(replica.broker) == DiskSpaceLevel::Ample;
+        self.config.upkeep.undelete_within.is_some()
+            && image.level() >= UNDELETE_RECORDS_LEVEL
+            && image.partition(group).is_some_and(|(_, _, partition)| partition.members().all(has_room))
+    }
+
+    /// Whether this node's disk has ample free space.
+    pub(crate) fn has_room(&self) -> bool {
+        self.groups.wal().room() == DiskSpaceLevel::Ample
+    }
+
+    /// The brokers that get new partitions only if no others are left: those that are down, or whose disks are nearly full.
+    pub(crate) fn unavailable(&self) -> BTreeSet<BrokerId> {
+        let is_fit =
+            |b: &BrokerId| self.liveness.is_alive(*b) && self.liveness.room(*b) == DiskSpaceLevel::Ample;
+        self.metadata.image().brokers().keys().copied().filter(|b| !is_fit(b)).collect()
+    }
+}
+
+/// The values of the settings that a topic does not set itself, from the configuration of this node.
+pub(crate) fn topic_defaults(config: &NodeConfig) -> TopicDefaults {
+    TopicDefaults {
+        min_insync_replicas: config.min_insync_replicas,
+        max_message_bytes: config.message_max_bytes,
+        retention_ms: config.upkeep.log_retention_ms,
+        retention_bytes: config.upkeep.log_retention_bytes,
+        at_run_time: DynamicDefaults::NOTHING,
+    }
+}

@@ -1,0 +1,15 @@
+//! The lowest layer: the state and the mechanisms that all services share.
+
+pub(crate) mod audit;
+pub(crate) mod context;
+pub(crate) mod errors;
+pub(crate) mod expiry;
+mod failures;
+pub mod last_lines;
+pub(crate) mod log_marks;
+mod lost_logs;
+pub(crate) mod machine;
+pub(crate) mod partitions;
+pub(crate) mod ports;
+pub(crate) mod resources;
+pub(crate) mod tracking;

@@ -1,0 +1,121 @@
+//! Divides the memory and the file descriptors of the process among what clients can make a node hold.
+//!
+//! `docs/limits.md` lists the resulting limits.
+
+use chronik_kafka::Limits;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use tracing::warn;
+
+use crate::base::machine;
+
+const MIB: usize = 1 << 20;
+
+/// What the process may use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Resources {
+    /// Memory, in bytes.
+    pub memory: usize,
+    /// Open files and sockets.
+    pub descriptors: usize,
+}
+
+impl Default for Resources {
+    /// A machine on which no limit is lowered.
+    fn default() -> Self {
+        Self { memory: 8192 * MIB, descriptors: 1 << 16 }
+    }
+}
+
+impl Resources {
+    /// Raises the soft limit of file descriptors to the hard limit, and returns what this process may use.
+    pub fn claim() -> Self {
+        let maximum = getrlimit(Resource::Nofile).maximum;
+        if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
+            warn!(%error, "cannot raise the soft limit of open files");
+        }
+        let size = |limit: u64| usize::try_from(limit).unwrap_or(usize::MAX);
+        let rlimits = [Resource::As, Resource::Data].into_iter().filter_map(|kind| getrlimit(kind).current);
+        let usual = Self::default();
+        let resources = Self {
+            memory: rlimits.chain(machine::memory_total()).min().map_or(usual.memory, size),
+            descriptors: getrlimit(Resource::Nofile).current.map_or(usual.descriptors, size),
+        };
+        let connections = resources.kafka_limits().max_connections;
+        if connections < Limits::default().max_connections {
+            warn!(
+                open_files = resources.descriptors,
+                connections,
+                "the limit of open files allows only this many client connections; raise it with ulimit -Hn or LimitNOFILE"
+            );
+        }
+        resources
+    }
+
+    /// The limits of the Kafka listeners. Clients get half of the descriptors; the other half is reserved for the
+    /// WAL, the other nodes, the admin API and the object store.
+    pub(crate) fn kafka_limits(self) -> Limits {
+        let usual = Limits::default();
+        Limits {
+            max_connections: usual.max_connections.min(self.descriptors / 2),
+            request_budget: usual.request_budget.min(self.memory / 8),
+            response_budget: usual.response_budget.min(self.memory / 8),
+            ..usual
+        }
+    }
+
+    /// Bytes for the entries that wait for the WAL's writer.
+    pub(crate) fn wal_queue(self) -> u64 {
+        (self.memory / 8).clamp(64 * MIB, 256 * MIB) as u64
+    }
+
+    /// Bytes for the newest entries of all partitions.
+    pub(crate) fn wal_cache(self) -> u64 {
+        (self.memory / 64).clamp(8 * MIB, 32 * MIB) as u64
+    }
+
+    /// Bytes for further entries of the partitions whose consumers lag.
+    pub(crate) fn wal_lag_cache(self) -> u64 {
+        (self.memory / 8) as u64
+    }
+
+    /// Bytes for the members of consumer groups.
+    pub(crate) fn group_members(self) -> usize {
+        (self.memory / 16).min(256 * MIB)
+    }
+
+    /// Bytes for committed offsets. They are durable state, so the limit grows with the machine.
+    pub(crate) fn committed_offsets(self) -> usize {
+        self.memory / 16
+    }
+
+    /// Bytes for transactional ids and their transactions.
+    pub(crate) fn transactions(self) -> usize {
+        (self.memory / 16).min(512 * MIB)
+    }
+
+    /// Bytes for produced batches that wait to be decompressed or registered.
+    pub(crate) fn waiting_batches(self) -> usize {
+        (self.memory / 16).clamp(65 * MIB, 256 * MIB)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn clients_leave_a_small_node_memory_and_descriptors() {
+        let small = Resources { memory: 1024 * MIB, descriptors: 1024 };
+        let Limits { max_connections, request_budget, response_budget, .. } = small.kafka_limits();
+        assert_eq!(max_connections, 512);
+        let state = small.group_members() + small.committed_offsets() + small.transactions();
+        // Decoded requests may take half of the request budget again, and fetch sessions a quarter.
+        let all = request_budget * 7 / 4 + response_budget + state + small.waiting_batches();
+        assert!(all < small.memory * 6 / 10, "{all}");
+        let wal = (small.wal_queue() + small.wal_cache() + small.wal_lag_cache()) as usize;
+        assert!(all + wal < small.memory * 9 / 10, "{wal}");
+
+        let (large, usual) = (Resources::default().kafka_limits(), Limits::default());
+        assert_eq!(format!("{large:?}"), format!("{usual:?}"));
+    }
+}

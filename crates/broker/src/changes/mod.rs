@@ -1,0 +1,5 @@
+//! An operator's changes of topics and settings: their previews, and how they are undone.
+
+pub(crate) mod node_settings;
+pub(crate) mod topic_changes;
+pub(crate) mod undo;

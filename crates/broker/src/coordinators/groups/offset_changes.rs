@@ -1,0 +1,337 @@
+//! Sets, copies and restores the offsets of a group for operators, through the group's coordinator. A group that does
+//! not exist is created by its first offsets.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chronik_common::admin::units::count;
+use chronik_common::admin::v1::{
+    ChangedValue, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsAnswer, UndoAnswer,
+};
+use chronik_coordinator::GroupReport;
+use chronik_history::ExactChange;
+use chronik_history::exact::{self, Committed, OffsetsRevision};
+use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage, REVISION_LEVEL};
+use kafka_protocol::error::ResponseError;
+use tokio::time::{Instant, sleep};
+
+use super::ConsumerGroups;
+use super::bounds::raft_group;
+use super::offsets::{Bounds, unread};
+use super::queries::{GroupQuery, GroupReply, TIMEOUT, no_coordinator, not_empty, require_empty};
+use super::revisions::{Offset, OffsetsCall, OffsetsReply};
+use crate::base::context::LEADERSHIP_POLL;
+use crate::base::errors::{
+    ServiceError, already_undone, conflict, invalid, shortened, topic_named, topic_replaced, unavailable,
+};
+
+impl ConsumerGroups {
+    pub(crate) async fn delete_group(
+        &self,
+        group: String,
+        dry_run: bool,
+    ) -> Result<GroupAnswer, ServiceError> {
+        let (coordinator, report) = self.group_report(&group).await?;
+        require_empty(&report)?;
+        let offsets = if report.is_share_group {
+            format!("delivery state in {}", count(report.share_partitions.len() as u64, "partition"))
+        } else {
+            count(report.offsets.len() as u64, "committed offset")
+        };
+        if dry_run {
+            let message = format!("group '{group}' and its {offsets} would be deleted");
+            return Ok(GroupAnswer { group, message });
+        }
+        if report.is_share_group {
+            self.change_group(coordinator, &group, GroupQuery::Delete(group.clone())).await?;
+        } else {
+            self.remove_group(coordinator, &group).await?;
+        }
+        Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} were deleted"), group })
+    }
+
+    /// The report of a group that is about to get new offsets in these topics; `None` if it does not exist and may be
+    /// created.
+    pub(super) async fn offsets_to_replace(
+        &self,
+        group: &str,
+        may_create: bool,
+        topics: Option<&[String]>,
+    ) -> Result<Option<GroupReport>, ServiceError> {
+        match self.group_report(group).await {
+            Ok((_, mut report)) => {
+                require_empty(&report)?;
+                self.add_start_offsets(&mut report, topics).await?;
+                Ok(Some(report))
+            }
+            Err(error) if error.code != "unknown_group" => Err(error),
+            Err(_) if may_create && !group.is_empty() => Ok(None),
+            Err(error) => {
+                let remedy = format!("{}; to create the group, name its topics with --topic", error.remedy);
+                Err(ServiceError { remedy, ..error })
+            }
+        }
+    }
+
+    /// Commits offsets for a group without members.
+    pub(super) async fn store_offsets(
+        &self,
+        group: &str,
+        offsets: Vec<Offset>,
+        is_share_group: bool,
+    ) -> Result<(), ServiceError> {
+        self.topics.ensure_state_topic(CONSUMER_OFFSETS).await?;
+        let coordinator = self.wait_for_coordinator(group).await?;
+        if self.tracks_offsets() && !is_share_group {
+            return self.revise(coordinator, group, OffsetsCall::Set(offsets)).await;
+        }
+        let offsets = offsets.into_iter().map(|(topic, partition, offset, _)| (topic, partition, offset));
+        let query = if is_share_group { GroupQuery::SetStartOffsets } else { GroupQuery::SetOffsets };
+        self.change_group(coordinator, group, query(group.to_owned(), offsets.collect())).await
+    }
+
+    /// Deletes a group without members.
+    pub(super) async fn remove_group(&self, coordinator: BrokerId, group: &str) -> Result<(), ServiceError> {
+        if self.tracks_offsets() {
+            return self.revise(coordinator, group, OffsetsCall::Delete).await;
+        }
+        self.change_group(coordinator, group, GroupQuery::Delete(group.to_owned())).await
+    }
+
+    pub(crate) async fn copy_offsets(
+        &self,
+        group: String,
+        CopyOffsetsRequest { source, topics, dry_run, .. }: CopyOffsetsRequest,
+    ) -> Result<OffsetsAnswer, ServiceError> {
+        if source == group || group.is_empty() {
+            let detail = "the target group must have a name, and must differ from the source";
+            return Err(invalid("invalid_request", detail, "name another group to copy the offsets to"));
+        }
+        let image = self.context.metadata.image();
+        let (offsets, from_share_group) = self.offsets_to_copy(&image, &source, topics.clone()).await?;
+        let existing = self.offsets_to_replace(&group, true, topics.as_deref()).await?;
+        let committed: BTreeMap<(&str, i32), i64> = existing
+            .iter()
+            .flat_map(|report| &report.offsets)
+            .map(|(topic, p, offset)| ((topic.as_str(), *p), *offset))
+            .collect();
+        let bounds =
+            self.bounds_of(&image, offsets.iter().map(|(topic, p, ..)| (topic.as_str(), *p)).collect()).await;
+        let mut changes = Vec::with_capacity(offsets.len());
+        for (topic, partition, to, _) in &offsets {
+            let at = (topic.as_str(), *partition);
+            let from = committed.get(&at).copied();
+            let log_start = bounds.get(&at).map_or(0, |bounds| bounds.log_start);
+            let skipped = from.map_or(0, |from| unread(from, log_start, *to));
+            let (topic, partition, to) = (topic.clone(), *partition, *to);
+            changes.push(OffsetChange { topic, partition, from, to, skipped, out_of_range: None });
+        }
+        if !dry_run {
+            let is_share_group = existing.as_ref().map_or(from_share_group, |report| report.is_share_group);
+            self.store_offsets(&group, offsets, is_share_group).await?;
+        }
+        Ok(OffsetsAnswer { group, changes, creates_group: existing.is_none() })
+    }
+
+    /// Also returns whether the source is a share group.
+    async fn offsets_to_copy(
+        &self,
+        image: &MetadataImage,
+        source: &str,
+        topics: Option<Vec<String>>,
+    ) -> Result<(Vec<Offset>, bool), ServiceError> {
+        if !self.tracks_offsets() {
+            let detail = format!(
+                "copying offsets needs feature level {REVISION_LEVEL}, and the cluster is at level {}",
+                image.level()
+            );
+            return Err(conflict(
+                "feature_level_too_low",
+                detail,
+                "upgrade all nodes: see chronikctl status",
+            ));
+        }
+        let (coordinator, mut report) = self.group_report(source).await?;
+        let mut offsets = if report.is_share_group {
+            self.add_start_offsets(&mut report, topics.as_deref()).await?;
+            report.offsets.into_iter().map(|(topic, p, offset)| (topic, p, offset, String::new())).collect()
+        } else if let OffsetsReply::Fetched(offsets) =
+            self.call(coordinator, source, OffsetsCall::Fetch).await?
+        {
+            offsets
+        } else {
+            return Err(no_coordinator());
+        };
+        let nothing = |place: &str| {
+            let detail = format!("group '{}' has no committed offsets{place}", shortened(source));
+            conflict("nothing_committed", detail, "see chronikctl group describe")
+        };
+        if let Some(topics) = topics {
+            let wanted: BTreeSet<String> = topics.into_iter().collect();
+            offsets.retain(|(topic, ..)| wanted.contains(topic));
+            let found: BTreeSet<&String> = offsets.iter().map(|(topic, ..)| topic).collect();
+            if let Some(missing) = wanted.iter().find(|topic| !found.contains(topic)) {
+                return Err(nothing(&format!(" in topic {}", topic_named(image, missing)?.name)));
+            }
+        }
+        if offsets.is_empty() { Err(nothing("")) } else { Ok((offsets, report.is_share_group)) }
+    }
+
+    /// Restores the offsets that a change replaced, unless one of them has changed since.
+    pub(crate) async fn revert_offsets(
+        &self,
+        revision: &OffsetsRevision,
+        dry_run: bool,
+    ) -> Result<UndoAnswer, ServiceError> {
+        let (image, group) = (self.context.metadata.image(), &revision.group);
+        if let Some(gone) =
+            revision.topics.iter().find(|it| image.topic(&it.topic).is_none_or(|t| t.id != it.id))
+        {
+            return Err(topic_replaced(&image, &gone.topic));
+        }
+        if !self.tracks_offsets() {
+            let detail = format!(
+                "undo needs feature level {REVISION_LEVEL}, and the cluster is at level {}",
+                image.level()
+            );
+            return Err(conflict(
+                "feature_level_too_low",
+                detail,
+                "upgrade all nodes: see chronikctl status",
+            ));
+        }
+        let coordinator = self.wait_for_coordinator(group).await?;
+        let call = OffsetsCall::Revert { revision: revision.clone(), dry_run };
+        let reverted = match self.call(coordinator, group, call).await? {
+            OffsetsReply::Revised(reverted) if reverted.topics.is_empty() => {
+                return Err(already_undone(&format!("group {}", shortened(group))));
+            }
+            OffsetsReply::Revised(reverted) => reverted,
+            OffsetsReply::ChangedSince { partition, expected, found } => {
+                let (expected, found) = (offset_text(expected.as_ref()), offset_text(found.as_ref()));
+                let detail = if expected == found {
+                    format!("the metadata of the offset of {partition} has changed since")
+                } else {
+                    format!("the offset of {partition} has changed since: expected {expected}, found {found}")
+                };
+                return Err(conflict("changed_since", detail, "use chronikctl group reset-offsets"));
+            }
+            OffsetsReply::Fetched(_) => return Err(no_coordinator()),
+        };
+        let changes = reverted.offsets().map(|(topic, partition, old, new)| ChangedValue {
+            name: format!("{topic}-{partition}"),
+            old: Some(offset_text(old)),
+            new: Some(offset_text(new)),
+        });
+        let (changes, warnings) = (changes.collect(), self.warnings(&image, &reverted).await);
+        if !dry_run {
+            exact::report(ExactChange::Offsets(reverted));
+        }
+        Ok(UndoAnswer { changes, warnings, destructive: true, ..UndoAnswer::default() })
+    }
+
+    /// What the group will not read after a change of its offsets.
+    async fn warnings(&self, image: &MetadataImage, revision: &OffsetsRevision) -> Vec<String> {
+        let bounds =
+            self.bounds_of(image, revision.offsets().map(|(topic, p, ..)| (topic, p)).collect()).await;
+        let (mut skipped, mut deleted) = (0_i64, 0);
+        for (topic, partition, old, new) in revision.offsets() {
+            let Some((to, _)) = new else { continue };
+            let log_start = bounds.get(&(topic, partition)).map_or(0, |bounds| bounds.log_start);
+            skipped = skipped.saturating_add(old.map_or(0, |(from, _)| unread(*from, log_start, *to)));
+            deleted += u64::from(*to < log_start);
+        }
+        let mut warnings = Vec::new();
+        if skipped > 0 {
+            warnings
+                .push(format!("The group skips {} that it has not read.", count(skipped as u64, "record")));
+        }
+        if deleted > 0 {
+            let partitions = count(deleted, "partition");
+            warnings.push(format!(
+                "In {partitions}, the offset is below the log start: auto.offset.reset applies."
+            ));
+        }
+        warnings
+    }
+
+    /// The bounds of these partitions, as far as their leaders respond.
+    async fn bounds_of<'t>(
+        &self,
+        image: &MetadataImage,
+        partitions: Vec<(&'t str, i32)>,
+    ) -> BTreeMap<(&'t str, i32), Bounds> {
+        let groups: Vec<_> =
+            partitions.iter().filter_map(|(topic, p)| raft_group(image, topic, *p)).collect();
+        let bounds = self.confirmed_bounds(&groups).await;
+        partitions
+            .into_iter()
+            .filter_map(|at| Some((at, *bounds.get(&raft_group(image, at.0, at.1)?)?)))
+            .collect()
+    }
+
+    /// Whether every coordinator understands [`OffsetsCall`].
+    fn tracks_offsets(&self) -> bool {
+        self.context.metadata.image().level() >= REVISION_LEVEL
+    }
+
+    /// Waits until the group's coordinator responds. It may have just been elected.
+    async fn wait_for_coordinator(&self, group: &str) -> Result<BrokerId, ServiceError> {
+        let deadline = Instant::now() + TIMEOUT;
+        while Instant::now() < deadline {
+            if let Some(node) = self.coordinator_of(&self.context.metadata.image(), group)
+                && let Some(GroupReply::Groups(_)) =
+                    self.query_groups(node, GroupQuery::Describe(group.to_owned())).await
+            {
+                return Ok(node);
+            }
+            sleep(LEADERSHIP_POLL).await;
+        }
+        Err(no_coordinator())
+    }
+
+    /// Changes offsets, and reports the replaced ones to the audit log.
+    async fn revise(
+        &self,
+        coordinator: BrokerId,
+        group: &str,
+        call: OffsetsCall,
+    ) -> Result<(), ServiceError> {
+        if let OffsetsReply::Revised(revision) = self.call(coordinator, group, call).await? {
+            exact::report(ExactChange::Offsets(revision));
+        }
+        Ok(())
+    }
+
+    async fn call(
+        &self,
+        coordinator: BrokerId,
+        group: &str,
+        call: OffsetsCall,
+    ) -> Result<OffsetsReply, ServiceError> {
+        use ResponseError::{
+            GroupIdNotFound, GroupSubscribedToTopic, NonEmptyGroup, UnknownMemberId, UnstableOffsetCommit,
+        };
+        let code = match self.query_groups(coordinator, GroupQuery::Offsets(group.to_owned(), call)).await {
+            Some(GroupReply::Offsets(reply)) => return Ok(reply),
+            Some(GroupReply::Refused(code)) => ResponseError::try_from_code(code),
+            _ => None,
+        };
+        Err(match code {
+            Some(NonEmptyGroup | UnknownMemberId | GroupSubscribedToTopic) => not_empty(group),
+            Some(GroupIdNotFound) => self.unknown_group(group).await,
+            Some(UnstableOffsetCommit) => {
+                let detail = format!("an open transaction has offsets of group '{}'", shortened(group));
+                unavailable(
+                    "unstable_offsets",
+                    detail,
+                    "see chronikctl transaction list, and try again when it has ended",
+                )
+            }
+            _ => no_coordinator(),
+        })
+    }
+}
+
+fn offset_text(committed: Option<&Committed>) -> String {
+    committed.map_or_else(|| "none".to_owned(), |(offset, _)| offset.to_string())
+}

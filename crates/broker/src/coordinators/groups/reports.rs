@@ -1,0 +1,199 @@
+//! Lists and describes the groups of the whole cluster, from the reports of their coordinators.
+//!
+//! Must never: invent a lag. What a leader did not report is absent.
+
+use std::collections::{BTreeSet, HashMap};
+
+use chronik_cluster::now_ms;
+use chronik_common::admin::v1::{
+    GroupDescription, GroupDetail, GroupListing, GroupMember, GroupPartition, GroupSummary, Groups,
+};
+use chronik_common::nearest;
+use chronik_coordinator::{GroupReport, MemberReport};
+use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage};
+use futures::future::join_all;
+
+use super::bounds::{PartitionStates, raft_group};
+use super::offsets::{lags, stuck_on, unread};
+use super::queries::{GroupQuery, GroupReply, no_coordinator};
+use super::share_ops::{GroupShares, MAX_IN_FLIGHT, SharesByGroup};
+use super::{ConsumerGroups, steering};
+use crate::base::errors::{ServiceError, shortened, unknown};
+use crate::data::group_config::share_settings;
+
+impl ConsumerGroups {
+    /// The groups of all coordinators that answer, with their lags.
+    pub(crate) async fn list_groups(&self) -> GroupListing {
+        let image = self.context.metadata.image();
+        let (mut found, missing_nodes) = self.coordinator_reports().await;
+        let shares = self.gather_shares(found.iter_mut().map(|(_, report)| report).collect(), 0).await;
+        let states = self.partition_states(&image, found.iter().map(|(_, report)| report)).await;
+        let summary = |(node, report): &(BrokerId, GroupReport)| {
+            let shares = shares.get(&report.group);
+            summary(report, *node, &partitions(&image, report, &states, shares), shares)
+        };
+        let mut groups: Vec<GroupSummary> = found.iter().map(summary).collect();
+        groups.sort_by(|a, b| a.group.cmp(&b.group));
+        let mut share_groups: Vec<_> = shares.into_keys().collect();
+        share_groups.sort();
+        GroupListing { all: Groups { groups, missing_nodes }, share_groups }
+    }
+
+    /// Like [`Self::coordinator_reports`], with the start offsets of share groups as their offsets.
+    pub(crate) async fn group_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
+        let (mut reports, missing_nodes) = self.coordinator_reports().await;
+        self.gather_shares(reports.iter_mut().map(|(_, report)| report).collect(), 0).await;
+        (reports, missing_nodes)
+    }
+
+    /// What the coordinators know of their groups, and the nodes that do not answer.
+    async fn coordinator_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
+        let image = self.context.metadata.image();
+        let calls = image.brokers().keys().copied().map(|node| async move {
+            let alive = self.context.liveness.is_alive(node);
+            (node, if alive { self.query_groups(node, GroupQuery::List).await } else { None })
+        });
+        let (mut found, mut missing_nodes) = (Vec::new(), Vec::new());
+        for (node, reply) in join_all(calls).await {
+            match reply {
+                Some(GroupReply::Groups(reports)) => {
+                    found.extend(reports.into_iter().map(|report| (node, report)));
+                }
+                _ => missing_nodes.push(node),
+            }
+        }
+        (found, missing_nodes)
+    }
+
+    pub(crate) async fn describe_group(&self, group: &str) -> Result<GroupDescription, ServiceError> {
+        let image = self.context.metadata.image();
+        let (coordinator, mut report) = self.group_report(group).await?;
+        let shares = self.shares_of(&mut report, MAX_IN_FLIGHT).await;
+        let states = self.partition_states(&image, [&report]).await;
+        let partitions = partitions(&image, &report, &states, shares.as_ref());
+        let detail = GroupDetail {
+            summary: summary(&report, coordinator, &partitions, shares.as_ref()),
+            protocol: if report.is_share_group {
+                "share".to_owned()
+            } else if report.is_consumer_group {
+                format!("consumer:{}", report.protocol)
+            } else {
+                report.protocol
+            },
+            members_detail: report.members.into_iter().map(member).collect(),
+            partitions,
+        };
+        let share =
+            shares.map(|shares| shares.into_detail(&share_settings(&self.context.config, &image, group)));
+        Ok(GroupDescription { detail, share })
+    }
+
+    /// The partitions in which the groups that this node coordinates have committed offsets, by group. `None` while they are not
+    /// known: a group's partition may be loading.
+    pub(crate) async fn coordinated_partitions(
+        &self,
+    ) -> Option<(Vec<(GroupReport, Vec<GroupPartition>)>, SharesByGroup)> {
+        let image = self.context.metadata.image();
+        let mut reports = self.coordinator.report().await.ok()?;
+        let shares = self.gather_shares(reports.iter_mut().collect(), 0).await;
+        let states = self.partition_states(&image, &reports).await;
+        let each: Vec<_> = reports
+            .iter()
+            .map(|report| partitions(&image, report, &states, shares.get(&report.group)))
+            .collect();
+        Some((reports.into_iter().zip(each).collect(), shares))
+    }
+
+    /// Returns the group's coordinator, and what it knows of the group.
+    pub(super) async fn group_report(&self, group: &str) -> Result<(BrokerId, GroupReport), ServiceError> {
+        let image = self.context.metadata.image();
+        if image.topic(CONSUMER_OFFSETS).is_none() {
+            return Err(self.unknown_group(group).await);
+        }
+        let coordinator = self.coordinator_of(&image, group).ok_or_else(no_coordinator)?;
+        match self.query_groups(coordinator, GroupQuery::Describe(group.to_owned())).await {
+            Some(GroupReply::Groups(reports)) => match reports.into_iter().next() {
+                Some(report) => Ok((coordinator, report)),
+                None => Err(self.unknown_group(group).await),
+            },
+            _ => Err(no_coordinator()),
+        }
+    }
+
+    pub(super) async fn unknown_group(&self, group: &str) -> ServiceError {
+        let known = self.list_groups().await.all;
+        let names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
+        let detail = format!("group '{}' does not exist", shortened(group));
+        unknown("unknown_group", detail, nearest(group, &names), "chronikctl group list")
+    }
+}
+
+fn partitions(
+    image: &MetadataImage,
+    report: &GroupReport,
+    states: &PartitionStates,
+    shares: Option<&GroupShares>,
+) -> Vec<GroupPartition> {
+    let assigned = report.members.iter().flat_map(|m| m.assignment.iter().map(|at| (at, &m.member_id)));
+    let readers: HashMap<(&str, i32), &String> =
+        assigned.map(|((topic, partition), member)| ((topic.as_str(), *partition), member)).collect();
+    let shown = report.offsets.iter().enumerate().map(|(index, (topic, partition, committed))| {
+        let group = raft_group(image, topic, *partition);
+        let bounds = group.and_then(|group| states.bounds.get(&group));
+        let high_watermark = bounds.map(|b| b.high_watermark);
+        // A group without members that has already lost records will not read the next ones either: no warning is needed.
+        let is_abandoned = report.members.is_empty() && bounds.is_some_and(|b| *committed < b.log_start);
+        let found = group.and_then(|group| states.unread.get(&(group, *committed)));
+        let markers = found.map_or(0, |found| found.markers);
+        let position = GroupPartition {
+            topic: topic.clone(),
+            partition: *partition,
+            committed: *committed,
+            high_watermark,
+            lag: bounds.map(|b| unread(*committed, b.log_start, b.high_watermark - markers)),
+            first_unread_ms: found.and_then(|found| found.written_ms),
+            committed_since_ms: report.since_ms.get(index).copied(),
+            expiring: found.and_then(|found| found.expiring).filter(|_| !is_abandoned),
+            member_id: readers.get(&(topic.as_str(), *partition)).map(ToString::to_string),
+        };
+        match shares {
+            Some(shares) => shares.refine(position, markers),
+            None => position,
+        }
+    });
+    shown.collect()
+}
+
+fn summary(
+    report: &GroupReport,
+    coordinator: BrokerId,
+    partitions: &[GroupPartition],
+    shares: Option<&GroupShares>,
+) -> GroupSummary {
+    let (lag, max_lag) = lags(partitions);
+    let topics: BTreeSet<&String> = partitions.iter().map(|p| &p.topic).collect();
+    GroupSummary {
+        group: report.group.clone(),
+        state: steering::state(report),
+        coordinator,
+        members: report.members.len() as u64,
+        topics: topics.into_iter().cloned().collect(),
+        lag,
+        max_lag,
+        first_unread_ms: partitions.iter().filter_map(|p| p.first_unread_ms).min(),
+        stuck_on: match shares {
+            Some(shares) => shares.stuck_on(partitions, now_ms()),
+            None => stuck_on(
+                partitions.iter().filter(|p| !steering::is_paused(report, &p.topic, p.partition)),
+                now_ms(),
+            ),
+        },
+    }
+}
+
+fn member(member: MemberReport) -> GroupMember {
+    let MemberReport { member_id, instance_id, client_id, host, assignment } = member;
+    let assignment =
+        assignment.into_iter().map(|(topic, partition)| format!("{topic}-{partition}")).collect();
+    GroupMember { member_id, instance_id, client_id, host, assignment }
+}

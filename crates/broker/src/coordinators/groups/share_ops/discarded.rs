@@ -1,0 +1,124 @@
+//! Lists and redelivers the records that a share group has discarded.
+
+use std::cmp::Reverse;
+
+use chronik_common::admin::v1::{
+    DiscardFilter, DiscardedRange, DiscardedRecords, PartitionRedelivery, RedeliverRequest, Redelivery,
+};
+
+use super::leader::{Action, ShareReply};
+use super::ranges::discard_cause;
+use crate::base::errors::{ServiceError, conflict, invalid, shortened};
+use crate::coordinators::groups::ConsumerGroups;
+
+/// How many partitions send their lists at a time. This bounds the memory of a request.
+const PARTITIONS_AT_ONCE: usize = 32;
+
+impl ConsumerGroups {
+    pub(crate) async fn discarded_records(
+        &self,
+        group: String,
+        filter: DiscardFilter,
+        limit: usize,
+    ) -> Result<DiscardedRecords, ServiceError> {
+        let mut list = DiscardedRecords::default();
+        let mut selected = self.filtered_partitions(&group, &filter).await?;
+        // Most partitions have discarded nothing, and a silent leader must delay the request only once.
+        let mut statuses = self.at_each_leader(&group, &selected, Action::Status(0)).await.into_iter();
+        selected.retain(|(topic, partition)| {
+            let Some(ShareReply::Status(status)) = statuses.next().flatten() else {
+                list.unavailable.push(format!("{topic}-{partition}"));
+                return false;
+            };
+            status.partition.discarded_total.values().any(|total| *total > 0)
+        });
+        for partitions in selected.chunks(PARTITIONS_AT_ONCE) {
+            let replies = self.at_each_leader(&group, partitions, Action::Discarded(filter.clone())).await;
+            for ((topic, partition), reply) in partitions.iter().zip(replies) {
+                let Some(ShareReply::Discarded { ranges, log_start, unlisted }) = reply else {
+                    list.unavailable.push(format!("{topic}-{partition}"));
+                    continue;
+                };
+                list.total += ranges.len() as u64;
+                list.unlisted += unlisted;
+                list.ranges.extend(ranges.into_iter().rev().map(|range| DiscardedRange {
+                    topic: topic.clone(),
+                    partition: *partition,
+                    first_offset: range.offsets.start,
+                    last_offset: range.offsets.end - 1,
+                    cause: discard_cause(range.cause),
+                    delivery_count: range.delivery_count,
+                    at_ms: range.at_ms,
+                    deleted: range.offsets.start < log_start,
+                }));
+            }
+            list.ranges.sort_by_key(|range| Reverse(range.at_ms));
+            list.ranges.truncate(limit);
+        }
+        Ok(DiscardedRecords { group, ..list })
+    }
+
+    pub(crate) async fn redeliver(
+        &self,
+        group: String,
+        RedeliverRequest { filter, dry_run, .. }: RedeliverRequest,
+    ) -> Result<Redelivery, ServiceError> {
+        let partitions = self.filtered_partitions(&group, &filter).await?;
+        self.check_not_restoring(&partitions)?;
+        let replies = self.at_each_leader(&group, &partitions, Action::Redeliver { filter, dry_run }).await;
+        let mut redelivery = Redelivery { group, ..Redelivery::default() };
+        for ((topic, partition), reply) in partitions.into_iter().zip(replies) {
+            match reply {
+                Some(ShareReply::Redelivered { records: 0, deleted: 0, deferred: 0, .. }) => {}
+                Some(ShareReply::Redelivered { records, offsets, deleted, deferred }) => {
+                    redelivery.partitions.push(PartitionRedelivery {
+                        topic,
+                        partition,
+                        records,
+                        offsets,
+                        deleted,
+                        deferred,
+                    });
+                }
+                _ => redelivery.unconfirmed.push(format!("{topic}-{partition}")),
+            }
+        }
+        Ok(redelivery)
+    }
+
+    async fn filtered_partitions(
+        &self,
+        group: &str,
+        filter: &DiscardFilter,
+    ) -> Result<Vec<(String, i32)>, ServiceError> {
+        check(filter).map_err(|(cause, remedy)| invalid("invalid_request", cause, remedy))?;
+        let (_, report) = self.group_report(group).await?;
+        if !report.is_share_group {
+            let detail =
+                format!("group '{}' is not a share group, so it discards no records", shortened(group));
+            return Err(conflict(
+                "not_a_share_group",
+                detail,
+                "to read records again, use chronikctl group reset-offsets",
+            ));
+        }
+        let topics = filter.topic.as_ref().map(std::slice::from_ref);
+        self.own_partitions(&report, topics, filter.partition.as_ref().map(std::slice::from_ref))
+    }
+}
+
+fn check(filter: &DiscardFilter) -> Result<(), (&'static str, &'static str)> {
+    if filter.partition.is_some() && filter.topic.is_none() {
+        return Err(("the partition has no topic", "specify topic too"));
+    }
+    if filter.first_offset.or(filter.last_offset).is_some() && filter.partition.is_none() {
+        return Err(("offsets belong to one partition", "specify topic and partition too"));
+    }
+    if !(0..=filter.last_offset.unwrap_or(i64::MAX)).contains(&filter.first_offset.unwrap_or(0)) {
+        return Err((
+            "the offsets are negative or descending",
+            "specify a first_offset from 0 to last_offset",
+        ));
+    }
+    Ok(())
+}

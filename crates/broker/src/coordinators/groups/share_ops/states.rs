@@ -1,0 +1,287 @@
+//! The delivery state of whole share groups, and the views, metrics and findings that follow from it.
+//!
+//! Must never: report a sum that lacks a partition whose leader did not respond.
+
+use std::collections::{BTreeMap, HashMap};
+
+use chronik_admin::ShareMetrics;
+use chronik_common::admin::units::count;
+use chronik_common::admin::v1::{GroupPartition, ShareDetail, SharePartition};
+use chronik_coordinator::GroupReport;
+use chronik_kafka::backend::ShareSettings;
+use chronik_status::{ShareGroupReport, StuckGroupReport};
+
+use super::leader::{Action, ShareReply, ShareStatus};
+use crate::base::errors::{ServiceError, unavailable};
+use crate::coordinators::groups::ConsumerGroups;
+use crate::coordinators::groups::bounds::raft_group;
+use crate::coordinators::groups::offsets::stuck_on;
+
+/// The most ranges in flight in the description of a group. Its partitions get equal parts, and at least one.
+pub(crate) const MAX_IN_FLIGHT: usize = 4_000;
+/// How long health mentions a discarded record, in milliseconds.
+const DISCARD_REPORTED_MS: i64 = 24 * 60 * 60 * 1000;
+
+pub(crate) type SharesByGroup = HashMap<String, GroupShares>;
+
+/// The status of a share group by topic and partition; `None` where the leader did not respond.
+#[derive(Debug, Default)]
+pub(crate) struct GroupShares(BTreeMap<(String, i32), Option<ShareStatus>>);
+
+impl ConsumerGroups {
+    /// Returns the state of the share groups among `reports`, and adds their start offsets and pauses to the reports.
+    pub(in crate::coordinators::groups) async fn gather_shares(
+        &self,
+        mut reports: Vec<&mut GroupReport>,
+        max_in_flight: usize,
+    ) -> SharesByGroup {
+        let image = self.context.metadata.image();
+        reports.retain(|report| report.is_share_group);
+        let mut actions = Vec::new();
+        for report in &mut reports {
+            for partitions in [&mut report.share_partitions, &mut report.added_partitions] {
+                partitions.retain(|(topic, partition)| raft_group(&image, topic, *partition).is_some());
+            }
+            let ranges = (max_in_flight / report.share_partitions.len().max(1)).max(1);
+            for (topic, partition) in report.share_partitions.iter().chain(&report.added_partitions) {
+                actions.push((report.group.as_str(), topic.as_str(), *partition, Action::Status(ranges)));
+            }
+        }
+        let mut replies = self.at_leaders(actions).await.into_iter();
+        let mut status = |at: &(String, i32)| {
+            let ShareReply::Status(mut status) = replies.next()?? else { return None };
+            (status.partition.topic, status.partition.partition) = at.clone();
+            Some(*status)
+        };
+        let each = reports.into_iter().map(|report| {
+            let partitions = report.share_partitions.iter().chain(&report.added_partitions);
+            let mut shares = GroupShares(partitions.map(|at| (at.clone(), status(at))).collect());
+            shares.start_at_zero(&report.added_partitions);
+            shares.complete(report);
+            (report.group.clone(), shares)
+        });
+        each.collect()
+    }
+
+    pub(in crate::coordinators::groups) async fn shares_of(
+        &self,
+        report: &mut GroupReport,
+        max_in_flight: usize,
+    ) -> Option<GroupShares> {
+        self.gather_shares(vec![report], max_in_flight).await.into_values().next()
+    }
+
+    /// Adds a share group's start offsets to its report, or fails if one in these topics is unknown.
+    pub(in crate::coordinators::groups) async fn add_start_offsets(
+        &self,
+        report: &mut GroupReport,
+        topics: Option<&[String]>,
+    ) -> Result<(), ServiceError> {
+        for partitions in [&mut report.share_partitions, &mut report.added_partitions] {
+            partitions.retain(|(topic, _)| topics.is_none_or(|topics| topics.contains(topic)));
+        }
+        self.shares_of(report, 0).await.map_or(Ok(()), |shares| shares.require_all())
+    }
+}
+
+impl GroupShares {
+    fn partitions(&self) -> impl Iterator<Item = &SharePartition> {
+        self.0.values().flatten().map(|status| &status.partition)
+    }
+
+    fn status(&self, partition: &GroupPartition) -> Option<&ShareStatus> {
+        self.0.get(&(partition.topic.clone(), partition.partition))?.as_ref()
+    }
+
+    fn unavailable(&self) -> impl Iterator<Item = String> {
+        self.0
+            .iter()
+            .filter(|(_, status)| status.is_none())
+            .map(|((topic, index), _)| format!("{topic}-{index}"))
+    }
+
+    pub(super) fn require_all(&self) -> Result<(), ServiceError> {
+        self.unavailable().next().map_or(Ok(()), |name| {
+            let detail =
+                format!("the leader of {name} is not responding, so the group's state there is unknown");
+            Err(unavailable("leaderless", detail, "see chronikctl health, and try again"))
+        })
+    }
+
+    /// An added partition gets its state at a member's next heartbeat. Its whole log is the backlog until then.
+    fn start_at_zero(&mut self, added: &[(String, i32)]) {
+        for at in added {
+            if let Some(Some(status)) = self.0.get_mut(at) {
+                status.start_offset.get_or_insert(0);
+            }
+        }
+    }
+
+    /// An unknown start offset becomes -1, so that the preview of a deletion counts all records as unread.
+    fn complete(&self, report: &mut GroupReport) {
+        let offsets = self.0.iter().filter_map(|((topic, index), status)| {
+            Some((topic.clone(), *index, status.as_ref().map_or(Some(-1), |status| status.start_offset)?))
+        });
+        report.offsets = offsets.collect();
+        report.paused =
+            self.partitions().filter(|p| p.paused).map(|p| (p.topic.clone(), p.partition)).collect();
+        report.is_paused = !self.0.is_empty() && report.paused.len() == self.0.len();
+    }
+
+    /// Corrects a position that was derived from the start offset alone, at which `markers` transaction markers follow.
+    pub(in crate::coordinators::groups) fn refine(
+        &self,
+        position: GroupPartition,
+        markers: i64,
+    ) -> GroupPartition {
+        let status = self.status(&position);
+        let lag = status.and_then(|status| status.lag.map(|lag| (lag - markers).max(0)).or(position.lag));
+        GroupPartition {
+            lag,
+            first_unread_ms: position.first_unread_ms.filter(|_| lag > Some(0)),
+            expiring: position.expiring.filter(|_| lag > Some(0)).map(|mut expiring| {
+                expiring.records = expiring.records.min(lag.unwrap_or(0));
+                expiring
+            }),
+            committed_since_ms: status.and_then(|status| status.since_ms),
+            member_id: status.and_then(|status| status.partition.in_flight.first()?.member_id.clone()),
+            ..position
+        }
+    }
+
+    /// The partitions in which members hold records.
+    pub(super) fn with_locks(&self) -> impl Iterator<Item = &(String, i32)> {
+        self.0
+            .iter()
+            .filter(|(_, status)| status.as_ref().is_some_and(|it| it.partition.acquired > 0))
+            .map(|(at, _)| at)
+    }
+
+    /// The partition that the group is stuck on. A slow record does not count while the others are still delivered.
+    pub(in crate::coordinators::groups) fn stuck_on(
+        &self,
+        positions: &[GroupPartition],
+        now_ms: i64,
+    ) -> Option<String> {
+        let stuck_if = |condition: fn(&SharePartition) -> bool| {
+            let applies = |p: &&GroupPartition| {
+                self.status(p).is_some_and(|it| !it.partition.paused && condition(&it.partition))
+            };
+            stuck_on(positions.iter().filter(applies), now_ms)
+        };
+        stuck_if(|p| p.window_full).or_else(|| stuck_if(|p| p.acquired == 0 && p.archiving == 0))
+    }
+
+    /// What health reports about the group.
+    pub(in crate::coordinators::groups) fn findings(
+        &self,
+        report: &GroupReport,
+        positions: &[GroupPartition],
+        now_ms: i64,
+    ) -> (Option<StuckGroupReport>, Option<ShareGroupReport>) {
+        let (mut stuck, mut share) = (None, ShareGroupReport::default());
+        if let Some(name) = self.stuck_on(positions, now_ms)
+            && let Some(position) = positions.iter().find(|p| name == format!("{}-{}", p.topic, p.partition))
+        {
+            let at = (position.topic.clone(), position.partition);
+            let has_consumer = report.members.iter().any(|member| member.assignment.contains(&at));
+            if has_consumer && self.status(position).is_some_and(|status| status.partition.window_full) {
+                share.blocking_record = Some(format!("{name} at offset {}", position.committed));
+            } else {
+                stuck = Some(StuckGroupReport { group: report.group.clone(), partition: name, has_consumer });
+            }
+        }
+        share.dead_letter_error = self.partitions().find_map(|p| p.dead_letter_error.clone());
+        if self.partitions().any(|p| p.last_discarded_ms > Some(now_ms - DISCARD_REPORTED_MS)) {
+            let bound = if self.unavailable().next().is_some() { "at least " } else { "" };
+            share.discarded =
+                Some(format!("{bound}{}", count(self.partitions().map(|p| p.discarded).sum(), "record")));
+        }
+        let is_notable = share != ShareGroupReport::default();
+        (stuck, is_notable.then(|| ShareGroupReport { group: report.group.clone(), ..share }))
+    }
+
+    pub(in crate::coordinators::groups) fn metrics(&self, topic: &str) -> Option<ShareMetrics> {
+        let mut sum = ShareMetrics::default();
+        for (_, status) in self.0.range((topic.to_owned(), 0)..=(topic.to_owned(), i32::MAX)) {
+            let partition = &status.as_ref()?.partition;
+            sum.acquired += partition.acquired;
+            sum.archiving += partition.archiving;
+            sum.full_windows += u64::from(partition.window_full);
+            for (cause, records) in &partition.discarded_total {
+                *sum.discarded.entry(cause.clone()).or_default() += records;
+            }
+        }
+        Some(sum)
+    }
+
+    pub(in crate::coordinators::groups) fn into_detail(self, settings: &ShareSettings) -> ShareDetail {
+        let unavailable = self.unavailable().collect();
+        ShareDetail {
+            delivery_count_limit: settings.delivery_count_limit,
+            lock_duration_ms: settings.lock_duration.as_millis() as u64,
+            max_record_locks: settings.max_record_locks,
+            dead_letter_topic: settings.dead_letter_topic.as_deref().map(str::to_owned),
+            partitions: self.0.into_values().flatten().map(|status| status.partition).collect(),
+            unavailable,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_coordinator::MemberReport;
+
+    use super::*;
+
+    fn shares(partition: SharePartition) -> GroupShares {
+        let status = ShareStatus { start_offset: Some(17), lag: Some(40), since_ms: Some(0), partition };
+        GroupShares([(("jobs".into(), 0), Some(status))].into())
+    }
+
+    fn position(shares: &GroupShares, partition: i32) -> GroupPartition {
+        let json = serde_json::json!({ "topic": "jobs", "partition": partition, "committed": 17, "lag": 99, "first_unread_ms": 0 });
+        shares.refine(serde_json::from_value(json).unwrap(), 0)
+    }
+
+    #[test]
+    fn a_slow_record_is_a_finding_only_after_it_has_filled_the_window_for_a_minute() {
+        let member = MemberReport {
+            member_id: "m".into(),
+            instance_id: None,
+            client_id: "c".into(),
+            host: "h".into(),
+            assignment: vec![("jobs".into(), 0)],
+        };
+        let findings = |partition, members, now_ms| {
+            let report = GroupReport { members: vec![member.clone(); members], ..GroupReport::default() };
+            let shares = shares(partition);
+            let (stuck, share) = shares.findings(&report, &[position(&shares, 0)], now_ms);
+            (stuck.map(|stuck| stuck.has_consumer), share.and_then(|share| share.blocking_record))
+        };
+        let full = || SharePartition { window_full: true, acquired: 1, ..SharePartition::default() };
+        assert_eq!(findings(full(), 1, 60_000), (None, Some("jobs-0 at offset 17".into())));
+        assert_eq!(findings(full(), 1, 59_000), (None, None));
+        assert_eq!(findings(SharePartition { window_full: false, ..full() }, 1, 60_000), (None, None));
+        assert_eq!(findings(SharePartition { paused: true, ..full() }, 1, 60_000), (None, None));
+        assert_eq!(findings(full(), 0, 60_000), (Some(false), None), "it has no members");
+        assert_eq!(
+            findings(SharePartition::default(), 1, 60_000),
+            (Some(true), None),
+            "its member does not fetch"
+        );
+    }
+
+    #[test]
+    fn a_silent_leader_leaves_backlog_metrics_and_pause_unknown() {
+        let mut shares = shares(SharePartition { paused: true, acquired: 3, ..SharePartition::default() });
+        assert_eq!(shares.metrics("jobs").unwrap().acquired, 3);
+        shares.0.insert(("jobs".into(), 1), None);
+        let mut report = GroupReport::default();
+        shares.complete(&mut report);
+        assert_eq!(report.offsets, [("jobs".into(), 0, 17), ("jobs".into(), 1, -1)]);
+        assert_eq!((position(&shares, 0).lag, position(&shares, 1).lag), (Some(40), None));
+        assert_eq!((shares.metrics("jobs"), report.is_paused), (None, false));
+        assert_eq!(shares.require_all().unwrap_err().code, "leaderless");
+    }
+}

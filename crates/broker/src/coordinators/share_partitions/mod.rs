@@ -1,0 +1,217 @@
+//! Reads and changes the state of a share group at the leaders of its partitions, from any node.
+//!
+//! A reset or deletion first reads the state's revision, and takes effect only if that is unchanged. A call that
+//! arrives after its sender has given up therefore undoes no later acknowledgement.
+//!
+//! - [`call`]: the call between nodes, and what a leader does with it.
+
+mod call;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use kafka_protocol::error::ResponseError;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use crate::base::context::{Context, LEADERSHIP_POLL};
+use call::{LEADER_TIMEOUT, Operation, Outcome, ShareStateCall};
+
+pub(crate) use call::{ShareOffsets, error_code};
+
+/// How long further attempts begin for a partition whose leader is unknown or does not respond.
+const RETRY_FOR: Duration = Duration::from_secs(3);
+/// The longest pause between two attempts.
+const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+/// How often a reset or deletion is tried while the revision keeps changing.
+const MAX_CONFLICTS: usize = 3;
+
+type TopicPartition = (Uuid, i32);
+
+/// The service for the state of share partitions. Its results are in the order of the partitions.
+#[derive(Clone)]
+pub(crate) struct SharePartitions {
+    context: Arc<Context>,
+}
+
+impl SharePartitions {
+    pub(crate) fn new(context: Arc<Context>) -> Self {
+        Self { context }
+    }
+
+    /// Creates the group's state without a start offset, or adopts the state that exists.
+    pub(crate) async fn initialize(
+        &self,
+        group: &str,
+        partitions: &[TopicPartition],
+    ) -> Vec<Result<(), ResponseError>> {
+        let operations = partitions.iter().map(|partition| (*partition, Operation::Initialize));
+        self.run(group, operations.collect()).await.into_iter().map(|result| result.map(drop)).collect()
+    }
+
+    /// Creates the group's state with the log start offset, or adopts the state that exists.
+    pub(crate) async fn initialize_at_start(
+        &self,
+        group: &str,
+        partitions: &[TopicPartition],
+    ) -> Vec<Result<(), ResponseError>> {
+        // Only a group without state has revision 0.
+        let create = Operation::Reset { start_offset: 0, revision: 0 };
+        let created =
+            self.run(group, partitions.iter().map(|partition| (*partition, create)).collect()).await;
+        let exists = Err(ResponseError::FencedStateEpoch);
+        let existing = partitions.iter().zip(&created).filter(|(_, result)| **result == exists);
+        let existing: Vec<_> = existing.map(|(partition, _)| *partition).collect();
+        let mut adopted = self.initialize(group, &existing).await.into_iter();
+        let results = created
+            .into_iter()
+            .map_while(|result| if result == exists { adopted.next() } else { Some(result.map(drop)) });
+        results.collect()
+    }
+
+    /// Reads the committed start offsets and lags.
+    pub(crate) async fn describe(
+        &self,
+        group: &str,
+        partitions: &[TopicPartition],
+    ) -> Vec<Result<ShareOffsets, ResponseError>> {
+        let operations = partitions.iter().map(|partition| (*partition, Operation::Describe));
+        self.run(group, operations.collect()).await.into_iter().map(|result| Ok(result?.offsets)).collect()
+    }
+
+    /// Copies start offsets from another cluster. The result is false where the group has begun in this one.
+    pub(crate) async fn import(
+        &self,
+        group: &str,
+        offsets: &[(Uuid, i32, i64)],
+    ) -> Vec<Result<bool, ResponseError>> {
+        let operations = offsets
+            .iter()
+            .map(|&(topic, index, start_offset)| ((topic, index), Operation::Import { start_offset }));
+        self.run(group, operations.collect()).await.into_iter().map(|result| Ok(result?.is_applied)).collect()
+    }
+
+    /// Sets start offsets, and forgets the deliveries so far.
+    pub(crate) async fn reset(
+        &self,
+        group: &str,
+        offsets: &[(Uuid, i32, i64)],
+    ) -> Vec<Result<(), ResponseError>> {
+        let partitions: Vec<_> = offsets.iter().map(|&(topic, index, _)| (topic, index)).collect();
+        let reset = |at: usize, revision| Operation::Reset { start_offset: offsets[at].2, revision };
+        self.compare_and_set(group, &partitions, reset).await
+    }
+
+    /// Deletes the group's state. Succeeds for a topic that is deleted.
+    pub(crate) async fn delete(
+        &self,
+        group: &str,
+        partitions: &[TopicPartition],
+    ) -> Vec<Result<(), ResponseError>> {
+        let results =
+            self.compare_and_set(group, partitions, |_, revision| Operation::Delete { revision }).await;
+        let unless_gone =
+            |error| if error == ResponseError::UnknownTopicOrPartition { Ok(()) } else { Err(error) };
+        results.into_iter().map(|result| result.or_else(unless_gone)).collect()
+    }
+
+    /// Runs the operations that `operation` builds from each partition's position in the list and its revision.
+    async fn compare_and_set(
+        &self,
+        group: &str,
+        partitions: &[TopicPartition],
+        operation: impl Fn(usize, u64) -> Operation,
+    ) -> Vec<Result<(), ResponseError>> {
+        let conflict = Err(ResponseError::FencedStateEpoch);
+        let mut results = vec![conflict; partitions.len()];
+        for _ in 0..MAX_CONFLICTS {
+            let open: Vec<_> = (0..results.len()).filter(|at| results[*at] == conflict).collect();
+            let reads = open.iter().map(|at| (partitions[*at], Operation::Describe)).collect();
+            let (mut positions, mut writes) = (Vec::new(), Vec::new());
+            for (at, read) in open.into_iter().zip(self.run(group, reads).await) {
+                match read {
+                    Ok(outcome) => {
+                        positions.push(at);
+                        writes.push((partitions[at], operation(at, outcome.revision)));
+                    }
+                    Err(error) => results[at] = Err(error),
+                }
+            }
+            for (at, write) in positions.into_iter().zip(self.run(group, writes).await) {
+                results[at] = write.map(drop);
+            }
+        }
+        results
+    }
+
+    /// Runs each operation at its partition's leader, with one call per node and attempt.
+    async fn run(
+        &self,
+        group: &str,
+        operations: Vec<(TopicPartition, Operation)>,
+    ) -> Vec<Result<Outcome, ResponseError>> {
+        let open = Err(ResponseError::LeaderNotAvailable);
+        let mut results = vec![open; operations.len()];
+        let (deadline, mut pause) = (Instant::now() + RETRY_FOR, LEADERSHIP_POLL);
+        let is_unknown =
+            |((topic, index), _): &(TopicPartition, _)| self.context.group_of(topic, *index).is_none();
+        let is_current = operations.iter().any(is_unknown) && self.context.current_image().await.is_ok();
+        loop {
+            let mut by_leader: BTreeMap<_, (Vec<_>, Vec<_>)> = BTreeMap::new();
+            for (at, result) in results.iter_mut().enumerate().filter(|(_, result)| **result == open) {
+                let ((topic, index), operation) = operations[at];
+                match self.context.group_of(&topic, index).map(|id| (id, self.context.leadership(id))) {
+                    Some((id, Some(leadership))) => {
+                        by_leader.entry(leadership.leader).or_default().extend([(at, (id, operation))]);
+                    }
+                    None if is_current => *result = Err(ResponseError::UnknownTopicOrPartition),
+                    _ => {}
+                }
+            }
+            let calls = by_leader.into_iter().map(async |(leader, (positions, operations))| {
+                let call = ShareStateCall { group: group.to_owned(), operations };
+                let replies = if leader == self.context.id() {
+                    self.clone().respond(call).await.ok()
+                } else {
+                    self.context.caller.call_within(LEADER_TIMEOUT + LONGEST_PAUSE, leader, call).await
+                };
+                positions.into_iter().zip(replies.unwrap_or_default())
+            });
+            for (at, reply) in join_all(calls).await.into_iter().flatten() {
+                results[at] = reply.map_err(|code| {
+                    ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError)
+                });
+            }
+            if !results.contains(&open) || Instant::now() >= deadline {
+                return results;
+            }
+            tokio::time::sleep(pause).await;
+            pause = (pause * 2).min(LONGEST_PAUSE);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_node::TestNode;
+
+    #[tokio::test]
+    async fn an_initialization_at_the_start_never_rewinds_a_group() {
+        let alone = TestNode::start(|_| {}).await;
+        let topic = alone.topic("jobs", "-1").await;
+        for timestamp in 0..3 {
+            alone.append(topic, timestamp).await;
+        }
+        let leaders = SharePartitions::new(alone.node().context.clone());
+        assert_eq!(leaders.import("imported", &[(topic, 0, 2)]).await, [Ok(true)]);
+        for (group, start_offset) in [("new", 0), ("imported", 2)] {
+            assert_eq!(leaders.initialize_at_start(group, &[(topic, 0)]).await, [Ok(())]);
+            let offsets = leaders.describe(group, &[(topic, 0)]).await[0].unwrap();
+            assert_eq!((offsets.start_offset, offsets.lag), (start_offset, 3 - start_offset));
+        }
+        alone.stop().await;
+    }
+}

@@ -1,0 +1,161 @@
+//! The transactions of the whole cluster that are open or lack markers, as their coordinators know them; and aborting one from outside.
+//!
+//! Must never: pass off what some coordinators say for what all say.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use kafka_protocol::error::ResponseError;
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+
+use super::Transactions;
+use crate::data::transaction_registrar::{coordinator_of, coordinator_result};
+use chronik_cluster::calls::{JsonCall, Method};
+use chronik_coordinator::transactions::{PATIENCE, Partitions, Phase, Transaction};
+use chronik_log::{Outcome, ProducerEpoch};
+use chronik_metadata::{BrokerId, TRANSACTION_STATE};
+
+/// A transaction that is open, or lacks markers.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Unfinished {
+    /// The transactional id.
+    pub(crate) id: String,
+    pub(crate) producer: ProducerEpoch,
+    pub(crate) serial: i64,
+    /// `None` while it is open.
+    pub(crate) decided: Option<Outcome>,
+    /// When the latest transaction of the id began, in ms since the epoch.
+    pub(crate) started_ms: i64,
+    pub(crate) timeout_ms: i32,
+    pub(crate) partitions: Partitions,
+}
+
+impl Unfinished {
+    /// Those of one id: the next transaction may be open while the last one lacks markers.
+    fn of(id: &str, known: &Transaction) -> impl Iterator<Item = Self> {
+        let ending = known
+            .ending
+            .as_ref()
+            .map(|last| (last.producer, last.serial, Some(last.outcome), &last.partitions));
+        let open = (known.phase == Phase::Ongoing).then_some((
+            known.producer,
+            known.serial,
+            None,
+            &known.partitions,
+        ));
+        let Transaction { started_ms, timeout_ms, .. } = *known;
+        ending.into_iter().chain(open).map(move |(producer, serial, decided, partitions)| Self {
+            id: id.to_owned(),
+            producer,
+            serial,
+            decided,
+            started_ms,
+            timeout_ms,
+            partitions: partitions.clone(),
+        })
+    }
+}
+
+/// What the coordinators have answered.
+#[derive(Debug, Default)]
+pub(crate) struct InquiryResult {
+    pub(crate) transactions: Vec<Unfinished>,
+    /// The partitions of `__transaction_state` whose coordinator did not respond.
+    pub(crate) silent: Vec<u32>,
+}
+
+/// Asks a node for the unfinished transactions that it coordinates.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Inquiry {
+    /// Only those of these producer ids; `None`: all.
+    pub(super) producers: Option<BTreeSet<i64>>,
+    /// Whether each coordinator has to prove by a write that it has not been deposed.
+    pub(super) confirmed: bool,
+}
+
+/// By partition of `__transaction_state`.
+type Lists = BTreeMap<u32, Vec<Unfinished>>;
+
+impl JsonCall for Inquiry {
+    const METHOD: Method = Method::Unfinished;
+    type Reply = Lists;
+}
+
+/// Asks a coordinator to abort a transaction, and not a later one of its id.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Abort {
+    id: String,
+    serial: i64,
+}
+
+impl JsonCall for Abort {
+    const METHOD: Method = Method::AbortTransaction;
+    type Reply = Result<(), i16>;
+}
+
+impl Transactions {
+    /// Asks all coordinators.
+    pub(crate) async fn unfinished(&self, inquiry: &Inquiry) -> InquiryResult {
+        self.unfinished_within(PATIENCE, inquiry).await
+    }
+
+    /// Asks all coordinators. Those on a node that takes longer than `max_wait` count as silent.
+    pub(super) async fn unfinished_within(&self, max_wait: Duration, inquiry: &Inquiry) -> InquiryResult {
+        let Some(topic) = self.context.metadata.image().topic(TRANSACTION_STATE).cloned() else {
+            return InquiryResult::default();
+        };
+        let leaders =
+            topic.partitions.iter().filter_map(|partition| self.context.leadership(partition.group));
+        let nodes: BTreeSet<BrokerId> = leaders.map(|known| known.leader).collect();
+        let query = async |node| {
+            if node == self.context.id() {
+                timeout(max_wait, self.list(inquiry)).await.ok()
+            } else {
+                self.context.caller.call_within(max_wait, node, inquiry.clone()).await
+            }
+        };
+        let lists: Lists =
+            join_all(nodes.into_iter().map(query)).await.into_iter().flatten().flatten().collect();
+        let silent = (0..topic.partitions.len() as u32).filter(|index| !lists.contains_key(index)).collect();
+        InquiryResult { transactions: lists.into_values().flatten().collect(), silent }
+    }
+
+    /// Answers another node.
+    pub(crate) async fn report_unfinished(self: Arc<Self>, inquiry: Inquiry) -> Result<Lists, String> {
+        Ok(self.list(&inquiry).await)
+    }
+
+    async fn list(&self, Inquiry { producers, confirmed }: &Inquiry) -> Lists {
+        let is_wanted =
+            |one: &Unfinished| producers.as_ref().is_none_or(|ids| ids.contains(&one.producer.id));
+        let select = |id: &str, known: &Transaction| {
+            (!known.is_at_rest()).then(|| Unfinished::of(id, known).filter(is_wanted).collect::<Vec<_>>())
+        };
+        let led = self.coordinator.follow_leadership();
+        let lists =
+            join_all(led.iter().map(|partition| self.coordinator.list(*partition, *confirmed, select))).await;
+        led.into_iter()
+            .zip(lists)
+            .filter_map(|(partition, list)| Some((partition, list.ok()?.concat())))
+            .collect()
+    }
+
+    /// Aborts a transaction at its coordinator. `INVALID_TXN_STATE`: it is decided already.
+    pub(crate) async fn abort(&self, transaction: &Unfinished) -> Result<(), ResponseError> {
+        let (id, serial) = (transaction.id.clone(), transaction.serial);
+        match coordinator_of(&self.context, &id).ok_or(ResponseError::CoordinatorNotAvailable)? {
+            node if node == self.context.id() => self.coordinator.abort(&id, serial).await,
+            node => coordinator_result(
+                self.context.caller.call_within(PATIENCE, node, Abort { id, serial }).await,
+            ),
+        }
+    }
+
+    /// Answers another node.
+    pub(crate) async fn abort_here(self: Arc<Self>, call: Abort) -> Result<Result<(), i16>, String> {
+        Ok(self.coordinator.abort(&call.id, call.serial).await.map_err(|error| error.code()))
+    }
+}

@@ -1,0 +1,40 @@
+//! Authentication and authorization: users and their passwords, tokens, access control lists, quotas, and the
+//! keys of the admin API.
+//!
+//! Each file handles one of these; the adapters are in [`crate::api`]. All but the tokens are in the
+//! metadata.
+
+pub(crate) mod acls;
+mod keys;
+mod quotas;
+mod tokens;
+pub(crate) mod users;
+
+use std::sync::Arc;
+
+use chronik_quota::Meters;
+
+use crate::base::audit::Audit;
+use crate::base::context::Context;
+use acls::Acls;
+pub(crate) use tokens::Tokens;
+
+/// The service that authenticates and authorizes clients, and stores changes to their access.
+pub(crate) struct Access {
+    pub(crate) context: Arc<Context>,
+    pub(crate) audit: Audit,
+    /// Decides what Kafka clients may do.
+    acls: Acls,
+    /// What clients and their dead letters have used of their quotas.
+    pub(crate) meters: Arc<Meters>,
+    /// Checks tokens; `None` if no tokens are accepted.
+    pub(crate) tokens: Option<Arc<Tokens>>,
+}
+
+impl Access {
+    pub(crate) fn new(context: Arc<Context>, audit: Audit) -> Self {
+        let acls = Acls::new(&context.config.acl, &context.metadata.image());
+        let tokens = context.config.oauthbearer.clone().map(|config| Arc::new(Tokens::new(config)));
+        Self { context, audit, acls, meters: Arc::default(), tokens }
+    }
+}

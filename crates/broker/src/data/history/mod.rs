@@ -1,0 +1,244 @@
+//! The history of the cluster, in the topic [`CLUSTER_HISTORY`], which the metadata leader creates. This module writes it.
+//!
+//! The node that carries out a change, deletes records or finds corruption notes it in the [`Recorder`];
+//! [`watching`] adds what happens to the cluster. From the recorder, entries go to the topic's leader as soon
+//! as there is one. [`reading`] reads the topic.
+//!
+//! Must never: keep a change waiting until its entry is in the topic.
+
+mod reading;
+mod watching;
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::admin::v1::{Difference, Event, EventKind};
+use kafka_protocol::error::ResponseError;
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+use tracing::{debug, info};
+
+use crate::base::context::Context;
+use crate::data::records::Records;
+use chronik_cluster::now_ms;
+use chronik_history::{Deletions, Entry, Recorder, entry};
+use chronik_kafka::backend::Failure;
+use chronik_metadata::{Assignment, BrokerId, CLUSTER_HISTORY, Command, HISTORY_LEVEL, MetadataImage, Topic};
+use chronik_raft::{GroupId, METADATA_GROUP};
+use chronik_status::views::METADATA_NAME;
+
+pub(crate) use watching::watch_the_cluster;
+
+/// How long a quorum may take to commit a batch.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// The pause before a failed write, or the creation of the topic, is tried again.
+const PAUSE: Duration = Duration::from_millis(500);
+/// How long the creation of the topic waits until there are as many nodes as the topic is to have replicas. The nodes of a new
+/// cluster join one by one.
+const FOR_NODES: Duration = Duration::from_mins(5);
+/// The topic's settings until an operator changes them: it keeps 90 days, or 1 GiB. Its batches may be larger than those of
+/// clients.
+const SETTINGS: [(&str, &str); 3] =
+    [("retention.ms", "7776000000"), ("retention.bytes", "1073741824"), ("max.message.bytes", "8388608")];
+
+/// Writes and reads the history of the cluster, on this node.
+pub(crate) struct History {
+    context: Arc<Context>,
+    records: Arc<Records>,
+    pub(crate) recorder: Arc<Recorder>,
+    /// Events that this node has seen and that may not have been recorded by any node: see [`watching`].
+    seen: Mutex<Vec<Event>>,
+    deletions: Mutex<Deletions>,
+    /// The replicas on this node that are known to be corrupt.
+    corrupt: Mutex<HashSet<GroupId>>,
+    started: Instant,
+}
+
+impl History {
+    pub(crate) fn new(context: Arc<Context>, records: Arc<Records>, recorder: Arc<Recorder>) -> Self {
+        Self {
+            context,
+            records,
+            recorder,
+            seen: Mutex::default(),
+            deletions: Mutex::default(),
+            corrupt: Mutex::default(),
+            started: Instant::now(),
+        }
+    }
+}
+
+/// Places the topic on the last nodes, with the very last one leading. The first topics that users create are then placed as if
+/// this one did not exist. If nodes have racks, the placement is automatic.
+fn place(image: &MetadataImage, nodes: Vec<BrokerId>, replication_factor: i16) -> Assignment {
+    if image.brokers().values().any(|broker| broker.rack.is_some()) {
+        return Assignment::Automatic { partitions: 1, replication_factor };
+    }
+    let others = nodes.len().saturating_sub(usize::try_from(replication_factor).unwrap_or(0));
+    let (last, rest) =
+        nodes[others..].split_last().map_or((None, &[][..]), |(last, rest)| (Some(last), rest));
+    Assignment::Explicit(vec![last.into_iter().chain(rest).copied().collect()])
+}
+
+/// Writes the recorder's entries to the topic until `stop`. What is left then is written after the next start.
+pub(crate) async fn record(history: Arc<History>, stop: CancellationToken) {
+    let writing = async {
+        loop {
+            if history.history_topic().is_none() {
+                history.create_history().await;
+                sleep(PAUSE).await;
+                continue;
+            }
+            history.recorder.news().await;
+            if let Err(failure) = history.write_history().await {
+                debug!("cannot write the cluster history yet: {:?} {:?}", failure.error, failure.message);
+                sleep(PAUSE).await;
+            }
+        }
+    };
+    stop.run_until_cancelled(writing).await;
+}
+
+/// Turns the records of automatic actions into events, until `stop`.
+pub(crate) async fn record_automation(history: Arc<History>, stop: CancellationToken) {
+    let History { context, recorder, .. } = &*history;
+    while let Some((node, message)) = stop.run_until_cancelled(context.automation.next_record()).await {
+        recorder.record(Entry::Event(Event {
+            id: recorder.ids().next(),
+            at_ms: now_ms(),
+            // A further kind would break programs that match on the released enum.
+            kind: EventKind::Other,
+            object: format!("node {node}"),
+            message,
+            by: Some("auto_repair".to_owned()),
+            ..Event::default()
+        }));
+    }
+}
+
+impl History {
+    /// The topic, if it exists. A topic of that name that is not internal was created by a user before the cluster had a history.
+    fn history_topic(&self) -> Option<Arc<Topic>> {
+        self.context.metadata.image().topic(CLUSTER_HISTORY).filter(|topic| topic.internal).cloned()
+    }
+
+    fn history_group(&self) -> Option<GroupId> {
+        Some(self.history_topic()?.partitions.first()?.group)
+    }
+
+    /// Creates the topic if this node is the metadata leader and all nodes are new enough to know what the topic is for.
+    async fn create_history(&self) {
+        let (metadata, wanted) = (&self.context.metadata, self.context.config.replication_factor);
+        let image = metadata.image();
+        if metadata.leader() != Some(self.context.id()) || image.level() < HISTORY_LEVEL {
+            return;
+        }
+        let unavailable = self.context.unavailable();
+        let nodes: Vec<BrokerId> =
+            image.brokers().keys().filter(|b| !unavailable.contains(b)).copied().collect();
+        let count = i16::try_from(nodes.len()).unwrap_or(i16::MAX);
+        if count < wanted && self.started.elapsed() < FOR_NODES {
+            return;
+        }
+        let settings = SETTINGS.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let create = Command::CreateTopic {
+            name: CLUSTER_HISTORY.to_owned(),
+            id: (self.context.new_id)(),
+            assignment: place(&image, nodes, wanted.min(count)),
+            config: BTreeMap::from(settings),
+            unavailable,
+        };
+        match metadata.propose(create, TIMEOUT).await {
+            Ok(_) => {
+                info!(topic = CLUSTER_HISTORY, "audit and cluster events are recorded from now on");
+            }
+            Err(error) => debug!("cannot create the cluster history topic yet: {error}"),
+        }
+    }
+
+    async fn write_history(&self) -> Result<(), Failure> {
+        let recorder = &self.recorder;
+        let unavailable = || Failure::new(ResponseError::NotLeaderOrFollower, "there is no such topic");
+        let group = self.history_group().ok_or_else(unavailable)?;
+        let mut waiting = recorder.waiting(entry::MOST_AT_ONCE);
+        let Some((batch, count)) = entry::batch(&waiting, now_ms()) else { return Ok(()) };
+        self.records.append_own(group, batch, TIMEOUT).await?;
+        waiting.truncate(count);
+        recorder.is_recorded(&waiting);
+        Ok(())
+    }
+
+    /// Notes how many records retention has deleted from a partition.
+    pub(crate) fn note_deletion(&self, topic: &str, partition: i32, records: u64) {
+        self.deletions.lock().note(topic, partition, records);
+    }
+
+    /// Records and logs the deletions that are due: those of a topic once an hour at most.
+    pub(crate) fn record_deletions(&self) {
+        let History { recorder, deletions, .. } = self;
+        let due = deletions.lock().due(now_ms(), &recorder.ids());
+        for event in due {
+            for (topic, records) in &event.records {
+                let partitions = event.partitions.get(topic).map(String::as_str);
+                info!(topic, partitions, records, "retention deleted records");
+            }
+            recorder.record(Entry::Event(event));
+        }
+    }
+
+    /// Records which of this node's replicas are newly corrupt, or have stopped after an error.
+    pub(crate) fn record_corruption(&self) {
+        let corrupt = self.context.partitions.unsound();
+        let mut known = self.corrupt.lock();
+        let new: Vec<GroupId> = corrupt.difference(&known).copied().collect();
+        *known = corrupt;
+        drop(known);
+        for group in new {
+            let node = self.context.id();
+            self.record_group_event(EventKind::ReplicaDamaged, group, |object| {
+                format!("{object}: the replica on node {node} is corrupt or has stopped; see the node's log")
+            });
+        }
+    }
+
+    /// Records that replicas of a group differ.
+    pub(crate) fn record_difference(&self, group: GroupId, difference: &Difference) {
+        self.record_group_event(EventKind::ReplicasDiffer, group, |object| {
+            format!(
+                "{object}: {} from offset {} on, although their checksums are right",
+                difference.in_words(),
+                difference.from_offset
+            )
+        });
+    }
+
+    /// Records that the replicas of a group do not differ any more.
+    pub(crate) fn record_agreement(&self, group: GroupId) {
+        self.record_group_event(EventKind::ReplicasAgree, group, |object| {
+            format!("{object}: the replicas that differed match again")
+        });
+    }
+
+    /// Records an event of a partition, or of the metadata. Does nothing if the partition's topic was deleted.
+    fn record_group_event(&self, kind: EventKind, group: GroupId, message: impl FnOnce(&str) -> String) {
+        let image = self.context.metadata.image();
+        let partition = image.partition(group).map(|(topic, index, _)| (topic.name.clone(), index));
+        let object = match &partition {
+            Some((topic, index)) => format!("{topic}-{index}"),
+            None if group == METADATA_GROUP => METADATA_NAME.to_owned(),
+            None => return,
+        };
+        let touched = |(topic, index)| (topic, chronik_common::admin::v1::ranges(&BTreeSet::from([index])));
+        self.recorder.record(Entry::Event(Event {
+            id: self.recorder.ids().next(),
+            at_ms: now_ms(),
+            kind,
+            message: message(&object),
+            object,
+            partitions: partition.map(touched).into_iter().collect(),
+            ..Event::default()
+        }));
+    }
+}

@@ -1,0 +1,69 @@
+//! What nodes say to each other when one passes a produced batch on to the partition's leader.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::data::transaction_registrar::Writer;
+use chronik_cluster::calls::{Call, Message, Method, read_json, write_json};
+use chronik_raft::GroupId;
+
+/// A batch that is passed on to the partition's leader.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ForwardedBatch {
+    pub(super) group: GroupId,
+    pub(super) acks: i16,
+    pub(super) timeout_ms: u64,
+    /// See [`chronik_partition::NewBatch`].
+    #[serde(default)]
+    pub(super) insists: bool,
+    /// The producer, if the batch is transactional.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) writer: Option<Writer>,
+    #[serde(skip)]
+    pub(super) records: Bytes,
+}
+
+/// The result of a batch that was passed on.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum ForwardedOutcome {
+    Appended {
+        base_offset: i64,
+        log_start_offset: i64,
+        /// See [`chronik_kafka::backend::Appended`]. Nodes that do not say so have no such topics.
+        #[serde(default = "no_time")]
+        log_append_time: i64,
+    },
+    Failed {
+        code: i16,
+        message: Option<String>,
+        /// See [`chronik_kafka::backend::Failure`].
+        #[serde(default)]
+        records: Vec<i32>,
+    },
+}
+
+fn no_time() -> i64 {
+    -1
+}
+
+impl Call for ForwardedBatch {
+    const METHOD: Method = Method::Produce;
+    type Reply = ForwardedOutcome;
+
+    fn encode(self) -> Result<Message, String> {
+        Ok(Message { header: write_json(&self)?, body: vec![self.records] })
+    }
+
+    fn decode(message: Message) -> Result<Self, String> {
+        let records = message.body.into_iter().next().unwrap_or_default();
+        Ok(Self { records, ..read_json(&message.header)? })
+    }
+
+    fn encode_reply(reply: ForwardedOutcome) -> Result<Bytes, String> {
+        write_json(&reply)
+    }
+
+    fn decode_reply(reply: Bytes) -> Result<ForwardedOutcome, String> {
+        read_json(&reply)
+    }
+}

@@ -1,0 +1,89 @@
+//! Permanently deletes soft-deleted topics while this node has less free space than `health.disk_low_percent`.
+//!
+//! Must never: end the undelete period of a topic whose space would make no difference.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::blocking;
+use tracing::warn;
+use uuid::Uuid;
+
+use super::disk::erase_wal;
+use crate::base::context::Context;
+use crate::base::errors::TIMEOUT;
+use chronik_metadata::{Command, DeletedTopic, Partition};
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+pub(super) async fn run(context: &Arc<Context>) {
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        if context.metadata.image().deleted_topics().is_empty() {
+            continue;
+        }
+        let measured = context.clone();
+        let topics = blocking::run(move || due(&measured)).await.unwrap_or_default();
+        if topics.is_empty() {
+            continue;
+        }
+        warn!(topics = ?topics.keys(), "the disk is low: deleted topics can no longer be undeleted");
+        match context.metadata.propose(Command::ForgetTopics { topics }, TIMEOUT).await {
+            // The next check must see the space that these topics free.
+            Ok(_) if context.read_index.clone().confirm().await => erase_wal(context).await,
+            Ok(_) => {}
+            Err(error) => warn!("cannot free the space of deleted topics; retrying: {error}"),
+        }
+    }
+}
+
+/// The topics to give up, each with the time of its deletion. Reads the disk.
+fn due(context: &Context) -> BTreeMap<Uuid, i64> {
+    let Ok(disk) = rustix::fs::statvfs(&context.config.wal_dir) else { return BTreeMap::new() };
+    let one_percent = disk.f_blocks.saturating_mul(disk.f_frsize) / 100;
+    let wanted = one_percent * u64::from(context.config.health.disk_low_percent);
+    let shortfall = wanted.saturating_sub(disk.f_bavail.saturating_mul(disk.f_frsize));
+    if shortfall == 0 {
+        return BTreeMap::new();
+    }
+    let log_bytes = |partition: &Partition| {
+        let log = context.groups.wal().existing_group(partition.group)?;
+        let state = log.state();
+        Some(log.bytes(state.first_index()..state.next_index()))
+    };
+    let sized = |deleted: &Arc<DeletedTopic>| {
+        ((deleted.topic.id, deleted.at_ms), deleted.topic.partitions.iter().filter_map(log_bytes).sum())
+    };
+    let topics = context.metadata.image().deleted_topics().values().map(sized).collect();
+    select(topics, shortfall, one_percent).into_iter().collect()
+}
+
+/// Selects the largest topics, until they cover the shortfall or the others together have less than `significant` bytes.
+fn select<T>(mut topics: Vec<(T, u64)>, mut shortfall: u64, significant: u64) -> Vec<T> {
+    topics.sort_by_key(|(_, bytes)| Reverse(*bytes));
+    let mut remaining: u64 = topics.iter().map(|(_, bytes)| bytes).sum();
+    let mut selected = Vec::new();
+    for (topic, bytes) in topics {
+        if shortfall == 0 || remaining < significant {
+            break;
+        }
+        (shortfall, remaining) = (shortfall.saturating_sub(bytes), remaining - bytes);
+        selected.push(topic);
+    }
+    selected
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_topics_whose_space_is_needed_and_significant_are_given_up() {
+        let topics = || vec![("small", 2), ("large", 50), ("medium", 20), ("elsewhere", 0)];
+        assert_eq!(select(topics(), 50, 10), ["large"]);
+        assert_eq!(select(topics(), 1000, 10), ["large", "medium"]);
+        assert!(select(topics(), 0, 10).is_empty() && select(topics(), 1000, 100).is_empty());
+    }
+}

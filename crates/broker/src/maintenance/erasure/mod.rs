@@ -1,0 +1,68 @@
+//! Erases the bytes of deleted [`records`] in time, and those of deleted topics before their time:
+//!
+//! - [`request`]: records an operator's request in the metadata, and reports its progress;
+//! - [`disk`]: each node erases its WAL, waits for its uploads, and confirms that in the metadata;
+//! - [`store`]: then the metadata leader erases the archive;
+//! - [`low_disk`]: a node whose disk is low gives up deleted topics unasked. They stay in the archive.
+//!
+//! Must never: report a topic as erased before every node and the archive have confirmed it.
+
+mod disk;
+mod low_disk;
+pub(super) mod records;
+pub(crate) mod request;
+mod store;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::{info, warn};
+use uuid::Uuid;
+
+use crate::archive::Archive;
+use crate::base::context::Context;
+use crate::base::errors::TIMEOUT;
+use chronik_metadata::{BrokerId, Command};
+
+/// How often the progress of an erasure is checked.
+const POLL: Duration = Duration::from_millis(100);
+/// The pause after a step has failed.
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
+
+/// Starts the tasks, which run until `stop`.
+pub(crate) fn begin(
+    context: Arc<Context>,
+    archive: Arc<Archive>,
+    stop: &CancellationToken,
+    tasks: &TaskTracker,
+) {
+    tasks.spawn(stop.clone().run_until_cancelled_owned(async move {
+        tokio::join!(disk::run(&context, &archive), store::run(&context, &archive), low_disk::run(&context));
+    }));
+}
+
+/// Confirms the erasure from a broker's disk, or else from the archive, and waits until this node has applied that.
+async fn confirm(
+    context: &Context,
+    topics: BTreeSet<Uuid>,
+    broker: Option<BrokerId>,
+    unverified: Option<String>,
+) {
+    info!(
+        ?topics,
+        unverified,
+        "erased deleted topics from {}",
+        broker.map_or("the archive", |_| "this node")
+    );
+    let command = Command::ConfirmErasure { topics, broker, unverified };
+    while let Err(error) = context.metadata.propose(command.clone(), TIMEOUT).await {
+        warn!("cannot confirm an erasure; retrying: {error}");
+        tokio::time::sleep(RETRY_PAUSE).await;
+    }
+    if !context.read_index.clone().confirm().await {
+        tokio::time::sleep(RETRY_PAUSE).await;
+    }
+}
