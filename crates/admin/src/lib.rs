@@ -62,8 +62,8 @@ pub use forward::Neighbours;
 pub use keys::{FirstKey, KeyStore, StoredKey, key_with_secret};
 pub use metrics::{
     ArchiveMetrics, FAMILIES, Family, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, Kind, LinkMetrics,
-    MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, WalMetrics,
-    render_metrics,
+    MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, TaskMetrics,
+    WalMetrics, render_metrics,
 };
 pub use probes::{Probe, READY, Readiness};
 pub use quotas::QuotaStore;

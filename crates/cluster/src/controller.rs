@@ -36,7 +36,6 @@ use joined_brokers::{BrokerObservation, JoinedBrokers};
 use move_slots::{DownBrokers, MoveSlots};
 pub(crate) use move_slots::{is_repair, newcomers};
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 use uuid::Uuid;
 
@@ -57,7 +56,8 @@ use chronik_raft::liveness::Liveness;
 use chronik_raft::{GroupId, Groups, METADATA_GROUP, Replication};
 use chronik_wal::DiskSpaceLevel;
 
-const TICK_INTERVAL: Duration = Duration::from_millis(250);
+/// The pause between two ticks.
+pub const TICK_INTERVAL: Duration = Duration::from_millis(250);
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long node reports are cached.
 const REPORT_MAX_AGE: Duration = Duration::from_secs(10);
@@ -141,37 +141,26 @@ impl Controller {
         }
     }
 
-    /// Runs until `stop`.
-    pub async fn run(mut self, stop: CancellationToken) {
-        let mut tick = tokio::time::interval(TICK_INTERVAL);
-        tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        loop {
-            tokio::select! {
-                () = stop.cancelled() => return,
-                _ = tick.tick() => {}
-            }
-            self.observe_presences();
-            if !self.leads() {
-                self.auto_repair.forget();
-                self.sound = None;
-                self.forget_operation();
-                self.balance_schedule.forget();
-                self.level_upgrade.forget();
-                let image = self.metadata.image();
-                self.joined_brokers.follow(newest_automatic_rebalance(&image), Instant::now());
-                self.note_joined_brokers(&image);
-                self.down_brokers = DownBrokers::default();
-                continue;
-            }
-            let look = async {
-                match self.look().await {
-                    Ok(()) => {}
-                    Err(e) if is_stale_move(&e) => info!("the controller is replanning: {e}"),
-                    Err(e) => warn!("controller step failed, retrying: {e}"),
-                }
-            };
-            tokio::select! { () = stop.cancelled() => return, () = look => {} }
+    /// Takes the decisions that are due, if this node leads the metadata. The next tick repeats one that fails.
+    pub async fn tick(&mut self) -> Result<(), ProposalError> {
+        self.observe_presences();
+        if !self.leads() {
+            self.auto_repair.forget();
+            self.sound = None;
+            self.forget_operation();
+            self.balance_schedule.forget();
+            self.level_upgrade.forget();
+            let image = self.metadata.image();
+            self.joined_brokers.follow(newest_automatic_rebalance(&image), Instant::now());
+            self.note_joined_brokers(&image);
+            self.down_brokers = DownBrokers::default();
+            return Ok(());
         }
+        match self.look().await {
+            Err(e) if is_stale_move(&e) => info!("the controller is replanning: {e}"),
+            result => result?,
+        }
+        Ok(())
     }
 
     fn leads(&self) -> bool {

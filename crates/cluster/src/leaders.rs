@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use super::MetadataLog;
@@ -35,57 +34,47 @@ const MAX_DRAINED_AT_ONCE: usize = 64;
 
 /// Hands the leaderships of this node to the brokers that should have them.
 pub struct Leaders {
-    /// The cluster's metadata.
-    pub metadata: MetadataLog,
-    /// The groups of this node.
-    pub groups: Groups,
-    /// Which brokers are alive, and what they lead.
-    pub liveness: Liveness,
+    metadata: MetadataLog,
+    groups: Groups,
+    liveness: Liveness,
     /// Says whether leaderships are handed back without a rebalance, and when.
-    pub config: Arc<LiveConfig>,
+    config: Arc<LiveConfig>,
+    /// The metadata and liveness generations in which this node led no partition that prefers one of these brokers.
+    at_rest: Option<((u64, u64), Vec<BrokerId>)>,
 }
 
 impl Leaders {
-    /// Runs until `stop`.
-    pub async fn run(self, stop: CancellationToken) {
-        let mut tick = tokio::time::interval(TICK_INTERVAL);
-        tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        // The metadata and liveness generations in which this node led no partition that prefers one of these
-        // brokers.
-        let mut at_rest = None;
-        loop {
-            tokio::select! {
-                () = stop.cancelled() => return,
-                _ = tick.tick() => {}
-            }
-            // A transfer needs the disk. A stalled node steps down instead, unless the others are stalled too.
-            if self.liveness.impairment(self.liveness.me()).is_some_and(Impairment::is_stall) {
-                continue;
-            }
-            let generations = (self.metadata.generation(), self.liveness.generation());
-            let image = self.metadata.image();
-            self.reconnect_metadata(&image).await;
-            if !may_lead(&image, &self.liveness, self.liveness.me()) && !self.is_merely_slow(&image) {
-                if self.drain_leaderships(&image).await {
-                    tick.reset_immediately();
-                }
-                continue;
-            }
-            let rebalancing = image
-                .running_operation()
-                .is_some_and(|op| matches!(op.kind, OperationKind::Rebalance { .. }));
-            let upkeep = self.config.get().upkeep.clone();
-            let automatic = upkeep.auto_leader_rebalance.then_some(upkeep.leader_rebalance_after);
-            let settled = if rebalancing { Some(Duration::ZERO) } else { automatic };
-            let Some(settled) = settled else { continue };
-            let up_for = self.up_for(&image, settled);
-            let situation = Some((generations, up_for.keys().copied().collect::<Vec<_>>()));
-            if at_rest != situation {
-                let non_preferred_leaders = self.non_preferred_leaders(&image, &up_for);
-                at_rest = situation.filter(|_| non_preferred_leaders.is_empty());
-                self.restore(&image, &non_preferred_leaders, &up_for, settled).await;
-            }
+    /// Creates the task's state.
+    pub fn new(metadata: MetadataLog, groups: Groups, liveness: Liveness, config: Arc<LiveConfig>) -> Self {
+        Self { metadata, groups, liveness, config, at_rest: None }
+    }
+
+    /// Transfers some of the leaderships that this node should not have. Returns the time from this tick to the next.
+    pub async fn tick(&mut self) -> Duration {
+        // A transfer needs the disk. A stalled node steps down instead, unless the others are stalled too.
+        if self.liveness.impairment(self.liveness.me()).is_some_and(Impairment::is_stall) {
+            return TICK_INTERVAL;
         }
+        let generations = (self.metadata.generation(), self.liveness.generation());
+        let image = self.metadata.image();
+        self.reconnect_metadata(&image).await;
+        if !may_lead(&image, &self.liveness, self.liveness.me()) && !self.is_merely_slow(&image) {
+            return if self.drain_leaderships(&image).await { Duration::ZERO } else { TICK_INTERVAL };
+        }
+        let rebalancing =
+            image.running_operation().is_some_and(|op| matches!(op.kind, OperationKind::Rebalance { .. }));
+        let upkeep = self.config.get().upkeep.clone();
+        let automatic = upkeep.auto_leader_rebalance.then_some(upkeep.leader_rebalance_after);
+        let settled = if rebalancing { Some(Duration::ZERO) } else { automatic };
+        let Some(settled) = settled else { return TICK_INTERVAL };
+        let up_for = self.up_for(&image, settled);
+        let situation = Some((generations, up_for.keys().copied().collect::<Vec<_>>()));
+        if self.at_rest != situation {
+            let non_preferred_leaders = self.non_preferred_leaders(&image, &up_for);
+            self.at_rest = situation.filter(|_| non_preferred_leaders.is_empty());
+            self.restore(&image, &non_preferred_leaders, &up_for, settled).await;
+        }
+        TICK_INTERVAL
     }
 
     /// Whether this node's only fault is a slow disk. It then gets no leaderships, but keeps its own until it is demoted.

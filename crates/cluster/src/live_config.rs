@@ -8,7 +8,6 @@ use chronik_metadata::NodeSettings;
 use chronik_raft::Groups;
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use super::MetadataLog;
@@ -62,16 +61,5 @@ impl LiveConfig {
         self.groups.set_catch_up_rate(config.upkeep.replica_move_rate.unwrap_or(0));
         self.current.send_replace(Arc::new(config));
         *applied = (stored, predates_repair);
-    }
-
-    /// Follows the metadata until `stop`.
-    pub async fn run(self: Arc<Self>, stop: CancellationToken) {
-        let mut changes = self.metadata.changes();
-        loop {
-            self.refresh();
-            if !matches!(stop.run_until_cancelled(changes.changed()).await, Some(Ok(()))) {
-                return;
-            }
-        }
     }
 }

@@ -20,7 +20,6 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use scheduler::{Awaited, Candidate, MoveScheduler};
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
 use super::MetadataLog;
@@ -34,7 +33,7 @@ use chronik_raft::membership::{Goal, Members, Step, next_step};
 use chronik_raft::{ChangeError, Group, GroupId, Groups, METADATA_GROUP, RaftNodeId, Replication};
 
 /// How often the groups are checked.
-const TICK_INTERVAL: Duration = Duration::from_millis(100);
+pub const TICK_INTERVAL: Duration = Duration::from_millis(100);
 /// A step that takes longer is abandoned; the next tick sees its result.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -76,19 +75,8 @@ impl Mover {
         Arc::new(Self { metadata, read_index, groups, liveness, defaults, scheduler, busy, ends })
     }
 
-    /// Runs until `stop`.
-    pub async fn run(self: Arc<Self>, stop: CancellationToken) {
-        let mut tick = tokio::time::interval(TICK_INTERVAL);
-        tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        loop {
-            tokio::select! {
-                () = stop.cancelled() => return,
-                _ = tick.tick() => self.look(),
-            }
-        }
-    }
-
-    fn look(self: &Arc<Self>) {
+    /// Begins the next step of each move that can continue.
+    pub fn tick(self: &Arc<Self>) {
         let image = self.metadata.image();
         let led = |group: &GroupId| self.groups.get(*group).is_some_and(|g| g.leads().is_some());
         let candidate = |group| {
@@ -130,6 +118,7 @@ impl Mover {
         }
         let this = self.clone();
         tokio::spawn(async move {
+            let _essential = chronik_util::panics::Essential("step of a replica move");
             if id == METADATA_GROUP || this.is_current(&group, &step, &plan, &members).await {
                 match tokio::time::timeout(STEP_TIMEOUT, this.take(&group, step.clone(), plan.finish)).await {
                     Ok(Ok(())) => debug!(group = id, ?step, "completed a move step"),

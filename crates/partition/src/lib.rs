@@ -86,6 +86,8 @@ pub struct LivePartition {
     waiters: waiters::Waiters,
     /// Wakes the accumulator when an entry was applied.
     applied: tokio::sync::Notify,
+    /// Whether the last change is in [`NodeWide::changes`].
+    is_reported: AtomicBool,
     /// Bytes received from producers and sent to consumers while this node led, since the last [`LivePartition::take_traffic`].
     traffic: AtomicU64,
     /// See [`LivePartition::archived_below`]; −1 if that is not known.
@@ -119,6 +121,10 @@ pub struct NodeWide {
     pub commits: LatencyHistogram,
     /// Bytes of record batches that were committed, over all partitions while this node led them.
     pub appended: AtomicU64,
+    /// The partitions, led or not, whose state has changed.
+    pub changes: ChangedPartitions,
+    /// The partitions that have [traffic](LivePartition::take_traffic).
+    pub with_traffic: ChangedPartitions,
     /// The partitions, led or not, whose share state or leader may have changed.
     pub share_changes: ChangedPartitions,
     /// Those of them in which records wait for their dead letters.
@@ -141,6 +147,8 @@ impl Default for NodeWide {
         Self {
             commits: LatencyHistogram::default(),
             appended: AtomicU64::new(0),
+            changes: ChangedPartitions::default(),
+            with_traffic: ChangedPartitions::default(),
             share_changes: ChangedPartitions::default(),
             dead_letters: ChangedPartitions::default(),
             share_entries: share::EntryCache::default(),
@@ -188,6 +196,7 @@ impl LivePartition {
             queue: accumulator::Queue::default(),
             waiters: waiters::Waiters::default(),
             applied: tokio::sync::Notify::new(),
+            is_reported: AtomicBool::new(false),
             traffic: AtomicU64::new(0),
             archived_below: AtomicI64::new(-1),
             cleaned: Mutex::default(),
@@ -248,8 +257,11 @@ impl LivePartition {
     /// Counts bytes that were received from producers or sent to consumers, if this node leads the partition. What a
     /// follower sends does not count, because that load does not move with the leadership.
     pub fn count_traffic(&self, bytes: usize) {
-        if self.group.load().as_ref().is_some_and(|group| group.leads().is_some()) {
-            self.traffic.fetch_add(bytes as u64, Ordering::Relaxed);
+        if self.group.load().as_ref().is_some_and(|group| group.leads().is_some())
+            && self.traffic.fetch_add(bytes as u64, Ordering::Relaxed) == 0
+            && bytes > 0
+        {
+            self.node.with_traffic.mark(self.id);
         }
     }
 

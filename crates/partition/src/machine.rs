@@ -59,6 +59,7 @@ impl StateMachine for PartitionMachine {
             self.0.node.is_any_broken.store(true, Ordering::Release);
             drop(self.0.broken.set(why.clone()));
         });
+        self.0.report_change();
         if matches!(applied, Ok(Reply::None)) {
             self.0.report_share_changes(entry.term);
         }
@@ -76,6 +77,7 @@ impl StateMachine for PartitionMachine {
 
     fn reset(&self) {
         *self.0.state.lock() = PartitionState::new();
+        self.0.report_change();
     }
 
     fn encode(&self) -> Bytes {
@@ -86,6 +88,7 @@ impl StateMachine for PartitionMachine {
         let restored = PartitionState::decode(state)
             .map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e.to_string()))?;
         *self.0.state.lock() = restored;
+        self.0.report_change();
         Ok(())
     }
 }

@@ -64,6 +64,7 @@ struct InFlight {
 
 /// Proposes entries until nothing is queued.
 pub(super) async fn run(partition: Arc<LivePartition>) {
+    let _essential = chronik_util::panics::Essential("proposals of a partition");
     while partition.has_work() {
         let permit = next_permit(&partition).await;
         match partition.ready().await {

@@ -57,6 +57,7 @@ impl BatchingTick {
     }
 
     async fn drive(self: Arc<Self>) {
+        let _essential = chronik_util::panics::Essential("batching");
         while let Some(mut waiting) = self.take_waiting() {
             self.linger().await;
             waiting.extend(self.waiting.lock().iter_mut().flat_map(std::mem::take));

@@ -80,14 +80,16 @@ impl LivePartition {
         state.transactions().open().map(open).collect()
     }
 
+    /// Whether a producer has appended nothing from the offset `idle_since` on, and can expire.
+    pub fn has_idle_producers(&self, idle_since: i64) -> bool {
+        let state = self.state.lock();
+        state.producers().any_idle_since(idle_since, state.transactions())
+            || state.transactions().any_idle_since(idle_since)
+    }
+
     /// Proposes [`Control::ExpireProducers`], unless that would change nothing.
     pub async fn expire_producers(&self, idle_since: i64) -> Result<(), AppendError> {
-        let has_effect = {
-            let state = self.state.lock();
-            state.producers().any_idle_since(idle_since, state.transactions())
-                || state.transactions().any_idle_since(idle_since)
-        };
-        if !has_effect {
+        if !self.has_idle_producers(idle_since) {
             return Ok(());
         }
         let (_, term) = self.ready().await?;

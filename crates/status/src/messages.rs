@@ -122,6 +122,12 @@ pub struct NodeReport {
     /// What is wrong with the certificates of the node's ports, other than their expiry; each in words.
     #[prost(string, repeated, tag = "52")]
     pub certificate_problems: Vec<String>,
+    /// The background tasks that keep failing, each as its name and its last error.
+    #[prost(string, repeated, tag = "53")]
+    pub failing_tasks: Vec<String>,
+    /// The place in the source code at which the node has panicked, if that was within the last hour.
+    #[prost(string, optional, tag = "54")]
+    pub recent_panic: Option<String>,
     /// The automatic actions that the node has scheduled, runs or holds back.
     #[prost(message, repeated, tag = "60")]
     pub notices: Vec<NoticeReport>,

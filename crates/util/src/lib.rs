@@ -7,6 +7,7 @@ mod config_source;
 mod host_port;
 pub mod input;
 mod latency;
+pub mod panics;
 pub mod screen;
 mod suggest;
 pub mod text_file;

@@ -174,6 +174,8 @@ struct Shared {
     read_ahead: ReadAhead,
     /// Triggers the reclaimer when entries may have been discarded, so that space can perhaps be freed.
     reclaim: Trigger,
+    /// Why the reclaimer's last step has failed.
+    reclaim_error: Mutex<Option<String>>,
     /// The erasure that the reclaimer works on.
     erasure: Mutex<Erasure>,
     /// Held while a segment is deleted.
@@ -317,6 +319,7 @@ impl Wal {
             position: Mutex::default(),
             sealed: Mutex::new(image.ends),
             faulty_files: Mutex::default(),
+            reclaim_error: Mutex::default(),
             counters: Counters::default(),
             gauge: Gauge::new(size),
             groups: RwLock::new(groups.iter().map(|(id, group)| (*id, group.clone())).collect()),
@@ -382,6 +385,13 @@ impl Wal {
             group.is_some_and(|group| GroupLog::new(shared.clone(), group).damaged_entry().is_some())
         };
         shared.corrupt_entries.groups().into_iter().filter(is_corrupt).collect()
+    }
+
+    /// Returns the error of the reclaimer's last step, and then has the reclaimer try again.
+    pub fn retry_failed_reclaim(&self) -> Result<(), String> {
+        let Some(error) = self.inner.shared.reclaim_error.lock().clone() else { return Ok(()) };
+        self.inner.shared.reclaim.want();
+        Err(error)
     }
 
     /// The disk that the WAL is on.

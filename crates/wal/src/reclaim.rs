@@ -146,6 +146,7 @@ impl Reclaimer {
         self.handle_faulty_files();
         let moved = self.delete_and_move();
         self.update_manifest();
+        *self.shared.reclaim_error.lock() = moved.as_ref().err().map(ToString::to_string);
         match moved {
             Err(error) if !matches!(error, WalError::Closed) => {
                 self.warn(&error);

@@ -130,7 +130,7 @@ fn fatal_if_it_panics<T>(shared: &Shared, work: impl FnOnce() -> T) -> Option<T>
     done
 }
 
-/// Runs the reclaimer whenever a run is wanted. If it panics, no more space is freed, but everything else goes on.
+/// Runs the reclaimer whenever a run is wanted. If it panics, the WAL has failed, because the disk would fill up.
 fn reclaim(shared: &Shared, reclaimer: &Mutex<Reclaimer>) {
     let work = || {
         while shared.reclaim.next() {
@@ -142,7 +142,8 @@ fn reclaim(shared: &Shared, reclaimer: &Mutex<Reclaimer>) {
         }
     };
     if catch_unwind(AssertUnwindSafe(work)).is_err() {
-        tracing::error!("WAL: the reclaimer has panicked; no space is reclaimed until the node restarts");
+        drop(shared.queue.fail());
+        (shared.options.on_fatal)("WAL: the reclaimer has panicked; nothing more is acknowledged");
     }
     shared.reclaim.end();
 }

@@ -200,6 +200,15 @@ groups:
           summary: "Some clients fail or make no progress, or soon will: {{ $labels.code }}"
           next: "chronikctl health"
 
+      - alert: ChronikTaskFailing
+        expr: max by (code) (chronik_health_finding{code=~"task_failing|node_panicked"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Background work of a node keeps failing, or a node has panicked: {{ $labels.code }}"
+          next: "chronikctl health"
+
       - alert: ChronikNodeOverloaded
         expr: chronik_produce_overdue_batches > 0
         for: 2m

@@ -171,6 +171,10 @@ families! {
         "1 if this node has a stalled or slow disk or a blocked thread, or cannot reach a port of a running node";
     FINDING: Gauge "chronik_health_finding" ["code", "severity"],
         "1 for each current finding of chronikctl health, as this node sees the cluster; other nodes are polled once a minute";
+    TASK_SUCCESS_AGE: Gauge "chronik_task_success_age_seconds" ["task"],
+        "Seconds since a background task last completed a pass. Some tasks run only after a change, or once a day";
+    TASK_FAILURES: Counter "chronik_task_failures_total" ["task"], "Failed passes and panics of a background task";
+    PANICS: Counter "chronik_panics_total" [], "Panics since the node started; each is a bug";
     OVERDUE: Gauge "chronik_produce_overdue_batches" [],
         "Produced batches that have waited at this node for more than 2 seconds for a quorum";
     THROTTLED: Counter "chronik_kafka_throttled_ms_total" [],

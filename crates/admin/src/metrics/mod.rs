@@ -17,5 +17,5 @@ pub use definitions::{FAMILIES, Family, Kind};
 pub use rendering::{metrics_text, render_metrics};
 pub use snapshot::{
     ArchiveMetrics, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, LinkMetrics, MetricsSnapshot,
-    PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, WalMetrics,
+    PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, TaskMetrics, WalMetrics,
 };

@@ -155,6 +155,10 @@ impl MetricsSnapshot {
         let findings =
             self.findings.iter().map(|(code, severity)| ([code.clone(), (*severity).to_owned()], 1_u64));
         sheet.each(&table::FINDING, findings)?;
+        let ages = self.tasks.iter().filter_map(|it| Some(([it.name.clone()], it.success_age?.as_secs())));
+        sheet.each(&table::TASK_SUCCESS_AGE, ages)?;
+        sheet.each(&table::TASK_FAILURES, self.tasks.iter().map(|it| ([it.name.clone()], it.failures)))?;
+        sheet.one(&table::PANICS, self.panics)?;
         sheet.one(&table::OVERDUE, self.overdue_batches)?;
         sheet.one(&table::THROTTLED, kafka.map(|k| k.throttled_ms))?;
         let unsupported = kafka.into_iter().flat_map(|k| &k.unsupported).map(|counted| {

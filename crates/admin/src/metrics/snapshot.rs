@@ -67,6 +67,10 @@ pub struct MetricsSnapshot {
     pub is_impaired: Option<bool>,
     /// The code and the severity of each current health finding.
     pub findings: Vec<(String, &'static str)>,
+    /// The background tasks.
+    pub tasks: Vec<TaskMetrics>,
+    /// The panics since the node started.
+    pub panics: Option<u64>,
     /// Produced batches that have waited too long at this node for a quorum.
     pub overdue_batches: Option<u64>,
     /// The requests and traffic of Kafka clients.
@@ -260,4 +264,15 @@ pub struct LinkMetrics {
     pub written_partitions: u64,
     /// Bytes of batches that were fetched.
     pub fetched_bytes: u64,
+}
+
+/// The outcomes of a background task.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TaskMetrics {
+    /// The task's name.
+    pub name: String,
+    /// The time since it last completed a pass.
+    pub success_age: Option<Duration>,
+    /// Its failed passes and panics.
+    pub failures: u64,
 }

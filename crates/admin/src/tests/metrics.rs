@@ -76,6 +76,12 @@ fn everything() -> MetricsSnapshot {
         appended_bytes: Some(45),
         is_impaired: Some(true),
         findings: vec![("stuck_groups".into(), "warning")],
+        tasks: vec![crate::TaskMetrics {
+            name: "retention".into(),
+            success_age: Some(Duration::from_secs(8)),
+            failures: 9,
+        }],
+        panics: Some(1),
         overdue_batches: Some(7),
         kafka: Some(TrafficReport {
             connections: 31,
@@ -195,6 +201,9 @@ fn everything_measured_has_the_name_that_dashboards_know() {
         "chronik_records_appended_bytes_total 45",
         "chronik_node_impaired 1",
         r#"chronik_health_finding{code="stuck_groups",severity="warning"} 1"#,
+        r#"chronik_task_success_age_seconds{task="retention"} 8"#,
+        r#"chronik_task_failures_total{task="retention"} 9"#,
+        "chronik_panics_total 1",
         "chronik_produce_overdue_batches 7",
         "chronik_records_consumed_bytes_total 44",
         r#"chronik_client_produce_latency_ms{client_id="a\"\nb"} 0.5"#,

@@ -42,12 +42,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
 use crate::base::audit::Audit;
 use crate::base::context::Context;
+use crate::base::tasks::Task;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::share_copy::ShareCopy;
 use chronik_admin::Requester;
@@ -146,21 +145,27 @@ impl Archive {
         }
     }
 
-    /// Starts to archive, if there is an object store, and to restore the records of partitions. Runs until
-    /// `stop`.
-    pub(crate) fn begin(self: &Arc<Self>, stop: &CancellationToken, tasks: &TaskTracker) {
+    /// Starts to archive, if there is an object store, and to restore the records of partitions.
+    pub(crate) fn start_tasks(self: &Arc<Self>) {
+        let tasks = &self.context.tasks;
         // Kafka's tools read this copy too, so it needs no object store.
-        tasks.spawn(stop.clone().run_until_cancelled_owned(self.share_copy.clone().run()));
+        tasks.spawn("share state copy", &self.share_copy, ShareCopy::run);
         if self.context.config.object_store.is_some() {
-            tasks.spawn(upload::note_moments(self.clone(), stop.clone()));
-            tasks.spawn(upload::run(self.clone(), stop.clone()));
-            tasks.spawn(upload::segments::run(self.clone(), stop.clone()));
-            tasks.spawn(upload::compacted::run(self.clone(), stop.clone()));
-            tasks.spawn(gc::tails::run(self.clone(), stop.clone()));
-            tasks.spawn(gc::expired::run(self.clone(), stop.clone()));
-            tasks.spawn(restore::records::run(self.clone(), stop.clone()));
-            tasks.spawn(standby::topics::run(self.clone(), stop.clone()));
+            tasks.every("archive offsets", upload::MOMENT, self, async |archive| archive.note_offsets());
+            tasks.spawn("archive tails", self, upload::run);
+            tasks.spawn("archive segments", self, upload::segments::run);
+            tasks.spawn("archive compacted copies", self, upload::compacted::run);
+            tasks.spawn("archive tail deletion", self, gc::tails::run);
+            tasks.spawn("archive expiry", self, gc::expired::run);
+            tasks.spawn("restore", self, restore::records::run);
+            tasks.spawn("standby topics", self, standby::topics::run);
         }
+    }
+
+    /// Records the outcome of a pass that uploads. Its errors are part of the finding about the archive.
+    fn record_upload(&self, task: &Task, name: &'static str, result: Result<(), ArchiveError>) {
+        task.record_reported(result.as_ref().copied());
+        self.record_outcome(name, result);
     }
 
     /// Remembers the outcome of a round of a task. Logs when archiving fails and when it resumes.

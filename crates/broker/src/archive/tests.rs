@@ -175,7 +175,7 @@ async fn few_records_are_safe_at_once_settle_later_and_are_deleted_by_retention_
     let topic = alone.topic("orders", "1").await;
     alone.append(topic, 0).await;
     let group = alone.partition(topic).id();
-    node.maintenance.enforce_retention().await;
+    node.maintenance.enforce_retention().await.unwrap();
     assert_eq!(alone.partition(topic).bounds(), (0, 1), "nothing is archived yet");
     until("the leader is ready", async || {
         archive(&alone).await && extent(&alone, topic, None).await.is_some()
@@ -196,7 +196,7 @@ async fn few_records_are_safe_at_once_settle_later_and_are_deleted_by_retention_
     node.archive.uploads.lock().clear();
     archive(&alone).await;
     assert_eq!(node.archive.may_delete(group, 1), 1);
-    node.maintenance.enforce_retention().await;
+    node.maintenance.enforce_retention().await.unwrap();
     assert_eq!(alone.partition(topic).bounds(), (1, 1));
     alone.stop().await;
 }
@@ -312,7 +312,7 @@ async fn no_record_leaves_the_disk_while_the_mount_is_missing() {
     let local_start = async |alone: &TestNode| {
         until("it leads", async || alone.find(topic).is_some_and(|it| it.ready_term().is_some())).await;
         archive(alone).await;
-        alone.node().maintenance.enforce_retention().await;
+        alone.node().maintenance.enforce_retention().await.unwrap();
         alone.partition(topic).local_log_start_offset()
     };
 
@@ -367,7 +367,7 @@ async fn old_records_leave_the_disk_and_are_read_as_before() {
     let topic = alone.topic_with("orders", &settings).await;
     let partition = alone.partition(topic);
     let retain = async || {
-        alone.node().maintenance.enforce_retention().await;
+        alone.node().maintenance.enforce_retention().await.unwrap();
         (partition.bounds(), partition.local_log_start_offset())
     };
     for timestamp in [10, 20, 30] {
@@ -418,7 +418,7 @@ async fn of_a_log_that_was_recovered_with_losses_the_records_that_count_are_read
         alone.append(found, 10 * timestamp).await;
     }
     settle(&alone, lost).await;
-    alone.node().maintenance.enforce_retention().await;
+    alone.node().maintenance.enforce_retention().await.unwrap();
     assert_eq!(alone.partition(lost).local_log_start_offset(), 3);
     // What a later leader wrote from offset 1 on, after it had gone on with an older log.
     let archived = &alone.node().archive;
@@ -520,7 +520,7 @@ async fn a_missing_object_store_is_reported_and_does_not_block_producers() {
     })
     .await;
     assert!(alone.node().archive.report().unwrap().behind_since_ms.is_some());
-    alone.node().maintenance.enforce_retention().await;
+    alone.node().maintenance.enforce_retention().await.unwrap();
     assert_eq!(alone.partition(topic).bounds(), (0, 1), "the only copies stay");
 
     std::fs::create_dir(&missing).unwrap();

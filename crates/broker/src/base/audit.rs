@@ -14,8 +14,6 @@ use std::time::Duration;
 use chronik_common::admin::v1::AuditEntry;
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
-use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 
 use chronik_history::exact::{self, BySubject};
 use chronik_history::{Note, Recorder, Subject, destructive};
@@ -23,7 +21,7 @@ use chronik_kafka::backend::{Failure, Identity};
 use chronik_kafka::{AuditCounter, AuditEvent, Counted};
 
 /// How often the counted requests are written to the audit log.
-const COUNTING: Duration = Duration::from_mins(1);
+pub(crate) const COUNTING_INTERVAL: Duration = Duration::from_mins(1);
 /// The most bytes of an object's name that are recorded. A topic's name has up to 249.
 const MAX_OBJECT: usize = 300;
 /// The most pairs of client and topic whose deletions of records are counted. Beyond that, each deletion gets an entry.
@@ -158,7 +156,7 @@ impl Audit {
     }
 
     /// Writes the requests that were counted since the last call to the audit log.
-    fn note_counted(&self) {
+    pub(crate) fn note_counted(&self) {
         let Counted { by_event, others } = self.counter.take();
         let write = |times, result: &str, entry| {
             let entry = AuditEntry { times: Some(times), ..entry };
@@ -176,14 +174,6 @@ impl Audit {
             write(others, "various", AuditEntry { object, ..AuditEntry::default() });
         }
     }
-}
-
-/// Writes the counted requests to the audit log every minute, and once more at `stop`.
-pub(crate) async fn run(audit: Audit, stop: CancellationToken) {
-    while stop.run_until_cancelled(sleep(COUNTING)).await.is_some() {
-        audit.note_counted();
-    }
-    audit.note_counted();
 }
 
 fn entry(by: &Identity, action: &str, object: String) -> AuditEntry {

@@ -15,6 +15,7 @@ use uuid::Uuid;
 use crate::base::errors::{ServiceError, unavailable};
 use crate::base::partitions::Partitions;
 use crate::base::resources::Resources;
+use crate::base::tasks::Tasks;
 use chronik_cluster::MetadataLog;
 use chronik_cluster::automation::Automation;
 use chronik_cluster::calls::Caller;
@@ -49,6 +50,7 @@ pub(crate) struct Context {
     pub(crate) partitions: Partitions,
     pub(crate) caller: Caller,
     pub(crate) automation: Automation,
+    pub(crate) tasks: Tasks,
     pub(crate) new_id: NewId,
     /// The memory and file descriptors that the node may use.
     pub(crate) resources: Resources,
@@ -67,6 +69,15 @@ impl Context {
         }
         let message = "no metadata leader confirms that this node's metadata is current";
         Err(unavailable("no_leader", message, "see chronikctl health"))
+    }
+
+    /// Calls `on_change` now, and after each change of the metadata.
+    pub(crate) async fn follow_metadata(&self, on_change: impl Fn()) {
+        let mut changes = self.metadata.changes();
+        on_change();
+        while changes.changed().await.is_ok() {
+            on_change();
+        }
     }
 
     /// The group's leader, as far as this node knows.

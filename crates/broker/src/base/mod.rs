@@ -12,4 +12,6 @@ pub(crate) mod machine;
 pub(crate) mod partitions;
 pub(crate) mod ports;
 pub(crate) mod resources;
+pub(crate) mod tasks;
 pub(crate) mod tracking;
+pub(crate) mod worklist;

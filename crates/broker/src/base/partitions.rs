@@ -17,6 +17,7 @@ use uuid::Uuid;
 
 use crate::base::failures::Failures;
 use crate::base::lost_logs::{LostLogs, lost_owner};
+use crate::base::worklist::{Worklist, Worklists};
 use chronik_cluster::view::raft_id;
 use chronik_metadata::{AGREED_TIME_LEVEL, BrokerId, MetadataImage, Replica, Topic, brokers_of};
 use chronik_partition::{ChangedPartitions, LivePartition, NodeWide, PartitionMachine, RemoteLogReader};
@@ -45,13 +46,14 @@ pub struct Partitions {
     /// The removals of logs that are not durable yet.
     removals: TaskTracker,
     shared: Arc<NodeWide>,
+    worklists: Worklists,
 }
 
 impl Partitions {
     /// Starts with no partitions: [`Partitions::reconcile`] adds them.
     pub fn new(me: BrokerId, groups: Groups) -> Self {
-        let (running, failures, lost_logs, released, kept, removals, shared) = Default::default();
-        Self { me, groups, running, failures, lost_logs, released, kept, removals, shared }
+        let (running, failures, lost_logs, released, kept, removals, shared, worklists) = Default::default();
+        Self { me, groups, running, failures, lost_logs, released, kept, removals, shared, worklists }
     }
 
     /// Says where the records are that the disks no longer have.
@@ -67,6 +69,24 @@ impl Partitions {
     /// All partitions that run on this node.
     pub fn all(&self) -> Vec<Arc<LivePartition>> {
         self.running.read().values().cloned().collect()
+    }
+
+    /// Creates the list of the partitions that a periodic task must visit.
+    pub(crate) fn worklist(&self) -> Worklist {
+        self.worklists.create(self)
+    }
+
+    /// Takes the partitions that have started or changed since the last call.
+    pub(super) fn take_changed(&self) -> BTreeSet<GroupId> {
+        let changed = self.shared.changes.take_now();
+        changed.iter().filter_map(|id| self.get(*id)).for_each(|partition| partition.acknowledge_change());
+        changed
+    }
+
+    /// Takes the bytes that producers and consumers have moved since the last call, by partition.
+    pub(crate) fn take_traffic(&self) -> Vec<(GroupId, u64)> {
+        let busy = self.shared.with_traffic.take_now().into_iter();
+        busy.filter_map(|id| Some((id, self.get(id)?.take_traffic()))).collect()
     }
 
     /// The pause between two looks at all partitions: `usual`, or longer if they are so many that looking would be most of an idle node's work.
@@ -331,6 +351,7 @@ impl Partitions {
                 partition.attach(raft);
                 self.failures.write().runs(group);
                 self.running.write().insert(group, partition);
+                self.shared.changes.mark(group);
             }
             Err(e) => {
                 self.failures.write().note(group, me, Instant::now());

@@ -29,6 +29,7 @@ use uuid::Uuid;
 
 use super::{Links, Remote, fetcher};
 use crate::base::errors::TIMEOUT;
+use crate::base::tasks::Task;
 
 /// How often leaderships are looked at.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -120,8 +121,8 @@ pub(super) struct Open {
     pub(super) served: u64,
 }
 
-/// Runs until it is aborted.
-pub(super) async fn run(links: Arc<Links>, link: Arc<Link>) {
+/// Copies the records of a link. A fetcher that has ended, also by a panic, is started again.
+pub(super) async fn run(links: Arc<Links>, link: Arc<Link>, task: Task) {
     // The metadata leader reports this error.
     let Ok(remote) = links.remote(&link) else { return };
     let copier = Arc::new(Copier { links, link, remote, state: Mutex::default() });
@@ -136,6 +137,7 @@ pub(super) async fn run(links: Arc<Links>, link: Arc<Link>) {
             fetchers.entry(broker).or_insert_with(start);
         }
         copier.record_faults().await;
+        task.succeed();
         sleep(CHECK_INTERVAL).await;
     }
 }

@@ -22,6 +22,7 @@ use uuid::Uuid;
 
 use super::Links;
 use crate::base::errors::{ErrorKind, ServiceError};
+use crate::base::tasks::Task;
 
 /// The pause between two rounds, and how soon a new metadata leader begins.
 const INTERVAL: Duration = Duration::from_secs(3);
@@ -35,11 +36,12 @@ const ACLS_AT_ONCE: usize = 500;
 const MAX_LISTED: usize = 1_000;
 
 /// Runs until it is aborted.
-pub(super) async fn run(links: Arc<Links>, id: Uuid) {
+pub(super) async fn run(links: Arc<Links>, id: Uuid, task: Task) {
     loop {
         let link = links.context.metadata.image().link(&id).cloned();
         let Some(link) = link.filter(|_| links.context.metadata.leader() == Some(links.context.id())) else {
             links.rounds.lock().remove(&id);
+            task.succeed();
             sleep(LEADER_CHECK).await;
             continue;
         };
@@ -62,6 +64,7 @@ pub(super) async fn run(links: Arc<Links>, id: Uuid) {
             (Some(_), None) => info!(link = link.name, "the link has resumed"),
             _ => {}
         }
+        task.record_reported(round.errors.first().map_or(Ok(()), Err));
         links.rounds.lock().insert(id, (round, !before.errors.is_empty()));
         sleep(pause).await;
     }

@@ -41,14 +41,14 @@ use chronik_raft::GroupId;
 use chronik_status::LinkReadiness;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+use tokio_util::sync::DropGuard;
 use uuid::Uuid;
 
 use crate::archive::Archive;
 use crate::base::audit::Audit;
 use crate::base::context::Context;
 use crate::base::errors::{ServiceError, TIMEOUT};
+use crate::base::tasks::Task;
 use crate::coordinators::groups::ConsumerGroups;
 
 /// The service for cluster links.
@@ -104,15 +104,15 @@ impl Links {
         }
     }
 
-    /// Starts the background tasks, which run until `stop`. Without links they only wait for changes of the metadata.
-    pub(crate) fn begin(self: &Arc<Self>, stop: &CancellationToken, tasks: &TaskTracker) {
-        tasks.spawn(stop.clone().run_until_cancelled_owned(self.clone().supervise()));
-        tasks.spawn(stop.clone().run_until_cancelled_owned(seal::run(self.clone())));
+    /// Starts the background tasks. Without links they only wait for changes of the metadata.
+    pub(crate) fn start_tasks(self: &Arc<Self>) {
+        self.context.tasks.spawn("links", self, Self::supervise);
+        self.context.tasks.spawn("link promotions", self, seal::run);
     }
 
     /// Runs the tasks of each link that is not paused, and restarts them when the link is altered.
-    async fn supervise(self: Arc<Self>) {
-        let mut running: BTreeMap<Uuid, (Arc<Link>, [AbortOnDropHandle<()>; 3])> = BTreeMap::new();
+    async fn supervise(self: Arc<Self>, task: Task) {
+        let mut running: BTreeMap<Uuid, (Arc<Link>, DropGuard)> = BTreeMap::new();
         let mut changes = self.context.metadata.changes();
         loop {
             let image = self.context.metadata.image();
@@ -124,10 +124,15 @@ impl Links {
             });
             for link in image.links().filter(|link| !link.is_paused) {
                 running.entry(link.id).or_insert_with(|| {
-                    let copier = tokio::spawn(copier::run(self.clone(), link.clone()));
-                    let follower = tokio::spawn(follow::run(self.clone(), link.id));
-                    let checker = tokio::spawn(readiness::run(self.clone(), link.id));
-                    (link.clone(), [copier, follower, checker].map(AbortOnDropHandle::new))
+                    let ((tasks, guard), id) = (self.context.tasks.part(), link.id);
+                    let name = |job| format!("link {} {job}", link.name);
+                    tasks.spawn(&name("records"), &(self.clone(), link.clone()), |(links, link), task| {
+                        copier::run(links, link, task)
+                    });
+                    tasks.spawn(&name("metadata"), &self, move |links, task| follow::run(links, id, task));
+                    tasks
+                        .spawn(&name("readiness"), &self, move |links, task| readiness::run(links, id, task));
+                    (link.clone(), guard)
                 });
             }
             self.remotes.lock().retain(|id, _| image.link(id).is_some());
@@ -135,6 +140,7 @@ impl Links {
             self.readiness.lock().retain(|id, _| running.contains_key(id));
             self.progress.lock().retain(|group, _| image.is_linked(*group));
             drop(image);
+            task.succeed();
             if changes.changed().await.is_err() {
                 return;
             }

@@ -10,16 +10,17 @@ use uuid::Uuid;
 use super::Links;
 use super::evidence::{Candidates, IDLE, Purpose};
 use super::runs::Gauge;
+use crate::base::tasks::Task;
 
 /// The pause before each check. A slow check lengthens it, so that a slow line is left to the records.
 const INTERVAL: Duration = Duration::from_secs(5);
 const PAUSE_FACTOR: u32 = 5;
 const MAX_PAUSE: Duration = Duration::from_mins(5);
 
-/// Runs until it is aborted.
-pub(super) async fn run(links: Arc<Links>, link: Uuid) {
+pub(super) async fn run(links: Arc<Links>, link: Uuid, task: Task) {
     links.readiness.lock().remove(&link);
     loop {
+        task.succeed();
         sleep(INTERVAL).await;
         let (image, began) = (links.context.metadata.image(), Instant::now());
         let topics: Vec<_> =

@@ -14,19 +14,21 @@ use tokio::time::timeout;
 
 use super::Links;
 use crate::base::errors::TIMEOUT;
+use crate::base::tasks::Task;
 
 /// How often leaderships are looked at while a promotion is in progress.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How many partitions are sealed at the same time.
 const AT_ONCE: usize = 256;
 
-pub(super) async fn run(links: Arc<Links>) {
+pub(super) async fn run(links: Arc<Links>, task: Task) {
     let mut changes = links.context.metadata.changes();
     loop {
         let image = links.context.metadata.image();
         let unsealed = image.linked_topics().filter_map(|(_, linked)| linked.unsealed.as_ref());
         let unsealed: Vec<GroupId> = unsealed.flatten().copied().collect();
         drop(image);
+        task.succeed();
         if unsealed.is_empty() {
             if changes.changed().await.is_err() {
                 return;

@@ -4,24 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 
 use super::Maintenance;
+use crate::base::tasks::Task;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Runs until `stop`.
-pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
-    let mut tick = tokio::time::interval(CHECK_INTERVAL);
-    let mut last = Instant::now();
+pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
     loop {
-        tokio::select! {
-            () = stop.cancelled() => return,
-            _ = tick.tick() => tick.reset_after(maintenance.context.partitions.pace(CHECK_INTERVAL)),
-        }
-        let partitions = maintenance.context.partitions.all();
-        let traffic = partitions.iter().map(|p| (p.id(), p.take_traffic()));
-        maintenance.loads.record_traffic(last.elapsed(), traffic);
-        last = Instant::now();
+        let began = Instant::now();
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        maintenance.loads.record_traffic(began.elapsed(), maintenance.context.partitions.take_traffic());
+        task.succeed();
     }
 }

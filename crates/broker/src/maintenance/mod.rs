@@ -25,18 +25,21 @@ mod unvalidated;
 mod verification;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use crate::archive::Archive;
 use crate::base::context::Context;
 use crate::data::history::History;
 use chronik_cluster::loads::Loads;
+use chronik_partition::LivePartition;
 
 pub(crate) use scrub::ScrubStates;
 use state_file::StateFile;
+
+/// How often the WAL's reclaimer is checked for an error, and retried after one.
+const RECLAIM_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The service that looks after this node's own replicas.
 pub(crate) struct Maintenance {
@@ -72,16 +75,26 @@ impl Maintenance {
         &self.loads
     }
 
-    /// Starts all of these tasks, which run until `stop`.
-    pub(crate) fn begin(self: &Arc<Self>, stop: &CancellationToken, tasks: &TaskTracker) {
-        tasks.spawn(loads::run(self.clone(), stop.clone()));
-        tasks.spawn(retention::run(self.clone(), stop.clone()));
-        tasks.spawn(undelete_expiry::run(self.clone(), stop.clone()));
-        tasks.spawn(compaction::run(self.clone(), stop.clone()));
-        tasks.spawn(producers::run(self.clone(), stop.clone()));
-        tasks.spawn(purge::run(self.clone(), stop.clone()));
-        tasks.spawn(erasure::records::run(self.clone(), stop.clone()));
-        tasks.spawn(repair::run(self.clone(), stop.clone()));
-        tasks.spawn(scrub::run(self.clone(), stop.clone()));
+    /// The partition's name for an error, such as `orders-3`.
+    fn name_of(&self, partition: &LivePartition) -> String {
+        let image = self.context.metadata.image();
+        let topic = image.topic_by_id(&partition.topic()).map_or("a deleted topic", |topic| &topic.name);
+        format!("{topic}-{}", partition.index())
+    }
+
+    /// Starts all of these tasks.
+    pub(crate) fn start_tasks(self: &Arc<Self>) {
+        let tasks = &self.context.tasks;
+        tasks.spawn("partition loads", self, loads::run);
+        tasks.spawn("undelete expiry", self, undelete_expiry::run);
+        tasks.spawn("producer expiry", self, producers::run);
+        tasks.spawn("log purge", self, purge::run);
+        tasks.spawn("scrub", self, scrub::run);
+        let wal = self.context.groups.wal();
+        tasks.every("disk reclaim", RECLAIM_CHECK_INTERVAL, wal, async |wal| wal.retry_failed_reclaim());
+        retention::start_tasks(self);
+        compaction::start_tasks(self);
+        erasure::start_tasks(self);
+        repair::start_tasks(self);
     }
 }

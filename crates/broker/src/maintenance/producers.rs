@@ -11,12 +11,12 @@ use std::time::Duration;
 
 use futures::{StreamExt, stream};
 use tokio::time::{Instant, sleep, timeout};
-use tokio_util::sync::CancellationToken;
 
 use super::Maintenance;
+use crate::base::context::Context;
+use crate::base::tasks::Task;
 use chronik_common::config::settings;
 use chronik_metadata::PRODUCER_EXPIRY_LEVEL;
-use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
 
 /// How many samples are taken within the expiration time.
@@ -25,41 +25,38 @@ const MIN_INTERVAL: Duration = Duration::from_millis(100);
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(10);
 const CONCURRENT_PROPOSALS: usize = 16;
 
-/// The high watermark of each replica on this node.
+/// The high watermarks of the replicas that have changed since the previous sample.
 type Sample = BTreeMap<GroupId, i64>;
 
-/// Runs until `stop`.
-pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
-    let expiration = maintenance.context.config.get(&settings::PRODUCER_ID_EXPIRATION);
-    stop.run_until_cancelled(maintenance.keep_expiring_producers(expiration)).await;
+pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
+    let Context { config, partitions, .. } = &*maintenance.context;
+    let (expiration, worklist) = (config.get(&settings::PRODUCER_ID_EXPIRATION), partitions.worklist());
+    let (mut samples, mut due) = (VecDeque::<(Instant, Sample)>::new(), Sample::new());
+    loop {
+        sleep((expiration / SAMPLES).max(MIN_INTERVAL)).await;
+        let sample = worklist.due(|_| false).iter().map(|one| (one.id(), one.bounds().1)).collect();
+        samples.push_back((Instant::now(), sample));
+        let expired = samples.partition_point(|(taken, _)| taken.elapsed() >= expiration);
+        due.extend(samples.drain(..expired).flat_map(|(_, sample)| sample));
+        // A partition stays due, on its followers too, until its leader has succeeded.
+        due.retain(|group, offset| partitions.get(*group).is_some_and(|one| one.has_idle_producers(*offset)));
+        let expire = |(group, offset)| maintenance.expire_producers(group, offset);
+        stream::iter(due.clone()).for_each_concurrent(CONCURRENT_PROPOSALS, expire).await;
+        task.succeed();
+    }
 }
 
 impl Maintenance {
-    async fn keep_expiring_producers(&self, expiration: Duration) {
-        let partitions = &self.context.partitions;
-        let mut samples: VecDeque<(Instant, Sample)> = VecDeque::new();
-        loop {
-            sleep((expiration / SAMPLES).max(partitions.pace(MIN_INTERVAL))).await;
-            let sample = partitions.all().iter().map(|one| (one.id(), one.bounds().1)).collect();
-            samples.push_back((Instant::now(), sample));
-            let expired = samples.partition_point(|(taken, _)| taken.elapsed() >= expiration);
-            let Some((_, sample)) = samples.drain(..expired).next_back() else { continue };
-            let expire = |partition| self.expire_producers(partition, &sample);
-            stream::iter(partitions.all()).for_each_concurrent(CONCURRENT_PROPOSALS, expire).await;
-        }
-    }
-
-    async fn expire_producers(&self, partition: Arc<LivePartition>, sample: &Sample) {
-        let (image, group) = (self.context.metadata.image(), partition.id());
+    async fn expire_producers(&self, group: GroupId, offset: i64) {
+        let image = self.context.metadata.image();
         let is_writable = image.partition(group).is_some_and(|(.., found)| found.restoring.is_none())
             && !image.is_linked(group);
-        if let Some(offset) = sample.get(&group)
+        if let Some(partition) = self.context.partitions.get(group)
             && image.level() >= PRODUCER_EXPIRY_LEVEL
             && is_writable
             && partition.ready_term().is_some()
         {
-            // After a failure, the next round tries again.
-            drop(timeout(PROPOSAL_TIMEOUT, partition.expire_producers(*offset)).await);
+            drop(timeout(PROPOSAL_TIMEOUT, partition.expire_producers(offset)).await);
         }
     }
 }

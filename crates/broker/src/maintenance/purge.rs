@@ -13,13 +13,15 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::tasks::Task;
+use crate::base::worklist::Worklist;
 use bytes::Bytes;
 use chronik_common::blocking;
 use futures::{StreamExt, stream};
-use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
 use super::Maintenance;
+use chronik_partition::LivePartition;
 use chronik_raft::{Group, GroupId, METADATA_GROUP};
 use chronik_wal::WalError;
 
@@ -61,43 +63,45 @@ impl Due {
     }
 }
 
-/// Runs until `stop`.
-pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
-    let mut tick = tokio::time::interval(CHECK_INTERVAL);
+pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
+    let worklist = maintenance.context.partitions.worklist();
     // The file whose head each log was last purged to.
     let mut tried: HashMap<GroupId, u64> = HashMap::new();
     let mut corrupt = None;
     loop {
-        tokio::select! {
-            () = stop.cancelled() => return,
-            _ = tick.tick() => tick.reset_after(maintenance.context.partitions.pace(CHECK_INTERVAL)),
-        }
         let wal = maintenance.context.groups.wal();
         let found = wal.group(METADATA_GROUP).damaged_entry();
         if std::mem::replace(&mut corrupt, found) != found && found.is_some() {
             // The head of the next file has a state that includes the entry.
             wal.end_file(wal.tail_file());
         }
-        let due = maintenance.due_for_purge(&mut tried);
+        let due = maintenance.due_for_purge(&worklist, &mut tried);
         // A log that begins in a segment has that file to itself, so the purges of different files are concurrent too.
         stream::iter(due)
             .then(|(file, logs)| maintenance.with_states_at_head(file, logs))
             .flat_map(stream::iter)
-            .take_until(stop.cancelled())
             .for_each_concurrent(AT_ONCE, |(due, state)| due.purge_up_to(state))
             .await;
+        task.succeed();
+        tokio::time::sleep(maintenance.context.partitions.pace(CHECK_INTERVAL)).await;
     }
 }
 
 impl Maintenance {
     /// The logs that can be purged up to the head of a file for which that was not tried before, by file.
-    fn due_for_purge(&self, tried: &mut HashMap<GroupId, u64>) -> HashMap<u64, Vec<Due>> {
+    fn due_for_purge(
+        &self,
+        worklist: &Worklist,
+        tried: &mut HashMap<GroupId, u64>,
+    ) -> HashMap<u64, Vec<Due>> {
         let tail = self.context.groups.wal().tail_file();
         let mut due: HashMap<u64, Vec<Due>> = HashMap::new();
-        let groups = self.context.groups.all();
-        let running: HashSet<GroupId> = groups.iter().map(|g| g.id()).collect();
-        tried.retain(|group, _| running.contains(group));
-        for group in groups {
+        let is_due = |it: &LivePartition| {
+            it.group().is_some_and(|group| self.beginning(it.id(), &group, tail).is_some())
+        };
+        let partitions = worklist.due(is_due).into_iter().filter_map(|partition| partition.group());
+        tried.retain(|group, _| self.context.groups.get(*group).is_some());
+        for group in partitions.chain(self.context.groups.get(METADATA_GROUP)) {
             let beginning = match group.id() {
                 METADATA_GROUP if group.log().damaged_entry().is_some() => Some((tail, None)),
                 METADATA_GROUP => tail.checked_sub(1).map(|file| (file, None)),

@@ -30,8 +30,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
-use tokio_util::sync::CancellationToken;
-use tracing::{info, warn};
+use tracing::info;
 
 use super::Maintenance;
 use super::verification::VerifyRequest;
@@ -50,24 +49,18 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const AT_ONCE: usize = 16;
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Runs until `stop`.
-pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
-    tokio::select! {
-        () = stop.cancelled() => {}
-        () = maintenance.hand_over_corrupt() => {}
-        () = maintenance.renew_corrupt() => {}
-        () = maintenance.release_lost_logs() => {}
-    }
+pub(super) fn start_tasks(maintenance: &Arc<Maintenance>) {
+    let tasks = &maintenance.context.tasks;
+    tasks.every("corrupt leader transfer", LOOK_AT_LED, maintenance, Maintenance::hand_over_corrupt);
+    tasks.every("corrupt replica repair", CHECK_INTERVAL, maintenance, Maintenance::renew_corrupt);
+    tasks.every("lost log release", CHECK_INTERVAL, maintenance, Maintenance::release_lost_logs);
 }
 
 impl Maintenance {
-    /// Hands over the groups that this node leads with a corrupt replica, again and again.
-    async fn hand_over_corrupt(&self) {
-        loop {
-            tokio::time::sleep(LOOK_AT_LED).await;
-            for group in self.context.partitions.badly_led() {
-                self.relieve(&group).await;
-            }
+    /// Hands over the groups that this node leads with a corrupt replica.
+    async fn hand_over_corrupt(self: Arc<Self>) {
+        for group in self.context.partitions.badly_led() {
+            self.relieve(&group).await;
         }
     }
 
@@ -85,33 +78,26 @@ impl Maintenance {
     }
 
     /// Replaces this node's corrupt replicas, one after the other.
-    async fn renew_corrupt(&self) {
-        loop {
-            tokio::time::sleep(CHECK_INTERVAL).await;
-            self.history.record_corruption();
-            for group in self.context.partitions.damaged() {
-                let Some((leader, question)) = self.renewal(&self.context.metadata.image(), group) else {
-                    continue;
-                };
-                if self.confirms(leader, &question).await {
-                    self.renew(leader, group).await;
-                }
+    async fn renew_corrupt(self: Arc<Self>) -> Result<(), String> {
+        self.history.record_corruption();
+        let mut result = Ok(());
+        for group in self.context.partitions.damaged() {
+            if let Some((leader, question)) = self.renewal(&self.context.metadata.image(), group)
+                && self.confirms(leader, &question).await
+            {
+                result = result.and(self.renew(leader, group).await);
             }
         }
+        result
     }
 
-    /// Releases each lost log once the partition can do without it.
-    async fn release_lost_logs(&self) {
-        loop {
-            tokio::time::sleep(CHECK_INTERVAL).await;
-            let logs = self.context.partitions.lost_logs();
-            if !logs.is_empty() {
-                self.history.record_corruption();
-            }
-            stream::iter(logs)
-                .for_each_concurrent(AT_ONCE, |(group, owner)| self.release(group, owner))
-                .await;
+    /// Releases each lost log that its partition can do without.
+    async fn release_lost_logs(self: Arc<Self>) {
+        let logs = self.context.partitions.lost_logs();
+        if !logs.is_empty() {
+            self.history.record_corruption();
         }
+        stream::iter(logs).for_each_concurrent(AT_ONCE, |(group, owner)| self.release(group, owner)).await;
     }
 
     async fn release(&self, group: GroupId, owner: Replica) {
@@ -145,14 +131,14 @@ impl Maintenance {
 
     /// Asks the metadata for a new replica in place of the corrupt one, unless the group has another leader
     /// than `leader` by now.
-    async fn renew(&self, leader: BrokerId, group: GroupId) {
+    async fn renew(&self, leader: BrokerId, group: GroupId) -> Result<(), String> {
         let image = self.context.metadata.image();
         let still = self.renewal(&image, group).is_some_and(|(now, _)| now == leader);
-        let Some((_, _, partition)) = image.partition(group).filter(|_| still) else { return };
-        match self.context.metadata.propose(replacement(partition, self.context.id()), TIMEOUT).await {
-            Ok(_) => info!(group, "a new replica takes the place of the damaged one on this node"),
-            Err(e) => warn!(group, "cannot replace the corrupt replica on this node yet: {e}"),
-        }
+        let Some((_, _, partition)) = image.partition(group).filter(|_| still) else { return Ok(()) };
+        let result = self.context.metadata.propose(replacement(partition, self.context.id()), TIMEOUT).await;
+        result.map_err(|e| format!("cannot replace the corrupt replica of Raft group {group}: {e}"))?;
+        info!(group, "a new replica takes the place of the damaged one on this node");
+        Ok(())
     }
 }
 

@@ -6,11 +6,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::{StreamExt, stream};
-use tokio_util::sync::CancellationToken;
-use tracing::{debug, info};
+use tracing::debug;
 
 use super::Maintenance;
+use crate::base::tasks::Task;
+use crate::base::worklist::for_each;
 use chronik_cluster::expiry_ms;
 use chronik_log::Deleted;
 use chronik_partition::LivePartition;
@@ -20,30 +20,29 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// How many partitions forget their deleted records at the same time.
 const AT_ONCE: usize = 16;
 
-/// Runs until `stop`.
-pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
-    while stop
-        .run_until_cancelled(tokio::time::sleep(maintenance.context.partitions.pace(CHECK_INTERVAL)))
-        .await
-        .is_some()
-    {
-        let forget = async |partition: Arc<LivePartition>| {
-            if let Some(deleted) = partition.deleted().filter(|_| partition.ready_term().is_some())
-                && maintenance.is_over(&partition, deleted)
-            {
-                match partition.forget_deleted().await {
-                    Ok(()) => debug!(group = partition.id(), "deleted records can no longer be undeleted"),
-                    Err(e) => {
-                        info!(group = partition.id(), "cannot remove deleted records permanently yet: {e}");
-                    }
-                }
-            }
-        };
-        stream::iter(maintenance.context.partitions.all()).for_each_concurrent(AT_ONCE, forget).await;
+pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
+    let worklist = maintenance.context.partitions.worklist();
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let due = worklist.due(|partition| partition.deleted().is_some());
+        task.record(for_each(due, AT_ONCE, |partition| maintenance.forget_if_over(partition)).await);
     }
 }
 
 impl Maintenance {
+    async fn forget_if_over(&self, partition: Arc<LivePartition>) -> Result<(), String> {
+        if let Some(deleted) = partition.deleted().filter(|_| partition.ready_term().is_some())
+            && self.is_over(&partition, deleted)
+        {
+            let result = partition.forget_deleted().await;
+            result.map_err(|e| {
+                format!("cannot remove the deleted records of {}: {e}", self.name_of(&partition))
+            })?;
+            debug!(group = partition.id(), "deleted records can no longer be undeleted");
+        }
+        Ok(())
+    }
+
     fn is_over(&self, partition: &LivePartition, deleted: Deleted) -> bool {
         let within = self.context.config.upkeep.undelete_within.unwrap_or_default();
         expiry_ms().saturating_sub(deleted.at_ms) >= within.as_millis() as i64

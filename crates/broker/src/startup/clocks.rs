@@ -18,11 +18,10 @@ use futures::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
 use crate::base::context::Context;
+use crate::base::tasks::Task;
 use crate::status::reported_clock_ms;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -101,23 +100,18 @@ struct Clocks {
     agreed: watch::Sender<Option<Bounds>>,
 }
 
-/// Compares clocks until `stop`. Returns once there is an agreed time, so that the node stores no time from a wrong
+/// Begins to compare clocks. Returns once there is an agreed time, so that the node stores no time from a wrong
 /// clock, or after [`START_TIMEOUT`].
-pub(crate) async fn start(
-    context: Arc<Context>,
-    handlers: &Handlers,
-    stop: &CancellationToken,
-    tasks: &TaskTracker,
-) {
+pub(crate) async fn start(context: Arc<Context>, handlers: &Handlers) {
     let (agreed, mut changes) = watch::channel(None);
     let clocks = Arc::new(Clocks { context, agreed });
     handlers.serve(&clocks, |clocks, ClockRequest| ready(Ok(clocks.respond())));
-    tasks.spawn(stop.clone().run_until_cancelled_owned(clocks.run()));
+    clocks.context.tasks.spawn("clocks", &clocks, Clocks::run);
     drop(timeout(START_TIMEOUT, changes.wait_for(|agreed| Agreement::of(*agreed).is_reached())).await);
 }
 
 impl Clocks {
-    async fn run(self: Arc<Self>) {
+    async fn run(self: Arc<Self>, task: Task) {
         let (started, mut logged) = (Instant::now(), Agreement::OwnClockIsCorrect);
         loop {
             let is_starting = started.elapsed() < START_TIMEOUT;
@@ -130,6 +124,11 @@ impl Clocks {
             if std::mem::replace(&mut logged, agreement) != agreement {
                 agreement.log();
             }
+            task.record(if agreement.is_reached() {
+                Ok(())
+            } else {
+                Err("no majority of the nodes agrees on the time")
+            });
             sleep(POLL_INTERVAL).await;
         }
     }

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
+use crate::base::tasks::Tasks;
 use chronik_common::config::{Formation, NodeConfig};
 use chronik_common::{HostPort, VersionRange};
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
 use tracing::error;
 
 use super::registration::{joining_node, register};
@@ -62,8 +63,7 @@ impl Member {
         mut storage: Storage,
         tls: Option<&Arc<NodeTls>>,
         host: &Host,
-        stop: &CancellationToken,
-        tasks: &TaskTracker,
+        tasks: &Tasks,
     ) -> Result<Self, StartError> {
         let (known, directory_id) = (storage.identity.take(), storage.directory_id);
         let (timing, me) = (timing(config), config.node_id);
@@ -79,10 +79,10 @@ impl Member {
             me,
             announced: announced.clone(),
             admission: admission.clone(),
-            stop: stop.clone(),
+            stop: tasks.stop_signal(),
             parts: parts.clone(),
         };
-        serve_peers(config, tls, &service, host, stop, tasks).await?;
+        serve_peers(config, tls, &service, host, tasks).await?;
         let Entry { identity, members } = match known {
             None => joining::enter(&storage.data_dir, &node, &config.formation, &announced).await?,
             Some(identity) => match storage.needed_renewal(&identity) {
@@ -96,7 +96,9 @@ impl Member {
 
         let Storage { wal, checkpoints, data_dir, .. } = storage;
         let positions = positions::load(&data_dir, &wal, &identity);
-        tasks.spawn(positions::store(data_dir.clone(), positions.clone(), stop.clone()));
+        tasks.essential("peer positions", &Handle::current(), |task, stop| {
+            positions::store(data_dir.clone(), positions.clone(), task, stop)
+        });
         let dialer = dialer.with_positions(positions.clone());
         let liveness = Liveness::new(me, timing, runtimes);
         let (cluster_id, events) = (identity.cluster_id.clone(), Arc::new(liveness.clone()));
@@ -131,8 +133,7 @@ impl Member {
         &self,
         config: &NodeConfig,
         host: &Host,
-        stop: &CancellationToken,
-        tasks: &TaskTracker,
+        tasks: &Tasks,
     ) -> Result<(MetadataLog, Arc<Group>, Duplicate), StartError> {
         let Self { identity, liveness, peers, groups, handlers, data_dir, announced, admission, .. } = self;
         let (founders, levels) = (founders(config, identity), known_levels(config));
@@ -140,15 +141,15 @@ impl Member {
             start_metadata(groups, liveness, peers, &founders, identity, levels, None).await?;
         handlers.serve(&metadata, MetadataLog::propose_for_peer);
         admission.open((metadata.clone(), liveness.clone()));
-        tasks.spawn(follow_members(
-            peers.clone(),
-            metadata.clone(),
-            admission.addresses().clone(),
-            stop.clone(),
-        ));
-        let duplicate = self.start_announcer(config, &metadata, stop, tasks);
-        let driver = liveness.clone().run(peers.clone(), stop.clone().cancelled_owned());
-        tasks.spawn_on(driver, host.runtimes.control());
+        tasks.spawn(
+            "peer connections",
+            &(peers.clone(), metadata.clone(), admission.addresses().clone()),
+            follow_members,
+        );
+        let duplicate = self.start_announcer(config, &metadata, tasks);
+        tasks.essential("liveness", host.runtimes.control(), |_, stop| {
+            liveness.clone().run(peers.clone(), stop.cancelled_owned())
+        });
         tokio::select! {
             // An entry that this version does not know comes first: even a registered node must not serve clients with outdated
             // metadata.
@@ -168,13 +169,7 @@ impl Member {
         Ok((metadata, group, duplicate))
     }
 
-    fn start_announcer(
-        &self,
-        config: &NodeConfig,
-        metadata: &MetadataLog,
-        stop: &CancellationToken,
-        tasks: &TaskTracker,
-    ) -> Duplicate {
+    fn start_announcer(&self, config: &NodeConfig, metadata: &MetadataLog, tasks: &Tasks) -> Duplicate {
         let JoiningNode { id, directory_id, endpoints, discovery, secret, dialer, .. } = self.me.clone();
         let cluster_id = self.identity.cluster_id.clone();
         let announcer = Announcer {
@@ -192,9 +187,13 @@ impl Member {
             metadata: metadata.clone(),
             liveness: self.liveness.clone(),
         };
-        let task = tasks.spawn(stop.clone().run_until_cancelled_owned(announcer.run()));
+        let (report, reported) = oneshot::channel();
+        let announcing = announcer.run().map(|reason| drop(report.send(reason)));
+        tasks.essential("announcements", &Handle::current(), |_, stop| {
+            stop.run_until_cancelled_owned(announcing)
+        });
         let reported = async {
-            let Ok(Some(reason)) = task.await else { return std::future::pending().await };
+            let Ok(reason) = reported.await else { return std::future::pending().await };
             reason
         };
         reported.boxed().shared()
@@ -248,8 +247,7 @@ async fn serve_peers(
     tls: Option<&Arc<NodeTls>>,
     service: &Service,
     host: &Host,
-    stop: &CancellationToken,
-    tasks: &TaskTracker,
+    tasks: &Tasks,
 ) -> Result<(), StartError> {
     let runtimes = &host.runtimes;
     let mut listeners = vec![(&config.bind.raft, "Raft", runtimes.control())];
@@ -257,21 +255,22 @@ async fn serve_peers(
         listeners.push((&config.bind.wal, "WAL replication", runtimes.following()));
     }
     for (address, purpose, runtime) in listeners {
-        let (tls, service, stop) = (tls.cloned(), service.clone(), stop.clone());
+        let (name, tls, service) = (format!("{purpose} listener"), tls.cloned(), service.clone());
         let address = address.clone();
         if let Some(network) = &host.network {
             let incoming = network.listen(&address);
             let incoming = incoming.map_err(|source| StartError::Bind { address, purpose, source })?;
-            tasks.spawn_on(serve_network(incoming, service, stop.cancelled_owned()), runtime);
+            tasks.essential(&name, runtime, |_, stop| {
+                serve_network(incoming, service, stop.cancelled_owned())
+            });
             continue;
         }
         let listener = bind_on(runtime, address, purpose).await?;
-        let serving = async move {
+        tasks.essential(&name, runtime, |_, stop| async move {
             if let Err(e) = serve(listener, tls, service, stop.cancelled_owned()).await {
                 error!("the peer listener ended: {e}");
             }
-        };
-        tasks.spawn_on(serving, runtime);
+        });
     }
     Ok(())
 }

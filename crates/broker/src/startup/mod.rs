@@ -7,6 +7,7 @@
 //! Must never: serve clients before this node's own registration is committed, or say that it is healthy before its replicas
 //! are open.
 
+mod background;
 mod catch_up;
 mod clocks;
 mod error;
@@ -29,26 +30,22 @@ use std::time::Duration;
 use chronik_common::config::{KafkaListener, NodeConfig, settings};
 use futures::future::BoxFuture;
 use tokio::runtime::Handle;
-use tokio::sync::{oneshot, watch};
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+use tokio::sync::watch;
+use tokio_util::sync::DropGuard;
+use tokio_util::task::AbortOnDropHandle;
 use tracing::{error, info, warn};
 
 use crate::api::peers;
-use crate::base::context::{Context, topic_defaults};
+use crate::base::context::Context;
 use crate::base::last_lines::LastLines;
 use crate::base::partitions::Partitions;
 use crate::base::ports::Ports;
-use crate::data::history::watch_the_cluster;
-use crate::{Node, status};
+use crate::base::tasks::Tasks;
+use crate::node::Node;
 use chronik_admin::{Api, Readiness};
 use chronik_cluster::automation::Automation;
 use chronik_cluster::calls::Caller;
-use chronik_cluster::controller::Controller;
-use chronik_cluster::demotion::Demotion;
-use chronik_cluster::leaders::Leaders;
 use chronik_cluster::live_config::LiveConfig;
-use chronik_cluster::mover::Mover;
 use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::retirement::retirement;
 use chronik_kafka::Listener;
@@ -68,7 +65,6 @@ pub use metadata_recovery::{RecoveryError, recover_metadata};
 use port_tls::PortTls;
 use port_tls::open_node_tls;
 use storage::Storage;
-use watchers::{follow_leadership, follow_metadata};
 
 /// A node that runs.
 pub struct Running {
@@ -76,10 +72,8 @@ pub struct Running {
     pub node: Node,
     metadata: Arc<Group>,
     duplicate: Duplicate,
-    readiness: AbortOnDropHandle<()>,
+    readiness: (Tasks, DropGuard),
     _probes: Option<AbortOnDropHandle<()>>,
-    stop: CancellationToken,
-    tasks: TaskTracker,
     wal: Wal,
     positions: Positions,
     _wal_work: Option<AbortOnDropHandle<()>>,
@@ -129,16 +123,15 @@ impl Running {
     }
 
     async fn bring_down(self) {
-        self.readiness.abort();
-        drop(self.readiness.await);
+        self.readiness.0.stop().await;
         self.node.ports.readiness.set_not_ready("stopping");
         self.node.maintenance.transfer_all_leaderships().await;
         self.node.ports.is_closing.store(true, Ordering::Release);
-        self.stop.cancel();
-        self.tasks.close();
-        if tokio::time::timeout(Duration::from_secs(10), self.tasks.wait()).await.is_err() {
+        if tokio::time::timeout(Duration::from_secs(10), self.node.context.tasks.stop()).await.is_err() {
             warn!("some connections did not end in time");
         }
+        self.node.audit.note_counted();
+        self.node.maintenance.save_scrub_states().await;
         for group in self.node.context.groups.all() {
             self.node.context.groups.stop(group.id()).await;
         }
@@ -174,9 +167,9 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     readiness.set_not_ready("waiting for the cluster");
     let wal = storage.wal.clone();
     let wal_work = (host.wal.threads != Threads::All).then(|| storage::work(wal.clone(), &host));
-    let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
-    let member = Member::enter(&config, storage, tls.nodes.as_ref(), &host, &stop, &tasks).await?;
-    let (metadata, metadata_group, duplicate) = member.register(&config, &host, &stop, &tasks).await?;
+    let tasks = Tasks::default();
+    let member = Member::enter(&config, storage, tls.nodes.as_ref(), &host, &tasks).await?;
+    let (metadata, metadata_group, duplicate) = member.register(&config, &host, &tasks).await?;
 
     let ports =
         Ports { tls: tls.shown(), node_tls: tls.nodes, readiness: readiness.clone(), ..Ports::default() };
@@ -197,40 +190,40 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         partitions,
         caller,
         automation: Automation::default(),
+        tasks: tasks.clone(),
         new_id,
         resources,
     };
     let node = Node::new(context, ports, last_lines, keeps_state_files, store, dialer);
-    crate::startup::clocks::start(node.context.clone(), &handlers, &stop, &tasks).await;
+    clocks::start(node.context.clone(), &handlers).await;
     peers::serve(&node, &handlers);
     node.context.partitions.reconcile(&node.context.metadata.image()).await;
-    begin(&node, runtimes.serving(), &stop, &tasks);
-    if let Some(tokens) = node.access.tokens.clone() {
-        let (ready, is_ready) = oneshot::channel();
-        tasks.spawn(tokens.run(ready, stop.clone()));
+    background::start_tasks(&node, runtimes.serving());
+    if let Some(tokens) = &node.access.tokens {
         // Clients that log in with a token before the keys are known would be rejected.
-        let _ = is_ready.await;
+        tokens.start(&tasks).await;
     }
     if has_ports {
-        serve_clients(&node, tls.listeners, runtimes.serving(), &stop, &tasks).await?;
+        serve_clients(&node, tls.listeners, runtimes.serving()).await?;
     }
     node.ports.is_serving.store(true, Ordering::Release);
-    tasks.spawn(announce_listeners(node.context.clone(), stop.clone()));
+    tasks.spawn("advertised listeners", &node.context, announce_listeners);
     let api = Api::new(Arc::new(node.clone()), node.history.recorder.clone()).with_tls(tls.admin);
     peers::serve_admin(&api, &handlers);
     if has_ports {
-        serve_admin(&node, &api, &stop, &tasks).await?;
+        serve_admin(&node, &api).await?;
     }
     info!(node = node.id(), cluster = %identity.cluster_id, "serving");
-    let readiness = readiness::report(node.context.clone(), node.placement.clone(), readiness);
+    let readiness = tasks.part();
+    readiness.0.spawn("readiness", &node, |node, task| {
+        readiness::report(node.context, node.placement, node.ports.readiness.clone(), task)
+    });
     Ok(Running {
         node,
         metadata: metadata_group,
         duplicate,
-        readiness: AbortOnDropHandle::new(tokio::spawn(readiness)),
+        readiness,
         _probes: probes,
-        stop,
-        tasks,
         wal,
         positions,
         _wal_work: wal_work,
@@ -246,80 +239,17 @@ async fn serve_probes(
     let port = config.get(&settings::PROBE_PORT);
     let Some(admin) = config.bind.admin.first().filter(|_| port != 0) else { return Ok(None) };
     let listener = bind(&admin.with_port(port), "probes").await?;
-    Ok(Some(AbortOnDropHandle::new(tokio::spawn(readiness.clone().serve(listener)))))
-}
-
-/// Starts the background tasks of a node.
-fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTracker) {
-    let Context { config, live_config, metadata, groups, liveness, caller, .. } = &*node.context;
-    tasks.spawn(live_config.clone().run(stop.clone()));
-    let mover = Mover::new(
-        metadata.clone(),
-        node.context.read_index.clone(),
-        groups.clone(),
-        liveness.clone(),
-        topic_defaults(config),
-    );
-    tasks.spawn(mover.run(stop.clone()));
-    let controller = Controller::new(
-        metadata.clone(),
-        groups.clone(),
-        liveness.clone(),
-        caller.clone(),
-        node.maintenance.loads().clone(),
-        live_config.clone(),
-        node.context.automation.clone(),
-    );
-    tasks.spawn(controller.run(stop.clone()));
-    let leaders = Leaders {
-        metadata: metadata.clone(),
-        groups: groups.clone(),
-        liveness: liveness.clone(),
-        config: live_config.clone(),
-    };
-    tasks.spawn(leaders.run(stop.clone()));
-    let demotion = Demotion {
-        metadata: metadata.clone(),
-        liveness: liveness.clone(),
-        caller: caller.clone(),
-        config: live_config.clone(),
-        automation: node.context.automation.clone(),
-    };
-    let context = node.context.clone();
-    let commits = move || (context.partitions.commits().snapshot(), context.partitions.appended_bytes());
-    tasks.spawn(demotion.run(commits, stop.clone()));
-    tasks.spawn(follow_metadata(node.clone(), stop.clone()));
-    // It starts the tasks of the coordinators, which belong where their clients are served.
-    tasks.spawn_on(follow_leadership(node.clone(), stop.clone()), serving);
-    tasks.spawn(watch_the_cluster(node.history.clone(), stop.clone()));
-    let writer = crate::coordinators::dead_letters::Writer {
-        context: node.context.clone(),
-        topics: node.topics.clone(),
-        records: node.record_access.clone(),
-    };
-    tasks.spawn(crate::coordinators::dead_letters::run(
-        writer,
-        node.consumer_groups.dead_letter_errors.clone(),
-        stop.clone(),
-    ));
-    tasks.spawn(crate::base::audit::run(node.audit.clone(), stop.clone()));
-    tasks.spawn(crate::data::history::record(node.history.clone(), stop.clone()));
-    tasks.spawn(crate::data::history::record_automation(node.history.clone(), stop.clone()));
-    tasks.spawn(status::measure(node.status.clone(), stop.clone()));
-    tasks.spawn(status::judge(node.status.clone(), stop.clone()));
-    tasks.spawn(crate::coordinators::transactions::watch(node.transactions.clone(), stop.clone()));
-    node.archive.begin(stop, tasks);
-    crate::maintenance::erasure::begin(node.context.clone(), node.archive.clone(), stop, tasks);
-    node.links.begin(stop, tasks);
-    node.maintenance.begin(stop, tasks);
+    let serving = readiness.clone().serve(listener);
+    Ok(Some(AbortOnDropHandle::new(tokio::spawn(async move {
+        let _essential = chronik_util::panics::Essential("probe listener");
+        serving.await;
+    }))))
 }
 
 async fn serve_clients(
     node: &Node,
     listeners: Vec<(KafkaListener, Option<Arc<Tls>>)>,
     serving: &Handle,
-    stop: &CancellationToken,
-    tasks: &TaskTracker,
 ) -> Result<(), StartError> {
     let server = chronik_kafka::Server::new(
         Arc::new(node.clone()),
@@ -344,21 +274,18 @@ async fn serve_clients(
         open.push(Listener { name: name.into(), socket, tls, principal_mapping, sasl });
     }
     for listener in open {
-        tasks.spawn_on(server.clone().serve(listener, stop.clone()), serving);
+        let name = format!("Kafka listener {}", listener.name);
+        node.context.tasks.essential(&name, serving, |_, stop| server.clone().serve(listener, stop));
     }
     Ok(())
 }
 
 /// Serves the admin API on every configured address.
-async fn serve_admin(
-    node: &Node,
-    api: &Api,
-    stop: &CancellationToken,
-    tasks: &TaskTracker,
-) -> Result<(), StartError> {
+async fn serve_admin(node: &Node, api: &Api) -> Result<(), StartError> {
     for address in &node.context.config.bind.admin {
         let listener = bind(address, "the admin API").await?;
-        tasks.spawn(api.clone().serve(listener, stop.clone()));
+        let (name, runtime) = (format!("admin listener {address}"), Handle::current());
+        node.context.tasks.essential(&name, &runtime, |_, stop| api.clone().serve(listener, stop));
     }
     Ok(())
 }

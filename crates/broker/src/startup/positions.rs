@@ -8,9 +8,10 @@ use chronik_common::blocking;
 use chronik_raft::transport::Positions;
 use chronik_wal::Wal;
 use tokio_util::sync::CancellationToken;
-use tracing::{error, warn};
+use tracing::error;
 
 use super::StartError;
+use crate::base::tasks::Task;
 
 /// A node that is killed forgets the positions of at most this long.
 const STORE_INTERVAL: Duration = Duration::from_secs(1);
@@ -25,21 +26,19 @@ pub(super) fn load(data_dir: &DataDir, wal: &Wal, identity: &Identity) -> Positi
 }
 
 /// Stores the positions of the peers when they have changed, and a last time at `stop`.
-pub(super) async fn store(data_dir: DataDir, positions: Positions, stop: CancellationToken) {
-    let (mut stored, mut is_failing) = (positions.peers(), false);
+pub(super) async fn store(data_dir: DataDir, positions: Positions, task: Task, stop: CancellationToken) {
+    let mut stored = positions.peers();
     while !stop.is_cancelled() {
         stop.run_until_cancelled(tokio::time::sleep(STORE_INTERVAL)).await;
         let current = positions.peers();
         if current == stored {
+            task.succeed();
             continue;
         }
         let (data_dir, copy) = (data_dir.clone(), current.clone());
-        match blocking::run(move || data_dir.store_peer_positions(copy)).await {
-            Some(Ok(())) => (stored, is_failing) = (current, false),
-            Some(Err(error)) if !std::mem::replace(&mut is_failing, true) => {
-                warn!("cannot store the positions of the other nodes; will retry: {error}");
-            }
-            _ => {}
+        if blocking::run(move || data_dir.store_peer_positions(copy)).await.is_some_and(|it| task.record(it))
+        {
+            stored = current;
         }
     }
 }

@@ -15,12 +15,18 @@ use tracing::{info, warn};
 
 use super::catch_up::{CatchUp, MAX_LAG};
 use crate::base::context::Context;
+use crate::base::tasks::Task;
 use crate::placement::Placement;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Keeps `readiness` up to date until the future is dropped.
-pub(super) async fn report(context: Arc<Context>, placement: Arc<Placement>, readiness: Readiness) {
+/// Keeps `readiness` up to date.
+pub(super) async fn report(
+    context: Arc<Context>,
+    placement: Arc<Placement>,
+    readiness: Readiness,
+    task: Task,
+) {
     loop {
         while let Some(fault) = fault(&context) {
             readiness.set_not_ready(fault);
@@ -29,6 +35,7 @@ pub(super) async fn report(context: Arc<Context>, placement: Arc<Placement>, rea
         let serve = async {
             CatchUp::new(&context, &placement).wait(|pending| readiness.set_not_ready(pending)).await;
             readiness.set_ready();
+            task.succeed();
             info!("ready: this node has caught up");
             falls_behind(&context, &placement).await;
         };

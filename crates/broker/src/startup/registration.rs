@@ -9,13 +9,13 @@ use std::time::Duration;
 use chronik_common::HostPort;
 use chronik_common::config::{NodeConfig, settings};
 use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
-use tracing::{error, info, warn};
+use tracing::{info, warn};
 use uuid::Uuid;
 
 use super::{Host, StartError, known_levels};
 use crate::base::context::Context;
 use crate::base::last_lines::SECRET;
+use crate::base::tasks::Task;
 use chronik_cluster::address_book::peer_address;
 use chronik_cluster::discovery::Discovery;
 use chronik_cluster::identity::Identity;
@@ -204,7 +204,7 @@ fn keep_admin_key(disk: &dyn Disk, config: &NodeConfig, key: &AdminKey) -> Resul
 
 /// Keeps this node's further listeners in the metadata equal to its configuration. That needs a feature level that older builds
 /// lack: while such nodes are in the cluster, clients of these listeners find no broker.
-pub(super) async fn announce_listeners(context: Arc<Context>, stop: CancellationToken) {
+pub(super) async fn announce_listeners(context: Arc<Context>, task: Task) {
     let (config, metadata) = (&context.config, &context.metadata);
     let further = config.further_listeners.iter();
     let listeners: BTreeMap<_, _> = further.map(|l| (l.name.clone(), l.advertise.clone())).collect();
@@ -215,17 +215,14 @@ pub(super) async fn announce_listeners(context: Arc<Context>, stop: Cancellation
         let is_known = image.broker(config.node_id).is_none_or(|me| me.listeners == listeners);
         if !is_known && image.level() >= ACCESS_LEVEL {
             let command = Command::SetListeners { id: config.node_id, listeners: listeners.clone() };
-            if let Err(error) = metadata.propose(command, REGISTRATION_PATIENCE).await {
-                error!("cannot advertise this node's listeners yet: {error}");
-                tokio::select! {
-                    () = stop.cancelled() => return,
-                    () = sleep(REGISTRATION_PATIENCE) => continue,
-                }
+            if !task.record(metadata.propose(command, REGISTRATION_PATIENCE).await.map(drop)) {
+                sleep(REGISTRATION_PATIENCE).await;
+                continue;
             }
         }
-        tokio::select! {
-            () = stop.cancelled() => return,
-            changed = changes.changed() => if changed.is_err() { return },
+        task.succeed();
+        if changes.changed().await.is_err() {
+            return;
         }
     }
 }

@@ -6,13 +6,14 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::Node;
+use crate::base::tasks::Task;
 use chronik_cluster::MetadataLog;
 use chronik_cluster::address_book::{AddressBook, peer_address};
 use chronik_metadata::{BrokerId, MetadataImage};
 use chronik_raft::transport::Peers;
 
 /// Keeps partitions, cached topics and consumer groups up to date with the metadata. Also starts failed replicas again.
-pub(super) async fn follow_metadata(node: Node, stop: CancellationToken) {
+pub(super) async fn follow_metadata(node: Node, task: Task, stop: CancellationToken) {
     let mut changes = node.context.metadata.changes();
     let mut before = node.context.metadata.image();
     // How many more passes may look only at what has changed. A full pass also finds logs that belong to no topic. It
@@ -39,6 +40,7 @@ pub(super) async fn follow_metadata(node: Node, stop: CancellationToken) {
             tokio::spawn(node.consumer_groups.clone().forget_deleted_topics());
         }
         before = image;
+        task.succeed();
         tokio::select! {
             () = stop.cancelled() => return,
             changed = changes.changed() => if changed.is_err() { return },
@@ -50,10 +52,8 @@ pub(super) async fn follow_metadata(node: Node, stop: CancellationToken) {
 /// Keeps the connections to other nodes up to date with the metadata and with announced addresses. This begins before the node is registered: after a restart,
 /// the node may know the others only from its own metadata log.
 pub(super) async fn follow_members(
-    peers: Peers,
-    metadata: MetadataLog,
-    addresses: AddressBook,
-    stop: CancellationToken,
+    (peers, metadata, addresses): (Peers, MetadataLog, AddressBook),
+    task: Task,
 ) {
     let (mut changes, mut announcements) = (metadata.changes(), addresses.changes());
     let mut expected = BTreeSet::new();
@@ -62,8 +62,8 @@ pub(super) async fn follow_members(
         let image = metadata.image();
         reconcile_peers(&peers, &image, &addresses, &expected);
         expected = image.invited().keys().copied().collect();
+        task.succeed();
         tokio::select! {
-            () = stop.cancelled() => return,
             changed = changes.changed() => if changed.is_err() { return },
             _ = announcements.changed() => {}
         }
@@ -89,14 +89,10 @@ fn reconcile_peers(
     peers.ids().into_iter().filter(is_out).for_each(|id| peers.disconnect(id));
 }
 
-pub(super) async fn follow_leadership(node: Node, stop: CancellationToken) {
-    loop {
-        tokio::select! {
-            () = stop.cancelled() => return,
-            () = node.context.liveness.changed() => {
-                node.consumer_groups.leadership_changed();
-                node.transactions.coordinator.follow_leadership();
-            }
-        }
+pub(super) async fn follow_leadership(node: Node, task: Task, stop: CancellationToken) {
+    while stop.run_until_cancelled(node.context.liveness.changed()).await.is_some() {
+        node.consumer_groups.leadership_changed();
+        node.transactions.coordinator.follow_leadership();
+        task.succeed();
     }
 }

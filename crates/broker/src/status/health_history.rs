@@ -13,10 +13,10 @@ use futures::future::{Ready, join_all, ready};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
 
 use super::StatusService;
 use crate::base::context::Context;
+use crate::base::tasks::Task;
 use chronik_cluster::calls::{JsonCall, Method};
 use chronik_status::{ClusterSnapshot, Elections, Hour, Since, views};
 
@@ -51,10 +51,11 @@ impl JsonCall for HealthHistoryRequest {
     type Reply = NodePast;
 }
 
-/// Judges the cluster until `stop`.
-pub(crate) async fn judge(status: Arc<StatusService>, stop: CancellationToken) {
+/// Judges the cluster whenever it may have changed.
+pub(super) async fn judge(status: Arc<StatusService>, task: Task) {
     let (mut judged, mut polled_at, mut pause) = (None, None::<Instant>, CHECK_INTERVAL);
-    while stop.run_until_cancelled(sleep(pause)).await.is_some() {
+    loop {
+        sleep(pause).await;
         let Context { metadata, liveness, .. } = &*status.context;
         let known = (metadata.generation(), liveness.generation(), metadata.leader());
         let interval = if status.past.since.lock().awaits_reports() { RETRY_INTERVAL } else { POLL_INTERVAL };
@@ -63,9 +64,9 @@ pub(crate) async fn judge(status: Arc<StatusService>, stop: CancellationToken) {
         if polls_peers || judged != Some(known) || status.past.elections.lock().is_pending() {
             judged = Some(known);
             polled_at = if polls_peers { Some(Instant::now()) } else { polled_at };
-            let Some(took) = stop.run_until_cancelled(status.judge_now(polls_peers)).await else { return };
-            pause = CHECK_INTERVAL.max(took * SHARE);
+            pause = CHECK_INTERVAL.max(status.judge_now(polls_peers).await * SHARE);
         }
+        task.succeed();
     }
 }
 

@@ -8,20 +8,20 @@ use std::time::Duration;
 
 use chronik_common::{Latency, blocking};
 use tokio::time::{Instant, MissedTickBehavior, interval};
-use tokio_util::sync::CancellationToken;
 
 use super::StatusService;
 use crate::base::machine;
+use crate::base::tasks::Task;
 use chronik_cluster::now_ms;
 use chronik_status::hour::STEP_MS;
 use chronik_status::{Latencies, Percentiles, Reading};
 use chronik_wal::FSYNC_BUCKETS_US;
 
-/// Measures until `stop`.
-pub(crate) async fn measure(status: Arc<StatusService>, stop: CancellationToken) {
+pub(super) async fn measure(status: Arc<StatusService>, task: Task) {
     let mut tick = interval(Duration::from_millis(STEP_MS));
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    while stop.run_until_cancelled(tick.tick()).await.is_some() {
+    loop {
+        tick.tick().await;
         let measured = status.clone();
         let read = move || {
             measured.update_traffic();
@@ -29,6 +29,7 @@ pub(crate) async fn measure(status: Arc<StatusService>, stop: CancellationToken)
         };
         if let Some((reading, _)) = blocking::compute(read).await {
             status.past.hour.lock().note(reading);
+            task.succeed();
         }
     }
 }

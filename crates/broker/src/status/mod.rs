@@ -17,6 +17,7 @@ mod notices;
 mod quorum;
 mod storage;
 mod summary;
+mod tasks;
 mod traffic;
 
 use std::collections::{HashMap, HashSet};
@@ -65,8 +66,6 @@ const LAGS_TIMEOUT: Duration = Duration::from_millis(300);
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) use call::{NodeReportCall, reported_clock_ms};
-pub(crate) use health_history::judge;
-pub(crate) use load_history::measure;
 
 /// What this node last saw of its own groups and of the cluster.
 struct LastLook {
@@ -343,6 +342,8 @@ impl StatusService {
             archive: self.archive.report(),
             links: self.links.node_report(),
             notices: self.notices(),
+            failing_tasks: self.failing_tasks(),
+            recent_panic: tasks::recent_panic(),
             open_ports: self.context.config.open_ports().iter().map(ToString::to_string).collect(),
             certificate_expires_ms: self.ports.certificate_expires_ms(),
             certificate_problems: self.ports.certificate_problems(system_ms()),

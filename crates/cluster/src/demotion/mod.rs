@@ -21,7 +21,6 @@ use chronik_util::Latency;
 use futures::stream::{FuturesUnordered, StreamExt};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
-use tokio_util::sync::CancellationToken;
 
 use self::judge::{INTERVAL, Judge, Sample, State};
 use crate::MetadataLog;
@@ -61,13 +60,15 @@ pub struct Demotion {
 }
 
 impl Demotion {
-    /// Runs until `stop`. `commits` returns the latencies and the bytes of all that this node has committed as a leader.
-    pub async fn run(self, commits: impl Fn() -> (Latency, u64), stop: CancellationToken) {
+    /// Runs until it is dropped, and calls `on_pass` after each judgement. `commits` returns the latencies and the bytes
+    /// of all that this node has committed as a leader.
+    pub async fn run(self, commits: impl Fn() -> (Latency, u64), on_pass: impl Fn()) {
         let mut tick = interval(INTERVAL);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let (mut judge, mut was_demoted) = (Judge::default(), false);
         let mut readings = VecDeque::from(vec![commits(); WINDOW]);
-        while stop.run_until_cancelled(tick.tick()).await.is_some() {
+        loop {
+            tick.tick().await;
             let ((latency, bytes), (earlier_latency, earlier_bytes)) = (commits(), &readings[0]);
             let measured = Performance {
                 commit_latency_us: latency.percentile_since(earlier_latency, 50),
@@ -85,6 +86,7 @@ impl Demotion {
             if std::mem::replace(&mut was_demoted, is_demoted) != is_demoted {
                 self.record(state, sample.is_enabled, &period);
             }
+            on_pass();
         }
     }
 

@@ -5,12 +5,14 @@
 //! quorum.
 
 use std::convert::Infallible;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use chronik_log::epochs::leader_epoch;
 use chronik_util::{expiry_ms, now_ms};
+use futures::FutureExt;
 use futures::future::join_all;
 use kafka_protocol::ResponseError;
 use parking_lot::Mutex;
@@ -60,7 +62,9 @@ impl<C: Cluster> Shard<C> {
         let shard = Arc::new(Self { term, cluster, id_expiration, ledger, changed, progressed, has_ended });
         let running = shard.clone();
         tokio::spawn(async move {
-            let Err(error) = running.run(&*log, budget, partition).await;
+            // After a panic, the next shard loads the state from the log again.
+            let ended = AssertUnwindSafe(running.run(&*log, budget, partition)).catch_unwind().await;
+            let Err(error) = ended.unwrap_or(Err(ResponseError::CoordinatorNotAvailable));
             tracing::debug!(partition, term, %error, "no longer coordinator of these transactions");
             running.close();
             if error != ResponseError::NotCoordinator {

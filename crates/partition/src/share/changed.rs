@@ -1,6 +1,7 @@
-//! Reports changes of share state, so that no background task has to poll idle partitions.
+//! Reports changes of partitions, so that no background task has to poll idle partitions.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 
 use chronik_raft::GroupId;
 use parking_lot::Mutex;
@@ -23,10 +24,15 @@ impl ChangedPartitions {
         }
     }
 
+    /// Takes the partitions that are marked now.
+    pub fn take_now(&self) -> BTreeSet<GroupId> {
+        std::mem::take(&mut *self.ids.lock())
+    }
+
     /// Waits until a partition is marked, and takes all that are.
     pub async fn take(&self) -> BTreeSet<GroupId> {
         loop {
-            let ids = std::mem::take(&mut *self.ids.lock());
+            let ids = self.take_now();
             if !ids.is_empty() {
                 return ids;
             }
@@ -36,6 +42,20 @@ impl ChangedPartitions {
 }
 
 impl LivePartition {
+    /// Called after the state has changed. A busy partition takes the node's lock only once for each reader.
+    pub(crate) fn report_change(&self) {
+        if !self.is_reported.load(Ordering::Relaxed) {
+            self.is_reported.store(true, Ordering::Relaxed);
+            self.node.changes.mark(self.id);
+        }
+    }
+
+    /// Has the next change reported in [`NodeWide::changes`](crate::NodeWide::changes) again. The caller reads the
+    /// state afterwards, and the state's lock orders that with a change that was not reported.
+    pub fn acknowledge_change(&self) {
+        self.is_reported.store(false, Ordering::Relaxed);
+    }
+
     /// Called after an entry without records, which may have changed the share state or begun a term.
     pub(crate) fn report_share_changes(&self, term: u64) {
         self.share_leader.lock().take_if(|leader| leader.term < term);

@@ -168,6 +168,7 @@ impl Leader {
     }
 
     async fn run(self: Arc<Self>, partition: Arc<LivePartition>, group: Arc<Group>) {
+        let _essential = chronik_util::panics::Essential("share groups of a partition");
         tokio::select! {
             biased;
             () = group.steps_down(self.term) => {}

@@ -171,6 +171,7 @@ impl Group {
     /// Replaces the instance by the steady state when it only replicates, and quiesces the group when it is idle.
     /// `records` is the number of records that the log had when the instance started.
     async fn stop_when_unneeded(self: Arc<Self>, instance: Arc<Instance>, timing: Timing, records: u64) {
+        let _essential = chronik_util::panics::Essential("idleness of a group");
         let (mut idle, look) = (Duration::ZERO, timing.election.min(timing.sleep_after));
         loop {
             let earlier = self.log().state().last;

@@ -103,6 +103,7 @@ impl Drop for FlushBatch {
     fn drop(&mut self) {
         let done = std::mem::take(self.done.get_mut());
         self.runtime.spawn(async move {
+            let _essential = chronik_util::panics::Essential("flush notifications");
             for (flushed, result) in done {
                 flushed.notify(result);
             }

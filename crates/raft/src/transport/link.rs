@@ -320,6 +320,7 @@ struct Runner {
 impl Runner {
     /// Runs until the link is closed, and then ends at once, without a further event.
     async fn run(self, mut queue: mpsc::UnboundedReceiver<Outgoing>, closed: CancellationToken) {
+        let _essential = chronik_util::panics::Essential("stream to a peer");
         closed.run_until_cancelled(self.keep_connected(&mut queue)).await;
         self.fail_all(&mut queue);
     }

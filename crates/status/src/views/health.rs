@@ -22,6 +22,7 @@ use super::partitions::name;
 use super::progress::about_progress;
 use super::raft::METADATA_NAME;
 use super::read_replicas::about_read_replicas;
+use super::tasks::about_tasks;
 use super::transactions::about_transactions;
 use crate::ClusterSnapshot;
 
@@ -53,6 +54,7 @@ pub fn health(
     about_nodes(&mut findings, snapshot, nodes);
     about_automation(&mut findings, snapshot);
     about_missing_reports(&mut findings, snapshot);
+    about_tasks(&mut findings, snapshot);
     about_access(&mut findings, snapshot);
     about_groups(&mut findings, snapshot);
     about_transactions(&mut findings, snapshot);
@@ -123,6 +125,8 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "share_records_discarded",
         "token_keys_missing",
         "token_keys_stale",
+        "task_failing",
+        "node_panicked",
         "node_starting",
         "node_not_reporting",
     ]

@@ -15,6 +15,7 @@ mod progress;
 mod raft;
 mod read_replicas;
 mod stopping;
+mod tasks;
 #[cfg(test)]
 mod tests;
 mod topics;

@@ -392,6 +392,16 @@ fn unreadable_token_keys_are_critical_unless_earlier_ones_are_known() {
 }
 
 #[test]
+fn a_failing_task_and_a_panic_degrade_the_cluster() {
+    let mut snapshot = cluster_snapshot();
+    change_node_report(&mut snapshot, 2, |report| report.failing_tasks = vec!["retention: no space".into()]);
+    assert_eq!(outline(&snapshot), "Degraded; task_failing node 2: retention: no space");
+    let mut snapshot = cluster_snapshot();
+    change_node_report(&mut snapshot, 3, |report| report.recent_panic = Some("src/lib.rs:1:2".into()));
+    assert_eq!(outline(&snapshot), "Degraded; node_panicked node 3: at src/lib.rs:1:2");
+}
+
+#[test]
 fn a_stuck_group_degrades_the_cluster_if_it_has_a_consumer() {
     for (has_consumer, expected) in [(true, "Degraded; stuck_groups"), (false, "Healthy; inactive_groups")] {
         let mut snapshot = cluster_snapshot();

@@ -107,7 +107,14 @@ impl Dashboards {
     fn subscribe(self: &Arc<Self>, backend: &Arc<dyn AdminBackend>) -> SharedState {
         let mut shown = self.shown.lock();
         let Shown { state, looks } = shown.get_or_insert_with(|| {
-            tokio::spawn(keep_looking(self.clone(), backend.clone()));
+            let (task, dashboards) =
+                (tokio::spawn(keep_looking(self.clone(), backend.clone())), self.clone());
+            tokio::spawn(async move {
+                // After a panic the streams end, and the dashboards connect again.
+                if task.await.is_err() {
+                    *dashboards.shown.lock() = None;
+                }
+            });
             Shown { state: None, looks: broadcast::Sender::new(BEHIND) }
         });
         SharedState { state: state.clone(), looks: looks.subscribe() }

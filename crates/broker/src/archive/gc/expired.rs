@@ -13,11 +13,11 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use futures::{StreamExt, TryStreamExt};
-use tokio_util::sync::CancellationToken;
-use tracing::{info, warn};
+use tracing::info;
 
 use crate::archive::Archive;
 use crate::archive::upload::LedPartition;
+use crate::base::tasks::Task;
 use chronik_archive::StoreError;
 use chronik_archive::gc::expired::{being_restored, clean_partition, clean_topics, store_time_ms};
 use chronik_archive::schedule::millis;
@@ -27,26 +27,14 @@ use chronik_cluster::expiry_ms;
 /// How many partitions are cleaned at the same time.
 const AT_ONCE: usize = 8;
 
-/// Cleans again and again until `stop`.
-pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
+pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     let clean = async || archive.clean(archive.safe_now_ms().await?).await;
-    let passes = async {
-        let mut pause = archive.schedule.sweeps;
-        loop {
-            tokio::time::sleep(pause).await;
-            pause = match clean().await {
-                Ok(objects) => {
-                    info!(objects, "deleted expired objects from the archive");
-                    archive.schedule.daily
-                }
-                Err(e) => {
-                    warn!("cannot clean the archive; retrying in an hour: {e}");
-                    archive.schedule.sweeps
-                }
-            };
-        }
-    };
-    stop.run_until_cancelled(passes).await;
+    let mut pause = archive.schedule.sweeps;
+    loop {
+        tokio::time::sleep(pause).await;
+        let result = clean().await.map(|objects| info!(objects, "deleted expired objects from the archive"));
+        pause = if task.record(result) { archive.schedule.daily } else { archive.schedule.sweeps };
+    }
 }
 
 impl Archive {

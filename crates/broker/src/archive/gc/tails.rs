@@ -2,36 +2,23 @@
 
 use std::sync::Arc;
 
-use tokio_util::sync::CancellationToken;
-use tracing::{debug, info};
+use tracing::debug;
 
 use crate::archive::Archive;
+use crate::base::tasks::Task;
 use chronik_archive::{StoreError, gc};
 use chronik_cluster::expiry_ms;
 
-/// Sweeps again and again until `stop`.
-pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
-    let sweeps = async {
-        let mut pause = archive.schedule.sweeps;
-        loop {
-            tokio::time::sleep(pause).await;
-            // A new leader, and one that has failed, does not wait for a whole interval.
-            pause = archive.schedule.sweeps / 4;
-            if archive.context.metadata.leader() == Some(archive.context.id()) {
-                match archive.sweep(expiry_ms()).await {
-                    Ok(tails) => {
-                        debug!(
-                            tails,
-                            "deleted shared objects (tail/) from the archive: their records are in remote segments"
-                        );
-                        pause = archive.schedule.sweeps;
-                    }
-                    Err(e) => info!("cannot delete old shared objects (tail/) from the archive: {e}"),
-                }
-            }
-        }
-    };
-    stop.run_until_cancelled(sweeps).await;
+pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
+    let mut pause = archive.schedule.sweeps;
+    loop {
+        tokio::time::sleep(pause).await;
+        let leads = archive.context.metadata.leader() == Some(archive.context.id());
+        let result = if leads { archive.sweep(expiry_ms()).await } else { Ok(0) };
+        let result = result.map(|tails| debug!(tails, "deleted shared objects (tail/) from the archive"));
+        // A new leader, and one that has failed, does not wait for a whole interval.
+        pause = archive.schedule.sweeps / if task.record(result) && leads { 1 } else { 4 };
+    }
 }
 
 impl Archive {

@@ -14,13 +14,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt;
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use super::shares::{SharesByTime, read_by_time};
 use crate::archive::Archive;
 use crate::archive::standby::log_start::follow_start;
 use crate::archive::standby::records::{Followed, compacted_log};
+use crate::base::tasks::Task;
 use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::{Store, StoreError};
 use chronik_log::{BatchHeader, patched_prefix};
@@ -87,24 +87,24 @@ pub(in crate::archive) struct LedPartition {
     pub(in crate::archive) from: Restoring,
 }
 
-/// Restores the partitions that this node leads, and lets those of a standby follow, until `stop`. No other
-/// task does either, so no record is appended twice.
-pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
-    let rounds = async {
-        let (mut followed, mut silent) = (Followed::default(), None);
-        loop {
-            tokio::time::sleep(CHECK_INTERVAL).await;
-            let wanted = archive.led_from_archive(|from, end, follows| !follows || end < from.end);
-            if !wanted.is_empty()
-                && !archive.restore_all_records(wanted, &mut silent).await
-                && silent.is_none()
-            {
-                tokio::time::sleep(PAUSE).await;
-            }
-            archive.follow_records(&mut followed).await;
+/// Restores the partitions that this node leads, and lets those of a standby follow. No other task does either, so no
+/// record is appended twice.
+pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
+    let (mut followed, mut silent) = (Followed::default(), None);
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let wanted = archive.led_from_archive(|from, end, follows| !follows || end < from.end);
+        let is_done = wanted.is_empty() || archive.restore_all_records(wanted, &mut silent).await;
+        task.record(if is_done {
+            Ok(())
+        } else {
+            Err("a partition cannot be restored; the node's log has the cause")
+        });
+        if !is_done && silent.is_none() {
+            tokio::time::sleep(PAUSE).await;
         }
-    };
-    stop.run_until_cancelled(rounds).await;
+        archive.follow_records(&mut followed).await;
+    }
 }
 
 impl Archive {

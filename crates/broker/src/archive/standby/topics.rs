@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, MissedTickBehavior};
-use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use crate::archive::Archive;
 use crate::archive::upload::UPLOAD_INTERVAL;
+use crate::base::tasks::Task;
 use chronik_archive::access::{self, Way};
 use chronik_archive::search::Search;
 use chronik_archive::settings::{self, TopicSettings};
@@ -25,12 +25,13 @@ const COMPARED: Duration = Duration::from_mins(5);
 /// The key of errors with topics.
 const TOPICS: &str = "topics";
 
-/// Runs until `stop`.
-pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
+pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     let mut tick = tokio::time::interval(UPLOAD_INTERVAL);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut seen, mut compared, mut topics) = (None, None, 0);
-    while stop.run_until_cancelled(tick.tick()).await.is_some() {
+    loop {
+        task.record_reported(archive.standby_errors.lock().get(TOPICS).map_or(Ok(()), Err));
+        tick.tick().await;
         let image = archive.context.metadata.image();
         let leads = archive.context.metadata.leader() == Some(archive.context.id());
         let Some(cluster) = image.following().filter(|_| leads) else {
@@ -55,11 +56,11 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationTok
             }
             Ok::<_, StoreError>((known != seen || seen.is_none()).then_some(obstacles))
         };
-        let error = match stop.run_until_cancelled(follow).await {
+        let error = match follow.await {
             // What was in the way is still there if nothing was compared.
-            Some(Ok(None)) | None => continue,
-            Some(Ok(Some(obstacles))) => obstacles.join("; "),
-            Some(Err(e)) => e.to_string(),
+            Ok(None) => continue,
+            Ok(Some(obstacles)) => obstacles.join("; "),
+            Err(e) => e.to_string(),
         };
         if error.is_empty() {
             archive.standby_errors.lock().remove(TOPICS);

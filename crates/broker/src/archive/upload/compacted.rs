@@ -7,24 +7,19 @@
 
 use std::sync::Arc;
 
-use tokio_util::sync::CancellationToken;
-
 use super::{LedPartition, UPLOAD_INTERVAL};
 use crate::archive::{Archive, ArchiveError};
+use crate::base::tasks::Task;
 use chronik_archive::schedule::millis;
 use chronik_archive::{CompactedCopy, MAX_OBJECT_BYTES, Moment, Run, names};
 use chronik_cluster::now_ms;
 use chronik_metadata::{COMPACTED_COPY_LEVEL, compaction};
 
-/// Runs until `stop`.
-pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
-    let passes = async {
-        loop {
-            tokio::time::sleep(archive.context.partitions.pace(UPLOAD_INTERVAL)).await;
-            archive.record_outcome("compacted copies", archive.copy_due().await);
-        }
-    };
-    stop.run_until_cancelled(passes).await;
+pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
+    loop {
+        tokio::time::sleep(archive.context.partitions.pace(UPLOAD_INTERVAL)).await;
+        archive.record_upload(&task, "compacted copies", archive.copy_due().await);
+    }
 }
 
 impl Archive {

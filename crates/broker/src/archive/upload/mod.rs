@@ -19,11 +19,11 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use tokio::time::{Instant, MissedTickBehavior};
-use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::settings::ArchivedSettings;
 use super::{Archive, ArchiveError};
+use crate::base::tasks::Task;
 use chronik_archive::progress::{Offsets, UploadProgress};
 use chronik_archive::schedule::millis;
 use chronik_archive::{
@@ -61,31 +61,18 @@ struct Tail {
     notes: Vec<Run>,
 }
 
-/// Notes again and again where the logs begin and end.
-pub(super) async fn note_moments(archive: Arc<Archive>, stop: CancellationToken) {
-    let mut tick = tokio::time::interval(MOMENT);
+pub(super) async fn run(archive: Arc<Archive>, task: Task) {
+    let (mut tick, mut settings) = (tokio::time::interval(UPLOAD_INTERVAL), None);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    while stop.run_until_cancelled(tick.tick()).await.is_some() {
-        archive.note_offsets();
+    loop {
+        tick.tick().await;
+        archive.record_upload(&task, "tails", archive.round(&mut settings).await);
     }
 }
 
-/// Archives until `stop`.
-pub(super) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
-    let mut tick = tokio::time::interval(UPLOAD_INTERVAL);
-    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let rounds = async {
-        let mut settings = None;
-        loop {
-            tick.tick().await;
-            archive.record_outcome("tails", archive.round(&mut settings).await);
-        }
-    };
-    stop.run_until_cancelled(rounds).await;
-}
-
 impl Archive {
-    fn note_offsets(&self) {
+    /// Notes where the logs begin and end.
+    pub(super) fn note_offsets(&self) {
         let (ms, partitions) = (now_ms(), self.context.partitions.all());
         let (mut moments, mut starts) = (self.moments.lock(), self.starts.lock());
         moments.retain(|group, _| self.context.partitions.get(*group).is_some());

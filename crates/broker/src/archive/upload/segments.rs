@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 
 use super::{LedPartition, MIN_SEGMENT_BYTES, MOMENT, UPLOAD_INTERVAL};
 use crate::archive::{Archive, ArchiveError};
+use crate::base::tasks::Task;
 use chronik_archive::schedule::millis;
 use chronik_archive::{MAX_OBJECT_BYTES, Store};
 use chronik_cluster::now_ms;
@@ -22,22 +22,15 @@ use chronik_metadata::segment_ms;
 const LARGE_AT_ONCE: usize = 3;
 const SMALL_AT_ONCE: usize = 8;
 
-/// Runs until `stop`.
-pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
-    let passes = async {
-        loop {
-            let began = Instant::now();
-            let result = archive.write_due_segments().await;
-            let pause = if result.is_ok() {
-                archive.context.partitions.pace(MOMENT).min(UPLOAD_INTERVAL)
-            } else {
-                UPLOAD_INTERVAL
-            };
-            archive.record_outcome("segments", result);
-            tokio::time::sleep_until(began + pause).await;
-        }
-    };
-    stop.run_until_cancelled(passes).await;
+pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
+    loop {
+        let began = Instant::now();
+        let result = archive.write_due_segments().await;
+        let usual = archive.context.partitions.pace(MOMENT).min(UPLOAD_INTERVAL);
+        let pause = if result.is_ok() { usual } else { UPLOAD_INTERVAL };
+        archive.record_upload(&task, "segments", result);
+        tokio::time::sleep_until(began + pause).await;
+    }
 }
 
 impl Archive {

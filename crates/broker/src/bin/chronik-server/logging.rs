@@ -4,12 +4,14 @@
 //! Log messages contain text that others have chosen, such as the names of groups. Such text must never end a line, and so forge
 //! the next one, or send control sequences to a terminal.
 
+use std::backtrace::{Backtrace, BacktraceStatus};
 use std::env;
 use std::fmt;
 use std::fs::File;
 use std::io::{self, IsTerminal};
 use std::os::fd::AsFd;
 use std::os::unix::fs::OpenOptionsExt;
+use std::panic::PanicHookInfo;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -17,7 +19,7 @@ use chronik_broker::last_lines::{LastLines, SECRET};
 use chronik_common::config::{LogFormat, LogLevel, LogLevels, NodeConfig, settings};
 use chronik_common::screen::visible;
 use tokio::sync::watch;
-use tracing::{Level, Metadata, Subscriber, warn};
+use tracing::{Level, Metadata, Subscriber, error, warn};
 use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::filter::{LevelFilter, Targets, filter_fn};
 use tracing_subscriber::fmt::FormatFields;
@@ -72,6 +74,12 @@ pub fn begin(config: &NodeConfig) -> (LastLines, LogFilter) {
         warn!("cannot write the log to {}: {e}", path.display());
     }
     (last_lines, LogFilter(handle))
+}
+
+/// Logs a panic, with a backtrace if `RUST_BACKTRACE` requests one.
+pub fn log_panic(panic: &PanicHookInfo<'_>) {
+    let backtrace = Some(Backtrace::capture()).filter(|trace| trace.status() == BacktraceStatus::Captured);
+    error!(backtrace = backtrace.map(tracing::field::display), "please report this bug: the node {panic}");
 }
 
 /// Returns the layer that keeps the last lines as text. It leaves out lines that contain a secret, and all lines below `info`,

@@ -193,6 +193,7 @@ async fn serve(config: NodeConfig) -> ExitCode {
     let terminated = termination();
     let exit = exit_when(terminated.clone());
     let (last_lines, log_filter) = logging::begin(&config);
+    chronik_util::panics::watch(logging::log_panic);
     let threads = config.thread_count();
     info!(node = config.node_id, threads, data_dir = %config.data_dir.display(), commit = %COMMIT, "chronik-server {}", env!("CARGO_PKG_VERSION"));
     for port in config.open_ports() {

@@ -333,10 +333,10 @@ mod tests {
             alone.node().topic_changes.alter_topic("orders".into(), request).await.unwrap()
         };
         let effect = alter(true).await.effect.unwrap();
-        alone.node().maintenance.enforce_retention().await;
+        alone.node().maintenance.enforce_retention().await.unwrap();
         assert_eq!(alone.partition(topic).bounds(), (0, 3), "a dry run changes nothing");
         alter(false).await;
-        alone.node().maintenance.enforce_retention().await;
+        alone.node().maintenance.enforce_retention().await.unwrap();
         assert_eq!((effect.records, alone.partition(topic).bounds()), (2, (2, 3)));
         assert_eq!(effect.bytes, before - alone.partition(topic).log_bytes());
         let deleted = alone

@@ -98,13 +98,13 @@ impl Fixture {
 
     /// Runs a retention check. Returns how far the log start offset has moved since it was at `start`.
     async fn expire(&self, start: i64) -> i64 {
-        self.alone.node().maintenance.enforce_retention().await;
+        self.alone.node().maintenance.enforce_retention().await.unwrap();
         self.log_start() - start
     }
 
     async fn compact(&self) {
         self.alone.node().maintenance.request_compactions().await;
-        self.alone.node().maintenance.clean_all().await;
+        self.alone.node().maintenance.clean_all().await.unwrap();
     }
 
     /// Changes a setting of the topic, or a default. Returns the records that the preview announced.

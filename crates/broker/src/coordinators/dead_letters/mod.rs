@@ -18,9 +18,9 @@ use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
+use crate::base::tasks::Task;
 use letter::Origin;
 pub(crate) use writer::Writer;
 
@@ -38,14 +38,16 @@ impl DeadLetterErrors {
     }
 }
 
-pub(crate) async fn run(writer: Writer, errors: Arc<DeadLetterErrors>, stop: CancellationToken) {
+pub(crate) async fn run(writer: Writer, errors: Arc<DeadLetterErrors>, task: Task) {
     let (marked, permits) = (writer.context.partitions.dead_letters(), Semaphore::new(PARALLEL_PARTITIONS));
     let mut drains = FuturesUnordered::new();
     let (mut active, mut marked_again) = (BTreeSet::new(), BTreeSet::new());
+    // After a restart of this task, the marks of the partitions that it was working on are gone.
+    writer.context.partitions.all().iter().for_each(|partition| marked.mark(partition.id()));
     loop {
+        task.succeed();
         tokio::select! {
             biased;
-            () = stop.cancelled() => return,
             Some(id) = drains.next() => {
                 active.remove(&id);
                 if marked_again.remove(&id) {

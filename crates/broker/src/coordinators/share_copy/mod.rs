@@ -27,6 +27,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use tracing::debug;
 
 use crate::base::context::Context;
+use crate::base::tasks::Task;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::data::records::Records;
 use crate::data::topics::Topics;
@@ -86,7 +87,7 @@ impl ShareCopy {
         Some(format!("the state of share groups cannot be copied to {SHARE_GROUP_STATE}: {error}"))
     }
 
-    pub(crate) async fn run(self: Arc<Self>) {
+    pub(crate) async fn run(self: Arc<Self>, task: Task) {
         let (mut copies, mut refresh_at) = (BTreeMap::new(), Instant::now() + REFRESH_INTERVAL);
         loop {
             let wake_at = if self.pending.lock().is_empty() { refresh_at } else { Instant::now() };
@@ -108,6 +109,7 @@ impl ShareCopy {
                 debug!("cannot copy the state of share groups yet: {error}");
                 RETRY_PAUSE
             });
+            task.record_reported(error.as_ref().map_or(Ok(()), Err));
             *self.error.lock() = error;
             sleep(pause).await;
         }

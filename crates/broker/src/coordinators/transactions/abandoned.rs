@@ -18,11 +18,11 @@ use std::time::Duration;
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::Transactions;
 use super::unfinished::{Inquiry, Unfinished};
+use crate::base::tasks::Task;
 use chronik_log::{Outcome, ProducerEpoch};
 use chronik_metadata::TRANSACTION_STATE;
 use chronik_partition::OpenTransaction;
@@ -45,28 +45,26 @@ struct Open {
 /// When each transaction that was open at the last look was first seen, by partition and first offset.
 pub(super) type FirstSeenTimes = Mutex<HashMap<(GroupId, i64), Instant>>;
 
-/// Sees to it that all transactions end, until `stop`.
-pub(crate) async fn watch(service: Arc<Transactions>, stop: CancellationToken) {
-    let as_coordinator = async {
-        loop {
-            sleep(TAKE_OVER).await;
-            service.coordinator.follow_leadership();
-        }
-    };
-    let as_leader = async {
-        loop {
-            sleep(CHECK_INTERVAL).await;
-            let partitions = service.context.partitions.all().into_iter();
-            let groups = partitions.filter(|p| !p.open_transactions().is_empty()).map(|p| p.id());
-            let mut open: Vec<Open> = groups.filter_map(|group| service.open_in(group)).flatten().collect();
-            service.keep_those_seen_before(&mut open);
-            service.abort_abandoned(open).await;
-        }
-    };
-    tokio::select! {
-        () = stop.cancelled() => {}
-        () = as_coordinator => {}
-        () = as_leader => {}
+/// Starts the tasks that see to it that all transactions end.
+pub(crate) fn start_tasks(service: &Arc<Transactions>) {
+    let tasks = &service.context.tasks;
+    tasks.every("transaction coordinator", TAKE_OVER, service, async |it| {
+        it.coordinator.follow_leadership();
+    });
+    tasks.spawn("abandoned transactions", service, watch);
+}
+
+async fn watch(service: Arc<Transactions>, task: Task) {
+    let worklist = service.context.partitions.worklist();
+    loop {
+        sleep(CHECK_INTERVAL).await;
+        let mut partitions = worklist.due(|partition| !partition.open_transactions().is_empty());
+        partitions.retain(|partition| !partition.open_transactions().is_empty());
+        let mut open: Vec<Open> =
+            partitions.iter().filter_map(|it| service.open_in(it.id())).flatten().collect();
+        service.keep_those_seen_before(&mut open);
+        service.abort_abandoned(open).await;
+        task.succeed();
     }
 }
 

@@ -29,7 +29,7 @@ use chronik_raft::GroupId;
 use markers::Markers;
 
 use crate::data::transaction_registrar::{LocalCoordinator, Register, Registrar, Writer};
-pub(crate) use abandoned::watch;
+pub(crate) use abandoned::start_tasks;
 
 /// The service for transactions.
 pub(crate) struct Transactions {

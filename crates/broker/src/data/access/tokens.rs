@@ -13,10 +13,12 @@ use chronik_sasl::oauthbearer::{Holder, KeySet};
 use chronik_status::TokenKeysReport;
 use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
-use tokio::sync::{Notify, oneshot, watch};
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
-use tokio_util::sync::CancellationToken;
+use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{error, info, warn};
+
+use crate::base::tasks::{Task, Tasks};
 
 /// The largest set of keys that is read or fetched, in bytes.
 const LARGEST: usize = 1 << 20;
@@ -89,17 +91,24 @@ impl Tokens {
         self.config.rules.check(token, &keys, Duration::from_millis(now_ms().unsigned_abs()))
     }
 
-    /// Keeps the keys up to date with the file or the address until `stop`. Signals `ready` after the first attempt to get them,
-    /// even if that has failed.
-    pub(crate) async fn run(self: Arc<Self>, ready: oneshot::Sender<()>, stop: CancellationToken) {
+    /// Keeps the keys up to date with the file or the address. Returns after the first attempt to get them, even if that
+    /// has failed.
+    pub(crate) async fn start(self: &Arc<Self>, tasks: &Tasks) {
+        let attempted = CancellationToken::new();
+        let service = (self.clone(), attempted.clone());
+        tasks.spawn("token keys", &service, |(tokens, attempted), task| {
+            tokens.run(attempted.drop_guard(), task)
+        });
+        attempted.cancelled().await;
+    }
+
+    async fn run(self: Arc<Self>, first_attempt: DropGuard, task: Task) {
         let is_file = self.config.keys.scheme() == "file";
-        let (mut known, mut ready) = (Vec::new(), Some(ready));
+        let (mut known, mut first_attempt) = (Vec::new(), Some(first_attempt));
         loop {
             let renewed = self.renew(&mut known).await;
-            if let Some(ready) = ready.take() {
-                // The receiver may have given up waiting.
-                let _ = ready.send(());
-            }
+            drop(first_attempt.take());
+            task.record_reported(renewed.as_ref().copied());
             let interval = match renewed {
                 Ok(()) if is_file => FILE_INTERVAL,
                 Ok(()) => ADDRESS_INTERVAL,
@@ -113,7 +122,6 @@ impl Tokens {
                 self.unknown.notified().await;
             };
             tokio::select! {
-                () = stop.cancelled() => return,
                 () = sleep(interval) => {}
                 () = on_demand => {}
             }

@@ -17,10 +17,10 @@ use chronik_common::admin::v1::{Difference, Event, EventKind};
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
 use tracing::{debug, info};
 
 use crate::base::context::Context;
+use crate::base::tasks::Task;
 use crate::data::records::Records;
 use chronik_cluster::now_ms;
 use chronik_history::{Deletions, Entry, Recorder, entry};
@@ -28,8 +28,6 @@ use chronik_kafka::backend::Failure;
 use chronik_metadata::{Assignment, BrokerId, CLUSTER_HISTORY, Command, HISTORY_LEVEL, MetadataImage, Topic};
 use chronik_raft::{GroupId, METADATA_GROUP};
 use chronik_status::views::METADATA_NAME;
-
-pub(crate) use watching::watch_the_cluster;
 
 /// How long a quorum may take to commit a batch.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -82,29 +80,37 @@ fn place(image: &MetadataImage, nodes: Vec<BrokerId>, replication_factor: i16) -
     Assignment::Explicit(vec![last.into_iter().chain(rest).copied().collect()])
 }
 
-/// Writes the recorder's entries to the topic until `stop`. What is left then is written after the next start.
-pub(crate) async fn record(history: Arc<History>, stop: CancellationToken) {
-    let writing = async {
-        loop {
-            if history.history_topic().is_none() {
-                history.create_history().await;
-                sleep(PAUSE).await;
-                continue;
-            }
-            history.recorder.news().await;
-            if let Err(failure) = history.write_history().await {
-                debug!("cannot write the cluster history yet: {:?} {:?}", failure.error, failure.message);
-                sleep(PAUSE).await;
-            }
-        }
-    };
-    stop.run_until_cancelled(writing).await;
+/// Starts the tasks that find and write the history.
+pub(crate) fn start_tasks(history: &Arc<History>) {
+    let tasks = &history.context.tasks;
+    tasks.spawn("cluster events", history, watching::watch_the_cluster);
+    tasks.spawn("history", history, record);
+    tasks.spawn("repair events", history, record_automation);
 }
 
-/// Turns the records of automatic actions into events, until `stop`.
-pub(crate) async fn record_automation(history: Arc<History>, stop: CancellationToken) {
+/// Writes the recorder's entries to the topic. What is left at a stop is written after the next start.
+async fn record(history: Arc<History>, task: Task) {
+    loop {
+        if history.history_topic().is_none() {
+            history.create_history().await;
+            sleep(PAUSE).await;
+            continue;
+        }
+        history.recorder.news().await;
+        let describe = |failure: Failure| failure.message.unwrap_or_else(|| failure.error.to_string());
+        let result = history.write_history().await.map_err(describe);
+        if !task.record(result.map_err(|error| format!("cannot write the cluster history: {error}"))) {
+            sleep(PAUSE).await;
+        }
+    }
+}
+
+/// Turns the records of automatic actions into events.
+async fn record_automation(history: Arc<History>, task: Task) {
     let History { context, recorder, .. } = &*history;
-    while let Some((node, message)) = stop.run_until_cancelled(context.automation.next_record()).await {
+    loop {
+        task.succeed();
+        let (node, message) = context.automation.next_record().await;
         recorder.record(Entry::Event(Event {
             id: recorder.ids().next(),
             at_ms: now_ms(),

@@ -8,9 +8,9 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::tasks::Task;
 use chronik_common::admin::v1::{Event, numbers};
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 
 use super::History;
 use chronik_cluster::now_ms;
@@ -31,8 +31,7 @@ const TOGETHER_MS: i64 = 15_000;
 /// The most events that are remembered while no node records them.
 const MOST_SEEN: usize = 1000;
 
-/// Watches until the node stops.
-pub(crate) async fn watch_the_cluster(history: Arc<History>, stop: CancellationToken) {
+pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
     let mut metadata = history.context.metadata.changes();
     let mut generation = history.context.liveness.generation();
     let mut before = history.topology();
@@ -42,7 +41,6 @@ pub(crate) async fn watch_the_cluster(history: Arc<History>, stop: CancellationT
     loop {
         let pause = gatherer.due_ms().map_or(SOON, |_| Duration::from_millis(QUIET_MS as u64 / 2));
         let is_changed = tokio::select! {
-            () = stop.cancelled() => return,
             changed = metadata.changed() => if changed.is_err() { return } else { true },
             () = history.context.liveness.changed() => true,
             // Finds a change that fell between two waits.
@@ -50,9 +48,7 @@ pub(crate) async fn watch_the_cluster(history: Arc<History>, stop: CancellationT
         };
         let mut events = Vec::new();
         if is_changed {
-            if stop.run_until_cancelled(tokio::time::sleep(MOMENT.max(took * REST))).await.is_none() {
-                return;
-            }
+            tokio::time::sleep(MOMENT.max(took * REST)).await;
             generation = history.context.liveness.generation();
             let (began, after) = (Instant::now(), history.topology());
             events = gatherer.take_in(now_ms(), differences(&before, &after, &mut lost));
@@ -61,6 +57,7 @@ pub(crate) async fn watch_the_cluster(history: Arc<History>, stop: CancellationT
         }
         events.extend(gatherer.settled(now_ms()));
         is_in_office = history.record_events(events, is_in_office, &mut gatherer).await;
+        task.succeed();
     }
 }
 

@@ -21,8 +21,7 @@ use chronik_common::blocking;
 use futures::future::join_all;
 use futures::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
-use tokio_util::sync::CancellationToken;
-use tracing::{debug, info, warn};
+use tracing::{debug, info};
 
 use super::Maintenance;
 use chronik_cluster::calls::{JsonCall, Method};
@@ -69,27 +68,12 @@ impl JsonCall for CleanedLogRequest {
     type Reply = CleanedLog;
 }
 
-/// Runs until `stop`. Cleaning may take hours, and what this node leads must not wait for that.
-pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
+/// Cleaning may take hours, so the requests of the leaders have a task of their own.
+pub(super) fn start_tasks(maintenance: &Arc<Maintenance>) {
     let interval = maintenance.context.config.upkeep.retention_check_interval.min(CHECK_INTERVAL);
-    let requesting = async {
-        loop {
-            tokio::time::sleep(interval).await;
-            maintenance.request_compactions().await;
-        }
-    };
-    let cleaning = async {
-        loop {
-            // To look costs next to nothing.
-            tokio::time::sleep(interval.min(SOON)).await;
-            maintenance.clean_all().await;
-        }
-    };
-    tokio::select! {
-        () = stop.cancelled() => {}
-        () = requesting => {}
-        () = cleaning => {}
-    }
+    let tasks = &maintenance.context.tasks;
+    tasks.every("compaction requests", interval, maintenance, async |it| it.request_compactions().await);
+    tasks.every("compaction", interval.min(SOON), maintenance, async |it| it.clean_all().await);
 }
 
 /// Whether it is worth while to clean now.
@@ -130,15 +114,17 @@ impl Maintenance {
     }
 
     /// Cleans what this node's replicas were asked to clean, one after the other.
-    pub(crate) async fn clean_all(&self) {
+    pub(crate) async fn clean_all(&self) -> Result<(), String> {
+        let mut result = Ok(());
         for (partition, compaction) in self.compacted() {
             let Some(_lock) = partition.try_lock_log() else { continue };
-            self.clean(&partition, &compaction).await;
+            result = result.and(self.clean(&partition, &compaction).await);
             if let Err(e) = self.remove_dead_entries(&partition, &compaction).await {
                 info!(group = partition.id(), "cannot remove the log entries of compacted records: {e}");
             }
         }
         self.cleaned.retain(|group| self.context.partitions.get(group).is_some());
+        result
     }
 
     /// If this node leads the partition, requests that all replicas clean what is due.
@@ -254,19 +240,17 @@ impl Maintenance {
     }
 
     /// Cleans this node's replica as far as its leader has asked for.
-    async fn clean(&self, partition: &LivePartition, compaction: &Compaction) {
-        let Some((order, group)) = partition.cleaning().zip(partition.group()) else { return };
+    async fn clean(&self, partition: &LivePartition, compaction: &Compaction) -> Result<(), String> {
+        let Some((order, group)) = partition.cleaning().zip(partition.group()) else { return Ok(()) };
         let (id, me, now_ms) = (partition.id(), replica(group.me()), now_ms());
         let before = self.progress(partition).unwrap_or_default();
         partition.note_clean(&before);
         if before.fulfils(&order) {
-            return;
+            return Ok(());
         }
         let wal = self.context.groups.wal();
-        let log = match partition.clean(wal, before).await {
-            Ok(log) => log,
-            Err(e) => return warn!(group = id, "cannot clean the log of a compacted topic: {e}"),
-        };
+        let log = partition.clean(wal, before).await;
+        let log = log.map_err(|e| format!("cannot compact {}: {e}", self.name_of(partition)))?;
         let is_done = log.fulfils(&order);
         let waited = self.cleaned.of(id).and_then(|progress| progress.waits_since_ms);
         let waits_since_ms = (!is_done).then(|| waited.unwrap_or(now_ms));
@@ -290,6 +274,7 @@ impl Maintenance {
         {
             wal.end_file(wal.tail_file());
         }
+        Ok(())
     }
 }
 

@@ -51,7 +51,7 @@ async fn read(partition: &Arc<LivePartition>) -> Vec<(i64, u8)> {
 
 async fn compact(alone: &TestNode) {
     alone.node().maintenance.request_compactions().await;
-    alone.node().maintenance.clean_all().await;
+    alone.node().maintenance.clean_all().await.unwrap();
 }
 
 /// Lets the node compact until the log has exactly these records.
@@ -171,7 +171,7 @@ async fn the_last_record_deletes_its_key_after_the_maximum_lag_even_without_time
     let partition = alone.partition(alone.topic_with("table", &settings).await);
     append_at(&partition, -1, 1, Some(1)).await;
     append_at(&partition, -1, 1, None).await;
-    alone.node().maintenance.enforce_retention().await;
+    alone.node().maintenance.enforce_retention().await.unwrap();
     compact_until(&alone, &partition, &[(1, 1)]).await;
     compact(&alone).await;
     assert!(partition.cleaning().unwrap().tombstones <= 1, "the last offset keeps its record");

@@ -1,19 +1,23 @@
 //! Erases permanently deleted topics from this node's disk.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use chronik_common::blocking;
 use uuid::Uuid;
 
 use super::{POLL, RETRY_PAUSE, confirm};
-use crate::archive::Archive;
 use crate::base::context::Context;
+use crate::base::tasks::Task;
+use crate::maintenance::Maintenance;
 
-pub(super) async fn run(context: &Context, archive: &Archive) {
+pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
+    let Maintenance { context, archive, .. } = &*maintenance;
     let (me, mut changes) = (context.id(), context.metadata.changes());
     loop {
         let topics = pending(context);
         if topics.is_empty() {
+            task.succeed();
             if changes.changed().await.is_err() {
                 return;
             }

@@ -14,29 +14,27 @@ use uuid::Uuid;
 use super::disk::erase_wal;
 use crate::base::context::Context;
 use crate::base::errors::TIMEOUT;
+use chronik_cluster::ProposalError;
 use chronik_metadata::{Command, DeletedTopic, Partition};
 
-const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-pub(super) async fn run(context: &Arc<Context>) {
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        if context.metadata.image().deleted_topics().is_empty() {
-            continue;
-        }
-        let measured = context.clone();
-        let topics = blocking::run(move || due(&measured)).await.unwrap_or_default();
-        if topics.is_empty() {
-            continue;
-        }
-        warn!(topics = ?topics.keys(), "the disk is low: deleted topics can no longer be undeleted");
-        match context.metadata.propose(Command::ForgetTopics { topics }, TIMEOUT).await {
-            // The next check must see the space that these topics free.
-            Ok(_) if context.read_index.clone().confirm().await => erase_wal(context).await,
-            Ok(_) => {}
-            Err(error) => warn!("cannot free the space of deleted topics; retrying: {error}"),
-        }
+pub(super) async fn free_space(context: Arc<Context>) -> Result<(), ProposalError> {
+    if context.metadata.image().deleted_topics().is_empty() {
+        return Ok(());
     }
+    let measured = context.clone();
+    let topics = blocking::run(move || due(&measured)).await.unwrap_or_default();
+    if topics.is_empty() {
+        return Ok(());
+    }
+    warn!(topics = ?topics.keys(), "the disk is low: deleted topics can no longer be undeleted");
+    context.metadata.propose(Command::ForgetTopics { topics }, TIMEOUT).await?;
+    // The next check must see the space that these topics free.
+    if context.read_index.clone().confirm().await {
+        erase_wal(&context).await;
+    }
+    Ok(())
 }
 
 /// The topics to give up, each with the time of its deletion. Reads the disk.

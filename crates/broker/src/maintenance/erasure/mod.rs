@@ -17,12 +17,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 use uuid::Uuid;
 
-use crate::archive::Archive;
+use super::Maintenance;
 use crate::base::context::Context;
 use crate::base::errors::TIMEOUT;
 use chronik_metadata::{BrokerId, Command};
@@ -32,16 +30,12 @@ const POLL: Duration = Duration::from_millis(100);
 /// The pause after a step has failed.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
-/// Starts the tasks, which run until `stop`.
-pub(crate) fn begin(
-    context: Arc<Context>,
-    archive: Arc<Archive>,
-    stop: &CancellationToken,
-    tasks: &TaskTracker,
-) {
-    tasks.spawn(stop.clone().run_until_cancelled_owned(async move {
-        tokio::join!(disk::run(&context, &archive), store::run(&context, &archive), low_disk::run(&context));
-    }));
+pub(super) fn start_tasks(maintenance: &Arc<Maintenance>) {
+    let tasks = &maintenance.context.tasks;
+    tasks.spawn("record erasure", maintenance, records::run);
+    tasks.spawn("topic erasure", maintenance, disk::run);
+    tasks.spawn("archive erasure", maintenance, store::run);
+    tasks.every("low disk", low_disk::CHECK_INTERVAL, &maintenance.context, low_disk::free_space);
 }
 
 /// Confirms the erasure from a broker's disk, or else from the archive, and waits until this node has applied that.

@@ -13,10 +13,9 @@ use std::time::Duration;
 
 use chronik_common::blocking;
 use chronik_common::config::settings::ERASE_WITHIN;
-use futures::{StreamExt, stream};
-use tokio_util::sync::CancellationToken;
-use tracing::warn;
 
+use crate::base::tasks::Task;
+use crate::base::worklist::for_each;
 use crate::maintenance::Maintenance;
 use chronik_archive::schedule::millis;
 use chronik_cluster::now_ms;
@@ -33,25 +32,21 @@ const CHECK_INTERVAL: Duration = Duration::from_mins(1);
 /// How many logs are purged at the same time.
 const AT_ONCE: usize = 4;
 
-/// Runs until `stop`.
-pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
+pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
     let Some(within) = maintenance.context.config.get(&ERASE_WITHIN) else { return };
     let (interval, wal) = (within.max(Duration::from_secs(1)) / PASSES, maintenance.context.groups.wal());
-    let passes = async {
-        let mut last_ms = maintenance.ended_files.all().values().max().copied();
-        let mut erasure = Some(maintenance.due_erasure(interval));
-        loop {
-            tokio::time::sleep((interval / 10).min(CHECK_INTERVAL)).await;
-            erasure = erasure.filter(|erasure| !wal.erase(*erasure));
-            if last_ms.is_none_or(|ms| now_ms().abs_diff(ms) >= millis(interval).unsigned_abs()) {
-                last_ms = Some(now_ms());
-                maintenance.end_file().await;
-                maintenance.purge_deleted().await;
-                erasure = Some(maintenance.due_erasure(interval));
-            }
+    let mut last_ms = maintenance.ended_files.all().values().max().copied();
+    let mut erasure = Some(maintenance.due_erasure(interval));
+    loop {
+        tokio::time::sleep((interval / 10).min(CHECK_INTERVAL)).await;
+        erasure = erasure.filter(|erasure| !wal.erase(*erasure));
+        if last_ms.is_none_or(|ms| now_ms().abs_diff(ms) >= millis(interval).unsigned_abs()) {
+            last_ms = Some(now_ms());
+            maintenance.end_file().await;
+            task.record(maintenance.purge_deleted().await);
+            erasure = Some(maintenance.due_erasure(interval));
         }
-    };
-    stop.run_until_cancelled(passes).await;
+    }
 }
 
 impl Maintenance {
@@ -68,16 +63,14 @@ impl Maintenance {
         blocking::run(move || ended.save()).await;
     }
 
-    async fn purge_deleted(&self) {
+    async fn purge_deleted(&self) -> Result<(), String> {
         let purge = async |partition: Arc<LivePartition>| {
-            if let Err(e) = partition.purge_deleted().await {
-                warn!(
-                    group = partition.id(),
-                    "deleted records stay on this disk until the next attempt: {e}"
-                );
-            }
+            let result = partition.purge_deleted().await;
+            result.map_err(|e| {
+                format!("deleted records of {} stay on this disk: {e}", self.name_of(&partition))
+            })
         };
-        stream::iter(self.context.partitions.all()).for_each_concurrent(AT_ONCE, purge).await;
+        for_each(self.context.partitions.all(), AT_ONCE, purge).await
     }
 
     fn due_erasure(&self, interval: Duration) -> Erasure {

@@ -4,16 +4,18 @@
 //! then confirmed, once that node has confirmed its own erasure.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::{POLL, RETRY_PAUSE, confirm};
-use crate::archive::Archive;
-use crate::base::context::Context;
+use crate::base::tasks::Task;
+use crate::maintenance::Maintenance;
 use chronik_metadata::BrokerId;
 
-pub(super) async fn run(context: &Context, archive: &Archive) {
+pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
+    let Maintenance { context, archive, .. } = &*maintenance;
     let (mut changes, mut erased) = (context.metadata.changes(), BTreeSet::new());
     loop {
         let image = context.metadata.image();
@@ -27,7 +29,9 @@ pub(super) async fn run(context: &Context, archive: &Archive) {
         let by_live_nodes = confirmed_by(&|broker| context.liveness.is_alive(broker));
         let is_due = !by_all.is_empty() || !by_live_nodes.is_subset(&erased);
         if is_due && context.metadata.leader() == Some(context.id()) {
-            let Ok(unverified) = archive.erase().await else {
+            let result = archive.erase().await;
+            task.record_reported(result.as_ref().map(drop));
+            let Ok(unverified) = result else {
                 sleep(RETRY_PAUSE).await;
                 continue;
             };
@@ -38,6 +42,7 @@ pub(super) async fn run(context: &Context, archive: &Archive) {
             continue;
         }
         archive.end_erasure();
+        task.succeed();
         if image.unfinished_erasures().next().is_some() {
             sleep(POLL).await;
         } else if changes.changed().await.is_err() {

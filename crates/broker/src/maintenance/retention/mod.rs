@@ -17,12 +17,13 @@ use std::time::Duration;
 use futures::StreamExt;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
-use tokio_util::sync::CancellationToken;
-use tracing::{debug, warn};
+use tracing::debug;
 
 use super::Maintenance;
 use super::unvalidated::READ_TIME;
 use crate::base::expiry::ExpiryRule;
+use crate::base::tasks::{RETRY_INTERVAL, Task};
+use crate::base::worklist::for_each;
 use chronik_cluster::{expiry_ms, now_ms};
 use chronik_log::Retention;
 use chronik_metadata::{EXPIRY_LEVEL, Topic};
@@ -41,66 +42,63 @@ const WHILE_FILLED: Duration = Duration::from_secs(2);
 /// How long retention waits for a quorum; the next round tries again.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Deletes what retention lets go, again and again, until the node stops.
-pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
+pub(super) fn start_tasks(maintenance: &Arc<Maintenance>) {
+    let tasks = &maintenance.context.tasks;
+    tasks.spawn("retention", maintenance, run);
+    tasks.spawn("retention changes", maintenance, follow_changes);
+    if maintenance.context.config.object_store.is_some() {
+        tasks.every(
+            "local retention of copies",
+            WHILE_FILLED,
+            maintenance,
+            Maintenance::free_disks_of_copies,
+        );
+    }
+}
+
+async fn run(maintenance: Arc<Maintenance>, task: Task) {
     let interval = maintenance.context.config.upkeep.retention_check_interval;
-    let rounds = async {
-        tokio::time::sleep(interval.min(FIRST)).await;
-        loop {
-            maintenance.enforce_retention().await;
-            tokio::time::sleep(interval).await;
-        }
-    };
+    let mut pause = interval.min(FIRST);
+    loop {
+        tokio::time::sleep(pause).await;
+        let has_succeeded = task.record(maintenance.enforce_retention().await);
+        pause = if has_succeeded { interval } else { interval.min(RETRY_INTERVAL) };
+    }
+}
+
+async fn follow_changes(maintenance: Arc<Maintenance>, task: Task) {
     let changed = Notify::new();
     // This never waits for a quorum, so that it misses no value of a setting.
-    let observing = async {
-        let mut changes = maintenance.context.metadata.changes();
-        loop {
-            maintenance.baselines.lock().observe(&maintenance.context);
-            changed.notify_one();
-            if changes.changed().await.is_err() {
-                return;
-            }
-        }
-    };
+    let observing = maintenance.context.follow_metadata(|| {
+        maintenance.baselines.lock().observe(&maintenance.context);
+        changed.notify_one();
+    });
     let storing = async {
         loop {
             changed.notified().await;
             maintenance.store_changed_baselines().await;
+            task.succeed();
         }
     };
-    let freeing = async {
-        loop {
-            tokio::time::sleep(maintenance.context.partitions.pace(WHILE_FILLED)).await;
-            maintenance.free_disks_of_copies().await;
-        }
-    };
-    tokio::select! {
-        () = freeing, if maintenance.context.config.object_store.is_some() => {}
-        () = observing => {}
-        () = storing => {}
-        () = stop.cancelled() => {}
-        () = rounds => {}
-    }
+    tokio::select! { () = observing => {} () = storing => {} }
 }
 
 impl Maintenance {
-    pub(crate) async fn enforce_retention(&self) {
-        let partitions = futures::stream::iter(self.context.partitions.all());
+    pub(crate) async fn enforce_retention(&self) -> Result<(), String> {
         let apply = async |partition: Arc<LivePartition>| {
             // Most partitions have nothing to delete and never wait: a round over thousands of them would block the thread.
             tokio::task::yield_now().await;
             self.mark_validated(&partition).await;
             self.stamp(&partition).await;
-            self.delete_expired(&partition).await;
-            self.free_disks(&partition).await;
+            self.delete_expired(&partition).await.and(self.free_disks(&partition).await)
         };
-        partitions.for_each_concurrent(AT_ONCE, apply).await;
+        let result = for_each(self.context.partitions.all(), AT_ONCE, apply).await;
         self.baselines.lock().prune(&self.context);
         self.history.record_deletions();
+        result
     }
 
-    async fn free_disks_of_copies(&self) {
+    async fn free_disks_of_copies(self: Arc<Self>) -> Result<(), String> {
         let image = self.context.metadata.image();
         let linked = image.linked_topics().flat_map(|(topic, _)| &topic.partitions).map(|it| it.group);
         let due: Vec<_> = linked
@@ -111,18 +109,18 @@ impl Maintenance {
             })
             .collect();
         let free = async |partition: Arc<LivePartition>| self.free_disks(&partition).await;
-        futures::stream::iter(due).for_each_concurrent(AT_ONCE, free).await;
+        for_each(due, AT_ONCE, free).await
     }
 
     /// Lets the replicas drop what is old enough to be in the object store alone.
-    async fn free_disks(&self, partition: &LivePartition) {
+    async fn free_disks(&self, partition: &LivePartition) -> Result<(), String> {
         // What can be undeleted may not be in the archive, and cannot leave the disks after later records.
         if partition.ready_term().is_none() || partition.deleted().is_some() {
-            return;
+            return Ok(());
         }
         let image = self.context.metadata.image();
-        let Some(topic) = image.topic_by_id(&partition.topic()) else { return };
-        let Some(retention) = self.context.local_retention(topic) else { return };
+        let Some(topic) = image.topic_by_id(&partition.topic()) else { return Ok(()) };
+        let Some(retention) = self.context.local_retention(topic) else { return Ok(()) };
         let mut rule = ExpiryRule::of(topic, &self.context.topic_defaults());
         rule.retention = retention;
         let (start, deadline) = (partition.local_log_start_offset(), Instant::now() + READ_TIME);
@@ -130,28 +128,34 @@ impl Maintenance {
         let found = partition.find_expired(archived, retention, rule.delay_ms(), expiry_ms(), deadline).await;
         let offset = found.below.max(self.archived_alone(partition).unwrap_or(0));
         if offset <= start {
-            return;
+            return Ok(());
         }
-        let (topic, index) = (&topic.name, partition.index());
-        match timeout(TIMEOUT, partition.propose_local_log_start(offset)).await {
-            Ok(Ok(local_log_start)) => {
-                debug!(
-                    topic,
-                    partition = index,
-                    local_log_start,
-                    "local retention removed records; they remain in the archive"
-                );
-            }
-            Ok(Err(DeleteError::NotLeader)) => {}
-            Ok(Err(e)) => warn!(topic, partition = index, "local retention cannot remove records: {e}"),
-            Err(_) => {
-                warn!(
-                    topic,
-                    partition = index,
-                    "local retention cannot remove records: no quorum is responding"
-                );
-            }
+        if let Some(local_log_start) =
+            self.propose(partition, partition.propose_local_log_start(offset)).await?
+        {
+            let (topic, partition) = (&topic.name, partition.index());
+            debug!(
+                topic,
+                partition, local_log_start, "local retention removed records; they remain in the archive"
+            );
         }
+        Ok(())
+    }
+
+    /// Waits for a deletion, and returns the new start. Returns `None` if another node leads now, which applies
+    /// retention itself.
+    async fn propose(
+        &self,
+        partition: &LivePartition,
+        deletion: impl Future<Output = Result<i64, DeleteError>>,
+    ) -> Result<Option<i64>, String> {
+        let cause = match timeout(TIMEOUT, deletion).await {
+            Ok(Ok(start)) => return Ok(Some(start)),
+            Ok(Err(DeleteError::NotLeader)) => return Ok(None),
+            Ok(Err(error)) => error.to_string(),
+            Err(_) => "no quorum is responding".to_owned(),
+        };
+        Err(format!("cannot delete records of {}: {cause}", self.name_of(partition)))
     }
 
     /// The offset below which records may be in the object store alone.
@@ -251,7 +255,7 @@ impl Maintenance {
         Ok(log_start)
     }
 
-    async fn delete_expired(&self, partition: &LivePartition) {
+    async fn delete_expired(&self, partition: &LivePartition) -> Result<(), String> {
         let (_lock, group) = (partition.lock_log_start().await, partition.id());
         if partition.ready_term().is_none() {
             partition.reset_source_silence();
@@ -259,14 +263,15 @@ impl Maintenance {
                 // The leader may have applied a shorter retention already.
                 self.baselines.lock().unstored.remove(&group);
             }
-            return;
+            return Ok(());
         }
         let baseline = self.take_baseline(partition);
         let (image, defaults) = (self.context.metadata.image(), self.context.topic_defaults());
-        let Some(topic) = image.topic_by_id(&partition.topic()) else { return };
+        let Some(topic) = image.topic_by_id(&partition.topic()) else { return Ok(()) };
         if self.archive.follows_log_start(group) || self.context.follows_source(partition, topic, &defaults) {
             // The cluster that this one follows deletes what has expired.
-            return self.store_baseline(partition, baseline, self.context.retention(topic)).await;
+            self.store_baseline(partition, baseline, self.context.retention(topic)).await;
+            return Ok(());
         }
         let (rule, first) = (self.context.expiry_rule(partition, topic, &defaults), partition.bounds().0);
         let archived = first..self.archive.may_delete(group, i64::MAX);
@@ -279,7 +284,7 @@ impl Maintenance {
             if baseline.is_some() || partition.expired_from(first, rule.retention, now_ms()) == first {
                 self.store_baseline(partition, baseline, rule.retention).await;
             }
-            return;
+            return Ok(());
         }
         // Without a baseline the retention may have been shortened. If records are set aside already, a plain
         // deletion adds to them.
@@ -288,18 +293,12 @@ impl Maintenance {
         // A linked topic may be the only copy that is left.
         let may_be_last_copy = image.is_linked(group) && partition.deleted().is_none();
         let is_kept = (is_shortened || may_be_last_copy) && self.context.keeps_deleted_records(group);
-        let (topic, index) = (&topic.name, partition.index());
-        match timeout(TIMEOUT, self.delete(partition, found.below, rule.retention, is_kept)).await {
-            Ok(Ok(log_start)) => {
-                debug!(topic, partition = index, log_start, "retention deleted records");
-                self.history.note_deletion(topic, index, u64::try_from(log_start - first).unwrap_or(0));
-            }
-            // The new leader applies retention itself.
-            Ok(Err(DeleteError::NotLeader)) => {}
-            Ok(Err(e)) => warn!(topic, partition = index, "retention cannot delete records: {e}"),
-            Err(_) => {
-                warn!(topic, partition = index, "retention cannot delete records: no quorum is responding");
-            }
+        let deletion = self.delete(partition, found.below, rule.retention, is_kept);
+        if let Some(log_start) = self.propose(partition, deletion).await? {
+            let (topic, index) = (&topic.name, partition.index());
+            debug!(topic, partition = index, log_start, "retention deleted records");
+            self.history.note_deletion(topic, index, u64::try_from(log_start - first).unwrap_or(0));
         }
+        Ok(())
     }
 }

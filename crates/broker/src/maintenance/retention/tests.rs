@@ -32,7 +32,7 @@ async fn a_round_deletes_what_is_old_where_the_topic_lets_it() {
         alone.append(topic, 1_000).await;
         alone.append(topic, now_ms()).await;
     }
-    alone.node().maintenance.enforce_retention().await;
+    alone.node().maintenance.enforce_retention().await.unwrap();
     assert_eq!(alone.partition(kept).bounds(), (0, 2));
     assert_eq!(alone.partition(limited).bounds(), (1, 2));
     alone.stop().await;
@@ -73,7 +73,7 @@ async fn the_brokers_own_topics_are_left_alone() {
     let offsets = alone.node().topics.ensure_state_topic(CONSUMER_OFFSETS).await.unwrap();
     assert_eq!(offsets.name, CONSUMER_OFFSETS);
     alone.append(offsets.id, 1_000).await;
-    alone.node().maintenance.enforce_retention().await;
+    alone.node().maintenance.enforce_retention().await.unwrap();
     let deletion = alone.node().records.delete_records(offsets.id, 0, -1, TEST_TIMEOUT).await;
     assert_eq!(code(deletion), Err(ResponseError::InvalidTopicException));
     assert_eq!(alone.partition(offsets.id).bounds(), (0, 1));
@@ -136,9 +136,9 @@ async fn the_last_deletion_of_records_can_be_taken_back() {
         let changes = [("retention.ms".to_owned(), Some(ms.to_owned()))].into();
         let command = Command::AlterTopicConfig { topic, changes };
         node.topics.change(command, false, TEST_TIMEOUT).await.unwrap();
-        node.maintenance.enforce_retention().await;
+        node.maintenance.enforce_retention().await.unwrap();
     };
-    node.maintenance.enforce_retention().await;
+    node.maintenance.enforce_retention().await.unwrap();
     retain("3600").await;
     assert_eq!(partition.bounds(), (3, 3));
     assert_eq!(undelete(false).await.unwrap_err(), "not_undeleted", "they would be deleted again at once");
@@ -150,7 +150,7 @@ async fn the_last_deletion_of_records_can_be_taken_back() {
     retain("1000").await;
     partition.forget_deleted().await.unwrap();
     alone.append(topic, 4).await;
-    node.maintenance.enforce_retention().await;
+    node.maintenance.enforce_retention().await.unwrap();
     assert_eq!((partition.bounds(), partition.deleted()), ((4, 4), None));
     alone.stop().await;
 }
@@ -177,14 +177,14 @@ async fn stored_records_are_kept_although_their_header_says_that_they_are_old() 
         append_unvalidated(&partition, codec, now_ms() - 60_000, claimed).await;
         append_unvalidated(&partition, codec, 1_000, 1_000).await;
         for _ in 0..2 {
-            node.maintenance.enforce_retention().await;
+            node.maintenance.enforce_retention().await.unwrap();
             assert_eq!(partition.bounds(), (1, 3), "{codec}, {claimed}");
         }
         assert!(partition.has_validation_mark());
 
         let changes = [("retention.ms".to_owned(), Some("1000".to_owned()))].into();
         node.topics.change(Command::AlterTopicConfig { topic, changes }, false, TEST_TIMEOUT).await.unwrap();
-        node.maintenance.enforce_retention().await;
+        node.maintenance.enforce_retention().await.unwrap();
         assert_eq!(partition.bounds(), (3, 3));
     }
     alone.stop().await;
@@ -199,7 +199,7 @@ async fn retention_by_size_does_not_depend_on_timestamps() {
     for _ in 0..4 {
         append_unvalidated(&partition, Codec::None, now_ms(), 1_000).await;
     }
-    alone.node().maintenance.enforce_retention().await;
+    alone.node().maintenance.enforce_retention().await.unwrap();
     assert_eq!(partition.bounds(), (2, 4));
     alone.stop().await;
 }
@@ -268,7 +268,7 @@ async fn an_expired_record_waits_for_newer_ones_no_longer_than_the_stated_delay(
         assert_eq!(preview(&alone, topic, old + HOUR_MS + delay_ms).await, 0);
         assert_eq!(preview(&alone, topic, old + HOUR_MS + delay_ms + 1).await, 2);
         assert_eq!(preview(&alone, topic, now).await, 3);
-        alone.node().maintenance.enforce_retention().await;
+        alone.node().maintenance.enforce_retention().await.unwrap();
         assert_eq!((partition.bounds(), partition.deleted()), ((3, 5), None));
     }
     alone.stop().await;
@@ -279,7 +279,7 @@ async fn records_without_a_timestamp_age_from_their_first_check_across_restarts(
     let alone = alone(Duration::from_hours(1)).await;
     let (topic, before) = (alone.topic("orders", "3600000").await, now_ms());
     trickle(&alone.partition(topic), &[1_000, -1, 1_000, -1]).await;
-    alone.node().maintenance.enforce_retention().await;
+    alone.node().maintenance.enforce_retention().await.unwrap();
     let after = now_ms();
     assert_eq!(alone.partition(topic).bounds(), (1, 4), "old neighbours do not make them old");
     let alone = restarted(alone, topic).await;
@@ -296,20 +296,20 @@ async fn a_shortened_retention_sets_records_aside_in_young_topics_and_after_rest
         let topic = alone.topic(&format!("{is_checked}-{restarts}"), "-1").await;
         trickle(&alone.partition(topic), &[1_000, 2_000]).await;
         if is_checked {
-            alone.node().maintenance.enforce_retention().await;
+            alone.node().maintenance.enforce_retention().await.unwrap();
         }
         set_retention(&alone, topic, HOUR_MS).await;
         if restarts {
             alone = restarted(alone, topic).await;
         }
-        alone.node().maintenance.enforce_retention().await;
+        alone.node().maintenance.enforce_retention().await.unwrap();
         let deleted = alone.partition(topic).deleted().unwrap();
         assert_eq!((deleted.from, deleted.until, deleted.by_retention), (0, 2, true));
 
         alone = restarted(alone, topic).await;
         let partition = alone.partition(topic);
         trickle(&partition, &[3_000]).await;
-        alone.node().maintenance.enforce_retention().await;
+        alone.node().maintenance.enforce_retention().await.unwrap();
         assert_eq!(
             (partition.bounds(), partition.deleted()),
             ((3, 3), Some(deleted)),
@@ -319,7 +319,7 @@ async fn a_shortened_retention_sets_records_aside_in_young_topics_and_after_rest
         set_retention(&alone, topic, -1).await;
         assert_eq!(partition.undelete().await, Ok(0));
         set_retention(&alone, topic, HOUR_MS).await;
-        alone.node().maintenance.enforce_retention().await;
+        alone.node().maintenance.enforce_retention().await.unwrap();
         assert_eq!((partition.bounds(), partition.first_kept()), ((3, 3), 0), "the same mistake again");
     }
     alone.stop().await;
@@ -332,7 +332,7 @@ async fn a_check_that_deletes_nothing_does_not_forget_that_retention_was_shorten
     alone.node().maintenance.baselines.lock().observe(&alone.node().context);
     trickle(&alone.partition(topic), &[now_ms()]).await;
     set_retention(&alone, topic, HOUR_MS).await;
-    alone.node().maintenance.enforce_retention().await;
+    alone.node().maintenance.enforce_retention().await.unwrap();
     assert_eq!(alone.partition(topic).baseline(), Some(Retention::default()));
     alone.stop().await;
 }

@@ -37,10 +37,10 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
-use tokio_util::sync::CancellationToken;
 use tracing::error;
 
 use super::Maintenance;
+use crate::base::tasks::Task;
 use chronik_cluster::calls::{JsonCall, Method};
 use chronik_cluster::now_ms;
 use chronik_cluster::view::{raft_id, replica};
@@ -108,31 +108,27 @@ impl JsonCall for ScrubUpdate {
     type Reply = ();
 }
 
-/// Runs until `stop`.
-pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
+pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
     let mut config = maintenance.context.live_config.changes();
-    while !stop.is_cancelled() {
+    loop {
         let interval = config.borrow().upkeep.scrub_interval;
         let scrubbing = async {
             let Some(interval) = interval else { return pending().await };
             tokio::join!(
-                maintenance.scrub_in_turn(interval),
+                maintenance.scrub_in_turn(interval, &task),
                 maintenance.follow_differences(interval.min(AGAIN))
             );
         };
         tokio::select! {
-            () = stop.cancelled() => {}
             () = scrubbing => {}
             () = config.wait_for(|config| config.upkeep.scrub_interval != interval).map(drop) => {}
         }
-        if interval.is_some() {
-            maintenance.save_scrub_states().await;
-        }
+        maintenance.save_scrub_states().await;
     }
 }
 
 impl Maintenance {
-    async fn scrub_in_turn(&self, interval: Duration) {
+    async fn scrub_in_turn(&self, interval: Duration, task: &Task) {
         loop {
             let due = self.scrub_states.due(self.scrubbable(), now_ms(), interval);
             let with_end = |id| {
@@ -153,6 +149,7 @@ impl Maintenance {
             }
             self.scrub_states.retain(|group| self.context.groups.get(group).is_some());
             self.save_scrub_states().await;
+            task.succeed();
         }
     }
 
@@ -340,7 +337,7 @@ impl Maintenance {
         ready(Ok(()))
     }
 
-    async fn save_scrub_states(&self) {
+    pub(crate) async fn save_scrub_states(&self) {
         let scrub_states = self.scrub_states.clone();
         blocking::run(move || scrub_states.save()).await;
     }

@@ -148,6 +148,7 @@ impl Steady {
 
 /// Runs until the period ends. `records` is the number of records that the log had at its beginning.
 async fn watch_idleness(handle: Arc<PeriodHandle>, timing: Timing, records: u64) {
+    let _essential = chronik_util::panics::Essential("idleness of a group");
     let interval = timing.election.min(timing.sleep_after);
     let check = |group: &Arc<Group>, executor: &mut Executor| -> Option<Duration> {
         let steady = executor.steady.as_ref()?;

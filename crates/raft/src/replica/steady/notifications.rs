@@ -36,6 +36,7 @@ impl Notifications {
     }
 
     async fn run(self: Arc<Self>) {
+        let _essential = chronik_util::panics::Essential("commit notifications");
         let mut listed: Vec<Arc<PeriodHandle>> = Vec::new();
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;

@@ -1,0 +1,73 @@
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use super::*;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+fn count(passes: &AtomicU32) -> u32 {
+    passes.fetch_add(1, Ordering::Relaxed) + 1
+}
+
+fn only(tasks: &Tasks) -> TaskStatus {
+    let [status] = tasks.statuses().try_into().unwrap();
+    status
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_task_that_panics_once_continues() {
+    let (tasks, passes) = (Tasks::default(), Arc::new(AtomicU32::new(0)));
+    tasks.every("retention", SECOND, &passes, |passes| async move { assert_ne!(count(&passes), 2) });
+    sleep(SECOND * 5 / 2).await;
+    assert_eq!(only(&tasks).last_success.unwrap().elapsed(), SECOND * 3 / 2);
+    sleep(SECOND * 3).await;
+    let status = only(&tasks);
+    assert_eq!((passes.load(Ordering::Relaxed), status.failures, status.keeps_failing), (4, 1, false));
+    assert_eq!(status.last_success.unwrap().elapsed(), SECOND / 2);
+    assert!(status.last_error.unwrap().contains("panicked"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_task_that_always_panics_is_restarted_ever_more_slowly_and_keeps_failing() {
+    let (tasks, starts) = (Tasks::default(), Arc::new(AtomicU32::new(0)));
+    tasks.spawn("controller", &starts, |starts, _| async move { assert_eq!(count(&starts), 0) });
+    sleep(SECOND * 200).await;
+    // At 0, 1, 3, 7, 15, 31, 63, 123 and 183 seconds.
+    assert_eq!(starts.load(Ordering::Relaxed), 9);
+    assert!(only(&tasks).keeps_failing);
+}
+
+#[tokio::test(start_paused = true)]
+async fn failures_are_retried_soon_and_are_a_finding_only_while_they_last() {
+    let (tasks, passes) = (Tasks::default(), Arc::new(AtomicU32::new(0)));
+    let pass =
+        |passes: Arc<AtomicU32>| async move { if count(&passes) <= 3 { Err("no space") } else { Ok(()) } };
+    tasks.every("purge", Duration::from_hours(1), &passes, pass);
+    sleep(Duration::from_hours(1) + SECOND).await;
+    for keeps_failing in [false, false, true, false] {
+        assert_eq!(only(&tasks).keeps_failing, keeps_failing);
+        sleep(RETRY_INTERVAL).await;
+    }
+    let status = only(&tasks);
+    assert_eq!((passes.load(Ordering::Relaxed), status.failures), (4, 3));
+    assert_eq!(status.last_error.as_deref(), Some("no space"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_part_stops_alone_and_an_essential_task_finishes_its_work() {
+    let (tasks, passes) = (Tasks::default(), Arc::new(AtomicU32::new(0)));
+    let (part, guard) = tasks.part();
+    part.spawn("link", &(), |(), _| std::future::pending());
+    tasks.spawn("audit", &(), |(), _| std::future::pending());
+    let counted = passes.clone();
+    tasks.essential("listener", &Handle::current(), |_, stop| async move {
+        stop.cancelled().await;
+        sleep(SECOND).await;
+        count(&counted);
+    });
+    assert_eq!(tasks.statuses().len(), 3);
+    drop(guard);
+    sleep(SECOND).await;
+    assert!(tasks.statuses().iter().map(|status| &status.name).eq(["audit", "listener"]));
+    tasks.stop().await;
+    assert_eq!((passes.load(Ordering::Relaxed), tasks.statuses().len()), (1, 0));
+}

@@ -1,0 +1,96 @@
+//! Starts the background tasks of a node's services.
+
+use std::sync::Arc;
+
+use chronik_cluster::controller::{self, Controller};
+use chronik_cluster::demotion::Demotion;
+use chronik_cluster::leaders::Leaders;
+use chronik_cluster::mover::{self, Mover};
+use tokio::runtime::Handle;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::watchers::{follow_leadership, follow_metadata};
+use crate::base::audit::COUNTING_INTERVAL;
+use crate::base::context::{Context, topic_defaults};
+use crate::base::tasks::Task;
+use crate::coordinators::{dead_letters, transactions};
+use crate::data::history;
+use crate::node::Node;
+
+/// `serving` is the runtime that serves clients.
+pub(super) fn start_tasks(node: &Node, serving: &Handle) {
+    let Context { config, metadata, read_index, groups, liveness, tasks, .. } = &*node.context;
+    tasks.spawn("live settings", &node.context, follow_settings);
+    let defaults = topic_defaults(config);
+    let mover = Mover::new(metadata.clone(), read_index.clone(), groups.clone(), liveness.clone(), defaults);
+    tasks.every("replica moves", mover::TICK_INTERVAL, &mover, async |mover| mover.tick());
+    tasks.spawn("controller", node, run_controller);
+    tasks.spawn("leadership transfers", &node.context, transfer_leaderships);
+    tasks.spawn("demotion", &node.context, run_demotion);
+    tasks.essential("replicas", &Handle::current(), |task, stop| follow_metadata(node.clone(), task, stop));
+    // It starts the tasks of the coordinators, which belong where their clients are served.
+    tasks.essential("coordinators", serving, |task, stop| follow_leadership(node.clone(), task, stop));
+    tasks.spawn(
+        "dead letters",
+        node,
+        |Node { context, topics, record_access, consumer_groups, .. }, task| {
+            let writer = dead_letters::Writer { context, topics, records: record_access };
+            dead_letters::run(writer, consumer_groups.dead_letter_errors.clone(), task)
+        },
+    );
+    tasks.every("audit", COUNTING_INTERVAL, &node.audit, async |audit| audit.note_counted());
+    history::start_tasks(&node.history);
+    transactions::start_tasks(&node.transactions);
+    node.status.start_tasks();
+    node.archive.start_tasks();
+    node.links.start_tasks();
+    node.maintenance.start_tasks();
+}
+
+async fn follow_settings(context: Arc<Context>, task: Task) {
+    let refresh = || {
+        context.live_config.refresh();
+        task.succeed();
+    };
+    context.follow_metadata(refresh).await;
+}
+
+async fn run_controller(node: Node, task: Task) {
+    let Context { live_config, metadata, groups, liveness, caller, automation, .. } = &*node.context;
+    let mut controller = Controller::new(
+        metadata.clone(),
+        groups.clone(),
+        liveness.clone(),
+        caller.clone(),
+        node.maintenance.loads().clone(),
+        live_config.clone(),
+        automation.clone(),
+    );
+    loop {
+        task.record(controller.tick().await);
+        sleep(controller::TICK_INTERVAL).await;
+    }
+}
+
+async fn transfer_leaderships(context: Arc<Context>, task: Task) {
+    let Context { live_config, metadata, groups, liveness, .. } = &*context;
+    let mut leaders = Leaders::new(metadata.clone(), groups.clone(), liveness.clone(), live_config.clone());
+    loop {
+        let began = Instant::now();
+        let interval = leaders.tick().await;
+        task.succeed();
+        sleep_until(began + interval).await;
+    }
+}
+
+async fn run_demotion(context: Arc<Context>, task: Task) {
+    let demotion = Demotion {
+        metadata: context.metadata.clone(),
+        liveness: context.liveness.clone(),
+        caller: context.caller.clone(),
+        config: context.live_config.clone(),
+        automation: context.automation.clone(),
+    };
+    let commits = || (context.partitions.commits().snapshot(), context.partitions.appended_bytes());
+    demotion.run(commits, || task.succeed()).await;
+}

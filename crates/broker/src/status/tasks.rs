@@ -1,0 +1,41 @@
+//! The background tasks and the panics of a node, in its report and its metrics.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_admin::TaskMetrics;
+use chronik_util::panics;
+
+use super::{StatusService, health_history, load_history};
+use crate::base::tasks::TaskStatus;
+
+/// How long a panic is a health finding.
+const PANIC_MAX_AGE: Duration = Duration::from_hours(1);
+
+impl StatusService {
+    /// Starts the tasks that record the last hour.
+    pub(crate) fn start_tasks(self: &Arc<Self>) {
+        self.context.tasks.spawn("load history", self, load_history::measure);
+        self.context.tasks.spawn("health history", self, health_history::judge);
+    }
+
+    /// The name and the last error of each task that keeps failing.
+    pub(super) fn failing_tasks(&self) -> Vec<String> {
+        let failing = self.context.tasks.statuses().into_iter().filter(|task| task.keeps_failing);
+        failing.map(|task| format!("{}: {}", task.name, task.last_error.unwrap_or_default())).collect()
+    }
+
+    pub(super) fn task_metrics(&self) -> Vec<TaskMetrics> {
+        let metrics = |TaskStatus { name, last_success, failures, .. }| TaskMetrics {
+            name,
+            success_age: last_success.map(|at| at.elapsed()),
+            failures,
+        };
+        self.context.tasks.statuses().into_iter().map(metrics).collect()
+    }
+}
+
+/// The place in the source code of the last panic, if that was recent.
+pub(super) fn recent_panic() -> Option<String> {
+    panics::so_far().filter(|all| all.last_at.elapsed() < PANIC_MAX_AGE).map(|all| all.last_location)
+}
