@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
+use tokio::sync::oneshot;
 
 use super::clock;
 
@@ -12,7 +13,14 @@ pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -
     if clock::is_simulated() {
         return Some(work());
     }
-    tokio::task::spawn_blocking(work).await.ok()
+    let (sender, result) = oneshot::channel();
+    spawn(Box::new(move || drop(sender.send(work()))));
+    result.await.ok()
+}
+
+/// This is not generic, so that tokio's task is compiled once and not for every caller.
+fn spawn(work: Box<dyn FnOnce() + Send>) {
+    tokio::task::spawn_blocking(work);
 }
 
 /// Like [`run`]. Also returns the CPU time that `work` took, which is zero in a simulation.

@@ -47,6 +47,7 @@ use tracing::{info, warn};
 use crate::base::audit::Audit;
 use crate::base::context::Context;
 use crate::base::tasks::Task;
+use crate::base::worklist::Worklist;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::share_copy::ShareCopy;
 use chronik_admin::Requester;
@@ -69,6 +70,7 @@ pub(crate) struct Archive {
     lazy_store: Arc<LazyStore>,
     remote_reader: Arc<RemoteReader>,
     schedule: Schedule,
+    worklist: Worklist,
     writes: writes::Writes,
     identity: identity::Identity,
     /// Where the logs on this node began recently, whether it leads them or not.
@@ -120,6 +122,7 @@ impl Archive {
         let remote_reader = Arc::new(RemoteReader::new(&context, lazy_store.clone(), cache_dir));
         context.partitions.set_remote_log(remote_reader.clone());
         Self {
+            worklist: context.partitions.worklist(),
             context,
             audit,
             consumer_groups,

@@ -80,7 +80,7 @@ impl Archive {
         let uploads = self.uploads.lock().clone();
         let (moments, starts) = (self.moments.lock(), self.starts.lock());
         let image = self.context.metadata.image();
-        let oldest = self.context.partitions.all().into_iter().filter_map(|partition| {
+        let oldest = self.worklist.due_for_leader().into_iter().filter_map(|partition| {
             partition.ready_term()?;
             // What comes from an archive need not be in another one yet.
             let is_copy = |(_, _, partition): (_, _, &Partition)| partition.restoring.is_some();

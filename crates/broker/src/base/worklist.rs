@@ -7,7 +7,7 @@ use std::future::ready;
 use std::sync::{Arc, Weak};
 
 use chronik_partition::LivePartition;
-use chronik_raft::GroupId;
+use chronik_raft::{Group, GroupId};
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
 
@@ -39,17 +39,21 @@ impl Worklist {
     /// Returns the partitions that have started or applied an entry since the last call, and those that had work then.
     /// `has_work` must not become true for a partition that applies no entry.
     pub(crate) fn due(&self, has_work: impl Fn(&LivePartition) -> bool) -> Vec<Arc<LivePartition>> {
-        let listed = {
-            let mut lists = self.all_lists.0.lock();
-            let changed = self.partitions.take_changed();
-            lists.retain(|list| list.upgrade().inspect(|ids| ids.lock().extend(&changed)).is_some());
-            std::mem::take(&mut *self.ids.lock())
-        };
-        let due: Vec<_> = listed.into_iter().filter_map(|id| self.partitions.get(id)).collect();
-        let remaining: Vec<_> =
-            due.iter().filter(|partition| has_work(partition)).map(|it| it.id()).collect();
-        self.ids.lock().extend(remaining);
+        let mut lists = self.all_lists.0.lock();
+        let changed = self.partitions.take_changed();
+        lists.retain(|list| list.upgrade().inspect(|ids| ids.lock().extend(&changed)).is_some());
+        drop(lists);
+        let mut due = Vec::new();
+        self.ids.lock().retain(|id| {
+            self.partitions.get(*id).inspect(|it| due.push(it.clone())).is_some_and(|it| has_work(&it))
+        });
         due
+    }
+
+    /// Like [`Self::due`], for the work of leaders. A follower becomes a ready leader only by applying an entry.
+    pub(crate) fn due_for_leader(&self) -> Vec<Arc<LivePartition>> {
+        let follows = |group: Arc<Group>| group.leader().is_some_and(|(_, leader)| leader != group.me());
+        self.due(|partition| !partition.group().is_some_and(follows))
     }
 }
 

@@ -31,6 +31,7 @@ use parking_lot::Mutex;
 
 use crate::archive::Archive;
 use crate::base::context::Context;
+use crate::base::worklist::Worklist;
 use crate::data::history::History;
 use chronik_cluster::loads::Loads;
 use chronik_partition::LivePartition;
@@ -53,6 +54,8 @@ pub(crate) struct Maintenance {
     ended_files: Arc<StateFile<i64>>,
     /// How far the logs of compacted topics are clean.
     cleaned: Arc<StateFile<compaction::Progress>>,
+    retention_worklist: Worklist,
+    cleaning_worklist: Worklist,
 }
 
 impl Maintenance {
@@ -67,7 +70,20 @@ impl Maintenance {
         let cleaned = Arc::new(StateFile::open(disk, data_dir, compaction::FILE));
         let baselines = Mutex::new(retention::Baselines::new(&context));
         let ended_files = Arc::new(StateFile::open(disk, data_dir, erasure::records::FILE));
-        Self { context, history, loads, scrub_states, archive, baselines, ended_files, cleaned }
+        let (retention_worklist, cleaning_worklist) =
+            (context.partitions.worklist(), context.partitions.worklist());
+        Self {
+            context,
+            history,
+            loads,
+            scrub_states,
+            archive,
+            baselines,
+            ended_files,
+            cleaned,
+            retention_worklist,
+            cleaning_worklist,
+        }
     }
 
     /// How busy the partitions are that this node leads.

@@ -127,7 +127,7 @@ impl Archive {
             // A standby need not archive its copy yet, unless the disks cannot hold it.
             (assigned.restoring.is_none() || is_tiered(topic)).then_some((partition.ready_term()?, partition))
         };
-        let led: Vec<_> = self.context.partitions.all().into_iter().filter_map(leads).collect();
+        let led: Vec<_> = self.worklist.due_for_leader().into_iter().filter_map(leads).collect();
         let ids: HashSet<GroupId> = led.iter().map(|(_, partition)| partition.id()).collect();
         self.uploads.lock().retain(|group, _| ids.contains(group));
         let incomplete = self.remote_reader.take_incomplete();

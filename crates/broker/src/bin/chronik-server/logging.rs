@@ -8,7 +8,7 @@ use std::backtrace::{Backtrace, BacktraceStatus};
 use std::env;
 use std::fmt;
 use std::fs::File;
-use std::io::{self, IsTerminal};
+use std::io::{self, IsTerminal, Write};
 use std::os::fd::AsFd;
 use std::os::unix::fs::OpenOptionsExt;
 use std::panic::PanicHookInfo;
@@ -76,10 +76,17 @@ pub fn begin(config: &NodeConfig) -> (LastLines, LogFilter) {
     (last_lines, LogFilter(handle))
 }
 
-/// Logs a panic, with a backtrace if `RUST_BACKTRACE` requests one.
+/// Logs a panic whatever the filter is, with a backtrace if `RUST_BACKTRACE` requests one.
 pub fn log_panic(panic: &PanicHookInfo<'_>) {
-    let backtrace = Some(Backtrace::capture()).filter(|trace| trace.status() == BacktraceStatus::Captured);
-    error!(backtrace = backtrace.map(tracing::field::display), "please report this bug: the node {panic}");
+    if tracing::enabled!(Level::ERROR) {
+        error!("please report this bug: the node {panic}");
+    } else {
+        drop(writeln!(io::stderr(), "{panic}"));
+    }
+    let backtrace = Backtrace::capture();
+    if backtrace.status() == BacktraceStatus::Captured {
+        drop(writeln!(io::stderr(), "{backtrace}"));
+    }
 }
 
 /// Returns the layer that keeps the last lines as text. It leaves out lines that contain a secret, and all lines below `info`,

@@ -116,7 +116,10 @@ impl Maintenance {
     /// Cleans what this node's replicas were asked to clean, one after the other.
     pub(crate) async fn clean_all(&self) -> Result<(), String> {
         let mut result = Ok(());
-        for (partition, compaction) in self.compacted() {
+        let (image, defaults) = (self.context.metadata.image(), self.context.topic_defaults());
+        for partition in self.cleaning_worklist.due(|partition| partition.cleaning().is_some()) {
+            let topic = partition.cleaning().and(image.topic_by_id(&partition.topic()));
+            let Some(compaction) = topic.and_then(|topic| compaction(topic, &defaults)) else { continue };
             let Some(_lock) = partition.try_lock_log() else { continue };
             result = result.and(self.clean(&partition, &compaction).await);
             if let Err(e) = self.remove_dead_entries(&partition, &compaction).await {

@@ -92,7 +92,7 @@ impl Maintenance {
             self.stamp(&partition).await;
             self.delete_expired(&partition).await.and(self.free_disks(&partition).await)
         };
-        let result = for_each(self.context.partitions.all(), AT_ONCE, apply).await;
+        let result = for_each(self.retention_worklist.due_for_leader(), AT_ONCE, apply).await;
         self.baselines.lock().prune(&self.context);
         self.history.record_deletions();
         result
