@@ -8,7 +8,6 @@ use chronik_metadata::{BrokerId, METADATA_GROUP, MetadataImage};
 use chronik_raft::Groups;
 use chronik_raft::liveness::Liveness;
 use chronik_util::blocking;
-use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use super::calls::{Caller, JsonCall, Method};
@@ -16,7 +15,7 @@ use super::calls::{Caller, JsonCall, Method};
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Requests a node's [`DiskUsage`].
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DiskUsageRequest;
 
 impl JsonCall for DiskUsageRequest {
@@ -68,9 +67,12 @@ pub(crate) async fn collect(
     image: &MetadataImage,
     liveness: &Liveness,
 ) -> BTreeMap<BrokerId, DiskUsage> {
-    let others =
-        image.brokers().keys().copied().filter(|id| *id != caller.me() && liveness.is_reachable(*id));
-    let calls =
-        others.map(|id| async move { Some((id, caller.call_within(TIMEOUT, id, DiskUsageRequest).await?)) });
-    join_all(calls).await.into_iter().flatten().collect()
+    let others: Vec<_> = image
+        .brokers()
+        .keys()
+        .copied()
+        .filter(|id| *id != caller.me() && liveness.is_reachable(*id))
+        .collect();
+    let (usage, _unknown) = caller.call_nodes(others, DiskUsageRequest, TIMEOUT).await.split();
+    usage
 }

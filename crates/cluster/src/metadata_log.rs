@@ -16,6 +16,7 @@ use tracing::error;
 
 use super::calls::{Call, Caller, Message, Method, read_json, write_json};
 use super::metadata_state::MetadataState;
+use super::retry::Backoff;
 use chronik_metadata::{Command, MetadataError, MetadataImage, Outcome};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::{GroupId, Groups, METADATA_GROUP, ProposeError, RaftNodeId, Reply};
@@ -92,7 +93,6 @@ impl Call for Proposal {
 const STALL_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a request waits at a node that is cut off. The other nodes may be able to serve its client.
 const CUT_OFF_PATIENCE: Duration = Duration::from_secs(2);
-const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 impl MetadataLog {
     /// The log of a metadata group that `groups` runs with this state.
@@ -162,6 +162,7 @@ impl MetadataLog {
         let deadline = Instant::now() + timeout;
         let body = write_json(&command).map_err(|reason| MetadataError::InvalidRequest { reason })?;
         let (mut was_proposed, mut cut_off_since, mut waited) = (false, None, timeout);
+        let mut backoff = Backoff::POLL;
         while Instant::now() < deadline {
             if self.gives_up(&mut cut_off_since, !self.hears_a_majority()) {
                 waited = CUT_OFF_PATIENCE;
@@ -174,7 +175,7 @@ impl MetadataLog {
                     return Ok(result?);
                 }
             }
-            tokio::time::sleep_until(deadline.min(Instant::now() + RETRY_PAUSE)).await;
+            backoff.pause_before(deadline).await;
         }
         Err(if was_proposed { ProposalError::TimedOut(waited) } else { ProposalError::NoLeader(waited) })
     }
@@ -219,6 +220,7 @@ impl MetadataLog {
     }
 
     async fn attempt(&self, leader: i32, body: Bytes) -> Option<Result<Outcome, MetadataError>> {
+        // The recovery of the metadata proposes on a node that has no handlers.
         if leader == self.caller.me() {
             return self.propose_here(body).await;
         }

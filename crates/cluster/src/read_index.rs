@@ -17,7 +17,6 @@ use tokio::time::{sleep, timeout};
 
 use super::MetadataLog;
 use super::calls::{CallError, Caller, JsonCall, Method};
-use chronik_raft::transport::LinkError;
 use chronik_raft::{Groups, METADATA_GROUP};
 
 /// How long a caller waits, and how long a round may take. That is enough for an election.
@@ -64,7 +63,7 @@ impl ReadIndex {
             || self.applied() < self.overdue.load(Ordering::Relaxed)
     }
 
-    /// Responds to another node.
+    /// Returns the commit index, if this node can confirm that it leads.
     ///
     /// # Errors
     /// None.
@@ -105,12 +104,9 @@ impl ReadIndex {
     }
 
     async fn commit_index_at(&self, leader: i32) -> Option<u64> {
-        if leader == self.caller.me() {
-            return self.commit_index_here().await;
-        }
-        match self.caller.call(leader, ReadIndexRequest).await {
+        match self.caller.call_node(leader, ReadIndexRequest, TIMEOUT).await {
             // The leader runs an older version, or is starting. A write proves the same.
-            Err(CallError::Link(LinkError::Refused(..))) => {
+            Err(CallError::Peer(..)) if leader != self.caller.me() => {
                 self.metadata.catch_up(TIMEOUT).await.ok().map(|()| self.applied())
             }
             response => response.ok()?,

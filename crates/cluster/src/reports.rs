@@ -5,7 +5,6 @@ use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use chronik_util::blocking;
-use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use super::calls::{Caller, JsonCall, Method};
@@ -17,7 +16,7 @@ use chronik_raft::{Group, GroupId, Groups, Progress};
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Asks a node for its report.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ReportRequest;
 
 impl JsonCall for ReportRequest {
@@ -94,14 +93,12 @@ pub async fn collect(
 ) -> Reports {
     let others = image.brokers().keys().copied().filter(|n| *n != caller.me());
     let (reachable, down): (Vec<_>, Vec<_>) = others.partition(|n| liveness.is_reachable(*n));
-    let calls = reachable.iter().map(|node| caller.call_within(TIMEOUT, *node, ReportRequest));
-    let mut reports = Reports { down, ..Reports::default() };
-    reports.add(local(groups, image, loads).await);
-    for (node, response) in reachable.iter().zip(join_all(calls).await) {
-        match response {
-            Some(report) => reports.add(report),
-            None => reports.silent.push(*node),
-        }
+    let calls = caller.call_nodes(reachable, ReportRequest, TIMEOUT);
+    let (own, responses) = tokio::join!(local(groups, image, loads), calls);
+    let (received, silent) = responses.split();
+    let mut reports = Reports { down, silent, ..Reports::default() };
+    for report in [own].into_iter().chain(received.into_values()) {
+        reports.add(report);
     }
     reports
 }

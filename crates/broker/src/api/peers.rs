@@ -1,4 +1,4 @@
-//! Maps the calls from other nodes to the services that answer them.
+//! Maps the calls of all nodes, including this one, to the services that respond to them.
 
 use chronik_admin::Api;
 use chronik_cluster::calls::Handlers;
@@ -30,11 +30,11 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.records, Records::append_forwarded);
     handlers.serve(&node.records, Records::look_up_forwarded);
     handlers.serve(&node.records, Records::delete_forwarded);
-    handlers.serve(&node.records, Records::undelete_forwarded);
+    handlers.serve(&node.records, Records::undelete_here);
     handlers.serve(&SharePartitions::new(node.context.clone()), SharePartitions::respond);
     handlers.serve(&node.record_access, RecordAccess::offsets_here);
     handlers.serve(&node.record_access, RecordAccess::read_for_peer);
-    handlers.serve(&node.placement, Placement::hand_over_for_peer);
+    handlers.serve(&node.placement, Placement::hand_over_here);
     handlers.serve(&node.placement, Placement::report);
     handlers.serve(&node.placement, Placement::report_logs);
     handlers.serve(&node.placement, Placement::report_disk_usage);
@@ -44,13 +44,13 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.transactions, Transactions::report_unfinished);
     handlers.serve(&node.transactions, Transactions::abort_here);
     handlers.serve(&node.topic_changes, TopicChanges::handle_topic_query);
-    handlers.serve(&node.undo, Undo::restore_for_peer);
+    handlers.serve(&node.undo, Undo::restore_here);
     handlers.serve(&node.status, StatusService::report_status);
     handlers.serve(&node.status, StatusService::report_health_history);
-    handlers.serve(&node.archive, Archive::fence_for_peer);
+    handlers.serve(&node.archive, Archive::fence_here);
     handlers.serve(&node.status, StatusService::report_traffic);
     handlers.serve(&node.links, Links::handle_peer);
-    handlers.serve(&node.history, History::read_for_peer);
+    handlers.serve(&node.history, History::read_here);
     handlers.serve(&node.maintenance, Maintenance::verify_replica);
     handlers.serve(&node.maintenance, Maintenance::report_cleaned);
     handlers.serve(&node.maintenance, Maintenance::scrub_for_peer);

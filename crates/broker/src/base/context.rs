@@ -3,7 +3,7 @@
 //!
 //! Must never: keep what belongs to one service.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ use chronik_cluster::read_index::ReadIndex;
 use chronik_log::Retention;
 use chronik_metadata::{
     BrokerId, DynamicDefaults, MetadataImage, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL,
-    is_tiered, local_retention_bytes, local_retention_ms,
+    brokers_of, is_tiered, local_retention_bytes, local_retention_ms,
 };
 use chronik_partition::LivePartition;
 use chronik_raft::liveness::{Leadership, Liveness};
@@ -32,7 +32,7 @@ use chronik_raft::{GroupId, Groups};
 use chronik_wal::DiskSpaceLevel;
 
 /// How often leadership is checked while a caller waits for a change of it.
-pub(crate) const LEADERSHIP_POLL: Duration = Duration::from_millis(20);
+const LEADERSHIP_POLL: Duration = Duration::from_millis(20);
 
 /// Generates unique ids.
 pub type NewId = Arc<dyn Fn() -> Uuid + Send + Sync>;
@@ -102,6 +102,42 @@ impl Context {
         confirmed.into_iter().flatten().map(|partition| partition.id()).collect()
     }
 
+    /// Returns the result of `read`, and those of the groups that this node led from its beginning to its
+    /// end.
+    pub(crate) async fn while_leading<T>(
+        &self,
+        mut groups: Vec<GroupId>,
+        read: impl Future<Output = T>,
+    ) -> (T, Vec<GroupId>) {
+        let term = |group: GroupId| self.partitions.get(group)?.ready_term();
+        let terms: BTreeMap<_, _> = groups.iter().map(|group| (*group, term(*group))).collect();
+        let result = read.await;
+        groups.retain(|group| terms[group].is_some() && terms[group] == term(*group));
+        (result, groups)
+    }
+
+    /// The ids of all registered brokers.
+    pub(crate) fn members(&self) -> Vec<BrokerId> {
+        self.metadata.image().brokers().keys().copied().collect()
+    }
+
+    /// The nodes to name as missing if these partitions gave no response: those that are down, and for each
+    /// partition its leader or, if it has none although its replicas are up, all of them.
+    pub(crate) fn missing_nodes(&self, silent: &[GroupId]) -> BTreeSet<BrokerId> {
+        let image = self.metadata.image();
+        let mut missing: BTreeSet<_> =
+            self.members().into_iter().filter(|id| !self.liveness.is_alive(*id)).collect();
+        for (_, _, partition) in silent.iter().filter_map(|group| image.partition(*group)) {
+            let replicas = brokers_of(&partition.replicas);
+            match self.leadership(partition.group) {
+                Some(known) => missing.extend([known.leader]),
+                None if replicas.iter().all(|id| self.liveness.is_alive(*id)) => missing.extend(replicas),
+                None => missing.extend(replicas.into_iter().filter(|id| !self.liveness.is_alive(*id))),
+            }
+        }
+        missing
+    }
+
     /// Whether the records of a leader on the broker `from` get into the log on the broker `to`.
     pub(crate) fn replicates(&self, from: BrokerId, to: BrokerId) -> bool {
         from == to
@@ -165,6 +201,11 @@ impl Context {
             |b: &BrokerId| self.liveness.is_alive(*b) && self.liveness.room(*b) == DiskSpaceLevel::Ample;
         self.metadata.image().brokers().keys().copied().filter(|b| !is_fit(b)).collect()
     }
+}
+
+/// The Raft groups of a topic, by partition.
+pub(crate) fn groups_of(topic: &Topic) -> BTreeMap<i32, GroupId> {
+    (0..).zip(&topic.partitions).map(|(index, partition)| (index, partition.group)).collect()
 }
 
 /// The values of the settings that a topic does not set itself, from the configuration of this node.

@@ -9,6 +9,8 @@ use chronik_common::nearest;
 use kafka_protocol::error::ResponseError;
 
 use chronik_cluster::ProposalError;
+use chronik_cluster::calls::CallError;
+use chronik_cluster::retry::Retriable;
 use chronik_kafka::backend::Failure;
 use chronik_metadata::{MetadataError, MetadataImage, Partition, Topic};
 
@@ -60,6 +62,12 @@ impl ServiceError {
 
     pub(crate) fn with_title(self, title: &'static str) -> Self {
         Self { title: Some(title), ..self }
+    }
+}
+
+impl Retriable for ServiceError {
+    fn is_retriable(&self) -> bool {
+        self.kind == ErrorKind::Unavailable
     }
 }
 
@@ -135,6 +143,20 @@ pub(crate) fn failure(e: ProposalError) -> Failure {
     Failure::new(error, e.to_string())
 }
 
+/// The error that a Kafka client gets when a partition's leader gives no response.
+pub(crate) fn call_failure(e: CallError) -> Failure {
+    let error = match e {
+        CallError::TimedOut(_) => ResponseError::RequestTimedOut,
+        _ => ResponseError::NotLeaderOrFollower,
+    };
+    Failure::new(error, e.to_string())
+}
+
+/// Decodes a Kafka error code that another node has sent.
+pub(crate) fn from_code(code: i16) -> ResponseError {
+    ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError)
+}
+
 /// Kafka's error code for a command that the metadata rejects.
 fn kafka_error(rejected: &MetadataError) -> ResponseError {
     use ResponseError as Kafka;
@@ -193,6 +215,12 @@ pub(crate) fn unavailable(
     remedy: impl Into<String>,
 ) -> ServiceError {
     ServiceError::new(ErrorKind::Unavailable, code, message, remedy)
+}
+
+/// The error for a request that needs a response from the leader of a partition, such as `orders-3`.
+pub(crate) fn leaderless(partition: &str) -> ServiceError {
+    let message = format!("the leader of {partition} is not responding");
+    unavailable("leaderless", message, "see chronikctl health, and try again")
 }
 
 pub(crate) fn unknown(

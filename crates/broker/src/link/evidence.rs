@@ -12,6 +12,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_cluster::retry::Backoff;
 use chronik_link::inventory::{missing_topics, topic_difference};
 use chronik_link::promotion::{Watched, blocker};
 use chronik_link::views::{Reports, Round};
@@ -167,17 +168,16 @@ impl Links {
                 .iter()
                 .filter_map(|(topic, _)| topic_difference(image, topic, &survey.topology, &defaults)),
         );
-        let deadline = Instant::now() + survey.patience;
+        let (deadline, mut backoff) = (Instant::now() + survey.patience, Backoff::fixed(CHECK_INTERVAL));
         loop {
             // The source is read last, so that it shows whatever was written meanwhile.
             let copies = self.copies(candidates).await;
             let last = survey.bounds(topics).await;
             let (evidence, may_pass) = self.judge(candidates, &copies, |group| watched(first, &last, group));
-            if evidence.blockers.is_empty() || !may_pass || Instant::now() >= deadline {
+            if evidence.blockers.is_empty() || !may_pass || !backoff.pause_before(deadline).await {
                 blockers.extend(evidence.blockers);
                 return Evidence { blockers, ..evidence };
             }
-            sleep(CHECK_INTERVAL).await;
         }
     }
 

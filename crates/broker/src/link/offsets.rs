@@ -212,7 +212,10 @@ impl Links {
             if group.is_share_group {
                 self.store_share_group(group, offsets, &limited).await
             } else {
-                self.consumer_groups.store_linked_offsets(&group.name, limited, is_last).await
+                self.consumer_groups
+                    .store_linked_offsets(&group.name, limited, is_last)
+                    .await
+                    .map_err(|error| error.message)
             }
         };
         let results = for_each_group(committed, (gauge, "Copying offsets"), &mut round.errors, store).await;

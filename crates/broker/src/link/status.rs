@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use chronik_admin::LinkMetrics;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, PeerError};
 use chronik_cluster::now_ms;
 use chronik_common::admin::v1::{self, LinkDetail, LinkVerification};
 use chronik_link::progress::PartitionReport;
@@ -23,13 +22,11 @@ use super::Links;
 use super::manage::link_named;
 use crate::base::errors::ServiceError;
 
-/// How long to wait for another node's report.
-const TIMEOUT: Duration = Duration::from_secs(2);
 /// How long an error must have lasted to be a finding. A change of leader at the source passes sooner.
 const FAILING_AFTER_MS: u64 = 5_000;
 
 /// What one node asks of another about links. Only clusters of feature level 13 have any.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum LinkCall {
     /// Report on the partitions of this link that the node leads.
     Report(Uuid),
@@ -42,12 +39,18 @@ pub(crate) enum LinkCall {
 pub(crate) enum LinkReply {
     /// The round comes from the metadata leader.
     Report(Vec<PartitionReport>, Option<Round>),
-    Verified(Result<LinkVerification, String>),
+    Verified(Result<LinkVerification, PeerError>),
 }
 
 impl JsonCall for LinkCall {
     const METHOD: Method = Method::Link;
     type Reply = LinkReply;
+}
+
+impl LeaderCall for LinkCall {
+    fn is_retriable(&self, reply: &LinkReply) -> bool {
+        matches!(reply, LinkReply::Verified(Err(PeerError::NotLeader)))
+    }
 }
 
 /// The reports of all nodes on one link.
@@ -95,21 +98,13 @@ impl Links {
         partitions.filter_map(|partition| report(partition.group)).collect()
     }
 
-    /// Asks all nodes that are alive.
+    /// Requests the reports of all nodes.
     pub(super) async fn gather(&self, link: Uuid) -> Gathered {
-        let nodes: Vec<BrokerId> = self.context.metadata.image().brokers().keys().copied().collect();
-        let query = |node: BrokerId| async move {
-            if node == self.context.id() {
-                Some(self.report(link))
-            } else if self.context.liveness.is_alive(node) {
-                self.context.caller.call_within(TIMEOUT, node, LinkCall::Report(link)).await
-            } else {
-                None
-            }
-        };
+        let calls =
+            self.context.caller.call_nodes(self.context.members(), LinkCall::Report(link), CALL_TIMEOUT);
         let mut gathered = Gathered::default();
-        for (node, reply) in nodes.iter().copied().zip(join_all(nodes.iter().copied().map(query)).await) {
-            let Some(LinkReply::Report(reports, round)) = reply else {
+        for (node, reply) in calls.await {
+            let Ok(LinkReply::Report(reports, round)) = reply else {
                 gathered.missing_nodes.push(node);
                 continue;
             };
@@ -139,8 +134,10 @@ impl Links {
         let mut all = v1::Links::default();
         for detail in join_all(details).await {
             all.links.push(detail.link);
-            all.missing_nodes = detail.missing_nodes;
+            all.missing_nodes.extend(detail.missing_nodes);
         }
+        all.missing_nodes.sort_unstable();
+        all.missing_nodes.dedup();
         all.links.sort_by(|one, other| one.name.cmp(&other.name));
         let unlinked = image.linked_topics().filter(|(_, linked)| image.link(&linked.link).is_none());
         all.unlinked_topics = unlinked.map(|(topic, _)| topic.name.clone()).collect();

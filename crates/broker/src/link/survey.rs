@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_acl::{Binding, ResourceType};
+use chronik_cluster::retry::Backoff;
 use chronik_link::selection::is_selected;
 use chronik_link::shown;
 use chronik_link::source::{Bounds, Place, Source, SourceError, SourceGroup, Topology, Which};
@@ -16,7 +17,7 @@ use chronik_link::visibility::{has_wildcard, probes};
 use chronik_metadata::link::Link;
 use chronik_metadata::{CONSUMER_OFFSETS, Topic};
 use chronik_raft::GroupId;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::offsets::{self, Committed};
@@ -197,10 +198,9 @@ impl Survey<'_> {
             let unmoved =
                 if before.is_ok() { self.check_coordinators(topology, false).await } else { before };
             round.errors.extend(unmoved.err().map(|error| format!("group offsets: {error}")));
-            if round.errors.is_empty() || Instant::now() >= deadline {
+            if round.errors.is_empty() || !Backoff::fixed(LIST_INTERVAL).pause_before(deadline).await {
                 return (groups, round);
             }
-            sleep(LIST_INTERVAL).await;
             let refreshed = self.source().topology(Some(&[CONSUMER_OFFSETS])).await.ok();
             newer = refreshed.filter(|it| it.topics.contains_key(CONSUMER_OFFSETS));
         }
@@ -224,15 +224,14 @@ impl Survey<'_> {
         let deadline = Instant::now() + self.patience;
         loop {
             let stable = all(self.source().offsets(&places, Which::Stable).await)?;
-            match stable.iter().zip(&ends).position(|(stable, end)| stable < end) {
-                None => return Ok(()),
-                Some(_) if Instant::now() < deadline => sleep(CHECK_INTERVAL).await,
-                Some(index) => {
-                    let remedy = "let its producer finish, or wait for its timeout";
-                    return Err(format!(
-                        "a transaction is open in the source's {CONSUMER_OFFSETS}-{index}; {remedy}"
-                    ));
-                }
+            let Some(index) = stable.iter().zip(&ends).position(|(stable, end)| stable < end) else {
+                return Ok(());
+            };
+            if !Backoff::fixed(CHECK_INTERVAL).pause_before(deadline).await {
+                let remedy = "let its producer finish, or wait for its timeout";
+                return Err(format!(
+                    "a transaction is open in the source's {CONSUMER_OFFSETS}-{index}; {remedy}"
+                ));
             }
         }
     }

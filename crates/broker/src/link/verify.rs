@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_cluster::calls::{PeerError, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_common::admin::v1::{LinkVerdict, LinkVerification, VerifyLinkRequest};
 use chronik_common::blocking;
@@ -28,8 +29,7 @@ use super::survey::{CHECK_INTERVAL, ELECTED_WITHIN};
 use super::{Links, Remote};
 use crate::base::errors::{ServiceError, conflict, partition_named, topic_named, unavailable};
 
-/// How long the partition's leader may take to respond.
-const TIMEOUT: Duration = Duration::from_secs(25);
+const TIMEOUTS: Timeouts = Timeouts { response: Duration::from_secs(25), retry: ELECTED_WITHIN };
 /// How long a running link gets to copy the newest records, plus the time of some requests.
 const COPIED_WITHIN: Duration = Duration::from_secs(2);
 const COPIED_WITHIN_REQUESTS: u32 = 4;
@@ -43,11 +43,9 @@ const WAIT: Duration = Duration::from_secs(1);
 /// How often a read is tried, and the pause between the attempts.
 const ATTEMPTS: u32 = 4;
 const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// The error of a node that does not lead the partition. Other nodes recognize it by this text.
-const NOT_LEADER: &str = "its leader has changed";
 
 /// The comparisons in progress.
-pub(super) type Verifications = Runs<GroupId, LinkVerification, Result<LinkVerification, String>>;
+pub(super) type Verifications = Runs<GroupId, LinkVerification, Result<LinkVerification, PeerError>>;
 
 /// The comparison of one partition.
 struct Run {
@@ -116,45 +114,15 @@ impl Links {
             let message = format!("topic '{topic}' has no link, so there is no source to compare it with");
             return Err(conflict("not_linked", message, "see chronikctl link list"));
         }
-        self.verify_at_leader(group, run).await.map_err(|why| {
-            let message = format!("{topic}-{partition} cannot be compared: {why}");
-            unavailable("verification_failed", message, "see chronikctl health, and try again")
-        })
-    }
-
-    /// Sends the request to the partition's leader, and repeats it during a change of leader.
-    async fn verify_at_leader(
-        self: Arc<Self>,
-        group: GroupId,
-        run: Option<String>,
-    ) -> Result<LinkVerification, String> {
-        let deadline = Instant::now() + ELECTED_WITHIN;
-        let current_leader = || self.context.leadership(group).map(|led| led.leader);
-        loop {
-            let leader = current_leader();
-            let response = match leader {
-                Some(leader) if leader == self.context.id() => {
-                    Ok(self.clone().verify_here(group, run.clone()).await)
-                }
-                Some(leader) => {
-                    let call = LinkCall::Verify(group, run.clone());
-                    match self.context.caller.call_within(TIMEOUT, leader, call).await {
-                        Some(LinkReply::Verified(verified)) => Ok(verified),
-                        _ => Err(format!("its leader, node {leader}, did not respond")),
-                    }
-                }
-                None => Err("it has no leader".to_owned()),
-            };
-            let error = match response {
-                Ok(Err(error)) if error == NOT_LEADER || current_leader() != leader => error,
-                Ok(result) => return result,
-                Err(error) => error,
-            };
-            if Instant::now() >= deadline {
-                return Err(error);
-            }
-            sleep(CHECK_INTERVAL).await;
-        }
+        let cause = match self.context.caller.call_leader(group, LinkCall::Verify(group, run), TIMEOUTS).await
+        {
+            Ok(LinkReply::Verified(Ok(result))) => return Ok(result),
+            Ok(LinkReply::Verified(Err(error))) => error.to_string(),
+            Ok(LinkReply::Report(..)) => "its leader returns an invalid response".to_owned(),
+            Err(error) => error.to_string(),
+        };
+        let message = format!("{topic}-{partition} cannot be compared: {cause}");
+        Err(unavailable("verification_failed", message, "see chronikctl health, and try again"))
     }
 
     /// Like [`Self::verify`], but a result without differences covers all records that the source has. The error
@@ -199,12 +167,13 @@ impl Links {
         self: Arc<Self>,
         group: GroupId,
         id: Option<String>,
-    ) -> Result<LinkVerification, String> {
+    ) -> Result<LinkVerification, PeerError> {
         let (id, links, image) = (self.run_id(id.as_deref()), self.clone(), self.context.metadata.image());
         let (topic, partition, _) = image.partition(group).ok_or("its topic was deleted")?;
         let begin = |gauge| async move { links.compare_records(group, &gauge).await };
         let result = match self.verifications.poll(id, group, begin).await.map_err(|error| error.message)? {
             Polled::Running(so_far) => so_far,
+            Polled::Done(Err(_)) if !self.context.leads(group) => return Err(PeerError::NotLeader),
             Polled::Done(result) => result?,
         };
         Ok(LinkVerification { topic: topic.name.clone(), partition, run: id.simple().to_string(), ..result })
@@ -214,13 +183,13 @@ impl Links {
         &self,
         group: GroupId,
         gauge: &Gauge<LinkVerification>,
-    ) -> Result<LinkVerification, String> {
+    ) -> Result<LinkVerification, PeerError> {
         let (mut run, mut failures) = (self.begin_run(group).await?, 0);
         while let Some((side, offset)) = run.comparison.next_read() {
             *gauge.lock() = run.result();
             match run.read(side, offset, failures + 1 == ATTEMPTS).await {
                 Ok(()) => failures = 0,
-                Err(error) if failures + 1 == ATTEMPTS => return Err(error),
+                Err(error) if failures + 1 == ATTEMPTS => return Err(error.into()),
                 Err(_) => {
                     failures += 1;
                     run.recover(offset).await;
@@ -239,11 +208,12 @@ impl Links {
         Ok(result)
     }
 
-    async fn begin_run(&self, group: GroupId) -> Result<Run, String> {
+    async fn begin_run(&self, group: GroupId) -> Result<Run, PeerError> {
         let image = self.context.metadata.image();
         let partition =
             self.context.partitions.get(group).filter(|partition| partition.ready_term().is_some());
-        let ((topic, index, _), partition) = image.partition(group).zip(partition).ok_or(NOT_LEADER)?;
+        let ((topic, index, _), partition) =
+            image.partition(group).zip(partition).ok_or(PeerError::NotLeader)?;
         let (link, source_id, ends) = origin(&image, topic).ok_or("its link was deleted")?;
         let remote = self.remote(link)?;
         let copied = ends.map_or(i64::MAX, |ends| ends.get(index as usize).copied().unwrap_or(0));

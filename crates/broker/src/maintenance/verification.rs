@@ -12,7 +12,6 @@
 
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
 
 use chronik_common::blocking;
 use serde::{Deserialize, Serialize};
@@ -27,8 +26,6 @@ use chronik_wal::{GroupLog, WalError};
 
 /// How many bytes are read at once.
 const PIECE: usize = 4 << 20;
-/// How often it is checked whether the node that was asked is still alive.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Asks a node to verify its replica of a group.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -73,16 +70,7 @@ impl Maintenance {
     /// Whether that node serves the group, has these entries, and knows of no corruption in its log. Reading
     /// a long log takes its time.
     pub(crate) async fn confirms(&self, node: BrokerId, question: &VerifyRequest) -> bool {
-        let response = self.context.caller.call(node, question.clone());
-        let gone = async {
-            while self.context.liveness.is_alive(node) {
-                tokio::time::sleep(CHECK_INTERVAL).await;
-            }
-        };
-        tokio::select! {
-            response = response => response.unwrap_or(false),
-            () = gone => false,
-        }
+        self.context.caller.call(node, question.clone()).await == Ok(true)
     }
 
     /// Answers another node whose log is corrupt.

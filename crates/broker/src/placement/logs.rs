@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::v1::{LogCondition, ReplicaLog};
-use futures::future::{Ready, join_all, ready};
+use futures::future::{Ready, ready};
 use serde::{Deserialize, Serialize};
 
 use super::Placement;
@@ -49,29 +49,23 @@ pub(crate) type Logs = BTreeMap<BrokerId, HashMap<GroupId, Log>>;
 impl Placement {
     /// Asks these nodes for their logs of the groups. Nodes that do not answer are left out.
     pub(crate) async fn logs_on(&self, nodes: &BTreeSet<BrokerId>, groups: &[GroupId]) -> Logs {
-        let request = LogsRequest(groups.to_vec());
-        let others = nodes.iter().copied().filter(|node| *node != self.context.id());
-        let responses = others.map(|node| {
-            let response = self.context.caller.call_within(TIMEOUT, node, request.clone());
-            async move { Some((node, response.await?)) }
-        });
-        let own = nodes.contains(&self.context.id()).then(|| (self.context.id(), self.logs(groups)));
-        let responses = join_all(responses).await.into_iter().flatten().chain(own);
+        let (nodes, request) = (nodes.iter().copied().collect(), LogsRequest(groups.to_vec()));
+        let (responses, _silent) = self.context.caller.call_nodes(nodes, request, TIMEOUT).await.split();
         let by_group = |logs: Vec<Log>| logs.into_iter().map(|log| (log.group, log)).collect();
-        responses.map(|(node, logs)| (node, by_group(logs))).collect()
+        responses.into_iter().map(|(node, logs)| (node, by_group(logs))).collect()
     }
 
-    /// Answers another node's request for logs.
+    /// Reports this node's logs.
     pub(crate) fn report_logs(
         self: Arc<Self>,
         LogsRequest(groups): LogsRequest,
     ) -> Ready<Result<Vec<Log>, String>> {
-        ready(Ok(self.logs(&groups)))
-    }
-
-    fn logs(&self, groups: &[GroupId]) -> Vec<Log> {
         let known: HashSet<GroupId> = self.context.groups.wal().groups().into_iter().collect();
-        groups.iter().filter(|group| known.contains(group)).filter_map(|group| self.log(*group)).collect()
+        ready(Ok(groups
+            .into_iter()
+            .filter(|group| known.contains(group))
+            .filter_map(|group| self.log(group))
+            .collect()))
     }
 
     fn log(&self, id: GroupId) -> Option<Log> {

@@ -9,7 +9,7 @@ use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 
 use super::Placement;
-use crate::base::errors::failure;
+use crate::base::errors::{call_failure, failure};
 use crate::data::topics::reassignment;
 use chronik_cluster::calls::{Call, Message, Method};
 use chronik_cluster::view::raft_id;
@@ -22,6 +22,8 @@ use chronik_raft::{GroupId, RaftNodeId};
 /// have just stepped down, may not know the transfer target as a voter yet, or may have chosen another target
 /// because this one did not take the leadership.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a leader may take to offer the leadership to all its replicas.
+const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Asks the leader of a group to hand it over.
 pub(crate) struct HandOver {
@@ -145,7 +147,13 @@ impl Placement {
         loop {
             let result = match self.context.leadership(group) {
                 Some(now) if now.leader != transferee && now.isr.contains(&transferee) => {
-                    self.request_hand_over(now.leader, group, transferee).await
+                    // The leader may not know yet which replica the metadata prefers.
+                    let call = HandOver { group, transferee: Some(transferee) };
+                    self.context
+                        .caller
+                        .call_node(now.leader, call, HAND_OVER_TIMEOUT)
+                        .await
+                        .map_err(call_failure)
                 }
                 _ => Ok(()),
             };
@@ -165,41 +173,14 @@ impl Placement {
         image.partition(group).and_then(|(_, _, p)| p.replicas.first()).copied().map(raft_id)
     }
 
-    /// Hands a group that this node leads to its replica on that broker.
-    async fn hand_to(&self, group: GroupId, transferee: BrokerId) {
-        if let Some(group) = self.context.groups.get(group)
-            && let Some(transferee) = group.voters().into_iter().find(|voter| voter.broker() == transferee)
+    /// Hands a group that this node leads to its replica on the requested broker.
+    pub(crate) async fn hand_over_here(self: Arc<Self>, call: HandOver) -> Result<(), String> {
+        let broker = call.transferee.or_else(|| self.preferred_replica(call.group).map(RaftNodeId::broker));
+        if let Some(group) = self.context.groups.get(call.group)
+            && let Some(transferee) = group.voters().into_iter().find(|voter| Some(voter.broker()) == broker)
             && transferee != group.me()
         {
             group.hand_over(&[transferee]).await;
-        }
-    }
-
-    /// Requests that the leader of a group, which may be this node, hand over to the broker `transferee`. The
-    /// request names the transfer target because the leader may not know yet which replica the metadata
-    /// prefers.
-    async fn request_hand_over(
-        &self,
-        leader: BrokerId,
-        group: GroupId,
-        transferee: BrokerId,
-    ) -> Result<(), Failure> {
-        if leader == self.context.id() {
-            self.hand_to(group, transferee).await;
-            return Ok(());
-        }
-        let result = self.context.caller.call(leader, HandOver { group, transferee: Some(transferee) }).await;
-        result.map_err(|e| Failure::new(ResponseError::NotLeaderOrFollower, e.to_string()))
-    }
-
-    /// Answers another node's request to hand over a group that this node leads.
-    pub(crate) async fn hand_over_for_peer(
-        self: Arc<Self>,
-        HandOver { group, transferee }: HandOver,
-    ) -> Result<(), String> {
-        let preferred = || self.preferred_replica(group).map(RaftNodeId::broker);
-        if let Some(transferee) = transferee.or_else(preferred) {
-            self.hand_to(group, transferee).await;
         }
         Ok(())
     }

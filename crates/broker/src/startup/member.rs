@@ -300,7 +300,7 @@ pub(super) async fn start_metadata(
         state,
         groups.clone(),
         liveness.clone(),
-        Caller::new(peers.clone(), liveness.clone()),
+        Caller::new(peers.clone(), liveness.clone(), Handlers::default()),
     );
     Ok((log, group))
 }

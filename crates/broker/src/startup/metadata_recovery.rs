@@ -27,8 +27,8 @@ use uuid::Uuid;
 
 use super::member::configured_peers;
 use super::{StartError, founders, known_levels, open_node_tls, start_metadata, timing};
-use crate::base::context::LEADERSHIP_POLL;
 use chronik_cluster::identity::{DataDir, Identity, IdentityError};
+use chronik_cluster::retry::Backoff;
 use chronik_cluster::view::{raft_id, replica};
 use chronik_cluster::{MetadataLog, ProposalError, now_ms};
 use chronik_metadata::{
@@ -203,13 +203,12 @@ impl Copy<'_> {
     /// The voters of the metadata group according to this copy: one set, or two during a change of members. Raft knows them only
     /// a moment after it has started.
     async fn voter_sets(&self) -> Vec<Vec<Replica>> {
-        let deadline = Instant::now() + TIMEOUT;
+        let (deadline, mut backoff) = (Instant::now() + TIMEOUT, Backoff::POLL);
         loop {
             let sets = self.groups.get(METADATA_GROUP).map(|g| g.members().voter_sets).unwrap_or_default();
-            if !sets.is_empty() || Instant::now() >= deadline {
+            if !sets.is_empty() || !backoff.pause_before(deadline).await {
                 return sets.into_iter().map(|set| set.into_iter().map(replica).collect()).collect();
             }
-            tokio::time::sleep(LEADERSHIP_POLL).await;
         }
     }
 

@@ -174,8 +174,10 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     let ports =
         Ports { tls: tls.shown(), node_tls: tls.nodes, readiness: readiness.clone(), ..Ports::default() };
     let Member { identity, liveness, peers, groups, handlers, positions, .. } = member;
-    let (partitions, caller) =
-        (Partitions::new(config.node_id, groups.clone()), Caller::new(peers, liveness.clone()));
+    let (partitions, caller) = (
+        Partitions::new(config.node_id, groups.clone()),
+        Caller::new(peers, liveness.clone(), handlers.clone()),
+    );
     handlers.serve_relayed(&caller, host.runtimes.serving());
     let Host { runtimes, new_id, keeps_state_files, store, dialer, resources, .. } = host;
     let live_config = LiveConfig::new(config.clone(), metadata.clone(), groups.clone());

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use chronik_common::admin::v1::{HealthReport, NodePast, Past};
 use chronik_common::blocking;
-use futures::future::{Ready, join_all, ready};
+use futures::future::{Ready, ready};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
@@ -43,7 +43,7 @@ pub(super) struct Memory {
 }
 
 /// Asks a node for its last hour.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct HealthHistoryRequest;
 
 impl JsonCall for HealthHistoryRequest {
@@ -105,28 +105,19 @@ impl StatusService {
     /// The last hour of this node, and of the others that answer in time. Older versions do not support the
     /// request.
     pub(crate) async fn recall_past(&self) -> Past {
-        let image = self.context.metadata.image();
-        let others = image.brokers().keys().copied().filter(|id| *id != self.context.id());
-        let reachable = others.filter(|id| self.context.liveness.is_reachable(*id));
-        let calls = reachable.map(|node_id| async move {
-            let past = self.context.caller.call_within(TIMEOUT, node_id, HealthHistoryRequest).await?;
-            Some(NodePast { node_id, ..past })
-        });
-        let mut nodes: Vec<NodePast> = join_all(calls).await.into_iter().flatten().collect();
-        nodes.push(self.own_past());
-        nodes.sort_by_key(|node| node.node_id);
+        let mut reachable = self.context.members();
+        reachable.retain(|id| self.context.liveness.is_reachable(*id));
+        let (received, _silent) =
+            self.context.caller.call_nodes(reachable, HealthHistoryRequest, TIMEOUT).await.split();
+        let nodes = received.into_iter().map(|(node_id, past)| NodePast { node_id, ..past }).collect();
         Past { nodes, verdicts: self.past.since.lock().verdicts() }
     }
 
-    /// Answers another node's request for the last hour.
+    /// Reports this node's last hour.
     pub(crate) fn report_health_history(
         self: Arc<Self>,
         HealthHistoryRequest: HealthHistoryRequest,
     ) -> Ready<Result<NodePast, String>> {
-        ready(Ok(self.own_past()))
-    }
-
-    fn own_past(&self) -> NodePast {
-        self.past.hour.lock().report(self.context.id())
+        ready(Ok(self.past.hour.lock().report(self.context.id())))
     }
 }

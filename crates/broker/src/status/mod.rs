@@ -281,7 +281,7 @@ impl StatusService {
     /// Returns the node's encoded report, and what this node's clock showed half way between request and response.
     async fn request_report(&self, node: BrokerId, request: NodeReportRequest) -> Option<(Bytes, i64)> {
         let sent_ms = system_ms();
-        let response = self.context.caller.call_within(TIMEOUT, node, NodeReportCall(request)).await?;
+        let response = self.context.caller.call_node(node, NodeReportCall(request), TIMEOUT).await.ok()?;
         Some((response, i64::midpoint(sent_ms, system_ms())))
     }
 

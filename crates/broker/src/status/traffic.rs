@@ -4,9 +4,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
 use chronik_common::admin::v1::{RackTraffic, TrafficFilter, TrafficFlow, TrafficKind, TrafficPath};
 use chronik_common::blocking;
 use chronik_common::config::settings;
@@ -14,18 +13,14 @@ use chronik_kafka::{ClientBytes, RecordApi};
 use chronik_metadata::{BrokerId, MetadataImage};
 use chronik_raft::GroupId;
 use chronik_status::traffic::{Meters, report};
-use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::StatusService;
 use crate::base::errors::{ServiceError, topic_named, unknown};
 
-/// How long to wait for another node's flows.
-const TIMEOUT: Duration = Duration::from_secs(2);
-
 /// Requests the flows that a node has counted.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct TrafficRequest {
     topic: Option<String>,
 }
@@ -59,19 +54,12 @@ impl StatusService {
             .values()
             .filter(|it| it.rack.is_some() && filter.node.is_none_or(|id| id == it.id));
         let nodes: Vec<BrokerId> = nodes.map(|node| node.id).collect();
-        let responses = join_all(nodes.iter().map(|node| self.flows_of(*node, filter.topic.clone()))).await;
-        let missing = nodes.into_iter().zip(&responses).filter(|(_, flows)| flows.is_none());
-        let missing_nodes = missing.map(|(node, _)| node).collect();
-        let combine = move || report(&image, responses.into_iter().flatten().flatten().collect(), &filter);
+        let request = TrafficRequest { topic: filter.topic.clone() };
+        let (flows, missing_nodes) =
+            self.context.caller.call_nodes(nodes, request, CALL_TIMEOUT).await.split();
+        let combine = move || report(&image, flows.into_values().flatten().collect(), &filter);
         let (traffic, _) = blocking::compute(combine).await.unwrap_or_default();
         Ok(RackTraffic { missing_nodes, ..traffic })
-    }
-
-    async fn flows_of(self: &Arc<Self>, node: BrokerId, topic: Option<String>) -> Option<Vec<TrafficFlow>> {
-        if node == self.context.id() {
-            return self.clone().report_traffic(TrafficRequest { topic }).await.ok();
-        }
-        self.context.caller.call_within(TIMEOUT, node, TrafficRequest { topic }).await
     }
 
     /// The flows that this node has counted.

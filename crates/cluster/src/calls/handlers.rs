@@ -3,6 +3,7 @@
 //! Must never: answer for a service that is not there yet. A node can be called as soon as its raft port is open, and its services
 //! start one after the other.
 
+use std::any::Any;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -10,16 +11,23 @@ use bytes::Bytes;
 use futures::FutureExt;
 use parking_lot::RwLock;
 
-use super::{Call, Message};
+use super::{Call, Message, PeerError};
 use chronik_raft::transport::CallHandler;
 use chronik_raft::transport::server::BoxFuture;
 
-type Handler = Arc<dyn Fn(Message) -> BoxFuture<Result<Bytes, String>> + Send + Sync>;
+/// The entries of a service: for other nodes, and for this one, which encodes nothing.
+struct Handler {
+    remote: Box<dyn Fn(Message) -> BoxFuture<Result<Bytes, String>> + Send + Sync>,
+    /// A [`LocalHandler`] of the method's call.
+    local: Box<dyn Any + Send + Sync>,
+}
+
+type LocalHandler<C> = Box<dyn Fn(C) -> BoxFuture<Result<<C as Call>::Reply, String>> + Send + Sync>;
 
 /// The services of a node that have started, by method. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Handlers {
-    by_method: Arc<RwLock<HashMap<u32, Handler>>>,
+    by_method: Arc<RwLock<HashMap<u32, Arc<Handler>>>>,
 }
 
 impl Handlers {
@@ -31,15 +39,26 @@ impl Handlers {
         C: Call,
         A: Future<Output = Result<C::Reply, String>> + Send + 'static,
     {
-        let service = service.clone();
-        let handler = move |message| match C::decode(message) {
+        let (service, own) = (service.clone(), service.clone());
+        let local: LocalHandler<C> = Box::new(move |call| handle(own.clone(), call).boxed());
+        let remote = move |message| match C::decode(message) {
             Ok(call) => {
                 let reply = handle(service.clone(), call);
                 async move { C::encode_reply(reply.await?) }.boxed()
             }
             Err(error) => std::future::ready(Err(format!("a malformed call: {error}"))).boxed(),
         };
+        let handler = Handler { remote: Box::new(remote), local: Box::new(local) };
         self.by_method.write().insert(C::METHOD as u32, Arc::new(handler));
+    }
+
+    /// Passes a call of this node to its service.
+    pub(super) fn call_locally<C: Call>(&self, call: C) -> BoxFuture<Result<C::Reply, String>> {
+        let handler = self.by_method.read().get(&(C::METHOD as u32)).cloned();
+        match handler.as_ref().and_then(|handler| handler.local.downcast_ref::<LocalHandler<C>>()) {
+            Some(local) => local(call),
+            None => unhandled(C::METHOD as u32),
+        }
     }
 }
 
@@ -52,13 +71,12 @@ impl CallHandler for Handlers {
         body: Vec<Bytes>,
     ) -> BoxFuture<Result<Bytes, String>> {
         let handler = self.by_method.read().get(&method).cloned();
-        handler.map_or_else(|| unhandled(method), |handler| handler(Message { header, body }))
+        handler.map_or_else(|| unhandled(method), |handler| (handler.remote)(Message { header, body }))
     }
 }
 
-fn unhandled(method: u32) -> BoxFuture<Result<Bytes, String>> {
-    let why = format!("no handler for method {method}: the node is starting or runs an older version");
-    std::future::ready(Err(why)).boxed()
+fn unhandled<T: Send + 'static>(method: u32) -> BoxFuture<Result<T, String>> {
+    std::future::ready(Err(PeerError::no_handler(method).into())).boxed()
 }
 
 #[cfg(test)]
@@ -84,9 +102,11 @@ mod tests {
         };
         let past = Method::Past as u32;
         assert!(call(past, "21").await.unwrap_err().starts_with("no handler for method 12"));
+        assert_eq!(handlers.call_locally(Double(21)).await, Err(PeerError::no_handler(past).into()));
 
         handlers.serve(&2, |factor: u32, Double(number)| async move { Ok(factor * number) });
         assert_eq!(call(past, "21").await, Ok(Bytes::from_static(b"42")));
+        assert_eq!(handlers.call_locally(Double(21)).await, Ok(42));
         assert!(call(past, "{").await.unwrap_err().starts_with("a malformed call"));
     }
 }

@@ -4,25 +4,38 @@
 //! the other node's [`Handlers`] dispatch it to a service. Most calls are JSON ([`JsonCall`]); those that
 //! carry records or are sent every second have their own encoding.
 //!
+//! A call goes to named nodes or to the [`leaders`] of partitions, and this node may be among them. Its
+//! [`error`]s are typed, and [`responses`] of many keep the missing ones in sight.
+//!
 //! A request that reaches the wrong node is forwarded at most once. One whose stream is cut takes another
 //! route ([`relay`]).
 
+mod error;
 mod handlers;
+mod leaders;
 mod message;
 mod relay;
+mod responses;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures::future::{Either, TryFutureExt, join_all};
 use tokio::sync::oneshot;
 
 use chronik_raft::METADATA_GROUP;
 use chronik_raft::liveness::Liveness;
 use chronik_raft::transport::{Class, Dialer, LinkError, Peers, wire, wire::envelope::Body};
 
+pub use error::{CallError, PeerError};
 pub use handlers::Handlers;
+pub use leaders::{LeaderCall, Timeouts};
 pub use message::{Call, JsonCall, Message, read_json, write_json};
 use relay::Relayed;
+pub use responses::Responses;
+
+/// How long a node may take for a request that involves no long work.
+pub const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The method of a call. The numbers are sent between nodes, so they must not change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -107,6 +120,11 @@ impl Method {
         !matches!(self, Self::Produce | Self::ReadRecords | Self::Relay)
     }
 
+    /// Whether every request of this method may be repeated at a leader after an unknown outcome.
+    fn is_idempotent(self) -> bool {
+        matches!(self, Self::Effect | Self::Link | Self::LogMarks | Self::ShareState | Self::Unfinished)
+    }
+
     /// Returns the stream that the call takes: bulk data must not delay control messages.
     fn class(self) -> Class {
         match self {
@@ -147,31 +165,18 @@ impl Method {
     }
 }
 
-/// Why a call failed.
-#[derive(Debug, Clone, thiserror::Error)]
-pub enum CallError {
-    /// The stream to the node is down, broke, or the node rejected.
-    #[error(transparent)]
-    Link(#[from] LinkError),
-    /// The node is not known.
-    #[error("node {0} is not known here")]
-    UnknownNode(i32),
-    /// The request cannot be encoded, or the reply cannot be decoded.
-    #[error("cannot encode or decode the call: {0}")]
-    Malformed(String),
-}
-
 /// Makes calls. Cheap to clone.
 #[derive(Clone)]
 pub struct Caller {
     peers: Peers,
     liveness: Liveness,
+    handlers: Handlers,
 }
 
 impl Caller {
-    /// Calls over these peers' streams.
-    pub fn new(peers: Peers, liveness: Liveness) -> Self {
-        Self { peers, liveness }
+    /// Calls other nodes over these peers' streams, and this node through its handlers.
+    pub fn new(peers: Peers, liveness: Liveness, handlers: Handlers) -> Self {
+        Self { peers, liveness, handlers }
     }
 
     /// This node's broker id.
@@ -195,9 +200,11 @@ impl Caller {
         self.peers.wrong_responses()
     }
 
-    /// Sends the request, and returns a future of the reply. The request is sent before this method returns, so that
-    /// the order of calls is the order on the wire. It takes nothing of the stream's byte budget: data that is passed
-    /// on is held by the budget of the listener that it came from.
+    /// Calls another node, without a timeout: the call ends when the node responds or becomes unreachable.
+    ///
+    /// The request is sent before this method returns, so that the order of calls is the order on the wire.
+    /// It takes nothing of the stream's byte budget: data that is passed on is held by the budget of the
+    /// listener that it came from.
     pub fn call<C: Call>(
         &self,
         node: i32,
@@ -211,21 +218,38 @@ impl Caller {
                 }
                 Ok(Ok(_)) => Err(CallError::Malformed("not a reply to a call".into())),
                 Ok(Err(e)) => Err(e.into()),
-                Err(_) => Err(LinkError::Broken(node).into()),
+                Err(_) => Err(CallError::Interrupted(node)),
             }
         }
     }
 
-    /// Like [`Caller::call`], for a caller that continues without the reply if it fails or does not come in
-    /// time.
-    pub fn call_within<C: Call>(
+    /// Calls a node, which may be this one. Calls to another node keep their order, as with [`Caller::call`].
+    pub fn call_node<C: Call>(
         &self,
-        timeout: Duration,
         node: i32,
         call: C,
-    ) -> impl Future<Output = Option<C::Reply>> + Send + use<C> {
-        let reply = self.call(node, call);
-        async move { tokio::time::timeout(timeout, reply).await.ok()?.ok() }
+        timeout: Duration,
+    ) -> impl Future<Output = Result<C::Reply, CallError>> + Send + use<C> {
+        let reply = if node == self.me() {
+            Either::Left(
+                self.handlers.call_locally(call).map_err(move |text| CallError::Peer(node, text.into())),
+            )
+        } else {
+            Either::Right(self.call(node, call))
+        };
+        async move { tokio::time::timeout(timeout, reply).await.unwrap_or(Err(CallError::TimedOut(node))) }
+    }
+
+    /// Calls these nodes concurrently. A node that is known to be down causes no delay.
+    pub async fn call_nodes<C: Call + Clone>(
+        &self,
+        nodes: Vec<i32>,
+        call: C,
+        timeout: Duration,
+    ) -> Responses<i32, C::Reply> {
+        let calls: Vec<_> = nodes.iter().map(|node| self.call_node(*node, call.clone(), timeout)).collect();
+        let results = join_all(calls).await;
+        Responses(nodes.into_iter().zip(results).collect())
     }
 
     fn send(
@@ -235,7 +259,7 @@ impl Caller {
         encoded: Result<Message, String>,
     ) -> Result<oneshot::Receiver<Result<Body, LinkError>>, CallError> {
         let message = encoded.map_err(CallError::Malformed)?;
-        let link = self.peers.link(node, method.class()).ok_or(CallError::UnknownNode(node))?;
+        let link = self.peers.link(node, method.class()).ok_or(CallError::Unreachable(node))?;
         if method.may_be_relayed() && !link.accepts_calls() {
             let direct = Some(node).filter(|node| self.liveness.is_reachable(*node));
             if let Some(next) = direct.or_else(|| self.liveness.relay_to(node)) {

@@ -1,7 +1,6 @@
 //! `undo`: reverts an audited change.
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{bytes, count};
 use chronik_common::admin::v1::{Effect, UndoAnswer, UndoOutcome, UndoReport, UndoRequest};
 use chronik_common::screen::{hanging, width};
 use clap::Args;
@@ -99,11 +98,6 @@ fn describe(response: &UndoAnswer, width: Option<u16>) -> String {
 
 /// Says how many records retention deletes; `None` if it deletes none.
 fn deletion(effect: &Effect) -> Option<String> {
-    let unknown = match effect.unknown_partitions.len() {
-        0 if effect.records == 0 => return None,
-        0 => String::new(),
-        silent => format!(", not counting {} that did not respond", count(silent as u64, "partition")),
-    };
-    let records = count(effect.records.unsigned_abs(), "record");
-    Some(format!("The next retention check deletes {records} ({}){unknown}.", bytes(effect.bytes)))
+    (effect.records > 0 || !effect.unknown_partitions.is_empty())
+        .then(|| effect::next_retention_check(effect))
 }

@@ -2,7 +2,7 @@
 //! records, and who uses the topic.
 
 use chronik_common::CommandLine;
-use chronik_common::admin::units::{count, duration};
+use chronik_common::admin::units::{bytes, count, duration};
 use chronik_common::admin::v1::{ChangedValue, Effect, TopicAnswer, TopicClient, TopicClients};
 
 use super::table::{Column, known, missing, number, prose, quantity, render, text};
@@ -32,6 +32,16 @@ pub(crate) fn details(topic: Option<&str>, effect: &Effect, width: Option<u16>) 
         None => (String::new(), "their partitions and groups may be missing"),
     };
     losses(effect, width) + &users + &missing(&effect.missing_nodes, unknown, width)
+}
+
+/// Says how many records retention deletes, and how many partitions that number lacks.
+pub(crate) fn next_retention_check(effect: &Effect) -> String {
+    let unknown = match effect.unknown_partitions.len() {
+        0 => String::new(),
+        silent => format!(", not counting {} that did not respond", count(silent as u64, "partition")),
+    };
+    let records = count(effect.records.unsigned_abs(), "record");
+    format!("The next retention check deletes {records} ({}){unknown}.", bytes(effect.bytes))
 }
 
 /// Whether a change deletes records, or may delete some.

@@ -327,7 +327,7 @@ impl Archive {
             }
             if dry_run {
                 set.push(group.as_str());
-                if self.consumer_groups.has_members(group).await {
+                if self.consumer_groups.has_members(group).await != Ok(false) {
                     warnings.push(self.offsets_warning(group, &offsets).await);
                 }
             } else if self.put_offsets(group, offsets.clone(), are_copies, false).await {

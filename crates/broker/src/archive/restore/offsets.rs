@@ -8,16 +8,16 @@ use std::time::Duration;
 use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Search};
 use chronik_archive::settings::TopicSettings;
+use chronik_cluster::retry::{Backoff, retry};
 use chronik_coordinator::records::{CommittedOffset, Key};
 use chronik_coordinator::{Logged, StateRecord, is_copy};
 use chronik_link::shown;
 use chronik_log::Outcome;
 use chronik_metadata::LINK_LEVEL;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use tracing::warn;
 
 use crate::archive::Archive;
-use crate::base::context::LEADERSHIP_POLL;
 use crate::coordinators::state_topic::visit_batch;
 
 /// How long a coordinator may take to be elected, and to learn of a restored topic.
@@ -44,10 +44,10 @@ impl Archive {
         group: &str,
         offsets: &[(String, i32, i64, String)],
     ) -> String {
-        let cause = if self.consumer_groups.has_members(group).await {
-            "it has members; stop its consumers"
-        } else {
-            "its coordinator did not store them; see chronikctl health"
+        let cause = match self.consumer_groups.has_members(group).await {
+            Ok(true) => "it has members; stop its consumers",
+            Ok(false) => "its coordinator did not store them; see chronikctl health",
+            Err(_) => "its coordinator is not responding; see chronikctl health",
         };
         let listed = offsets.iter().take(MAX_LISTED);
         let mut listed: Vec<_> =
@@ -71,17 +71,14 @@ impl Archive {
         replaces: bool,
     ) -> bool {
         if are_copies && self.context.metadata.image().level() >= LINK_LEVEL {
-            let deadline = Instant::now() + STORED_WITHIN;
-            loop {
-                match self.consumer_groups.store_linked_offsets(group, offsets.clone(), false).await {
-                    Ok(true) => return true,
-                    // The group has begun here.
-                    Ok(false) => break,
-                    Err(_) if Instant::now() < deadline => sleep(LEADERSHIP_POLL).await,
-                    Err(error) => {
-                        warn!(group, "cannot set its offsets: {error}");
-                        return false;
-                    }
+            let store = || self.consumer_groups.store_linked_offsets(group, offsets.clone(), false);
+            match retry(Instant::now() + STORED_WITHIN, Backoff::POLL, store).await {
+                Ok(true) => return true,
+                // The group has begun here.
+                Ok(false) => {}
+                Err(error) => {
+                    warn!(group, "cannot set its offsets: {}", error.message);
+                    return false;
                 }
             }
         }

@@ -13,16 +13,16 @@ use std::time::Duration;
 use chronik_common::admin::v1::AuditEntry;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::TIMEOUT;
 use crate::archive::Archive;
-use crate::base::context::LEADERSHIP_POLL;
 use crate::base::errors::{ServiceError, failure};
 use crate::data::topics::auto_created::is_auto_created;
 use chronik_admin::Requester;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{JsonCall, Method, Timeouts};
 use chronik_cluster::now_ms;
+use chronik_cluster::retry::{Backoff, Retriable, retry};
 use chronik_metadata::{BrokerId, Command, Topic};
 use chronik_raft::GroupId;
 
@@ -49,6 +49,12 @@ impl JsonCall for FenceRequest {
     type Reply = FenceOutcome;
 }
 
+impl Retriable for FenceOutcome {
+    fn is_retriable(&self) -> bool {
+        *self == Self::Unavailable
+    }
+}
+
 fn replicas_by_node(topic: &Topic) -> BTreeMap<BrokerId, Vec<GroupId>> {
     let mut all: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for partition in &topic.partitions {
@@ -60,54 +66,42 @@ fn replicas_by_node(topic: &Topic) -> BTreeMap<BrokerId, Vec<GroupId>> {
 }
 
 impl Archive {
-    pub(crate) fn fence_for_peer(
-        self: Arc<Self>,
-        request: FenceRequest,
-    ) -> Ready<Result<FenceOutcome, String>> {
-        ready(Ok(self.fence_here(request)))
-    }
-
-    fn fence_here(&self, request: FenceRequest) -> FenceOutcome {
+    pub(crate) fn fence_here(self: Arc<Self>, request: FenceRequest) -> Ready<Result<FenceOutcome, String>> {
         let replica = |group| self.context.partitions.get(group);
         let fence = |group| match replica(group) {
             Some(partition) if partition.fence_if_empty(FENCED_FOR) => FenceOutcome::Done,
             Some(_) => FenceOutcome::NotEmpty,
             None => FenceOutcome::Unavailable,
         };
-        match request {
+        ready(Ok(match request {
             FenceRequest::Begin(groups) => groups.into_iter().map(fence).fold(FenceOutcome::Done, Ord::max),
             FenceRequest::End(groups) => {
                 groups.into_iter().filter_map(replica).for_each(|partition| partition.unfence());
                 FenceOutcome::Done
             }
-        }
+        }))
     }
 
-    async fn call_replicas(&self, topic: &Topic, request: fn(Vec<GroupId>) -> FenceRequest) -> FenceOutcome {
-        let calls = replicas_by_node(topic).into_iter().map(|(node, groups)| async move {
-            if node == self.context.id() {
-                return self.fence_here(request(groups));
-            }
-            let response = self.context.caller.call_within(TIMEOUT, node, request(groups)).await;
-            response.unwrap_or(FenceOutcome::Unavailable)
-        });
-        join_all(calls).await.into_iter().fold(FenceOutcome::Done, Ord::max)
+    async fn call_replicas(
+        &self,
+        topic: &Topic,
+        request: fn(Vec<GroupId>) -> FenceRequest,
+    ) -> Result<(), FenceOutcome> {
+        let call = |(node, groups)| self.context.caller.call_node(node, request(groups), TIMEOUT);
+        let replies = join_all(replicas_by_node(topic).into_iter().map(call)).await;
+        let worst = replies.into_iter().map(|reply| reply.unwrap_or(FenceOutcome::Unavailable)).max();
+        worst.filter(|outcome| *outcome != FenceOutcome::Done).map_or(Ok(()), Err)
     }
 
     /// Returns whether no replica has acknowledged a record, and none will until the fence expires.
     async fn fence(&self, topic: &Topic) -> bool {
-        let deadline = Instant::now() + TIMEOUT;
-        while Instant::now() < deadline {
-            match self.call_replicas(topic, FenceRequest::Begin).await {
-                FenceOutcome::Done => return true,
-                FenceOutcome::Unavailable => sleep(LEADERSHIP_POLL).await,
-                FenceOutcome::NotEmpty => {
-                    self.call_replicas(topic, FenceRequest::End).await;
-                    break;
-                }
-            }
+        let begin = || self.call_replicas(topic, FenceRequest::Begin);
+        let fenced = retry(Instant::now() + TIMEOUT, Backoff::POLL, begin).await;
+        if fenced == Err(FenceOutcome::NotEmpty) {
+            // A fence that this does not end expires.
+            let _ = self.call_replicas(topic, FenceRequest::End).await;
         }
-        false
+        fenced.is_ok()
     }
 
     /// Whether the topic is a placeholder. It is not while a replica is down or a leader does not respond.
@@ -119,15 +113,9 @@ impl Archive {
             return false;
         }
         let groups: Vec<_> = topic.partitions.iter().map(|partition| partition.group).collect();
-        let deadline = Instant::now() + TIMEOUT;
-        while Instant::now() < deadline {
-            let bounds = self.consumer_groups.confirmed_bounds(&groups).await;
-            if bounds.len() == groups.len() {
-                return bounds.values().all(|bounds| bounds.high_watermark == 0);
-            }
-            sleep(LEADERSHIP_POLL).await;
-        }
-        false
+        let timeouts = Timeouts { retry: TIMEOUT, ..Timeouts::DEFAULT };
+        let bounds = self.consumer_groups.confirmed_bounds(&groups, timeouts).await.complete();
+        bounds.is_ok_and(|all| all.values().all(|bounds| bounds.high_watermark == 0))
     }
 
     /// Deletes the topic of this name if it is a placeholder, and returns whether it is one. Clients cannot

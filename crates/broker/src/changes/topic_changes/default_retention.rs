@@ -3,55 +3,62 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use chronik_cluster::calls::Timeouts;
 use chronik_common::admin::v1::{Effect, GroupLoss};
-use chronik_metadata::{BrokerId, Command, retention_bytes, retention_ms};
-use futures::future::join_all;
+use chronik_metadata::{BrokerId, Command, Topic, deletes_records, retention_bytes, retention_ms};
+use chronik_raft::GroupId;
 
 use super::TopicChanges;
 use super::effect::{Loss, Losses, Removal, TopicQuery, TopicReply};
 
-/// The broker settings that decide which records retention deletes.
-const RETENTION_SETTINGS: [&str; 3] = ["log.cleanup.policy", "log.retention.bytes", "log.retention.ms"];
+/// The topic settings that decide which records retention deletes. Their defaults have the prefix `log.`.
+const RETENTION_SETTINGS: [&str; 3] = ["cleanup.policy", "retention.bytes", "retention.ms"];
 
 /// Broker settings by name; `None` removes one.
 pub(super) type Changes = BTreeMap<String, Option<String>>;
 
 impl TopicChanges {
     /// The effect of changing the settings of one broker, or of all; `None` if they do not concern retention.
+    /// Its unknown partitions belong to any topic, so a number may repeat.
     pub(crate) async fn effect_of_defaults(
         &self,
         broker: Option<BrokerId>,
         changes: Changes,
     ) -> Option<Effect> {
-        if !RETENTION_SETTINGS.iter().any(|name| changes.contains_key(*name)) {
+        let mut changed = RETENTION_SETTINGS.to_vec();
+        changed.retain(|name| changes.contains_key(&format!("log.{name}")));
+        if changed.is_empty() {
             return None;
         }
         let image = self.context.metadata.image();
-        let calls = image.brokers().keys().map(|node| {
-            let query = TopicQuery::LossesByDefaults(broker, changes.clone());
-            async move { (*node, self.query_topic(*node, query).await) }
-        });
-        let (replies, (reports, missing_nodes)) =
-            tokio::join!(join_all(calls), self.consumer_groups.group_reports());
-        let mut effect = Effect { missing_nodes, ..Effect::default() };
-        let mut by_topic: BTreeMap<String, BTreeMap<i32, Loss>> = BTreeMap::new();
-        for (node, reply) in replies {
-            let Some(TopicReply::LossesByTopic(topics)) = reply else {
-                effect.missing_nodes.push(node);
-                continue;
-            };
-            for (topic, losses) in topics {
-                by_topic
-                    .entry(topic)
-                    .or_default()
-                    .extend(losses.into_iter().map(|loss| (loss.partition, loss)));
-            }
+        let defaults = self.context.topic_defaults();
+        let may_lose = |topic: &Topic| {
+            let may_delete =
+                !topic.config.contains_key("cleanup.policy") || deletes_records(topic, &defaults);
+            may_delete && changed.iter().any(|name| !topic.config.contains_key(*name))
+        };
+        let partitions = image.topics().filter(|topic| may_lose(topic)).flat_map(|topic| &topic.partitions);
+        let groups = partitions.map(|partition| (partition.group, partition.group)).collect();
+        let request = |led| TopicQuery::LossesByDefaultsIn(broker, changes.clone(), led);
+        let calls =
+            self.context.caller.call_leaders(&groups, Timeouts::DEFAULT, request, |_, requested, reply| {
+                self.losses_by_group(requested, reply)
+            });
+        let (responses, (reports, silent)) = tokio::join!(calls, self.consumer_groups.group_reports());
+        let (losses, unknown) = responses.split();
+        let mut missing_nodes = self.context.missing_nodes(&unknown);
+        missing_nodes.extend(silent);
+        let mut effect = Effect {
+            unknown_partitions: unknown.iter().filter_map(|group| Some(image.partition(*group)?.1)).collect(),
+            missing_nodes: missing_nodes.into_iter().collect(),
+            ..Effect::default()
+        };
+        let mut by_topic: BTreeMap<String, Losses> = BTreeMap::new();
+        for (topic, loss) in losses.into_values().flatten() {
+            by_topic.entry(topic).or_default().known.push(loss);
         }
-        effect.missing_nodes.sort_unstable();
-        effect.missing_nodes.dedup();
         let mut by_group: BTreeMap<String, i64> = BTreeMap::new();
-        for (topic, known) in by_topic {
-            let losses = Losses { known: known.into_values().collect(), unknown: Vec::new() };
+        for (topic, losses) in by_topic {
             effect.records = effect.records.saturating_add(losses.records());
             effect.bytes = effect.bytes.saturating_add(losses.bytes());
             for GroupLoss { group, records } in
@@ -66,15 +73,37 @@ impl TopicChanges {
         Some(effect)
     }
 
-    /// The records that are deleted in the partitions that this node leads, by topic; `None` if the metadata rejects
-    /// the changes.
+    /// For each partition that a reply covers, its topic and loss if it has one.
+    fn losses_by_group(
+        &self,
+        requested: Vec<GroupId>,
+        reply: TopicReply,
+    ) -> Vec<(GroupId, Option<(String, Loss)>)> {
+        let (topics, led) = match reply {
+            TopicReply::LossesIn(topics, led) => (topics, led),
+            TopicReply::LossesByTopic(topics) => (topics, requested),
+            _ => return Vec::new(),
+        };
+        let mut by_group = BTreeMap::new();
+        for (topic, losses) in topics {
+            for loss in losses {
+                by_group
+                    .insert(self.context.metadata.group_of(&topic, loss.partition), (topic.clone(), loss));
+            }
+        }
+        led.into_iter().map(|group| (group, by_group.remove(&Some(group)))).collect()
+    }
+
+    /// The records that are deleted in the partitions that this node leads, by topic.
     pub(super) async fn losses_by_defaults(
         &self,
         broker: Option<BrokerId>,
         changes: Changes,
-    ) -> Option<Vec<(String, Vec<Loss>)>> {
+    ) -> Result<Vec<(String, Vec<Loss>)>, String> {
         let mut image = (*self.context.metadata.image()).clone();
-        image.apply(Command::AlterBrokerConfig { broker, changes }).ok()?;
+        image
+            .apply(Command::AlterBrokerConfig { broker, changes })
+            .map_err(|_| "the settings are not valid")?;
         let before = self.context.topic_defaults();
         let after = before.at(&image, Some(self.context.id()));
         let topics: Vec<_> = image.topics().cloned().collect();
@@ -97,6 +126,6 @@ impl TopicChanges {
                 found.push((topic.name.clone(), losses));
             }
         }
-        Some(found)
+        Ok(found)
     }
 }

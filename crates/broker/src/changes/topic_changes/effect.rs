@@ -10,10 +10,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use chronik_common::admin::v1::{Effect, GroupLoss, TopicClient, TopicClients};
-use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::task::coop::consume_budget;
 use tokio::time::Instant;
@@ -22,15 +20,14 @@ use uuid::Uuid;
 use super::TopicChanges;
 use super::clients::{internal_writer, merged, with_groups};
 use super::default_retention::Changes;
+use crate::base::context::groups_of;
 use crate::base::errors::{ServiceError, topic_named};
 use crate::coordinators::groups::unread;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_coordinator::GroupReport;
 use chronik_metadata::{BrokerId, Topic};
-
-/// How long to wait for another node's answer.
-const WITHIN: Duration = Duration::from_secs(2);
+use chronik_raft::GroupId;
 
 /// Which records of a topic are deleted.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -44,7 +41,7 @@ pub(crate) enum Removal {
 }
 
 /// What one node asks of another about the topic of this id.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum TopicQuery {
     /// Which records are deleted in the partitions that the node leads.
     Losses(Uuid, Removal),
@@ -53,6 +50,9 @@ pub(crate) enum TopicQuery {
     /// Which records of any topic are deleted after these changes of broker settings. Older versions do not understand
     /// this request.
     LossesByDefaults(Option<BrokerId>, Changes),
+    /// Like `LossesByDefaults`, and which of these partitions the response covers. Older versions do not
+    /// understand this request.
+    LossesByDefaultsIn(Option<BrokerId>, Changes, Vec<GroupId>),
 }
 
 /// The answer to a [`TopicQuery`].
@@ -60,12 +60,20 @@ pub(crate) enum TopicQuery {
 pub(crate) enum TopicReply {
     Losses(Vec<Loss>),
     LossesByTopic(Vec<(String, Vec<Loss>)>),
+    LossesIn(Vec<(String, Vec<Loss>)>, Vec<GroupId>),
     Clients { clients: Vec<TopicClient>, is_incomplete: bool },
 }
 
 impl JsonCall for TopicQuery {
     const METHOD: Method = Method::Effect;
     type Reply = TopicReply;
+}
+
+impl LeaderCall for TopicQuery {
+    fn for_older_nodes(&self) -> Option<Self> {
+        let Self::LossesByDefaultsIn(broker, changes, _) = self else { return None };
+        Some(Self::LossesByDefaults(*broker, changes.clone()))
+    }
 }
 
 /// The records of one partition that are deleted: those from the log start offset up to `until`, which is excluded.
@@ -149,19 +157,17 @@ impl TopicChanges {
 
     /// Asks the leaders of the topic's partitions which records are deleted.
     pub(crate) async fn losses(&self, topic: &Topic, going: Removal) -> Losses {
-        let leaders = topic.partitions.iter().filter_map(|p| Some(self.context.leadership(p.group)?.leader));
-        let leaders: BTreeSet<BrokerId> = leaders.collect();
-        let calls = leaders
-            .into_iter()
-            .map(|node| self.query_topic(node, TopicQuery::Losses(topic.id, going.clone())));
-        let replies = join_all(calls).await.into_iter().filter_map(|reply| match reply {
-            Some(TopicReply::Losses(losses)) => Some(losses),
-            _ => None,
-        });
-        // While a leadership moves, two nodes may answer for the same partition.
-        let known: BTreeMap<i32, Loss> = replies.flatten().map(|loss| (loss.partition, loss)).collect();
-        let all = (0..).take(topic.partitions.len());
-        let unknown = all.filter(|partition| !known.contains_key(partition)).collect();
+        let request = |_| TopicQuery::Losses(topic.id, going.clone());
+        let by_partition = |_, _, reply| match reply {
+            TopicReply::Losses(losses) => losses.into_iter().map(|loss| (loss.partition, loss)).collect(),
+            _ => Vec::new(),
+        };
+        let (known, unknown) = self
+            .context
+            .caller
+            .call_leaders(&groups_of(topic), Timeouts::DEFAULT, request, by_partition)
+            .await
+            .split();
         Losses { known: known.into_values().collect(), unknown }
     }
 
@@ -174,18 +180,15 @@ impl TopicChanges {
     /// The clients that have used a topic lately, all consumer groups, and the nodes whose answers are missing or incomplete.
     async fn users_of(&self, topic: &Topic) -> (Vec<TopicClient>, Vec<GroupReport>, Vec<BrokerId>) {
         let image = self.context.metadata.image();
-        let calls = image.brokers().keys().map(|node| async move {
-            let is_alive = self.context.liveness.is_alive(*node);
-            (
-                *node,
-                if is_alive { self.query_topic(*node, TopicQuery::Clients(topic.id)).await } else { None },
-            )
-        });
-        let (replies, (reports, silent)) =
-            tokio::join!(join_all(calls), self.consumer_groups.group_reports());
+        let calls = self.context.caller.call_nodes(
+            self.context.members(),
+            TopicQuery::Clients(topic.id),
+            CALL_TIMEOUT,
+        );
+        let (replies, (reports, silent)) = tokio::join!(calls, self.consumer_groups.group_reports());
         let (mut clients, mut missing) = (Vec::new(), BTreeSet::from_iter(silent));
         for (node, reply) in replies {
-            let Some(TopicReply::Clients { clients: its, is_incomplete }) = reply else {
+            let Ok(TopicReply::Clients { clients: its, is_incomplete }) = reply else {
                 missing.insert(node);
                 continue;
             };
@@ -200,24 +203,16 @@ impl TopicChanges {
         (clients, reports, missing.into_iter().collect())
     }
 
-    /// Queries a node, which may be this one. `None` if it does not respond in time, or does not support the
-    /// request.
-    pub(super) async fn query_topic(&self, node: BrokerId, call: TopicQuery) -> Option<TopicReply> {
-        if node == self.context.id() {
-            return self.query_locally(call).await;
-        }
-        self.context.caller.call_within(WITHIN, node, call).await
-    }
-
-    /// Answers another node.
+    /// Responds as the leader of partitions, or as the node of clients.
     pub(crate) async fn handle_topic_query(self: Arc<Self>, call: TopicQuery) -> Result<TopicReply, String> {
-        self.query_locally(call).await.ok_or_else(|| "the settings are not valid".to_owned())
-    }
-
-    async fn query_locally(&self, call: TopicQuery) -> Option<TopicReply> {
-        Some(match call {
+        Ok(match call {
             TopicQuery::LossesByDefaults(broker, changes) => {
                 TopicReply::LossesByTopic(self.losses_by_defaults(broker, changes).await?)
+            }
+            TopicQuery::LossesByDefaultsIn(broker, changes, groups) => {
+                let (losses, led) =
+                    self.context.while_leading(groups, self.losses_by_defaults(broker, changes)).await;
+                TopicReply::LossesIn(losses?, led)
             }
             TopicQuery::Losses(topic, going) => TopicReply::Losses(self.confirmed_losses(topic, going).await),
             TopicQuery::Clients(topic) => {

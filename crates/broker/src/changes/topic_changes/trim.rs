@@ -14,7 +14,8 @@ use kafka_protocol::error::ResponseError;
 use super::TopicChanges;
 use super::effect::{Loss, Removal};
 use crate::base::errors::{
-    ErrorKind, ServiceError, TIMEOUT, conflict, invalid, partition_named, topic_named, unavailable,
+    ErrorKind, ServiceError, TIMEOUT, conflict, invalid, leaderless, partition_named, topic_named,
+    unavailable,
 };
 use crate::data::records::Pipeline;
 
@@ -107,13 +108,7 @@ impl TopicChanges {
         before: Before,
     ) -> Result<TrimmedPartition, ServiceError> {
         let name = format!("{}-{partition}", topic.name);
-        let Some(Loss { log_start, until: high_watermark, .. }) = log else {
-            return Err(unavailable(
-                "leaderless",
-                format!("the leader of {name} is not responding"),
-                TRY_AGAIN,
-            ));
-        };
+        let Loss { log_start, until: high_watermark, .. } = log.ok_or_else(|| leaderless(&name))?;
         let to = match before {
             Before::Offset(offset) if offset > high_watermark => {
                 let detail =

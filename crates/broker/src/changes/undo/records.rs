@@ -7,13 +7,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_common::admin::v1::{Hazard, UndoneRecords};
 use chronik_history::exact::{LogMarks, TopicMarks};
 use chronik_metadata::{Command, MetadataImage, Revision};
 use chronik_raft::GroupId;
-use futures::future::join_all;
 use futures::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
@@ -24,13 +23,12 @@ use crate::base::log_marks::marks_of;
 
 /// How long a leader works on its partitions.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(8);
-/// How long its response may take.
-const CALL_TIMEOUT: Duration = Duration::from_secs(10);
+const TIMEOUTS: Timeouts = Timeouts { response: Duration::from_secs(10), ..Timeouts::DEFAULT };
 /// How many partitions a leader restores at the same time.
 const CONCURRENCY: usize = 256;
 
 /// Requests that a leader restores records, and reports on its logs.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct UndoDeletions {
     /// The change that is undone.
     revision: Revision,
@@ -42,6 +40,12 @@ pub(crate) struct UndoDeletions {
 impl JsonCall for UndoDeletions {
     const METHOD: Method = Method::UndoDeletions;
     type Reply = Vec<(GroupId, LogReport)>;
+}
+
+impl LeaderCall for UndoDeletions {
+    fn is_idempotent(&self) -> bool {
+        self.dry_run
+    }
 }
 
 /// A log as the undo found it, and as it leaves it.
@@ -67,22 +71,21 @@ impl Undo {
         let image = self.context.metadata.image();
         let topics: Vec<_> =
             logs.iter().filter_map(|(id, marks)| Some((image.topic_by_id(id)?, marks))).collect();
-        let mut targets = Vec::new();
+        let mut targets = BTreeMap::new();
         for (topic, marks) in &topics {
             let restores = marks.hazards.contains(&Hazard::ShorterRetention);
             for (index, partition) in (0..).zip(&topic.partitions) {
-                targets.push((partition.group, before(marks, index).filter(|_| restores).map(|it| it.start)));
+                targets.insert(partition.group, before(marks, index).filter(|_| restores).map(|it| it.start));
             }
         }
-        let by_leader = self.context.by_leader(targets, |(group, _)| *group);
-        let calls = by_leader.into_iter().map(|(node, partitions)| async move {
-            let request = UndoDeletions { revision: revision.clone(), partitions, dry_run };
-            if node == self.context.id() {
-                return self.restore_here(request).await.ok();
-            }
-            self.context.caller.call_within(CALL_TIMEOUT, node, request).await
-        });
-        let reports: BTreeMap<_, _> = join_all(calls).await.into_iter().flatten().flatten().collect();
+        let groups = targets.keys().map(|group| (*group, *group)).collect();
+        let request = |led: Vec<GroupId>| {
+            let partitions = led.into_iter().map(|group| (group, targets[&group])).collect();
+            UndoDeletions { revision: revision.clone(), partitions, dry_run }
+        };
+        let responses = self.context.caller.call_leaders(&groups, TIMEOUTS, request, |_, _, reports| reports);
+        // `compare` names the partitions without a report.
+        let (reports, _unavailable) = responses.await.split();
         let sums = topics.into_iter().filter_map(|(topic, marks)| {
             let sum = compare(marks, topic.partitions.iter().map(|it| reports.get(&it.group).copied()));
             (sum != UndoneRecords::default()).then(|| UndoneRecords { topic: topic.name.clone(), ..sum })
@@ -90,15 +93,11 @@ impl Undo {
         sums.collect()
     }
 
-    /// Responds to another node.
-    pub(crate) async fn restore_for_peer(
+    /// Restores records in partitions that this node leads.
+    pub(crate) async fn restore_here(
         self: Arc<Self>,
         request: UndoDeletions,
     ) -> Result<Vec<(GroupId, LogReport)>, String> {
-        self.restore_here(request).await
-    }
-
-    async fn restore_here(&self, request: UndoDeletions) -> Result<Vec<(GroupId, LogReport)>, String> {
         let UndoDeletions { revision, partitions, dry_run } = request;
         let deadline = Instant::now() + LEADER_TIMEOUT;
         // Retention on this node would delete the records again if it still had the changed settings.

@@ -1,25 +1,22 @@
 //! Requests to the leaders of the partitions that groups read: where their logs begin and end, and what is unread.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_cluster::calls::{Responses, Timeouts};
 use chronik_coordinator::GroupReport;
-use chronik_metadata::{BrokerId, MetadataImage};
+use chronik_metadata::MetadataImage;
 use chronik_raft::GroupId;
-use futures::future::join_all;
 
 use super::ConsumerGroups;
 use super::lags::Unread;
 use super::offsets::{Bounds, unread};
 use super::queries::{GroupQuery, GroupReply};
 
-/// Bounds of partitions, by their Raft group.
-type BoundsByGroup = HashMap<GroupId, Bounds>;
-
-/// What the leaders say of the partitions that groups read.
+/// The leaders' reports of the partitions that groups read. A partition without one gets no lag.
 pub(super) struct PartitionStates {
-    pub(super) bounds: BoundsByGroup,
+    pub(super) bounds: BTreeMap<GroupId, Bounds>,
     /// By partition and committed offset; only where there is something to read.
-    pub(super) unread: HashMap<(GroupId, i64), Unread>,
+    pub(super) unread: BTreeMap<(GroupId, i64), Unread>,
 }
 
 impl ConsumerGroups {
@@ -33,60 +30,44 @@ impl ConsumerGroups {
         let offsets = groups.into_iter().flat_map(|g| &g.offsets);
         let at: BTreeSet<(GroupId, i64)> =
             offsets.filter_map(|(topic, p, offset)| Some((raft_group(image, topic, *p)?, *offset))).collect();
-        let read: BTreeSet<GroupId> = at.iter().map(|(group, _)| *group).collect();
-        let bounds = self.gather_bounds(&read.into_iter().collect::<Vec<_>>(), GroupQuery::Bounds).await;
+        let read: Vec<GroupId> = at.iter().map(|(group, _)| *group).collect();
+        let (bounds, _unknown) = self.gather_bounds(&read, GroupQuery::Bounds, Timeouts::ONCE).await.split();
         let is_behind = |(group, offset): &(GroupId, i64)| {
             bounds.get(group).is_some_and(|known| unread(*offset, known.log_start, known.high_watermark) > 0)
         };
-        let behind = at.into_iter().filter(is_behind);
-        let mut unread = HashMap::new();
-        for reply in self.query_leaders(behind, |(group, _)| *group, GroupQuery::Unread).await {
-            if let GroupReply::Unread(reported) = reply {
-                unread.extend(reported.into_iter().map(|one| ((one.group, one.offset), one)));
-            }
-        }
+        let behind = at.into_iter().filter(is_behind).map(|at| (at, at.0)).collect();
+        let by_position = |_, _, reply| match reply {
+            GroupReply::Unread(all) => all.into_iter().map(|one| ((one.group, one.offset), one)).collect(),
+            _ => Vec::new(),
+        };
+        let responses =
+            self.context.caller.call_leaders(&behind, Timeouts::ONCE, GroupQuery::Unread, by_position);
+        let (unread, _unknown) = responses.await.split();
         PartitionStates { bounds, unread }
     }
 
-    /// Sends each leader one request about all the partitions that it leads.
-    pub(super) async fn query_leaders<T>(
-        &self,
-        queries: impl IntoIterator<Item = T>,
-        group: impl Fn(&T) -> GroupId,
-        call: fn(Vec<T>) -> GroupQuery,
-    ) -> Vec<GroupReply> {
-        let mut led: BTreeMap<BrokerId, Vec<T>> = BTreeMap::new();
-        for one in queries {
-            if let Some(leadership) = self.context.leadership(group(&one)) {
-                led.entry(leadership.leader).or_default().push(one);
-            }
-        }
-        let queries = led.into_iter().map(|(leader, all)| self.query_groups(leader, call(all)));
-        join_all(queries).await.into_iter().flatten().collect()
-    }
-
     /// The bounds that offsets are moved into. Those of a deposed leader would move a group back.
-    pub(crate) async fn confirmed_bounds(&self, groups: &[GroupId]) -> BoundsByGroup {
-        self.gather_bounds(groups, GroupQuery::ConfirmedBounds).await
+    pub(crate) async fn confirmed_bounds(
+        &self,
+        groups: &[GroupId],
+        timeouts: Timeouts,
+    ) -> Responses<GroupId, Bounds> {
+        self.gather_bounds(groups, GroupQuery::ConfirmedBounds, timeouts).await
     }
 
     async fn gather_bounds(
         &self,
         groups: &[GroupId],
         query: fn(Vec<GroupId>) -> GroupQuery,
-    ) -> BoundsByGroup {
-        let mut known = BoundsByGroup::new();
-        for reply in self.query_leaders(groups.iter().copied(), |group| *group, query).await {
-            if let GroupReply::Bounds(bounds) = reply {
-                let each = bounds.into_iter();
-                known.extend(
-                    each.map(|(group, log_start, high_watermark)| {
-                        (group, Bounds { log_start, high_watermark })
-                    }),
-                );
-            }
-        }
-        known
+        timeouts: Timeouts,
+    ) -> Responses<GroupId, Bounds> {
+        let groups = groups.iter().map(|group| (*group, *group)).collect();
+        let decode = |(group, log_start, high_watermark)| (group, Bounds { log_start, high_watermark });
+        let by_group = |_, _, reply| match reply {
+            GroupReply::Bounds(all) => all.into_iter().map(decode).collect(),
+            _ => Vec::new(),
+        };
+        self.context.caller.call_leaders(&groups, timeouts, query, by_group).await
     }
 
     pub(super) fn bounds_here(&self, groups: &[GroupId]) -> Vec<(GroupId, i64, i64)> {

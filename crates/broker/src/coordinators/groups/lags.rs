@@ -237,9 +237,7 @@ impl ConsumerGroups {
         let sources = |group: &str| {
             let topics =
                 partitions.get(group).copied().into_iter().flatten().map(|(topic, _)| topic.as_str());
-            self.coordinator_of(&image, group)
-                .is_none_or(|node| node == self.context.id())
-                .then(|| topics.collect())
+            self.coordinator_of(group).is_none_or(|node| node == self.context.id()).then(|| topics.collect())
         };
         let uncovered = Rules::new(&self.context.config, &image, authorizer.as_deref()).uncovered(sources);
         uncovered.into_iter().take(MAX_REPORTED).map(|(group, reason)| (group.to_owned(), reason)).collect()

@@ -4,35 +4,37 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use chronik_cluster::calls::Timeouts;
 use chronik_metadata::CONSUMER_OFFSETS;
 use chronik_raft::GroupId;
 use kafka_protocol::error::ResponseError;
-use tokio::time::{Instant, sleep};
 use tracing::warn;
 use uuid::Uuid;
 
 use super::ConsumerGroups;
-use super::queries::{GroupQuery, GroupReply, is_retriable};
+use super::queries::{GroupQuery, GroupReply};
 use super::revisions::{Offset, OffsetsCall, OffsetsReply};
-use crate::base::context::LEADERSHIP_POLL;
+use crate::base::errors::{ServiceError, from_code, unavailable};
 
 /// How long a coordinator may take to be ready.
-const TIMEOUT: Duration = Duration::from_secs(4);
+const TIMEOUTS: Timeouts = Timeouts { retry: Duration::from_secs(4), ..Timeouts::DEFAULT };
 
 impl ConsumerGroups {
     /// Stores copied offsets. Returns false, and changes nothing, if the group has begun in this cluster.
+    /// Every error may pass.
     pub(crate) async fn store_linked_offsets(
         &self,
         group: &str,
         offsets: Vec<Offset>,
         is_last: bool,
-    ) -> Result<bool, String> {
-        self.topics.ensure_state_topic(CONSUMER_OFFSETS).await.map_err(|error| error.to_string())?;
-        let query = || GroupQuery::CopyOffsets(group.to_owned(), offsets.clone(), is_last);
-        match self.query_coordinator(group, query).await? {
+    ) -> Result<bool, ServiceError> {
+        let failed = |cause: String| unavailable("coordinator_unavailable", cause, "see chronikctl health");
+        self.topics.ensure_state_topic(CONSUMER_OFFSETS).await.map_err(|error| failed(error.to_string()))?;
+        let query = GroupQuery::CopyOffsets(group.to_owned(), offsets, is_last);
+        match self.query_for_link(group, query).await.map_err(failed)? {
             GroupReply::Changed => Ok(true),
             GroupReply::Refused(code) if code == ResponseError::NonEmptyGroup.code() => Ok(false),
-            reply => Err(unexpected(&reply)),
+            reply => Err(failed(unexpected(&reply))),
         }
     }
 
@@ -43,8 +45,8 @@ impl ConsumerGroups {
         partitions: Vec<(Uuid, i32)>,
     ) -> Result<(), String> {
         self.topics.ensure_state_topic(CONSUMER_OFFSETS).await.map_err(|error| error.to_string())?;
-        let query = || GroupQuery::RegisterShares(group.to_owned(), partitions.clone());
-        match self.query_coordinator(group, query).await? {
+        let query = GroupQuery::RegisterShares(group.to_owned(), partitions);
+        match self.query_for_link(group, query).await? {
             GroupReply::Changed => {}
             reply => warn!(
                 group,
@@ -60,10 +62,7 @@ impl ConsumerGroups {
         if self.context.metadata.image().topic(CONSUMER_OFFSETS).is_none() {
             return Ok(Vec::new());
         }
-        match self
-            .query_coordinator(group, || GroupQuery::Offsets(group.to_owned(), OffsetsCall::Fetch))
-            .await?
-        {
+        match self.query_for_link(group, GroupQuery::Offsets(group.to_owned(), OffsetsCall::Fetch)).await? {
             GroupReply::Offsets(OffsetsReply::Fetched(offsets)) => Ok(offsets),
             reply => Err(unexpected(&reply)),
         }
@@ -71,26 +70,18 @@ impl ConsumerGroups {
 
     /// The offsets that consumers can read in those of these partitions whose leaders a quorum confirms.
     pub(crate) async fn readable_offsets(&self, groups: &[GroupId]) -> BTreeMap<GroupId, Range<i64>> {
-        let all = self.confirmed_bounds(groups).await.into_iter();
-        all.map(|(group, bounds)| (group, bounds.log_start..bounds.high_watermark)).collect()
+        let (confirmed, _unknown) = self.confirmed_bounds(groups, Timeouts::ONCE).await.split();
+        confirmed
+            .into_iter()
+            .map(|(group, bounds)| (group, bounds.log_start..bounds.high_watermark))
+            .collect()
     }
 
-    async fn query_coordinator(
-        &self,
-        group: &str,
-        query: impl Fn() -> GroupQuery,
-    ) -> Result<GroupReply, String> {
-        let deadline = Instant::now() + TIMEOUT;
-        while Instant::now() < deadline {
-            if let Some(coordinator) = self.coordinator_of(&self.context.metadata.image(), group)
-                && let Some(reply) = self.query_groups(coordinator, query()).await
-                && !matches!(reply, GroupReply::Refused(code) if is_retriable(code))
-            {
-                return Ok(reply);
-            }
-            sleep(LEADERSHIP_POLL).await;
-        }
-        Err("it has no coordinator here at present".to_owned())
+    async fn query_for_link(&self, group: &str, query: GroupQuery) -> Result<GroupReply, String> {
+        let reply = self.query_coordinator(group, query, TIMEOUTS).await.ok();
+        let reply =
+            reply.filter(|it| !matches!(it, GroupReply::Refused(code) if from_code(*code).is_retriable()));
+        reply.ok_or_else(|| "it has no coordinator here at present".to_owned())
     }
 }
 

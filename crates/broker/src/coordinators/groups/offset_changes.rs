@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_cluster::calls::Timeouts;
 use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{
     ChangedValue, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsAnswer, UndoAnswer,
@@ -10,18 +11,15 @@ use chronik_common::admin::v1::{
 use chronik_coordinator::GroupReport;
 use chronik_history::ExactChange;
 use chronik_history::exact::{self, Committed, OffsetsRevision};
-use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage, REVISION_LEVEL};
-use kafka_protocol::error::ResponseError;
-use tokio::time::{Instant, sleep};
+use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage, REVISION_LEVEL};
 
 use super::ConsumerGroups;
 use super::bounds::raft_group;
 use super::offsets::{Bounds, unread};
-use super::queries::{GroupQuery, GroupReply, TIMEOUT, no_coordinator, not_empty, require_empty};
+use super::queries::{GroupQuery, GroupReply, UNTIL_READY, no_coordinator, require_empty};
 use super::revisions::{Offset, OffsetsCall, OffsetsReply};
-use crate::base::context::LEADERSHIP_POLL;
 use crate::base::errors::{
-    ServiceError, already_undone, conflict, invalid, shortened, topic_named, topic_replaced, unavailable,
+    ServiceError, already_undone, conflict, invalid, leaderless, shortened, topic_named, topic_replaced,
 };
 
 impl ConsumerGroups {
@@ -30,7 +28,7 @@ impl ConsumerGroups {
         group: String,
         dry_run: bool,
     ) -> Result<GroupAnswer, ServiceError> {
-        let (coordinator, report) = self.group_report(&group).await?;
+        let report = self.group_report(&group).await?;
         require_empty(&report)?;
         let offsets = if report.is_share_group {
             format!("delivery state in {}", count(report.share_partitions.len() as u64, "partition"))
@@ -41,10 +39,10 @@ impl ConsumerGroups {
             let message = format!("group '{group}' and its {offsets} would be deleted");
             return Ok(GroupAnswer { group, message });
         }
-        if report.is_share_group {
-            self.change_group(coordinator, &group, GroupQuery::Delete(group.clone())).await?;
+        if self.tracks_offsets() && !report.is_share_group {
+            self.revise(&group, OffsetsCall::Delete).await?;
         } else {
-            self.remove_group(coordinator, &group).await?;
+            self.change_group(&group, GroupQuery::Delete(group.clone())).await?;
         }
         Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} were deleted"), group })
     }
@@ -58,7 +56,7 @@ impl ConsumerGroups {
         topics: Option<&[String]>,
     ) -> Result<Option<GroupReport>, ServiceError> {
         match self.group_report(group).await {
-            Ok((_, mut report)) => {
+            Ok(mut report) => {
                 require_empty(&report)?;
                 self.add_start_offsets(&mut report, topics).await?;
                 Ok(Some(report))
@@ -80,21 +78,14 @@ impl ConsumerGroups {
         is_share_group: bool,
     ) -> Result<(), ServiceError> {
         self.topics.ensure_state_topic(CONSUMER_OFFSETS).await?;
-        let coordinator = self.wait_for_coordinator(group).await?;
+        // The coordinator may have just been elected.
+        self.find_group(group, UNTIL_READY).await?;
         if self.tracks_offsets() && !is_share_group {
-            return self.revise(coordinator, group, OffsetsCall::Set(offsets)).await;
+            return self.revise(group, OffsetsCall::Set(offsets)).await;
         }
         let offsets = offsets.into_iter().map(|(topic, partition, offset, _)| (topic, partition, offset));
         let query = if is_share_group { GroupQuery::SetStartOffsets } else { GroupQuery::SetOffsets };
-        self.change_group(coordinator, group, query(group.to_owned(), offsets.collect())).await
-    }
-
-    /// Deletes a group without members.
-    pub(super) async fn remove_group(&self, coordinator: BrokerId, group: &str) -> Result<(), ServiceError> {
-        if self.tracks_offsets() {
-            return self.revise(coordinator, group, OffsetsCall::Delete).await;
-        }
-        self.change_group(coordinator, group, GroupQuery::Delete(group.to_owned())).await
+        self.change_group(group, query(group.to_owned(), offsets.collect())).await.map(drop)
     }
 
     pub(crate) async fn copy_offsets(
@@ -120,8 +111,11 @@ impl ConsumerGroups {
         for (topic, partition, to, _) in &offsets {
             let at = (topic.as_str(), *partition);
             let from = committed.get(&at).copied();
-            let log_start = bounds.get(&at).map_or(0, |bounds| bounds.log_start);
-            let skipped = from.map_or(0, |from| unread(from, log_start, *to));
+            let skipped = match (from.filter(|from| from < to), bounds.get(&at)) {
+                (None, _) => 0,
+                (Some(from), Some(bounds)) => unread(from, bounds.log_start, *to),
+                (Some(_), None) => return Err(leaderless(&format!("{topic}-{partition}"))),
+            };
             let (topic, partition, to) = (topic.clone(), *partition, *to);
             changes.push(OffsetChange { topic, partition, from, to, skipped, out_of_range: None });
         }
@@ -150,13 +144,11 @@ impl ConsumerGroups {
                 "upgrade all nodes: see chronikctl status",
             ));
         }
-        let (coordinator, mut report) = self.group_report(source).await?;
+        let mut report = self.group_report(source).await?;
         let mut offsets = if report.is_share_group {
             self.add_start_offsets(&mut report, topics.as_deref()).await?;
             report.offsets.into_iter().map(|(topic, p, offset)| (topic, p, offset, String::new())).collect()
-        } else if let OffsetsReply::Fetched(offsets) =
-            self.call(coordinator, source, OffsetsCall::Fetch).await?
-        {
+        } else if let OffsetsReply::Fetched(offsets) = self.call(source, OffsetsCall::Fetch).await? {
             offsets
         } else {
             return Err(no_coordinator());
@@ -199,9 +191,9 @@ impl ConsumerGroups {
                 "upgrade all nodes: see chronikctl status",
             ));
         }
-        let coordinator = self.wait_for_coordinator(group).await?;
+        self.find_group(group, UNTIL_READY).await?;
         let call = OffsetsCall::Revert { revision: revision.clone(), dry_run };
-        let reverted = match self.call(coordinator, group, call).await? {
+        let reverted = match self.call(group, call).await? {
             OffsetsReply::Revised(reverted) if reverted.topics.is_empty() => {
                 return Err(already_undone(&format!("group {}", shortened(group))));
             }
@@ -233,9 +225,10 @@ impl ConsumerGroups {
     async fn warnings(&self, image: &MetadataImage, revision: &OffsetsRevision) -> Vec<String> {
         let bounds =
             self.bounds_of(image, revision.offsets().map(|(topic, p, ..)| (topic, p)).collect()).await;
-        let (mut skipped, mut deleted) = (0_i64, 0);
+        let (mut skipped, mut deleted, mut unknown) = (0_i64, 0, 0);
         for (topic, partition, old, new) in revision.offsets() {
             let Some((to, _)) = new else { continue };
+            unknown += u64::from(!bounds.contains_key(&(topic, partition)));
             let log_start = bounds.get(&(topic, partition)).map_or(0, |bounds| bounds.log_start);
             skipped = skipped.saturating_add(old.map_or(0, |(from, _)| unread(*from, log_start, *to)));
             deleted += u64::from(*to < log_start);
@@ -251,6 +244,10 @@ impl ConsumerGroups {
                 "In {partitions}, the offset is below the log start: auto.offset.reset applies."
             ));
         }
+        if unknown > 0 {
+            let partitions = count(unknown, "partition");
+            warnings.push(format!("In {partitions}, no leader confirms that the records still exist."));
+        }
         warnings
     }
 
@@ -262,7 +259,7 @@ impl ConsumerGroups {
     ) -> BTreeMap<(&'t str, i32), Bounds> {
         let groups: Vec<_> =
             partitions.iter().filter_map(|(topic, p)| raft_group(image, topic, *p)).collect();
-        let bounds = self.confirmed_bounds(&groups).await;
+        let (bounds, _unknown) = self.confirmed_bounds(&groups, Timeouts::DEFAULT).await.split();
         partitions
             .into_iter()
             .filter_map(|at| Some((at, *bounds.get(&raft_group(image, at.0, at.1)?)?)))
@@ -274,61 +271,19 @@ impl ConsumerGroups {
         self.context.metadata.image().level() >= REVISION_LEVEL
     }
 
-    /// Waits until the group's coordinator responds. It may have just been elected.
-    async fn wait_for_coordinator(&self, group: &str) -> Result<BrokerId, ServiceError> {
-        let deadline = Instant::now() + TIMEOUT;
-        while Instant::now() < deadline {
-            if let Some(node) = self.coordinator_of(&self.context.metadata.image(), group)
-                && let Some(GroupReply::Groups(_)) =
-                    self.query_groups(node, GroupQuery::Describe(group.to_owned())).await
-            {
-                return Ok(node);
-            }
-            sleep(LEADERSHIP_POLL).await;
-        }
-        Err(no_coordinator())
-    }
-
     /// Changes offsets, and reports the replaced ones to the audit log.
-    async fn revise(
-        &self,
-        coordinator: BrokerId,
-        group: &str,
-        call: OffsetsCall,
-    ) -> Result<(), ServiceError> {
-        if let OffsetsReply::Revised(revision) = self.call(coordinator, group, call).await? {
+    async fn revise(&self, group: &str, call: OffsetsCall) -> Result<(), ServiceError> {
+        if let OffsetsReply::Revised(revision) = self.call(group, call).await? {
             exact::report(ExactChange::Offsets(revision));
         }
         Ok(())
     }
 
-    async fn call(
-        &self,
-        coordinator: BrokerId,
-        group: &str,
-        call: OffsetsCall,
-    ) -> Result<OffsetsReply, ServiceError> {
-        use ResponseError::{
-            GroupIdNotFound, GroupSubscribedToTopic, NonEmptyGroup, UnknownMemberId, UnstableOffsetCommit,
-        };
-        let code = match self.query_groups(coordinator, GroupQuery::Offsets(group.to_owned(), call)).await {
-            Some(GroupReply::Offsets(reply)) => return Ok(reply),
-            Some(GroupReply::Refused(code)) => ResponseError::try_from_code(code),
-            _ => None,
-        };
-        Err(match code {
-            Some(NonEmptyGroup | UnknownMemberId | GroupSubscribedToTopic) => not_empty(group),
-            Some(GroupIdNotFound) => self.unknown_group(group).await,
-            Some(UnstableOffsetCommit) => {
-                let detail = format!("an open transaction has offsets of group '{}'", shortened(group));
-                unavailable(
-                    "unstable_offsets",
-                    detail,
-                    "see chronikctl transaction list, and try again when it has ended",
-                )
-            }
-            _ => no_coordinator(),
-        })
+    async fn call(&self, group: &str, call: OffsetsCall) -> Result<OffsetsReply, ServiceError> {
+        match self.change_group(group, GroupQuery::Offsets(group.to_owned(), call)).await? {
+            GroupReply::Offsets(reply) => Ok(reply),
+            _ => Err(no_coordinator()),
+        }
     }
 }
 

@@ -4,11 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_cluster::calls::{CallError, JsonCall, Method};
+use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, Timeouts};
 use chronik_coordinator::{GroupReport, SteeringError};
-use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage};
+use chronik_metadata::{BrokerId, CONSUMER_OFFSETS};
 use chronik_raft::GroupId;
-use chronik_raft::transport::LinkError;
 use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
 
@@ -17,18 +16,19 @@ use super::lags::Unread;
 use super::revisions::{OffsetsCall, OffsetsReply};
 use super::share_ops::{ShareReply, ShareTask};
 use super::steering::SteeringCall;
-use crate::base::errors::{ServiceError, conflict, unavailable};
+use crate::base::errors::{ServiceError, conflict, from_code, shortened, unavailable};
 
-/// How long to wait for a node's answer.
-const WITHIN: Duration = Duration::from_secs(2);
-/// How long a coordinator may take to be ready.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
+/// For a coordinator that may have just been created.
+pub(super) const UNTIL_READY: Timeouts = Timeouts { response: CALL_TIMEOUT, retry: Duration::from_secs(10) };
 
 /// What one node asks of another about consumer groups.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum GroupQuery {
     /// All groups that the node coordinates.
     List,
+    /// Like `List`, and which of these partitions of `__consumer_offsets` the list covers. Older versions do
+    /// not understand this request.
+    ListIn(Vec<GroupId>),
     /// One group that the node coordinates.
     Describe(String),
     /// Set offsets of a group: topic, partition, offset.
@@ -64,6 +64,7 @@ pub(crate) enum GroupQuery {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum GroupReply {
     Groups(Vec<GroupReport>),
+    GroupsIn(Vec<GroupReport>, Vec<GroupId>),
     Changed,
     Steered(Result<(), SteeringError>),
     Offsets(OffsetsReply),
@@ -79,56 +80,109 @@ impl JsonCall for GroupQuery {
     type Reply = GroupReply;
 }
 
-impl ConsumerGroups {
-    pub(super) fn coordinator_of(&self, image: &MetadataImage, group: &str) -> Option<BrokerId> {
-        let index = self.coordinator.partition_for(group)?;
-        let partition = image.topic(CONSUMER_OFFSETS)?.partitions.get(index as usize)?;
-        self.context.leadership(partition.group).map(|l| l.leader)
+impl LeaderCall for GroupQuery {
+    fn is_idempotent(&self) -> bool {
+        match self {
+            Self::List
+            | Self::ListIn(_)
+            | Self::Describe(_)
+            | Self::Offsets(_, OffsetsCall::Fetch)
+            | Self::Bounds(_)
+            | Self::ConfirmedBounds(_)
+            | Self::Unread(_)
+            | Self::CopyOffsets(..)
+            | Self::RegisterShares(..) => true,
+            Self::Share(tasks) => tasks.iter().all(ShareTask::is_read),
+            _ => false,
+        }
     }
 
-    pub(super) async fn change_group(
+    fn is_retriable(&self, reply: &GroupReply) -> bool {
+        match reply {
+            GroupReply::Refused(code) => self.is_idempotent() && from_code(*code).is_retriable(),
+            reply => matches!(reply, GroupReply::Steered(Err(SteeringError::OpenTransaction(..)))),
+        }
+    }
+
+    fn for_older_nodes(&self) -> Option<Self> {
+        match self {
+            Self::ListIn(_) => Some(Self::List),
+            Self::ConfirmedBounds(groups) => Some(Self::Bounds(groups.clone())),
+            _ => None,
+        }
+    }
+}
+
+impl ConsumerGroups {
+    /// The Raft group of the partition of `__consumer_offsets` that stores the group.
+    pub(super) fn partition_of(&self, group: &str) -> Option<GroupId> {
+        self.context.metadata.group_of(CONSUMER_OFFSETS, self.coordinator.partition_for(group)? as i32)
+    }
+
+    pub(super) fn coordinator_of(&self, group: &str) -> Option<BrokerId> {
+        Some(self.context.leadership(self.partition_of(group)?)?.leader)
+    }
+
+    pub(super) async fn query_coordinator(
         &self,
-        coordinator: BrokerId,
         group: &str,
-        call: GroupQuery,
-    ) -> Result<(), ServiceError> {
-        match self.query_groups(coordinator, call).await {
-            Some(GroupReply::Changed) => Ok(()),
-            Some(GroupReply::Refused(code)) => match ResponseError::try_from_code(code) {
-                Some(ResponseError::NonEmptyGroup | ResponseError::UnknownMemberId) => Err(not_empty(group)),
-                Some(ResponseError::GroupIdNotFound) => Err(self.unknown_group(group).await),
-                _ => Err(no_coordinator()),
-            },
+        query: GroupQuery,
+        timeouts: Timeouts,
+    ) -> Result<GroupReply, ServiceError> {
+        let partition = self.partition_of(group).ok_or_else(no_coordinator)?;
+        self.context.caller.call_leader(partition, query, timeouts).await.map_err(|_| no_coordinator())
+    }
+
+    /// The coordinator's report of a group; `None` if there is no such group.
+    pub(super) async fn find_group(
+        &self,
+        group: &str,
+        timeouts: Timeouts,
+    ) -> Result<Option<GroupReport>, ServiceError> {
+        if self.context.metadata.image().topic(CONSUMER_OFFSETS).is_none() {
+            return Ok(None);
+        }
+        match self.query_coordinator(group, GroupQuery::Describe(group.to_owned()), timeouts).await? {
+            GroupReply::Groups(mut reports) => Ok(reports.pop()),
+            GroupReply::Refused(code) if code == ResponseError::InvalidGroupId.code() => Ok(None),
             _ => Err(no_coordinator()),
         }
     }
 
-    /// Queries a node, which may be this one. `None` if it does not respond in time.
-    pub(super) async fn query_groups(&self, node: BrokerId, call: GroupQuery) -> Option<GroupReply> {
-        if node == self.context.id() {
-            return tokio::time::timeout(WITHIN, self.query_locally(call)).await.ok();
-        }
-        let for_older_version = match &call {
-            GroupQuery::ConfirmedBounds(groups) => Some(GroupQuery::Bounds(groups.clone())),
-            _ => None,
+    /// Sends an operator's request to the group's coordinator, and turns a rejection into its error.
+    pub(super) async fn change_group(
+        &self,
+        group: &str,
+        query: GroupQuery,
+    ) -> Result<GroupReply, ServiceError> {
+        use ResponseError::{
+            GroupIdNotFound, GroupSubscribedToTopic, NonEmptyGroup, UnknownMemberId, UnstableOffsetCommit,
         };
-        match tokio::time::timeout(WITHIN, self.context.caller.call(node, call)).await.ok()? {
-            Err(CallError::Link(LinkError::Refused(_, why))) if why.contains("unknown variant") => {
-                self.context.caller.call_within(WITHIN, node, for_older_version?).await
+        let error = match self.query_coordinator(group, query, Timeouts::DEFAULT).await? {
+            GroupReply::Refused(code) => from_code(code),
+            reply => return Ok(reply),
+        };
+        Err(match error {
+            NonEmptyGroup | UnknownMemberId | GroupSubscribedToTopic => not_empty(group),
+            GroupIdNotFound => self.unknown_group(group).await,
+            UnstableOffsetCommit => {
+                let detail = format!("an open transaction has offsets of group '{}'", shortened(group));
+                let remedy = "see chronikctl transaction list, and try again when it has ended";
+                unavailable("unstable_offsets", detail, remedy)
             }
-            reply => reply.ok(),
-        }
+            _ => no_coordinator(),
+        })
     }
 
-    /// Answers another node.
+    /// Responds as a coordinator, or as the leader of partitions.
     pub(crate) async fn handle_group_query(self: Arc<Self>, call: GroupQuery) -> Result<GroupReply, String> {
-        Ok(self.query_locally(call).await)
-    }
-
-    async fn query_locally(&self, call: GroupQuery) -> GroupReply {
         let coordinator = &self.coordinator;
         let response = match call {
             GroupQuery::List => coordinator.report().await.map(GroupReply::Groups),
+            GroupQuery::ListIn(partitions) => {
+                let (reports, led) = self.context.while_leading(partitions, coordinator.report()).await;
+                reports.map(|reports| GroupReply::GroupsIn(reports, led))
+            }
             GroupQuery::Describe(group) => coordinator
                 .report_one(&group)
                 .await
@@ -164,20 +218,15 @@ impl ConsumerGroups {
             }
             GroupQuery::Unread(offsets) => Ok(GroupReply::Unread(self.unread_here(&offsets).await)),
         };
-        response.unwrap_or_else(|error| GroupReply::Refused(error.code()))
+        Ok(response.unwrap_or_else(|error| GroupReply::Refused(error.code())))
     }
-}
-
-/// Whether a coordinator may soon accept what it has rejected.
-pub(super) fn is_retriable(code: i16) -> bool {
-    ResponseError::try_from_code(code).is_some_and(|error| error.is_retriable())
 }
 
 pub(super) fn require_empty(report: &GroupReport) -> Result<(), ServiceError> {
     if report.members.is_empty() { Ok(()) } else { Err(not_empty(&report.group)) }
 }
 
-pub(super) fn not_empty(group: &str) -> ServiceError {
+fn not_empty(group: &str) -> ServiceError {
     let detail = format!("group '{group}' has members");
     conflict(
         "group_not_empty",

@@ -2,8 +2,9 @@
 //!
 //! Must never: invent a lag. What a leader did not report is absent.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
 use chronik_common::admin::v1::{
     GroupDescription, GroupDetail, GroupListing, GroupMember, GroupPartition, GroupSummary, Groups,
@@ -11,7 +12,7 @@ use chronik_common::admin::v1::{
 use chronik_common::nearest;
 use chronik_coordinator::{GroupReport, MemberReport};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage};
-use futures::future::join_all;
+use chronik_raft::GroupId;
 
 use super::bounds::{PartitionStates, raft_group};
 use super::offsets::{lags, stuck_on, unread};
@@ -26,7 +27,8 @@ impl ConsumerGroups {
     pub(crate) async fn list_groups(&self) -> GroupListing {
         let image = self.context.metadata.image();
         let (mut found, missing_nodes) = self.coordinator_reports().await;
-        let shares = self.gather_shares(found.iter_mut().map(|(_, report)| report).collect(), 0).await;
+        let shares =
+            self.gather_shares(found.iter_mut().map(|(_, report)| report).collect(), 0, Timeouts::ONCE).await;
         let states = self.partition_states(&image, found.iter().map(|(_, report)| report)).await;
         let summary = |(node, report): &(BrokerId, GroupReport)| {
             let shares = shares.get(&report.group);
@@ -42,32 +44,43 @@ impl ConsumerGroups {
     /// Like [`Self::coordinator_reports`], with the start offsets of share groups as their offsets.
     pub(crate) async fn group_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
         let (mut reports, missing_nodes) = self.coordinator_reports().await;
-        self.gather_shares(reports.iter_mut().map(|(_, report)| report).collect(), 0).await;
+        self.gather_shares(reports.iter_mut().map(|(_, report)| report).collect(), 0, Timeouts::ONCE).await;
         (reports, missing_nodes)
     }
 
-    /// What the coordinators know of their groups, and the nodes that do not answer.
+    /// What the coordinators know of their groups, and the nodes whose groups may be missing.
     async fn coordinator_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
-        let image = self.context.metadata.image();
-        let calls = image.brokers().keys().copied().map(|node| async move {
-            let alive = self.context.liveness.is_alive(node);
-            (node, if alive { self.query_groups(node, GroupQuery::List).await } else { None })
-        });
-        let (mut found, mut missing_nodes) = (Vec::new(), Vec::new());
-        for (node, reply) in join_all(calls).await {
-            match reply {
-                Some(GroupReply::Groups(reports)) => {
-                    found.extend(reports.into_iter().map(|report| (node, report)));
+        let topic = self.context.metadata.image().topic(CONSUMER_OFFSETS).cloned();
+        let partitions =
+            topic.iter().flat_map(|topic| &topic.partitions).map(|it| (it.group, it.group)).collect();
+        let by_partition = |node, requested: Vec<GroupId>, reply| {
+            let (reports, led) = match reply {
+                GroupReply::GroupsIn(reports, led) => (reports, led),
+                GroupReply::Groups(reports) => (reports, requested),
+                _ => return Vec::new(),
+            };
+            let mut lists: BTreeMap<_, _> =
+                led.into_iter().map(|partition| (partition, Vec::new())).collect();
+            for report in reports {
+                if let Some(list) = self.partition_of(&report.group).and_then(|it| lists.get_mut(&it)) {
+                    list.push((node, report));
                 }
-                _ => missing_nodes.push(node),
             }
-        }
-        (found, missing_nodes)
+            lists.into_iter().collect()
+        };
+        // The dashboard lists groups all the time, and must not wait for elections that cannot succeed.
+        let timeouts =
+            if self.context.metadata.hears_a_majority() { Timeouts::DEFAULT } else { Timeouts::ONCE };
+        let responses =
+            self.context.caller.call_leaders(&partitions, timeouts, GroupQuery::ListIn, by_partition);
+        let (lists, silent) = responses.await.split();
+        (lists.into_values().flatten().collect(), Vec::from_iter(self.context.missing_nodes(&silent)))
     }
 
     pub(crate) async fn describe_group(&self, group: &str) -> Result<GroupDescription, ServiceError> {
         let image = self.context.metadata.image();
-        let (coordinator, mut report) = self.group_report(group).await?;
+        let mut report = self.group_report(group).await?;
+        let coordinator = self.coordinator_of(group).ok_or_else(no_coordinator)?;
         let shares = self.shares_of(&mut report, MAX_IN_FLIGHT).await;
         let states = self.partition_states(&image, [&report]).await;
         let partitions = partitions(&image, &report, &states, shares.as_ref());
@@ -95,7 +108,7 @@ impl ConsumerGroups {
     ) -> Option<(Vec<(GroupReport, Vec<GroupPartition>)>, SharesByGroup)> {
         let image = self.context.metadata.image();
         let mut reports = self.coordinator.report().await.ok()?;
-        let shares = self.gather_shares(reports.iter_mut().collect(), 0).await;
+        let shares = self.gather_shares(reports.iter_mut().collect(), 0, Timeouts::ONCE).await;
         let states = self.partition_states(&image, &reports).await;
         let each: Vec<_> = reports
             .iter()
@@ -104,19 +117,11 @@ impl ConsumerGroups {
         Some((reports.into_iter().zip(each).collect(), shares))
     }
 
-    /// Returns the group's coordinator, and what it knows of the group.
-    pub(super) async fn group_report(&self, group: &str) -> Result<(BrokerId, GroupReport), ServiceError> {
-        let image = self.context.metadata.image();
-        if image.topic(CONSUMER_OFFSETS).is_none() {
-            return Err(self.unknown_group(group).await);
-        }
-        let coordinator = self.coordinator_of(&image, group).ok_or_else(no_coordinator)?;
-        match self.query_groups(coordinator, GroupQuery::Describe(group.to_owned())).await {
-            Some(GroupReply::Groups(reports)) => match reports.into_iter().next() {
-                Some(report) => Ok((coordinator, report)),
-                None => Err(self.unknown_group(group).await),
-            },
-            _ => Err(no_coordinator()),
+    /// The coordinator's report of a group that must exist.
+    pub(super) async fn group_report(&self, group: &str) -> Result<GroupReport, ServiceError> {
+        match self.find_group(group, Timeouts::DEFAULT).await? {
+            Some(report) => Ok(report),
+            None => Err(self.unknown_group(group).await),
         }
     }
 

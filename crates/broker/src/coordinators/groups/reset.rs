@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_cluster::calls::Timeouts;
 use chronik_common::admin::v1::{OffsetChange, OffsetsAnswer, ResetOffsetsRequest, ResetTo};
 use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
 use chronik_metadata::MetadataImage;
@@ -10,7 +11,9 @@ use chronik_raft::GroupId;
 use super::ConsumerGroups;
 use super::bounds::raft_group;
 use super::offsets::{Destination, destination, unread};
-use crate::base::errors::{ServiceError, conflict, invalid, partition_named, topic_named, unavailable};
+use crate::base::errors::{
+    ServiceError, conflict, invalid, leaderless, partition_named, topic_named, unavailable,
+};
 use crate::data::records::Pipeline;
 
 impl ConsumerGroups {
@@ -47,15 +50,11 @@ impl ConsumerGroups {
         let selected =
             selection(&image, committed, request.topics.as_deref(), request.partitions.as_deref(), to)?;
         let raft_groups: Vec<GroupId> = selected.iter().map(|s| s.group).collect();
-        let bounds = self.confirmed_bounds(&raft_groups).await;
+        let (bounds, _unknown) = self.confirmed_bounds(&raft_groups, Timeouts::DEFAULT).await.split();
         let mut changes = Vec::with_capacity(selected.len());
         for one in selected {
             let name = format!("{}-{}", one.topic, one.partition);
-            let Some(known) = bounds.get(&one.group).copied() else {
-                let detail =
-                    format!("the leader of {name} is not responding, so its log end offset is unknown");
-                return Err(unavailable("leaderless", detail, "see chronikctl health, and try again"));
-            };
+            let known = *bounds.get(&one.group).ok_or_else(|| leaderless(&name))?;
             let found = match to {
                 ResetTo::TimestampMs(time) => self.offset_at(&image, &one, time).await?,
                 _ => None,

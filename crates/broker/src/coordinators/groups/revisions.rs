@@ -32,7 +32,7 @@ pub(super) type Offsets = BTreeMap<(String, i32), Committed>;
 type Changes = BTreeMap<(String, i32), Option<Committed>>;
 
 /// A request about the offsets of one group.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum OffsetsCall {
     /// Return all committed offsets.
     Fetch,

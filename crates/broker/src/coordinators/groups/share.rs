@@ -8,9 +8,9 @@ use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
 use super::ConsumerGroups;
-use super::queries::{GroupQuery, GroupReply};
 use crate::base::context::Context;
 use crate::coordinators::share_partitions::SharePartitions;
+use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::consumer::Partition;
 use chronik_coordinator::share::StateChange;
 use chronik_kafka::backend::Identity;
@@ -59,17 +59,8 @@ impl chronik_coordinator::SharePartitions for PartitionLeaders {
 impl ConsumerGroups {
     /// The topics in which a share group has state; none if its coordinator does not respond.
     pub(crate) async fn share_topics(&self, group: &str) -> BTreeSet<String> {
-        let Some(coordinator) = self.coordinator_of(&self.context.metadata.image(), group) else {
-            return BTreeSet::new();
-        };
-        match self.query_groups(coordinator, GroupQuery::Describe(group.to_owned())).await {
-            Some(GroupReply::Groups(reports)) => reports
-                .into_iter()
-                .flat_map(|report| report.share_partitions)
-                .map(|(topic, _)| topic)
-                .collect(),
-            _ => BTreeSet::new(),
-        }
+        let report = self.find_group(group, Timeouts::DEFAULT).await.unwrap_or_default();
+        report.into_iter().flat_map(|report| report.share_partitions).map(|(topic, _)| topic).collect()
     }
 
     /// `AlterShareGroupOffsets`, for a Kafka client.

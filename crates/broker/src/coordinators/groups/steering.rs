@@ -1,26 +1,23 @@
 //! Pauses running groups and sets their offsets for operators, through the group's coordinator.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
+use chronik_cluster::calls::Timeouts;
 use chronik_common::admin::v1::{
     GroupPause, IsolationLevel, OffsetChange, OffsetsAnswer, PARTLY_PAUSED, PAUSED, PauseGroupRequest,
     ReadRecordsRequest, ResetOffsetsRequest, ResetTo, SkipRequest,
 };
 use chronik_coordinator::consumer::SteeringObstacle;
 use chronik_coordinator::{GroupReport, LiveOffset, SteeringError};
-use chronik_metadata::BrokerId;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep};
 
 use super::ConsumerGroups;
-use super::queries::{GroupQuery, GroupReply, TIMEOUT, no_coordinator};
+use super::queries::{GroupQuery, GroupReply, UNTIL_READY, no_coordinator};
 use super::reset::selection;
-use crate::base::errors::{ServiceError, conflict, invalid, partition_named, shortened, unavailable};
+use crate::base::errors::{
+    ServiceError, conflict, invalid, leaderless, partition_named, shortened, unavailable,
+};
 use crate::data::record_access::RecordAccess;
-
-/// The time between two attempts while a transaction has one of the offsets.
-const RETRY: Duration = Duration::from_millis(20);
 
 /// A change that the coordinator of a running group makes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -67,8 +64,8 @@ fn pause_of(report: &GroupReport) -> GroupPause {
 
 impl ConsumerGroups {
     pub(crate) async fn paused(&self, group: &str) -> Result<GroupPause, ServiceError> {
-        let (_, report) = self.group_report(group).await?;
-        Ok(if report.is_share_group { self.share_pause(report).await } else { pause_of(&report) })
+        let report = self.group_report(group).await?;
+        if report.is_share_group { self.share_pause(report).await } else { Ok(pause_of(&report)) }
     }
 
     pub(crate) async fn pause(
@@ -77,7 +74,7 @@ impl ConsumerGroups {
         request: PauseGroupRequest,
         pauses: bool,
     ) -> Result<GroupPause, ServiceError> {
-        let (coordinator, mut report) = self.group_report(group).await?;
+        let mut report = self.group_report(group).await?;
         if report.is_share_group {
             return self.pause_shares(report, request, pauses).await;
         }
@@ -102,7 +99,7 @@ impl ConsumerGroups {
         }
         report.paused = paused.into_iter().collect();
         if !request.dry_run {
-            self.steer(coordinator, group, SteeringCall::Pause { partitions, pauses }).await?;
+            self.steer(group, SteeringCall::Pause { partitions, pauses }).await?;
         }
         Ok(pause_of(&report))
     }
@@ -112,12 +109,12 @@ impl ConsumerGroups {
         group: String,
         request: ResetOffsetsRequest,
     ) -> Result<OffsetsAnswer, ServiceError> {
-        let (coordinator, report) = match self.group_report(&group).await {
+        let report = match self.group_report(&group).await {
             Err(error) if error.code == "unknown_group" => return self.reset_offsets(group, request).await,
-            Ok((_, report)) if report.is_share_group && report.members.is_empty() => {
+            Ok(report) if report.is_share_group && report.members.is_empty() => {
                 return self.reset_offsets(group, request).await;
             }
-            Ok((_, report)) if report.is_share_group => {
+            Ok(report) if report.is_share_group => {
                 return self.reset_running_shares(report, request).await;
             }
             found => found?,
@@ -125,7 +122,7 @@ impl ConsumerGroups {
         check_offsets_can_change(&report)?;
         let changes = self.plan_reset(&group, &report.offsets, &request).await?;
         if !request.dry_run {
-            self.apply(coordinator, &report, &changes, matches!(request.to, ResetTo::ShiftBy(_))).await?;
+            self.apply(&report, &changes, matches!(request.to, ResetTo::ShiftBy(_))).await?;
         }
         Ok(OffsetsAnswer { group, changes, creates_group: false })
     }
@@ -136,7 +133,7 @@ impl ConsumerGroups {
         group: String,
         request: SkipRequest,
     ) -> Result<OffsetsAnswer, ServiceError> {
-        let (coordinator, mut report) = self.group_report(&group).await?;
+        let mut report = self.group_report(&group).await?;
         check_offsets_can_change(&report)?;
         let (topic, partition) = match (request.topic, request.partition) {
             (Some(topic), Some(partition)) => (topic, partition),
@@ -180,7 +177,7 @@ impl ConsumerGroups {
         if let (true, [change]) = (report.is_share_group, &mut *changes) {
             self.skip_shares(&group, change, request.dry_run).await?;
         } else if !request.dry_run {
-            self.apply(coordinator, &report, &changes, true).await?;
+            self.apply(&report, &changes, true).await?;
         }
         Ok(OffsetsAnswer { group, changes, creates_group: false })
     }
@@ -194,10 +191,8 @@ impl ConsumerGroups {
         committed: i64,
     ) -> Result<(), ServiceError> {
         let raft_group = partition_named(&self.context.metadata.image(), topic, partition)?.group;
-        let Some(bounds) = self.confirmed_bounds(&[raft_group]).await.remove(&raft_group) else {
-            let detail = format!("the leader of {topic}-{partition} is not responding");
-            return Err(unavailable("leaderless", detail, "see chronikctl health, and try again"));
-        };
+        let bounds = self.confirmed_bounds(&[raft_group], Timeouts::DEFAULT).await.complete();
+        let bounds = bounds.map_err(|_| leaderless(&format!("{topic}-{partition}")))?[&raft_group];
         if committed >= bounds.log_start {
             return Ok(());
         }
@@ -227,7 +222,6 @@ impl ConsumerGroups {
     /// Stores new offsets. If they are `relative` to the committed ones, those must not have changed.
     async fn apply(
         &self,
-        coordinator: BrokerId,
         report: &GroupReport,
         changes: &[OffsetChange],
         relative: bool,
@@ -247,27 +241,13 @@ impl ConsumerGroups {
             offset: change.to,
             expected: relative.then_some(change.from.unwrap_or(-1)),
         };
-        self.steer(coordinator, &report.group, SteeringCall::SetOffsets(changes.iter().map(live).collect()))
-            .await
+        self.steer(&report.group, SteeringCall::SetOffsets(changes.iter().map(live).collect())).await
     }
 
-    async fn steer(
-        &self,
-        coordinator: BrokerId,
-        group: &str,
-        call: SteeringCall,
-    ) -> Result<(), ServiceError> {
-        let deadline = Instant::now() + TIMEOUT;
-        loop {
-            match self.query_groups(coordinator, GroupQuery::Steer(group.to_owned(), call.clone())).await {
-                Some(GroupReply::Steered(Err(SteeringError::OpenTransaction(..))))
-                    if Instant::now() < deadline =>
-                {
-                    sleep(RETRY).await;
-                }
-                Some(GroupReply::Steered(result)) => return result.map_err(|error| rejection(group, error)),
-                _ => return Err(unconfirmed()),
-            }
+    async fn steer(&self, group: &str, call: SteeringCall) -> Result<(), ServiceError> {
+        match self.query_coordinator(group, GroupQuery::Steer(group.to_owned(), call), UNTIL_READY).await {
+            Ok(GroupReply::Steered(result)) => result.map_err(|error| rejection(group, error)),
+            _ => Err(unconfirmed()),
         }
     }
 

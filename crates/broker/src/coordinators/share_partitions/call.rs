@@ -10,7 +10,7 @@ use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
 
 use super::SharePartitions;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{JsonCall, LeaderCall, Method};
 use chronik_log::epochs::leader_epoch;
 use chronik_log::share::{Refusal, ShareState};
 use chronik_metadata::SHARE_GROUPS_LEVEL;
@@ -18,10 +18,10 @@ use chronik_partition::{LivePartition, ShareError};
 use chronik_raft::GroupId;
 
 /// How long a leader may take for an operation.
-pub(super) const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Operations on the state of one share group.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct ShareStateCall {
     pub(super) group: String,
     pub(super) operations: Vec<(GroupId, Operation)>,
@@ -32,6 +32,8 @@ impl JsonCall for ShareStateCall {
     /// For each operation, its outcome or a Kafka error code.
     type Reply = Vec<Result<Outcome, i16>>;
 }
+
+impl LeaderCall for ShareStateCall {}
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(super) enum Operation {

@@ -11,20 +11,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
+use chronik_cluster::calls::Timeouts;
 use kafka_protocol::error::ResponseError;
-use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::base::context::{Context, LEADERSHIP_POLL};
-use call::{LEADER_TIMEOUT, Operation, Outcome, ShareStateCall};
+use crate::base::context::Context;
+use crate::base::errors::from_code;
+use call::{Operation, Outcome, ShareStateCall};
 
 pub(crate) use call::{ShareOffsets, error_code};
 
-/// How long further attempts begin for a partition whose leader is unknown or does not respond.
-const RETRY_FOR: Duration = Duration::from_secs(3);
-/// The longest pause between two attempts.
-const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+/// A response may take longer than the leader allows an operation.
+const TIMEOUTS: Timeouts = Timeouts { response: Duration::from_millis(2_500), retry: Duration::from_secs(3) };
 /// How often a reset or deletion is tried while the revision keeps changing.
 const MAX_CONFLICTS: usize = 3;
 
@@ -152,44 +150,25 @@ impl SharePartitions {
         group: &str,
         operations: Vec<(TopicPartition, Operation)>,
     ) -> Vec<Result<Outcome, ResponseError>> {
-        let open = Err(ResponseError::LeaderNotAvailable);
-        let mut results = vec![open; operations.len()];
-        let (deadline, mut pause) = (Instant::now() + RETRY_FOR, LEADERSHIP_POLL);
-        let is_unknown =
-            |((topic, index), _): &(TopicPartition, _)| self.context.group_of(topic, *index).is_none();
-        let is_current = operations.iter().any(is_unknown) && self.context.current_image().await.is_ok();
-        loop {
-            let mut by_leader: BTreeMap<_, (Vec<_>, Vec<_>)> = BTreeMap::new();
-            for (at, result) in results.iter_mut().enumerate().filter(|(_, result)| **result == open) {
-                let ((topic, index), operation) = operations[at];
-                match self.context.group_of(&topic, index).map(|id| (id, self.context.leadership(id))) {
-                    Some((id, Some(leadership))) => {
-                        by_leader.entry(leadership.leader).or_default().extend([(at, (id, operation))]);
-                    }
-                    None if is_current => *result = Err(ResponseError::UnknownTopicOrPartition),
-                    _ => {}
-                }
-            }
-            let calls = by_leader.into_iter().map(async |(leader, (positions, operations))| {
-                let call = ShareStateCall { group: group.to_owned(), operations };
-                let replies = if leader == self.context.id() {
-                    self.clone().respond(call).await.ok()
-                } else {
-                    self.context.caller.call_within(LEADER_TIMEOUT + LONGEST_PAUSE, leader, call).await
-                };
-                positions.into_iter().zip(replies.unwrap_or_default())
-            });
-            for (at, reply) in join_all(calls).await.into_iter().flatten() {
-                results[at] = reply.map_err(|code| {
-                    ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError)
-                });
-            }
-            if !results.contains(&open) || Instant::now() >= deadline {
-                return results;
-            }
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+        let group_of = |((topic, index), _): &(TopicPartition, _)| self.context.group_of(topic, *index);
+        let is_current =
+            operations.iter().any(|it| group_of(it).is_none()) && self.context.current_image().await.is_ok();
+        let groups: BTreeMap<_, _> =
+            (0..).zip(&operations).filter_map(|(at, it)| Some((at, group_of(it)?))).collect();
+        let request = |led: Vec<usize>| ShareStateCall {
+            group: group.to_owned(),
+            operations: led.into_iter().map(|at| (groups[&at], operations[at].1)).collect(),
+        };
+        let unavailable = ResponseError::LeaderNotAvailable;
+        let outcomes = |_, led: Vec<usize>, replies: Vec<_>| {
+            led.into_iter().zip(replies).filter(|(_, reply)| *reply != Err(unavailable.code())).collect()
+        };
+        let unknown = if is_current { ResponseError::UnknownTopicOrPartition } else { unavailable };
+        let mut results = vec![Err(unknown); operations.len()];
+        for (at, reply) in self.context.caller.call_leaders(&groups, TIMEOUTS, request, outcomes).await {
+            results[at] = reply.map_or(Err(unavailable), |outcome| outcome.map_err(from_code));
         }
+        results
     }
 }
 

@@ -2,8 +2,6 @@
 //!
 //! Must never: abort another transaction than the one whose serial is named, or say that there is none while its coordinator is silent.
 
-use std::time::Duration;
-
 use chronik_common::admin::v1::{
     AbortTransactionRequest, AbortedTransaction, TransactionPartition, TransactionState, TransactionView,
     UnfinishedTransactions,
@@ -13,19 +11,17 @@ use kafka_protocol::error::ResponseError;
 use super::Transactions;
 use super::unfinished::{Inquiry, InquiryResult, Unfinished};
 use crate::base::errors::{ErrorKind, ServiceError, conflict, shortened, unavailable, unknown};
+use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::partition_for;
 use chronik_log::Outcome;
 use chronik_metadata::TRANSACTION_STATE;
 
-/// How long to wait for the coordinators: less than `chronikctl` waits for this node, so that it learns which
-/// coordinators did not respond.
-const WITHIN: Duration = Duration::from_secs(2);
 const LIST: &str = "chronikctl transaction list";
 
 impl Transactions {
     /// The unfinished transactions of all coordinators that answer, the oldest first.
     pub(crate) async fn list_transactions(&self) -> UnfinishedTransactions {
-        let unfinished = self.unfinished_within(WITHIN, &Inquiry::default()).await;
+        let unfinished = self.unfinished_within(Timeouts::DEFAULT, &Inquiry::default()).await;
         let mut transactions: Vec<_> = unfinished.transactions.into_iter().map(view).collect();
         // A serial is taken from the clock when its transaction begins.
         transactions.sort_by_key(|one| (one.started_ms.unwrap_or(one.serial), one.serial, one.producer_id));
@@ -37,7 +33,7 @@ impl Transactions {
         request: AbortTransactionRequest,
     ) -> Result<AbortedTransaction, ServiceError> {
         let AbortTransactionRequest { transactional_id: id, serial, dry_run, .. } = request;
-        let unfinished = self.unfinished_within(WITHIN, &Inquiry::default()).await;
+        let unfinished = self.unfinished_within(Timeouts::DEFAULT, &Inquiry::default()).await;
         let partitions =
             self.context.metadata.image().topic(TRANSACTION_STATE).map_or(0, |topic| topic.partitions.len());
         let open = choose(unfinished, partitions as u32, &id, serial)?;

@@ -11,23 +11,23 @@ use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
 
 use super::Transactions;
-use crate::base::context::{Context, LEADERSHIP_POLL};
+use crate::base::context::Context;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::data::topics::Topics;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
+use chronik_cluster::retry::Backoff;
 use chronik_coordinator::transactions::{Cluster, Partitions};
 use chronik_log::NewMarker;
-use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, TRANSACTION_LEVEL};
+use chronik_metadata::{CONSUMER_OFFSETS, TRANSACTION_LEVEL};
 use chronik_partition::AppendError;
 use chronik_raft::GroupId;
 
 /// How long a leader may take before the marker is sent again, perhaps to the next one.
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// The longest pause between two attempts.
-const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+const TIMEOUTS: Timeouts = Timeouts::once(Duration::from_millis(2_500));
 
 /// Asks a node to append a marker to partitions that it leads.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct WriteMarkers {
     marker: NewMarker,
     groups: Vec<GroupId>,
@@ -38,6 +38,8 @@ impl JsonCall for WriteMarkers {
     /// For each partition, whether the transaction has ended there, on the disks of a quorum.
     type Reply = Vec<bool>;
 }
+
+impl LeaderCall for WriteMarkers {}
 
 /// The cluster as this node's coordinator sees it.
 pub(crate) struct Markers {
@@ -56,43 +58,29 @@ impl Cluster for Markers {
     }
 
     async fn write_markers(&self, marker: NewMarker, mut missing: Partitions) {
-        let mut pause = LEADERSHIP_POLL;
+        let mut backoff = Backoff::GROWING;
         loop {
-            let mut by_leader: BTreeMap<Option<BrokerId>, (Vec<GroupId>, Vec<_>)> = BTreeMap::new();
-            for (topic, index) in missing {
-                // This node knew the topic when it was added, so it has been deleted since.
-                let Some(group) = self.context.metadata.group_of(&topic, index) else { continue };
-                let leader = self.context.leadership(group).map(|known| known.leader);
-                by_leader.entry(leader).or_default().extend([(group, (topic, index))]);
-            }
-            let attempts = by_leader.into_iter().map(async |(leader, (groups, mut partitions))| {
-                let mut written =
-                    self.send(leader, WriteMarkers { marker, groups }).await.into_iter().flatten();
-                partitions.retain(|_| written.next() != Some(true));
-                partitions
-            });
-            missing = join_all(attempts).await.into_iter().flatten().collect();
-            if missing.is_empty() {
+            // This node knew each topic when it was added, so an unknown one has been deleted since.
+            let with_group =
+                |at: (String, i32)| self.context.metadata.group_of(&at.0, at.1).map(|group| (at, group));
+            let groups: BTreeMap<_, _> = missing.into_iter().filter_map(with_group).collect();
+            let request =
+                |led: Vec<_>| WriteMarkers { marker, groups: led.iter().map(|at| groups[at]).collect() };
+            let written = |_, led: Vec<_>, reply: Vec<bool>| {
+                led.into_iter().zip(reply).filter(|(_, done)| *done).collect()
+            };
+            let (_, unwritten) =
+                self.context.caller.call_leaders(&groups, TIMEOUTS, request, written).await.split();
+            if unwritten.is_empty() {
                 return;
             }
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            missing = unwritten.into_iter().collect();
+            backoff.pause().await;
         }
     }
 }
 
 impl Markers {
-    async fn send(&self, leader: Option<BrokerId>, call: WriteMarkers) -> Option<Vec<bool>> {
-        match leader? {
-            node if node == self.context.id() => Some(self.append_all(call).await),
-            node => self.context.caller.call_within(TIMEOUT + LONGEST_PAUSE, node, call).await,
-        }
-    }
-
-    async fn append_all(&self, WriteMarkers { marker, groups }: WriteMarkers) -> Vec<bool> {
-        join_all(groups.into_iter().map(|group| self.append(group, marker))).await
-    }
-
     /// Appends a marker to a partition that this node leads. Returns whether nothing is left to do there.
     pub(super) async fn append(&self, group: GroupId, marker: NewMarker) -> bool {
         let image = self.context.metadata.image();
@@ -121,6 +109,6 @@ impl Markers {
 impl Transactions {
     /// Answers a coordinator.
     pub(crate) async fn write_markers_here(self: Arc<Self>, call: WriteMarkers) -> Result<Vec<bool>, String> {
-        Ok(self.markers.append_all(call).await)
+        Ok(join_all(call.groups.into_iter().map(|group| self.markers.append(group, call.marker))).await)
     }
 }

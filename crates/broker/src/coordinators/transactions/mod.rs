@@ -16,8 +16,6 @@ mod unfinished;
 
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
-
 use crate::base::context::Context;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::state_topic::StateTopic;
@@ -28,7 +26,7 @@ use chronik_metadata::TRANSACTION_STATE;
 use chronik_raft::GroupId;
 use markers::Markers;
 
-use crate::data::transaction_registrar::{LocalCoordinator, Register, Registrar, Writer};
+use crate::data::transaction_registrar::{Register, Registrar, Writer};
 pub(crate) use abandoned::start_tasks;
 
 /// The service for transactions.
@@ -57,19 +55,15 @@ impl Transactions {
             context.config.get(&settings::TRANSACTIONAL_ID_EXPIRATION),
             context.resources.transactions(),
         );
-        let service = Arc::new(Self {
+        Arc::new(Self {
             context,
             coordinator,
             markers,
             registrar,
             seen: abandoned::FirstSeenTimes::default(),
-        });
-        service.registrar.set_local_coordinator(Arc::<Self>::downgrade(&service));
-        service
+        })
     }
-}
 
-impl Transactions {
     /// Answers the leader of partitions.
     pub(crate) async fn register_here(self: Arc<Self>, call: Register) -> Result<Result<i64, i16>, String> {
         let image = self.context.metadata.image();
@@ -83,14 +77,5 @@ impl Transactions {
             .register(&id, producer, &partitions, protocol)
             .await
             .map_err(|error| error.code()))
-    }
-}
-
-impl LocalCoordinator for Transactions {
-    fn register_locally(
-        self: Arc<Self>,
-        call: Register,
-    ) -> BoxFuture<'static, Result<Result<i64, i16>, String>> {
-        Box::pin(self.register_here(call))
     }
 }

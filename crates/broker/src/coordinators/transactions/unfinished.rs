@@ -4,19 +4,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures::future::join_all;
 use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout;
 
 use super::Transactions;
-use crate::data::transaction_registrar::{coordinator_of, coordinator_result};
-use chronik_cluster::calls::{JsonCall, Method};
+use crate::data::transaction_registrar::call_coordinator;
+use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
 use chronik_coordinator::transactions::{PATIENCE, Partitions, Phase, Transaction};
 use chronik_log::{Outcome, ProducerEpoch};
-use chronik_metadata::{BrokerId, TRANSACTION_STATE};
+use chronik_metadata::TRANSACTION_STATE;
 
 /// A transaction that is open, or lacks markers.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -84,8 +82,10 @@ impl JsonCall for Inquiry {
     type Reply = Lists;
 }
 
+impl LeaderCall for Inquiry {}
+
 /// Asks a coordinator to abort a transaction, and not a later one of its id.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Abort {
     id: String,
     serial: i64,
@@ -96,39 +96,30 @@ impl JsonCall for Abort {
     type Reply = Result<(), i16>;
 }
 
+impl LeaderCall for Abort {}
+
 impl Transactions {
     /// Asks all coordinators.
     pub(crate) async fn unfinished(&self, inquiry: &Inquiry) -> InquiryResult {
-        self.unfinished_within(PATIENCE, inquiry).await
+        self.unfinished_within(Timeouts::once(PATIENCE), inquiry).await
     }
 
-    /// Asks all coordinators. Those on a node that takes longer than `max_wait` count as silent.
-    pub(super) async fn unfinished_within(&self, max_wait: Duration, inquiry: &Inquiry) -> InquiryResult {
+    /// Asks all coordinators. Those that do not respond in time count as silent.
+    pub(super) async fn unfinished_within(&self, timeouts: Timeouts, inquiry: &Inquiry) -> InquiryResult {
         let Some(topic) = self.context.metadata.image().topic(TRANSACTION_STATE).cloned() else {
             return InquiryResult::default();
         };
-        let leaders =
-            topic.partitions.iter().filter_map(|partition| self.context.leadership(partition.group));
-        let nodes: BTreeSet<BrokerId> = leaders.map(|known| known.leader).collect();
-        let query = async |node| {
-            if node == self.context.id() {
-                timeout(max_wait, self.list(inquiry)).await.ok()
-            } else {
-                self.context.caller.call_within(max_wait, node, inquiry.clone()).await
-            }
-        };
-        let lists: Lists =
-            join_all(nodes.into_iter().map(query)).await.into_iter().flatten().flatten().collect();
-        let silent = (0..topic.partitions.len() as u32).filter(|index| !lists.contains_key(index)).collect();
+        let groups =
+            (0..).zip(&topic.partitions).map(|(index, partition)| (index, partition.group)).collect();
+        let lists = |_, _, lists: Lists| Vec::from_iter(lists);
+        let (lists, silent) =
+            self.context.caller.call_leaders(&groups, timeouts, |_| inquiry.clone(), lists).await.split();
         InquiryResult { transactions: lists.into_values().flatten().collect(), silent }
     }
 
-    /// Answers another node.
+    /// Lists the transactions of the partitions that this node coordinates.
     pub(crate) async fn report_unfinished(self: Arc<Self>, inquiry: Inquiry) -> Result<Lists, String> {
-        Ok(self.list(&inquiry).await)
-    }
-
-    async fn list(&self, Inquiry { producers, confirmed }: &Inquiry) -> Lists {
+        let Inquiry { producers, confirmed } = &inquiry;
         let is_wanted =
             |one: &Unfinished| producers.as_ref().is_none_or(|ids| ids.contains(&one.producer.id));
         let select = |id: &str, known: &Transaction| {
@@ -137,24 +128,17 @@ impl Transactions {
         let led = self.coordinator.follow_leadership();
         let lists =
             join_all(led.iter().map(|partition| self.coordinator.list(*partition, *confirmed, select))).await;
-        led.into_iter()
-            .zip(lists)
-            .filter_map(|(partition, list)| Some((partition, list.ok()?.concat())))
-            .collect()
+        let each = led.into_iter().zip(lists);
+        Ok(each.filter_map(|(partition, list)| Some((partition, list.ok()?.concat()))).collect())
     }
 
     /// Aborts a transaction at its coordinator. `INVALID_TXN_STATE`: it is decided already.
     pub(crate) async fn abort(&self, transaction: &Unfinished) -> Result<(), ResponseError> {
-        let (id, serial) = (transaction.id.clone(), transaction.serial);
-        match coordinator_of(&self.context, &id).ok_or(ResponseError::CoordinatorNotAvailable)? {
-            node if node == self.context.id() => self.coordinator.abort(&id, serial).await,
-            node => coordinator_result(
-                self.context.caller.call_within(PATIENCE, node, Abort { id, serial }).await,
-            ),
-        }
+        let call = Abort { id: transaction.id.clone(), serial: transaction.serial };
+        call_coordinator(&self.context, &transaction.id, call).await
     }
 
-    /// Answers another node.
+    /// Aborts a transaction that this node coordinates.
     pub(crate) async fn abort_here(self: Arc<Self>, call: Abort) -> Result<Result<(), i16>, String> {
         Ok(self.coordinator.abort(&call.id, call.serial).await.map_err(|error| error.code()))
     }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
 use super::History;
-use chronik_cluster::calls::{Call, Message, Method, read_json, write_json};
+use chronik_cluster::calls::{CALL_TIMEOUT, Call, Message, Method, read_json, write_json};
 use chronik_cluster::now_ms;
 use chronik_history::entry::{self, Stored};
 use chronik_history::{Entry, Page, Recalled, Wanted};
@@ -26,8 +26,6 @@ use chronik_raft::GroupId;
 const READ_BYTES: usize = 1 << 20;
 /// How long a reader that follows the history waits for new entries.
 const FOR_NEWS: Duration = Duration::from_secs(2);
-/// How long to wait for another node's answer, in addition to the time that it may wait for new entries.
-const TIMEOUT: Duration = Duration::from_secs(2);
 /// How many entries back a reader continues after a gap.
 const PAST: i64 = 2000;
 /// The most offsets that are searched for one request.
@@ -210,13 +208,9 @@ impl History {
     /// entries. `i64::MAX` reads at the end of the topic and never waits.
     async fn read_history(&self, group: GroupId, from: i64, wait: Duration) -> Option<Part> {
         for holder in self.history_holders(group) {
-            let part = if holder == self.context.id() {
-                self.read_own_history(group, from, wait).await
-            } else {
-                self.request_history(holder, group, from, wait).await
-            };
-            if part.is_some() {
-                return part;
+            let request = PartRequest { group, from, wait_ms: wait.as_millis() as u64 };
+            if let Ok(part) = self.context.caller.call_node(holder, request, wait + CALL_TIMEOUT).await {
+                return Some(part);
             }
         }
         None
@@ -250,19 +244,8 @@ impl History {
         Some(Part { start: slice.log_start_offset, end: slice.high_watermark, is_leaders, stored })
     }
 
-    async fn request_history(
-        &self,
-        node: BrokerId,
-        group: GroupId,
-        from: i64,
-        wait: Duration,
-    ) -> Option<Part> {
-        let request = PartRequest { group, from, wait_ms: wait.as_millis() as u64 };
-        self.context.caller.call_within(wait + TIMEOUT, node, request).await
-    }
-
-    /// Answers another node.
-    pub(crate) async fn read_for_peer(self: Arc<Self>, request: PartRequest) -> Result<Part, String> {
+    /// Reads this node's replica.
+    pub(crate) async fn read_here(self: Arc<Self>, request: PartRequest) -> Result<Part, String> {
         let PartRequest { group, from, wait_ms } = request;
         if self.history_group() != Some(group) {
             return Err("not the cluster history topic".into());

@@ -1,6 +1,6 @@
 //! Looks up the offsets that can be read from the partitions of a topic, with one call per leader.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,32 +13,34 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
 use super::{RecordAccess, same_topic, topic_id};
+use crate::base::context::groups_of;
 use crate::base::errors::{ServiceError, partition_named};
-use chronik_cluster::calls::{JsonCall, Method};
-use chronik_metadata::BrokerId;
+use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
 use chronik_raft::GroupId;
 
-/// How long a leader may take to respond.
-const CALL_TIMEOUT: Duration = Duration::from_secs(3);
+/// Clients poll, so a partition without a leader must not delay the others.
+const TIMEOUTS: Timeouts = Timeouts::once(Duration::from_secs(3));
 /// How long a leader looks up times. It reports the partitions that remain as unavailable.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 /// The most lookups of one call that read the log at a time.
 const PARALLEL_LOOKUPS: usize = 4;
 
 /// Asks a leader for the offsets of its partitions.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct OffsetsCall {
     partitions: Vec<(i32, GroupId)>,
     at_ms: Option<i64>,
     isolation: IsolationLevel,
 }
 
-type Outcomes = Vec<Result<PartitionOffsets, UnavailablePartition>>;
+type Outcome = Result<PartitionOffsets, UnavailablePartition>;
 
 impl JsonCall for OffsetsCall {
     const METHOD: Method = Method::RecordOffsets;
-    type Reply = Outcomes;
+    type Reply = Vec<Outcome>;
 }
+
+impl LeaderCall for OffsetsCall {}
 
 impl RecordAccess {
     pub(crate) async fn offsets(
@@ -49,52 +51,35 @@ impl RecordAccess {
         let image = self.context.metadata.image();
         let topic = same_topic(&image, name, request.topic_id.as_deref())?;
         let partition_count = topic.partitions.len() as i32;
-        let mut wanted: BTreeSet<i32> = request.partitions.into_iter().collect();
-        if wanted.is_empty() {
-            wanted.extend(0..partition_count);
+        let mut groups = if request.partitions.is_empty() { groups_of(topic) } else { BTreeMap::new() };
+        for partition in request.partitions {
+            groups.insert(partition, partition_named(&image, name, partition)?.group);
         }
+        let call = |led: Vec<i32>| {
+            let partitions = led.into_iter().map(|partition| (partition, groups[&partition])).collect();
+            OffsetsCall { partitions, at_ms: request.at_ms, isolation: request.isolation }
+        };
+        let with_partition =
+            |it: Outcome| (it.as_ref().map_or_else(|no| no.partition, |found| found.partition), it);
+        let outcomes = |_, _, reply: Vec<Outcome>| reply.into_iter().map(with_partition).collect();
         let mut offsets = RecordOffsets { topic_id: topic_id(topic), partition_count, ..Default::default() };
-        let mut by_leader: BTreeMap<BrokerId, Vec<_>> = BTreeMap::new();
-        for partition in wanted {
-            let group = partition_named(&image, name, partition)?.group;
-            match self.leader_for_reads(group) {
-                Ok(leader) => by_leader.entry(leader).or_default().push((partition, group)),
-                Err(reason) => offsets.unavailable.push(UnavailablePartition { partition, reason }),
+        for (partition, response) in self.context.caller.call_leaders(&groups, TIMEOUTS, call, outcomes).await
+        {
+            match response {
+                Ok(Ok(found)) => offsets.partitions.push(found),
+                Ok(Err(missing)) => offsets.unavailable.push(missing),
+                Err(error) => {
+                    let reason =
+                        self.leader_for_reads(groups[&partition]).err().unwrap_or_else(|| error.to_string());
+                    offsets.unavailable.push(UnavailablePartition { partition, reason });
+                }
             }
         }
-        let calls = by_leader.into_iter().map(|(leader, partitions)| {
-            let call = OffsetsCall { partitions, at_ms: request.at_ms, isolation: request.isolation };
-            self.clone().offsets_at(leader, call)
-        });
-        for outcome in join_all(calls).await.into_iter().flatten() {
-            match outcome {
-                Ok(found) => offsets.partitions.push(found),
-                Err(missing) => offsets.unavailable.push(missing),
-            }
-        }
-        offsets.partitions.sort_by_key(|found| found.partition);
-        offsets.unavailable.sort_by_key(|missing| missing.partition);
         Ok(offsets)
     }
 
-    async fn offsets_at(self: Arc<Self>, leader: BrokerId, call: OffsetsCall) -> Outcomes {
-        let partitions = call.partitions.clone();
-        let reply = if leader == self.context.id() {
-            self.offsets_here(call).await.ok()
-        } else {
-            self.context.caller.call_within(CALL_TIMEOUT, leader, call).await
-        };
-        reply.unwrap_or_else(|| {
-            let reason = || format!("its leader, node {leader}, did not respond");
-            partitions
-                .iter()
-                .map(|&(partition, _)| Err(UnavailablePartition { partition, reason: reason() }))
-                .collect()
-        })
-    }
-
     /// Looks up the offsets of partitions that this node leads.
-    pub(crate) async fn offsets_here(self: Arc<Self>, call: OffsetsCall) -> Result<Outcomes, String> {
+    pub(crate) async fn offsets_here(self: Arc<Self>, call: OffsetsCall) -> Result<Vec<Outcome>, String> {
         let OffsetsCall { partitions, at_ms, isolation } = call;
         let deadline = Instant::now() + LOOKUP_TIMEOUT;
         let replicas = join_all(partitions.iter().map(|(_, group)| self.led(*group))).await;

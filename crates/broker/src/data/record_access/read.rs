@@ -10,7 +10,7 @@ use bytes::Bytes;
 use chronik_common::admin::v1::{IsolationLevel, ReadRecordsRequest, RecordPage};
 use chronik_common::blocking;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 use super::scanner::Scanner;
 use super::{RecordAccess, filter, partition_unavailable, same_topic};
@@ -31,8 +31,6 @@ const STEP_BYTES: u64 = 256 << 20;
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a leader may take to respond.
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
-/// How often a node that waits for a leader checks that the leader is still reachable.
-const LIVENESS_POLL: Duration = Duration::from_millis(250);
 
 const INTERRUPTED: &str = "the read was interrupted";
 
@@ -83,20 +81,16 @@ impl RecordAccess {
 
     async fn read_at_leader(&self, call: ReadCall) -> Result<RecordPage, String> {
         let leader = self.leader_for_reads(call.group)?;
+        // The reply to a call is JSON, which a local read does not need.
         if leader == self.context.id() {
             return self.read_here(call).await;
         }
-        let unreachable = async {
-            while self.context.liveness.is_reachable(leader) {
-                tokio::time::sleep(LIVENESS_POLL).await;
-            }
-        };
-        let reply = tokio::select! {
-            biased;
-            reply = timeout(CALL_TIMEOUT, self.context.caller.call(leader, call)) => reply.ok().and_then(Result::ok),
-            () = unreachable => None,
-        };
-        let reply = reply.ok_or_else(|| format!("its leader, node {leader}, did not respond"))?;
+        let reply = self
+            .context
+            .caller
+            .call_node(leader, call, CALL_TIMEOUT)
+            .await
+            .map_err(|error| error.to_string())?;
         // A parser's message could quote a record.
         let page = blocking::run(move || serde_json::from_slice(&reply).ok()).await.flatten();
         page.unwrap_or_else(|| Err(format!("the response of its leader, node {leader}, is malformed")))

@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::Records;
-use chronik_cluster::calls::{JsonCall, Method};
+use crate::base::errors::{call_failure, from_code};
+use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::Failure;
 use chronik_metadata::{MetadataImage, Topic, deletes_records};
@@ -19,7 +20,7 @@ use chronik_partition::DeleteError;
 use chronik_raft::GroupId;
 
 /// A deletion that is passed on to the partition's leader.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct ForwardedDeletion {
     group: GroupId,
     /// As in the protocol: -1 is the high watermark.
@@ -35,6 +36,8 @@ impl JsonCall for ForwardedDeletion {
     type Reply = DeletionResponse;
 }
 
+impl LeaderCall for ForwardedDeletion {}
+
 impl Records {
     /// Deletes the records of a partition below `offset` (-1: the high watermark), here if this node leads it, else at the
     /// leader. Returns the log start offset once a quorum has stored it.
@@ -49,13 +52,14 @@ impl Records {
             let what = format!("partition {partition} of the topic does not exist");
             Failure::new(ResponseError::UnknownTopicOrPartition, what)
         })?;
-        if self.context.leads(group) {
-            return self.delete_here(group, offset, timeout).await;
-        }
-        match self.context.leadership(group).filter(|known| known.leader != self.context.id()) {
-            Some(known) => self.delete_there(known.leader, group, offset, timeout).await,
-            None => Err(failure(DeleteError::NotLeader)),
-        }
+        let deletion = ForwardedDeletion { group, offset, timeout_ms: timeout.as_millis() as u64 };
+        let timeouts = Timeouts {
+            response: timeout + Duration::from_secs(1),
+            retry: timeout.min(Timeouts::DEFAULT.retry),
+        };
+        let response =
+            self.context.caller.call_leader(group, deletion, timeouts).await.map_err(call_failure)?;
+        response.map_err(|(code, message)| Failure { error: from_code(code), message, records: Vec::new() })
     }
 
     /// Rejects a partition whose records cannot be deleted.
@@ -119,31 +123,7 @@ impl Records {
         deleted.map_err(timed_out)?.map_err(failure)
     }
 
-    async fn delete_there(
-        &self,
-        leader: i32,
-        group: GroupId,
-        offset: i64,
-        timeout: Duration,
-    ) -> Result<i64, Failure> {
-        let deletion = ForwardedDeletion { group, offset, timeout_ms: timeout.as_millis() as u64 };
-        let response = self.context.caller.call(leader, deletion);
-        let lost = |why: String| Failure::new(ResponseError::NotLeaderOrFollower, why);
-        let waited = tokio::time::timeout(timeout + Duration::from_secs(1), response).await;
-        let response = waited
-            .map_err(|_| {
-                let what = format!("node {leader} did not respond in time");
-                Failure::new(ResponseError::RequestTimedOut, what)
-            })?
-            .map_err(|e| lost(e.to_string()))?;
-        response.map_err(|(code, message)| Failure {
-            error: ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError),
-            message,
-            records: Vec::new(),
-        })
-    }
-
-    /// Deletes records for a client of another node.
+    /// Deletes records, if this node leads the partition.
     pub(crate) async fn delete_forwarded(
         self: Arc<Self>,
         request: ForwardedDeletion,

@@ -5,7 +5,6 @@
 
 use std::future::ready;
 use std::sync::Arc;
-use std::time::Duration;
 
 use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
@@ -13,7 +12,8 @@ use tracing::warn;
 use uuid::Uuid;
 
 use super::{Pipeline, Records};
-use chronik_cluster::calls::{JsonCall, Method};
+use crate::base::errors::from_code;
+use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
 use chronik_kafka::backend::{
     EpochEnd, FoundOffset, OffsetQuery, OffsetSpec, ReadOutcome, ReadRequest, TopicInfo, Watch, WatchPoint,
 };
@@ -21,9 +21,6 @@ use chronik_log::epochs::leader_epoch;
 use chronik_metadata::is_tiered;
 use chronik_partition::{Isolation, LivePartition, ReadError, Slice, Waiter, Waiting};
 use chronik_raft::GroupId;
-
-/// How long a follower waits for an offset of its leader.
-const LEADER_OFFSET_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An offset look-up that is passed on to the partition's leader.
 #[derive(Debug, Serialize, Deserialize)]
@@ -126,8 +123,8 @@ impl Records {
         let leader = leader.filter(|leader| self.reaches(*leader))?;
         let timestamp = to_timestamp(spec);
         let lookup = ForwardedLookup { group, timestamp, current_leader_epoch: None, read_committed: false };
-        let found = self.context.caller.call_within(LEADER_OFFSET_TIMEOUT, leader, lookup).await;
-        found?.ok().map(|(_, offset, _)| offset)
+        let found = self.context.caller.call_node(leader, lookup, CALL_TIMEOUT).await;
+        found.ok()?.ok().map(|(_, offset, _)| offset)
     }
 
     /// Whether this replica receives nothing new: its leader cannot replicate to it or, if no leader is known, it
@@ -216,7 +213,7 @@ impl Records {
         let response = self.context.caller.call(leader.leader, lookup).await;
         match response.map_err(|_| ResponseError::NotLeaderOrFollower)? {
             Ok((timestamp, offset, leader_epoch)) => Ok(FoundOffset { timestamp, offset, leader_epoch }),
-            Err(code) => Err(ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError)),
+            Err(code) => Err(from_code(code)),
         }
     }
 

@@ -14,6 +14,7 @@ use kafka_protocol::error::ResponseError;
 use super::forwarding::{ForwardedBatch, ForwardedOutcome};
 use super::preparing::Prepared;
 use super::{Pipeline, Records};
+use crate::base::errors::{call_failure, from_code};
 use crate::data::transaction_registrar::Writer;
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::{Appended, Failure, InTransaction, ProduceOptions, ProduceOutcome, TopicInfo};
@@ -374,23 +375,14 @@ impl Records {
         let timeout_ms = timeout.as_millis() as u64;
         *self.forwarded_bytes.lock().entry((group, leader)).or_default() += records.len() as u64;
         let batch = ForwardedBatch { group, acks, timeout_ms, insists, writer, records };
-        let response = self.context.caller.call(leader, batch);
+        let response = self.context.caller.call_node(leader, batch, timeout + Duration::from_secs(1));
         async move {
-            let lost = |why: String| failed(ResponseError::NotLeaderOrFollower, why);
-            let waited = tokio::time::timeout(timeout + Duration::from_secs(1), response).await;
-            let outcome = waited
-                .map_err(|_| {
-                    failed(ResponseError::RequestTimedOut, format!("node {leader} did not respond in time"))
-                })?
-                .map_err(|e| lost(e.to_string()))?;
-            match outcome {
+            match response.await.map_err(call_failure)? {
                 ForwardedOutcome::Appended { base_offset, log_start_offset, log_append_time } => {
                     Ok(Appended { base_offset, log_append_time, log_start_offset })
                 }
                 ForwardedOutcome::Failed { code, message, records } => {
-                    let error =
-                        ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError);
-                    Err(Failure { error, message, records })
+                    Err(Failure { error: from_code(code), message, records })
                 }
             }
         }

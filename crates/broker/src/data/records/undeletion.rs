@@ -3,13 +3,16 @@
 //! Must never: bring back what retention would delete again at once.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::Records;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{JsonCall, LeaderCall, Method, PeerError, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_raft::GroupId;
+
+const TIMEOUTS: Timeouts = Timeouts { response: Duration::from_secs(30), ..Timeouts::DEFAULT };
 
 /// Asks the leader of a partition to undelete records.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -20,30 +23,32 @@ pub(crate) struct Undeletion {
 }
 
 /// How many records are back, or why they are not.
-type Undeleted = Result<i64, String>;
+type Undeleted = Result<i64, PeerError>;
 
 impl JsonCall for Undeletion {
     const METHOD: Method = Method::UndeleteRecords;
     type Reply = Undeleted;
 }
 
+impl LeaderCall for Undeletion {
+    fn is_retriable(&self, reply: &Undeleted) -> bool {
+        *reply == Err(PeerError::LeaderMoved)
+    }
+}
+
 impl Records {
-    /// Undeletes records here if this node leads the partition, else at the leader.
-    pub(crate) async fn undelete_records(&self, request: Undeletion) -> Undeleted {
-        if self.context.leads(request.group) {
-            return self.undelete_here(request).await;
-        }
-        let leader = self.context.leadership(request.group).filter(|known| known.leader != self.context.id());
-        let leader = leader.ok_or("a partition has no leader now")?.leader;
-        self.context.caller.call(leader, request).await.map_err(|e| format!("node {leader}: {e}"))?
+    /// Undeletes records at the partition's leader.
+    pub(crate) async fn undelete_records(&self, request: Undeletion) -> Result<i64, String> {
+        let reply = self.context.caller.call_leader(request.group, request, TIMEOUTS).await;
+        Ok(reply.map_err(|error| error.to_string())??)
     }
 
-    async fn undelete_here(&self, Undeletion { group, dry_run }: Undeletion) -> Undeleted {
+    async fn undelete_as_leader(&self, Undeletion { group, dry_run }: Undeletion) -> Undeleted {
         let image = self.context.metadata.image();
         let (Some(partition), Some((topic, ..))) =
             (self.context.partitions.get(group), image.partition(group))
         else {
-            return Err("a partition has moved: try again".to_owned());
+            return Err("a partition has moved: try again".into());
         };
         let _lock = partition.lock_log_start().await;
         let Some(deleted) = partition.deleted() else { return Ok(0) };
@@ -51,7 +56,7 @@ impl Records {
             >= deleted.until
         {
             let what = "retention.ms or retention.bytes of the topic would delete the records again at once: change it first";
-            return Err(what.to_owned());
+            return Err(what.into());
         }
         let records = partition.bounds().0 - deleted.from;
         if !dry_run {
@@ -60,15 +65,9 @@ impl Records {
         Ok(records)
     }
 
-    /// Undeletes records for another node.
-    pub(crate) async fn undelete_forwarded(
-        self: Arc<Self>,
-        request: Undeletion,
-    ) -> Result<Undeleted, String> {
-        Ok(if self.context.leads(request.group) {
-            self.undelete_here(request).await
-        } else {
-            Err("a partition has just changed its leader: try again".to_owned())
-        })
+    /// Undeletes records, if this node leads the partition.
+    pub(crate) async fn undelete_here(self: Arc<Self>, request: Undeletion) -> Result<Undeleted, String> {
+        let leads = self.context.leads(request.group);
+        Ok(if leads { self.undelete_as_leader(request).await } else { Err(PeerError::LeaderMoved) })
     }
 }

@@ -192,11 +192,13 @@ impl Maintenance {
         }
         let responses = others.into_iter().map(|other| {
             let question = CleanedLogRequest { group: group.id(), replica: replica(other) };
-            self.context.caller.call_within(TIMEOUT, other.broker(), question)
+            self.context.caller.call_node(other.broker(), question, TIMEOUT)
         });
-        let mut logs = join_all(responses).await;
-        logs.push(self.progress(partition));
-        logs.into_iter().all(|log| log.is_some_and(|log| log.below >= below && log.unreadable == 0))
+        let is_clean =
+            |log: Option<CleanedLog>| log.is_some_and(|log| log.below >= below && log.unreadable == 0);
+        let logs = join_all(responses).await;
+        logs.into_iter().all(|log| log.is_ok_and(|log| is_clean(Some(log))))
+            && is_clean(self.progress(partition))
     }
 
     /// How far this node's replica is clean.

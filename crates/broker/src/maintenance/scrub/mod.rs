@@ -204,14 +204,8 @@ impl Maintenance {
                 let (id, replica) = (group.id(), replica(member));
                 let question =
                     ChecksumRequest { group: id, replica, entries: entries.clone(), cleaned_below, clean };
-                async move {
-                    let response = if member == group.me() {
-                        self.local_checksums(question).await
-                    } else {
-                        self.context.caller.call_within(TIMEOUT, member.broker(), question).await
-                    };
-                    (member.broker(), response.unwrap_or(ChecksumResponse::Missing))
-                }
+                let response = self.context.caller.call_node(member.broker(), question, TIMEOUT);
+                async move { (member.broker(), response.await.unwrap_or(ChecksumResponse::Missing)) }
             });
         judge(&join_all(responses).await.into_iter().collect(), &brokers_of(&readers))
     }
@@ -270,7 +264,7 @@ impl Maintenance {
         let readers = self.read_replicas(group).into_iter().map(raft_id);
         let others = group.voters().into_iter().chain(readers).filter(|member| *member != group.me());
         let calls = others
-            .map(|member| self.context.caller.call_within(TIMEOUT, member.broker(), news(replica(member))));
+            .map(|member| self.context.caller.call_node(member.broker(), news(replica(member)), TIMEOUT));
         join_all(calls).await;
         self.take_in(news(replica(group.me())));
     }

@@ -11,6 +11,7 @@
 //! Must never: act unasked, while a majority may be left, or before every log that is not lost has been looked at.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::future::ready;
 use std::time::Duration;
 
 use chronik_common::admin::v1::{LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryRequest};
@@ -19,9 +20,9 @@ use uuid::Uuid;
 
 use super::Placement;
 use super::logs::{Log, Logs};
-use crate::base::context::LEADERSHIP_POLL;
 use crate::base::errors::{ServiceError, TIMEOUT, conflict};
 use chronik_cluster::reports::Reports;
+use chronik_cluster::retry::{Backoff, retry};
 use chronik_cluster::{ProposalError, now_ms, view};
 use chronik_metadata::{
     BrokerId, Command, GroupId, MetadataError, MetadataImage, Partition, RecoverRequest, Replica, brokers_of,
@@ -36,9 +37,10 @@ const AT_ONCE: usize = 500;
 
 impl Placement {
     pub(crate) async fn recover(&self, request: RecoveryRequest) -> Result<RecoveryAnswer, ServiceError> {
-        if !self.waits_for_metadata_leader().await {
-            return Err(ProposalError::NoLeader(TIMEOUT).into());
-        }
+        let leader = || {
+            ready(self.context.metadata.leader().ok_or(ServiceError::from(ProposalError::NoLeader(TIMEOUT))))
+        };
+        retry(Instant::now() + TIMEOUT, Backoff::POLL, leader).await?;
         let image = self.context.metadata.image();
         let lost = self.directories(&image, &request.lost)?;
         let mut without = MetadataImage::clone(&image);
@@ -69,15 +71,6 @@ impl Placement {
         let is_down = |id: &BrokerId| !self.context.liveness.is_alive(*id);
         let down = without.brokers().keys().copied().filter(is_down).collect();
         Ok(RecoveryAnswer { partitions: found, down, archive_trouble })
-    }
-
-    /// Waits until the metadata has a leader. Returns whether it has one.
-    async fn waits_for_metadata_leader(&self) -> bool {
-        let deadline = Instant::now() + TIMEOUT;
-        while self.context.metadata.leader().is_none() && Instant::now() < deadline {
-            tokio::time::sleep(LEADERSHIP_POLL).await;
-        }
-        self.context.metadata.leader().is_some()
     }
 
     /// The data directories of the nodes that are declared lost; nodes that were removed before have none.

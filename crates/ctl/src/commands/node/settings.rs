@@ -58,7 +58,10 @@ pub(crate) async fn alter(
     let what = format!("change the settings of {}", settings_scope(node_id));
     let dry_run = async |client: &AdminClient| {
         let plan = client.alter_settings_with_effect(&request).await?;
-        let deletes_records = plan.effect.as_ref().is_some_and(|effect| effect.records > 0)
+        let deletes_records = plan
+            .effect
+            .as_ref()
+            .is_some_and(|effect| effect.records > 0 || !effect.unknown_partitions.is_empty())
             || effect::starts_compaction(&plan.altered.changes);
         Ok(Preview { text: render_change(&plan, width()), deletes_records })
     };
@@ -130,9 +133,7 @@ fn render_change(change: &AlteredSettingsWithEffect, width: Option<u16>) -> Stri
         hanging(&mut out, "Note: ", &format!("{node} keeps its own {}: {value}", own.name), width);
     }
     if let Some(effect) = &change.effect {
-        let (records, bytes) =
-            (units::count(effect.records.unsigned_abs(), "record"), units::bytes(effect.bytes));
-        hanging(&mut out, "", &format!("The next retention check deletes {records} ({bytes})."), width);
+        hanging(&mut out, "", &effect::next_retention_check(effect), width);
         out += &effect::details(None, effect, width);
     }
     if altered.dry_run && effect::starts_compaction(&altered.changes) {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use chronik_cluster::calls::Timeouts;
 use chronik_common::admin::v1::{
     GroupPause, OffsetChange, OffsetsAnswer, PauseGroupRequest, ResetOffsetsRequest, ResetTo,
 };
@@ -65,12 +66,16 @@ impl ConsumerGroups {
     ) -> Vec<Option<ShareReply>> {
         let actions =
             partitions.iter().map(|(topic, index)| (group, topic.as_str(), *index, action.clone())).collect();
-        self.at_leaders(actions).await
+        self.at_leaders(actions, Timeouts::DEFAULT).await
     }
 
-    pub(in crate::coordinators::groups) async fn share_pause(&self, mut report: GroupReport) -> GroupPause {
+    pub(in crate::coordinators::groups) async fn share_pause(
+        &self,
+        mut report: GroupReport,
+    ) -> Result<GroupPause, ServiceError> {
         let shares = self.shares_of(&mut report, 0).await.unwrap_or_default();
-        pause_of(&report, &shares, &report.paused.iter().collect())
+        shares.require_all()?;
+        Ok(pause_of(&report, &shares, &report.paused.iter().collect()))
     }
 
     pub(in crate::coordinators::groups) async fn pause_shares(
@@ -90,6 +95,13 @@ impl ConsumerGroups {
             confirm(&selected, &self.at_each_leader(&report.group, &selected, Action::Pause(pauses)).await)?;
         }
         let shares = self.shares_of(&mut report, 0).await.unwrap_or_default();
+        match shares.require_all() {
+            Err(error) if !request.dry_run => {
+                let detail = format!("the change is made, but the result is incomplete: {}", error.message);
+                return Err(ServiceError::new(ErrorKind::TimedOut, "timed_out", detail, error.remedy));
+            }
+            known => known?,
+        }
         let (paused, selected) = (BTreeSet::from_iter(&report.paused), BTreeSet::from_iter(&selected));
         Ok(pause_of(&report, &shares, &if pauses { &paused | &selected } else { &paused - &selected }))
     }
@@ -164,7 +176,7 @@ impl ConsumerGroups {
                 partitions.push((topic.clone(), *partition));
                 actions.push((report.group.as_str(), topic.as_str(), *partition, Action::Reset(*to)));
             }
-            confirm(&partitions, &self.at_leaders(actions).await)?;
+            confirm(&partitions, &self.at_leaders(actions, Timeouts::DEFAULT).await)?;
         }
         Ok(OffsetsAnswer { group: report.group, changes, creates_group: false })
     }

@@ -92,7 +92,7 @@ impl ConsumerGroups {
         filter: &DiscardFilter,
     ) -> Result<Vec<(String, i32)>, ServiceError> {
         check(filter).map_err(|(cause, remedy)| invalid("invalid_request", cause, remedy))?;
-        let (_, report) = self.group_report(group).await?;
+        let report = self.group_report(group).await?;
         if !report.is_share_group {
             let detail =
                 format!("group '{}' is not a share group, so it discards no records", shortened(group));

@@ -2,10 +2,11 @@
 //!
 //! Must never: wake an idle partition for a status, or report a change that is not committed.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 
+use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
 use chronik_common::admin::v1::{DiscardFilter, InFlightRecords, InFlightState, SharePartition};
 use chronik_log::share::{Cause, DeliveryState, Discarded, InFlight, ShareView};
@@ -25,13 +26,23 @@ use crate::data::group_config::share_settings;
 const MAX_QUIET: usize = 20_000;
 
 /// A request about one group in one partition.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct ShareTask {
     /// Identifies the reply.
     index: usize,
     partition: GroupId,
     group: String,
     action: Action,
+}
+
+impl ShareTask {
+    pub(crate) fn is_read(&self) -> bool {
+        use Action::{Discarded, Redeliver, Skip, Status};
+        matches!(
+            self.action,
+            Status(_) | Discarded(_) | Redeliver { dry_run: true, .. } | Skip { dry_run: true, .. }
+        )
+    }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -99,28 +110,24 @@ impl ConsumerGroups {
     pub(super) async fn at_leaders(
         &self,
         actions: Vec<(&str, &str, i32, Action)>,
+        timeouts: Timeouts,
     ) -> Vec<Option<ShareReply>> {
         let image = self.context.metadata.image();
-        let mut replies: Vec<_> = actions.iter().map(|_| None).collect();
-        let tasks =
-            actions.into_iter().enumerate().filter_map(|(index, (group, topic, partition, action))| {
-                Some(ShareTask {
-                    index,
-                    partition: raft_group(&image, topic, partition)?,
-                    group: group.to_owned(),
-                    action,
-                })
-            });
-        let tasks: Vec<_> = tasks.collect();
-        for reply in self.query_leaders(tasks, |task| task.partition, GroupQuery::Share).await {
-            let GroupReply::Share(results) = reply else { continue };
-            for (index, result) in results {
-                if let Some(slot) = replies.get_mut(index) {
-                    *slot = Some(result);
-                }
-            }
-        }
-        replies
+        let groups: BTreeMap<usize, _> = (0..)
+            .zip(&actions)
+            .filter_map(|(index, (_, topic, partition, _))| {
+                Some((index, raft_group(&image, topic, *partition)?))
+            })
+            .collect();
+        let task = |index: usize| {
+            let (group, .., action) = &actions[index];
+            ShareTask { index, partition: groups[&index], group: (*group).to_owned(), action: action.clone() }
+        };
+        let request = |led: Vec<usize>| GroupQuery::Share(led.into_iter().map(task).collect());
+        let results = |_, _, reply| if let GroupReply::Share(results) = reply { results } else { Vec::new() };
+        let (mut replies, _unconfirmed) =
+            self.context.caller.call_leaders(&groups, timeouts, request, results).await.split();
+        (0..actions.len()).map(|index| replies.remove(&index)).collect()
     }
 
     pub(in crate::coordinators::groups) async fn share_tasks_here(

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use chronik_admin::ShareMetrics;
+use chronik_cluster::calls::Timeouts;
 use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{GroupPartition, ShareDetail, SharePartition};
 use chronik_coordinator::GroupReport;
@@ -12,7 +13,7 @@ use chronik_kafka::backend::ShareSettings;
 use chronik_status::{ShareGroupReport, StuckGroupReport};
 
 use super::leader::{Action, ShareReply, ShareStatus};
-use crate::base::errors::{ServiceError, unavailable};
+use crate::base::errors::{ServiceError, leaderless};
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::groups::bounds::raft_group;
 use crate::coordinators::groups::offsets::stuck_on;
@@ -34,6 +35,7 @@ impl ConsumerGroups {
         &self,
         mut reports: Vec<&mut GroupReport>,
         max_in_flight: usize,
+        timeouts: Timeouts,
     ) -> SharesByGroup {
         let image = self.context.metadata.image();
         reports.retain(|report| report.is_share_group);
@@ -47,7 +49,7 @@ impl ConsumerGroups {
                 actions.push((report.group.as_str(), topic.as_str(), *partition, Action::Status(ranges)));
             }
         }
-        let mut replies = self.at_leaders(actions).await.into_iter();
+        let mut replies = self.at_leaders(actions, timeouts).await.into_iter();
         let mut status = |at: &(String, i32)| {
             let ShareReply::Status(mut status) = replies.next()?? else { return None };
             (status.partition.topic, status.partition.partition) = at.clone();
@@ -68,7 +70,7 @@ impl ConsumerGroups {
         report: &mut GroupReport,
         max_in_flight: usize,
     ) -> Option<GroupShares> {
-        self.gather_shares(vec![report], max_in_flight).await.into_values().next()
+        self.gather_shares(vec![report], max_in_flight, Timeouts::DEFAULT).await.into_values().next()
     }
 
     /// Adds a share group's start offsets to its report, or fails if one in these topics is unknown.
@@ -101,11 +103,7 @@ impl GroupShares {
     }
 
     pub(super) fn require_all(&self) -> Result<(), ServiceError> {
-        self.unavailable().next().map_or(Ok(()), |name| {
-            let detail =
-                format!("the leader of {name} is not responding, so the group's state there is unknown");
-            Err(unavailable("leaderless", detail, "see chronikctl health, and try again"))
-        })
+        self.unavailable().next().map_or(Ok(()), |name| Err(leaderless(&name)))
     }
 
     /// An added partition gets its state at a member's next heartbeat. Its whole log is the backlog until then.
