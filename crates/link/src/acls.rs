@@ -9,15 +9,15 @@ use std::ops::Bound;
 use chronik_acl::{
     Binding, EVERY_PRINCIPAL, Operation, Pattern, PatternType, Permission, ResourceType, WILDCARD,
 };
-use chronik_admin_types::v1::NotCopied;
 use chronik_metadata::link::Link;
 use chronik_metadata::{MetadataImage, Topic, check_acl};
 
+use crate::omission::{Omission, Resource};
+use crate::principals;
 use crate::selection::matches;
-use crate::{not_copied, principals};
 
 /// The reason that is given for a fence.
-pub const FENCE: &str = "it is taken to fence the source's producers; create it here if it is meant to last";
+const FENCE: &str = "it is taken to fence the source's producers; create it here if it is meant to last";
 
 /// Whether a binding denies writes and nothing else.
 pub fn denies_writes(binding: &Binding) -> bool {
@@ -49,7 +49,7 @@ pub fn plan(
     link: &Link,
     source: &BTreeSet<Binding>,
     own_groups: &BTreeSet<&str>,
-) -> (Vec<Binding>, Vec<NotCopied>) {
+) -> (Vec<Binding>, Vec<Omission>) {
     let older_denials = principals::bindings(link, &link.write_denials);
     let source = &principals::bindings(link, source);
     let linked: BTreeSet<&str> = image.copied_by(link.id).map(|(topic, _)| topic.name.as_str()).collect();
@@ -66,8 +66,9 @@ pub fn plan(
     let is_new = |binding: &Binding| !link.acls.contains(binding) && !image.acls().contains(binding);
 
     let (mut wanted, mut left_out, mut withheld) = (Vec::new(), Vec::new(), Vec::new());
-    let mut note =
-        |binding: &Binding, reason: &str| left_out.push(not_copied(format_args!("ACL {binding}"), reason));
+    let mut note = |kind, binding: &Binding, reason: &str| {
+        left_out.push(Omission::new(kind, format_args!("ACL {binding}"), reason));
+    };
     for binding in source.iter().filter(|binding| is_new(binding)) {
         let pattern = &binding.resource;
         let is_one = pattern.pattern == PatternType::Literal && !is_wildcard(pattern);
@@ -75,14 +76,15 @@ pub fn plan(
         match pattern.kind {
             ResourceType::Topic if covered(pattern, &linked).next().is_none() => {
                 if !is_one {
-                    note(binding, "it covers no topic that is being copied");
+                    note(Resource::Acl, binding, "it covers no topic that is being copied");
                 }
             }
             ResourceType::Topic | ResourceType::TransactionalId if is_fence(&older_denials, binding) => {
-                note(binding, FENCE);
+                note(Resource::FencingAcl, binding, FENCE);
             }
             ResourceType::Topic if covered(pattern, &own_topics).next().is_some() => {
                 note(
+                    Resource::Acl,
                     binding,
                     "it covers topics of this cluster's own, so each linked topic gets a literal ACL instead",
                 );
@@ -98,31 +100,36 @@ pub fn plan(
                 let covers_own =
                     pattern.kind == ResourceType::Group && covered(pattern, own_groups).next().is_some();
                 if covers_own || own_patterns.iter().any(|own| overlap(own, pattern)) {
-                    note(binding, "it covers groups or transactional ids of this cluster's own");
+                    note(
+                        Resource::Acl,
+                        binding,
+                        "it covers groups or transactional ids of this cluster's own",
+                    );
                     withheld.extend(is_denial.then_some(pattern));
                 } else {
                     wanted.push(binding.clone());
                 }
             }
             ResourceType::Cluster | ResourceType::DelegationToken | ResourceType::User => {
-                note(binding, "it would apply to this whole cluster");
+                note(Resource::Acl, binding, "it would apply to this whole cluster");
             }
         }
     }
     wanted.retain(|binding| {
         if let Err(invalid) = check_acl(binding) {
-            note(binding, &invalid.to_string());
+            note(Resource::Acl, binding, &invalid.to_string());
             return false;
         }
         let lacks_denial = binding.permission == Permission::Allow
             && withheld.iter().any(|denied| overlap(denied, &binding.resource));
         if lacks_denial {
-            note(binding, "a denial that restricts it is not copied");
+            note(Resource::Acl, binding, "a denial that restricts it is not copied");
         }
         !lacks_denial && is_new(binding)
     });
     for binding in deleted_at_source(link, source).filter(|binding| image.acls().contains(binding)) {
         note(
+            Resource::Acl,
             binding,
             "it was deleted at the source or its principal is mapped differently now, and a link deletes no ACL here",
         );

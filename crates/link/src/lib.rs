@@ -7,6 +7,7 @@
 //! | [`cursor`], [`entries`] | where a partition is fetched, and the log entries that a response becomes |
 //! | [`progress`], [`throttle`] | lag, errors and suspected faults; the rate limit |
 //! | [`selection`], [`settings`], [`acls`], [`quotas`] | what is copied besides records |
+//! | [`omission`] | the objects that are not copied, and which keys may see them |
 //! | [`checksums`], [`comparison`] | verification |
 //! | [`inventory`], [`visibility`] | the topics, partitions and offsets that the copy lacks; what the source may hide |
 //! | [`promotion`] | what prevents a promotion |
@@ -20,6 +21,7 @@ pub mod cursor;
 pub mod entries;
 pub mod epochs;
 pub mod inventory;
+pub mod omission;
 pub mod principals;
 pub mod progress;
 pub mod promotion;
@@ -35,8 +37,9 @@ pub mod visibility;
 
 use std::fmt::Display;
 
-use chronik_admin_types::v1::NotCopied;
 use chronik_util::screen::visible;
+
+use omission::{Omission, Resource};
 
 /// The most bytes of a text from the source that are kept.
 const MAX_TEXT: usize = 400;
@@ -47,7 +50,7 @@ pub fn shown(text: impl Display) -> String {
     visible(&text[..text.floor_char_boundary(MAX_TEXT)]).into_owned()
 }
 
-/// Creates an entry of the list of what is not copied.
-pub fn not_copied(object: impl Display, reason: impl Display) -> NotCopied {
-    NotCopied { object: shown(object), reason: shown(reason) }
+/// Lists an object as not copied. Every key may see the entry, so it must not name an ACL or a user.
+pub fn not_copied(object: impl Display, reason: impl Display) -> Omission {
+    Omission::new(Resource::Public, object, reason)
 }

@@ -2,15 +2,15 @@
 //!
 //! Must never: change a limit that an operator has set here, or throttle this cluster's own clients by a default.
 
-use chronik_admin_types::v1::NotCopied;
 use chronik_metadata::MetadataImage;
 use chronik_metadata::link::Link;
 use chronik_quota::{QuotaChange, Quotas};
 
+use crate::omission::Omission;
 use crate::{not_copied, principals};
 
 /// Returns the changes to make, and what is left out.
-pub fn plan(image: &MetadataImage, link: &Link, source: &Quotas) -> (Vec<QuotaChange>, Vec<NotCopied>) {
+pub fn plan(image: &MetadataImage, link: &Link, source: &Quotas) -> (Vec<QuotaChange>, Vec<Omission>) {
     let source = &principals::quotas(link, source);
     let has_own_topics = image.topics().any(|topic| {
         let is_linked = image.linked(&topic.id).is_some_and(|linked| linked.link == link.id);

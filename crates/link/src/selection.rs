@@ -2,13 +2,13 @@
 //!
 //! Must never: select an ordinary topic that exists here, or one that the link has promoted.
 
-use chronik_admin_types::v1::NotCopied;
 use chronik_metadata::link::Link;
 pub use chronik_metadata::name_pattern::matches;
 use chronik_metadata::name_pattern::matches_one;
 use chronik_metadata::{MetadataImage, is_internal};
 
 use crate::not_copied;
+use crate::omission::Omission;
 use crate::source::Topology;
 
 /// Topics that describe the source cluster itself, although its metadata does not mark them as internal. Those of
@@ -50,7 +50,7 @@ fn is_left_to_provider(link: &Link, name: &str) -> bool {
 }
 
 /// Lists the provider's topics that the link's patterns would otherwise select.
-pub fn provider_topics(image: &MetadataImage, link: &Link, source: &Topology) -> Vec<NotCopied> {
+pub fn provider_topics(image: &MetadataImage, link: &Link, source: &Topology) -> Vec<Omission> {
     let is_left_out = |name: &&String| {
         is_left_to_provider(link, name) && matches_patterns(link, name) && image.topic(name).is_none()
     };
@@ -64,7 +64,7 @@ pub fn provider_topics(image: &MetadataImage, link: &Link, source: &Topology) ->
 }
 
 /// Lists the topics that were excluded after the link had created them.
-pub fn excluded_topics(image: &MetadataImage, link: &Link) -> Vec<NotCopied> {
+pub fn excluded_topics(image: &MetadataImage, link: &Link) -> Vec<Omission> {
     let attached = image.attached_to(link.id).map(|(topic, _)| &topic.name);
     let mut names: Vec<_> = attached.filter(|name| matches(&link.options.exclude, name)).collect();
     names.sort_unstable();
@@ -80,7 +80,7 @@ pub fn excluded_topics(image: &MetadataImage, link: &Link) -> Vec<NotCopied> {
 }
 
 /// Returns the source's topics that the link has yet to create or resume, and the selected ones that it cannot.
-pub fn new_topics(image: &MetadataImage, link: &Link, source: &Topology) -> (Vec<String>, Vec<NotCopied>) {
+pub fn new_topics(image: &MetadataImage, link: &Link, source: &Topology) -> (Vec<String>, Vec<Omission>) {
     let (mut new, mut left_out) = (Vec::new(), Vec::new());
     for (name, topic) in &source.topics {
         if !is_selected(link, name) || topic.is_internal || link.promoted.contains_key(name) {

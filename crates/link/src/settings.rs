@@ -4,13 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin_types::v1::NotCopied;
 use chronik_metadata::{
     LEADER_RACKS, READ_REPLICA_RACKS, REMOTE_STORAGE_ENABLE, Topic, TopicDefaults, built_in, compaction,
     describe, is_tiered, tidy, validate_config,
 };
 
 use crate::not_copied;
+use crate::omission::Omission;
 use crate::source::Setting;
 
 /// The settings that decide which records are kept or accepted. They are copied even if the source has them from a default.
@@ -67,7 +67,7 @@ pub fn copied(
     topic: &str,
     source: Vec<Setting>,
     defaults: &BTreeMap<&'static str, String>,
-) -> (BTreeMap<String, String>, Vec<NotCopied>) {
+) -> (BTreeMap<String, String>, Vec<Omission>) {
     let (mut settings, mut left_out) = (BTreeMap::new(), Vec::new());
     for Setting { name, mut value, is_override } in source {
         tidy(&name, &mut value);

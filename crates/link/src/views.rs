@@ -5,13 +5,12 @@
 use std::collections::BTreeMap;
 
 use chronik_admin_types::units::count;
-use chronik_admin_types::v1::{
-    LinkDetail, LinkView, LinkedPartition, LinkedTopicState, LinkedTopicView, NotCopied,
-};
+use chronik_admin_types::v1::{LinkDetail, LinkView, LinkedPartition, LinkedTopicState, LinkedTopicView};
 use chronik_metadata::link::{Link, LinkedTopic};
 use chronik_metadata::{GroupId, MetadataImage, Topic};
 use serde::{Deserialize, Serialize};
 
+use crate::omission::Omission;
 use crate::progress::PartitionReport;
 
 /// The reports of the leaders.
@@ -23,7 +22,7 @@ pub struct Round {
     /// What went wrong.
     pub errors: Vec<String>,
     /// What is left out.
-    pub not_copied: Vec<NotCopied>,
+    pub not_copied: Vec<Omission>,
     /// How many groups got their offsets.
     pub groups: u64,
     /// The promoted partitions that have grown at the source: topic, partition, and the source's high watermark.
@@ -87,6 +86,7 @@ pub fn detail(image: &MetadataImage, link: &Link, reports: &Reports, round: Roun
         problems: (problems + round.errors.len()) as u64,
     };
     let Round { errors, not_copied, groups, .. } = round;
+    let not_copied = not_copied.into_iter().map(Into::into).collect();
     LinkDetail { link: view, topics, groups, errors, not_copied, missing_nodes: Vec::new() }
 }
 

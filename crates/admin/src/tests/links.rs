@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
-    LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links,
-    PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest,
+    LinkDetail, LinkExtras, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
+    ReattachRequest, Reattachment, Role, VerifyLinkRequest,
 };
 use futures::future::ready;
 
@@ -21,7 +21,7 @@ impl Linking for FakeNode {
         empty()
     }
 
-    fn link(&self, _: String) -> ResponseFuture<LinkDetail> {
+    fn link_for(&self, _: String, _: Role) -> ResponseFuture<LinkDetail> {
         empty()
     }
 
@@ -49,14 +49,11 @@ impl Linking for FakeNode {
         empty()
     }
 
-    fn promote_linked(&self, _: PromoteLinkedRequest) -> ResponseFuture<LinkPromotion> {
-        empty()
-    }
-
-    fn continue_promotion(
+    fn promote_linked_for(
         &self,
         _: PromoteLinkedRequest,
-        _: String,
+        _: Option<String>,
+        _: Role,
     ) -> ResponseFuture<LinkPromotionWithProgress> {
         empty()
     }

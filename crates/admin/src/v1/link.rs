@@ -32,8 +32,12 @@ const MAX_NAMED: usize = 20;
 pub trait Linking: Send + Sync + 'static {
     /// Lists the links.
     fn links(&self) -> ResponseFuture<Links>;
-    /// Describes a link.
-    fn link(&self, name: String) -> ResponseFuture<LinkDetail>;
+    /// Describes a link. Only the role admin sees the ACLs and users that are not copied.
+    fn link_for(&self, name: String, role: Role) -> ResponseFuture<LinkDetail>;
+    /// Describes a link for an admin.
+    fn link(&self, name: String) -> ResponseFuture<LinkDetail> {
+        self.link_for(name, Role::Admin)
+    }
     /// The principal mapping of a link; empty if there is no such link.
     fn link_principals(&self, name: &str) -> BTreeMap<String, String>;
     /// Creates a link. Problems: `link_exists`, `feature_level_too_low` (409), `source_unavailable` (422).
@@ -65,14 +69,28 @@ pub trait Linking: Send + Sync + 'static {
     fn reattach(&self, name: String, request: ReattachRequest) -> ResponseFuture<Reattachment>;
     /// Deletes a link, and keeps its topics.
     fn delete_link(&self, name: String, request: ChangeLinkRequest) -> ResponseFuture<LinkAnswer>;
-    /// Promotes linked topics, or reports the blockers. Problems: `unknown_topic` (404), `not_linked` (409).
-    fn promote_linked(&self, request: PromoteLinkedRequest) -> ResponseFuture<LinkPromotion>;
-    /// Like [`Self::promote_linked`], but returns the progress if the checks take long. An empty `run` begins them.
+    /// Promotes linked topics, or reports the blockers. With a `run`, which is empty at first, it returns the
+    /// progress if the checks take long. Only the role admin sees warnings about ACLs. Problems:
+    /// `unknown_topic` (404), `not_linked` (409).
+    fn promote_linked_for(
+        &self,
+        request: PromoteLinkedRequest,
+        run: Option<String>,
+        role: Role,
+    ) -> ResponseFuture<LinkPromotionWithProgress>;
+    /// Promotes for an admin, within one request.
+    fn promote_linked(&self, request: PromoteLinkedRequest) -> ResponseFuture<LinkPromotion> {
+        let response = self.promote_linked_for(request, None, Role::Admin);
+        Box::pin(async move { Ok(response.await?.promotion) })
+    }
+    /// Promotes for an admin, or returns the progress.
     fn continue_promotion(
         &self,
         request: PromoteLinkedRequest,
         run: String,
-    ) -> ResponseFuture<LinkPromotionWithProgress>;
+    ) -> ResponseFuture<LinkPromotionWithProgress> {
+        self.promote_linked_for(request, Some(run), Role::Admin)
+    }
     /// Compares what is not records with the source. Problems: `unknown_topic` (404), `not_linked` (409).
     fn compare_link(&self, name: String, request: CompareLinkRequest) -> ResponseFuture<LinkComparison>;
     /// Compares a partition with its source for a few seconds. Problems: `not_linked` (409), `verification_failed` (503).
@@ -170,11 +188,6 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// Whether an entry is about an ACL or a user, which only admins may list.
-fn is_about_access(text: &str) -> bool {
-    text.starts_with("ACL ") || text.starts_with("user ")
-}
-
 async fn list(State(backend): Backend) -> Result<Json<Links>, ApiError> {
     Ok(Json(backend.links().await?))
 }
@@ -185,11 +198,9 @@ async fn describe(
     Path(name): Path<String>,
 ) -> Result<Json<LinkDescription>, ApiError> {
     let mut description = LinkDescription::default();
-    description.detail = backend.link(name.clone()).await?;
+    description.detail = backend.link_for(name.clone(), key.role).await?;
     if key.role == Role::Admin {
         description.principals = backend.link_principals(&name);
-    } else {
-        description.detail.not_copied.retain(|entry| !is_about_access(&entry.object));
     }
     Ok(Json(description))
 }
@@ -296,20 +307,13 @@ async fn promote(
     let object = objects.join(", ") + if request.force { " by force" } else { "" };
     let (dry_run, audit) =
         (request.dry_run, Audit::new("link.promote", object, request.dry_run, request.reason.as_ref()));
-    let finished = |promotion| LinkPromotionWithProgress { promotion, progress: None };
-    let response = match run {
-        Some(run) => backend.continue_promotion(request, run).await,
-        None => backend.promote_linked(request).await.map(finished),
-    };
-    let response = response.map_err(ApiError::from);
+    let response = backend.promote_linked_for(request, run, key.role).await.map_err(ApiError::from);
     match &response {
         Ok(response) if response.progress.is_some() => audit.withdraw(),
         Ok(response) => audit.end(if response.promotion.promoted || dry_run { "ok" } else { "blocked" }),
         Err(error) => audit.end(error.code()),
     }
-    let mut response = response?;
-    response.promotion.warnings.retain(|warning| key.role == Role::Admin || !is_about_access(warning));
-    Ok(Json(response))
+    response.map(Json)
 }
 
 async fn compare(

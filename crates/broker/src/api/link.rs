@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use chronik_admin::{Linking, ResponseFuture};
 use chronik_common::admin::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
-    LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links,
-    PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest,
+    LinkDetail, LinkExtras, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
+    ReattachRequest, Reattachment, Role, VerifyLinkRequest,
 };
 
 use super::problem::problem;
@@ -18,9 +18,9 @@ impl Linking for Node {
         Box::pin(async move { Ok(links.list().await) })
     }
 
-    fn link(&self, name: String) -> ResponseFuture<LinkDetail> {
+    fn link_for(&self, name: String, role: Role) -> ResponseFuture<LinkDetail> {
         let links = self.links.clone();
-        Box::pin(async move { links.describe(&name).await.map_err(problem) })
+        Box::pin(async move { links.describe(&name, role).await.map_err(problem) })
     }
 
     fn link_principals(&self, name: &str) -> BTreeMap<String, String> {
@@ -63,18 +63,14 @@ impl Linking for Node {
         Box::pin(async move { links.delete(&name, request.dry_run).await.map_err(problem) })
     }
 
-    fn promote_linked(&self, request: PromoteLinkedRequest) -> ResponseFuture<LinkPromotion> {
-        let links = self.links.clone();
-        Box::pin(async move { links.promote(request).await.map_err(problem) })
-    }
-
-    fn continue_promotion(
+    fn promote_linked_for(
         &self,
         request: PromoteLinkedRequest,
-        run: String,
+        run: Option<String>,
+        role: Role,
     ) -> ResponseFuture<LinkPromotionWithProgress> {
         let links = self.links.clone();
-        Box::pin(async move { links.continue_promotion(request, run).await.map_err(problem) })
+        Box::pin(async move { links.promote(request, run, role).await.map_err(problem) })
     }
 
     fn compare_link(&self, name: String, request: CompareLinkRequest) -> ResponseFuture<LinkComparison> {

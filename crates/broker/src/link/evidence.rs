@@ -14,9 +14,10 @@ use std::time::Duration;
 
 use chronik_cluster::retry::Backoff;
 use chronik_link::inventory::{missing_topics, topic_difference};
+use chronik_link::omission::{Omission, Resource};
 use chronik_link::promotion::{Watched, blocker};
+use chronik_link::shown;
 use chronik_link::views::{Reports, Round};
-use chronik_link::{acls, shown};
 use chronik_metadata::link::{FaultKind, Link};
 use chronik_metadata::{MetadataImage, Topic};
 use chronik_raft::GroupId;
@@ -60,6 +61,8 @@ pub(super) struct Evidence {
     pub(super) ends: Ends,
     pub(super) blockers: Vec<String>,
     pub(super) warnings: Vec<String>,
+    /// Further warnings, which not every key may see.
+    pub(super) not_copied: Vec<Omission>,
     /// How many groups have got their offsets, or would get them.
     pub(super) groups: u64,
 }
@@ -144,7 +147,7 @@ impl Links {
         }
         evidence.blockers.extend(rest.blockers);
         evidence.warnings.extend(rest.warnings);
-        Ok(Evidence { groups: rest.groups, ..evidence })
+        Ok(Evidence { groups: rest.groups, not_copied: rest.not_copied, ..evidence })
     }
 
     /// Checks the topics and their partitions. Blockers that may pass get a moment.
@@ -257,9 +260,7 @@ impl Links {
         self.follow_topics(survey.link, survey.source(), &topology, &names, &mut round).await;
         self.follow_access(survey.link.id, survey.source(), &mut round).await;
         evidence.blockers.extend(round.errors);
-        let relevant =
-            round.not_copied.iter().filter(|it| !it.object.starts_with("ACL ") || it.reason == acls::FENCE);
-        evidence.warnings.extend(relevant.map(|it| format!("{}: {}", it.object, it.reason)));
+        evidence.not_copied.extend(round.not_copied.into_iter().filter(|it| it.resource != Resource::Acl));
     }
 
     async fn check_groups(

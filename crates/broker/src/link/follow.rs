@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use chronik_archive::access::audited;
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::{AuditEntry, NotCopied};
+use chronik_common::admin::v1::AuditEntry;
+use chronik_link::omission::{Omission, Resource};
 use chronik_link::source::{Source, SourceError, SourceTopic, Topology, Which};
 use chronik_link::views::Round;
 use chronik_link::{acls, not_copied, principals, quotas, selection, settings, shown};
@@ -101,7 +102,9 @@ impl Links {
             .map(|user| principals::user(link, user))
             .filter(|user| !image.users().contains_key(*user));
         let reason = "passwords cannot be read from the source; create the user here";
-        round.not_copied.extend(missing.map(|user| not_copied(format_args!("user {user}"), reason)));
+        round
+            .not_copied
+            .extend(missing.map(|user| Omission::new(Resource::User, format_args!("user {user}"), reason)));
         watch_promoted(link, source, &topology, &mut round.written).await;
         Ok(())
     }
@@ -237,7 +240,7 @@ impl Links {
             group.offsets.iter().map(|(topic, ..)| topic).chain(assigned).any(|topic| is_own_topic(topic))
         });
         let own: BTreeSet<&str> = own.map(|group| group.group.as_str()).collect();
-        let (mut bindings, left_out): (_, Vec<NotCopied>) = acls::plan(&image, link, &theirs, &own);
+        let (mut bindings, left_out) = acls::plan(&image, link, &theirs, &own);
         round.not_copied.extend(left_out);
         // No allowance takes effect before the denials that restrict it.
         bindings.sort_by_key(|binding| binding.permission != chronik_acl::Permission::Deny);

@@ -170,7 +170,7 @@ impl Links {
         let (topics, mut not_copied) = selection::new_topics(&image, &link, &topology);
         not_copied.extend(selection::provider_topics(&image, &link, &topology));
         let response = self.change(&link, LinkChange::Create(link.clone()), request.dry_run).await?;
-        Ok(LinkAnswer { topics, not_copied, ..response })
+        Ok(LinkAnswer { topics, not_copied: not_copied.into_iter().map(Into::into).collect(), ..response })
     }
 
     pub(crate) async fn alter(
@@ -202,7 +202,8 @@ impl Links {
         }
         let options = (link.options != before).then(|| link.options.clone());
         let response = self.change(&link, LinkChange::Alter(link.id, new, options), request.dry_run).await?;
-        Ok(LinkAnswer { not_copied: selection::excluded_topics(&image, &link), ..response })
+        let not_copied = selection::excluded_topics(&image, &link).into_iter().map(Into::into).collect();
+        Ok(LinkAnswer { not_copied, ..response })
     }
 
     pub(crate) async fn pause(

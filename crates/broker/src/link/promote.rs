@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{
-    LinkProgress, LinkPromotion, LinkPromotionWithProgress, PromoteLinkedRequest,
+    LinkProgress, LinkPromotion, LinkPromotionWithProgress, PromoteLinkedRequest, Role,
 };
 use chronik_metadata::link::LinkChange;
 use chronik_metadata::{MetadataImage, Topic};
@@ -92,27 +92,23 @@ fn by_link(image: &Arc<MetadataImage>, topics: &[Arc<Topic>], whole: Option<Uuid
 }
 
 impl Links {
-    /// Promotes within one request.
-    pub(crate) async fn promote(&self, request: PromoteLinkedRequest) -> Result<LinkPromotion, ServiceError> {
-        let examination = self.examine_request(&request, SINGLE_REQUEST, &Gauge::default()).await?;
-        self.conclude(&request, examination).await
-    }
-
-    /// Promotes, or returns the progress of the checks.
-    pub(crate) async fn continue_promotion(
+    /// Promotes, or returns the progress of the checks. Without a `run`, they must end within this request.
+    pub(crate) async fn promote(
         self: Arc<Self>,
         request: PromoteLinkedRequest,
-        run: String,
+        run: Option<String>,
+        role: Role,
     ) -> Result<LinkPromotionWithProgress, ServiceError> {
+        let Some(run) = run else {
+            let examination = self.examine_request(&request, SINGLE_REQUEST, &Gauge::default()).await?;
+            return self.conclude(&request, examination, role).await;
+        };
         let (id, links, own) = (self.run_id(Some(&run)), self.clone(), request.clone());
         let begin = |gauge| async move { links.examine_request(&own, Duration::MAX, &gauge).await };
         let step = match self.promotions.poll(id, request.clone(), begin).await? {
             Polled::Running(step) => step,
             Polled::Done(Ok(stale)) if stale.ended.elapsed() > FRESH_FOR => "Repeating the checks".to_owned(),
-            Polled::Done(examination) => {
-                let promotion = self.conclude(&request, examination?).await?;
-                return Ok(LinkPromotionWithProgress { promotion, progress: None });
-            }
+            Polled::Done(examination) => return self.conclude(&request, examination?, role).await,
         };
         let promotion =
             LinkPromotion { blockers: vec!["the checks have not ended".into()], ..Default::default() };
@@ -161,7 +157,8 @@ impl Links {
         &self,
         request: &PromoteLinkedRequest,
         examination: Examination,
-    ) -> Result<LinkPromotion, ServiceError> {
+        role: Role,
+    ) -> Result<LinkPromotionWithProgress, ServiceError> {
         let Examination { topics, links, .. } = examination;
         let (mut blockers, mut warnings, mut groups, mut ends) = (Vec::new(), Vec::new(), 0, Vec::new());
         for (candidates, evidence) in links {
@@ -174,6 +171,8 @@ impl Links {
                 }));
             }
             blockers.extend(evidence.blockers);
+            let visible = evidence.not_copied.iter().filter(|it| it.resource.is_visible_to(role));
+            warnings.extend(visible.map(|it| format!("{}: {}", it.object, it.reason)));
             warnings.extend(evidence.warnings);
             groups += evidence.groups;
         }
@@ -194,13 +193,8 @@ impl Links {
             waiting.extend(unsealed.map(|topic| topic.name.clone()));
         }
         let topics = topics.iter().map(|topic| topic.name.clone()).collect();
-        Ok(LinkPromotion {
-            topics,
-            promoted,
-            blockers: cut(blockers),
-            warnings: cut(warnings),
-            groups,
-            waiting,
-        })
+        let (blockers, warnings) = (cut(blockers), cut(warnings));
+        let promotion = LinkPromotion { topics, promoted, blockers, warnings, groups, waiting };
+        Ok(LinkPromotionWithProgress { promotion, progress: None })
     }
 }

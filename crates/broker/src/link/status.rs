@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use chronik_admin::LinkMetrics;
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, PeerError};
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::{self, LinkDetail, LinkVerification};
+use chronik_common::admin::v1::{self, LinkDetail, LinkVerification, Role};
 use chronik_link::progress::PartitionReport;
 use chronik_link::views::{self, Reports, Round};
 use chronik_metadata::link::Link;
@@ -118,19 +118,20 @@ impl Links {
         gathered
     }
 
-    async fn detail(&self, image: &MetadataImage, link: &Link) -> LinkDetail {
-        let Gathered { reports, round, missing_nodes } = self.gather(link.id).await;
+    async fn detail(&self, image: &MetadataImage, link: &Link, role: Role) -> LinkDetail {
+        let Gathered { reports, mut round, missing_nodes } = self.gather(link.id).await;
+        round.not_copied.retain(|it| it.resource.is_visible_to(role));
         LinkDetail { missing_nodes, ..views::detail(image, link, &reports, round) }
     }
 
-    pub(crate) async fn describe(&self, name: &str) -> Result<LinkDetail, ServiceError> {
+    pub(crate) async fn describe(&self, name: &str, role: Role) -> Result<LinkDetail, ServiceError> {
         let image = self.context.metadata.image();
-        Ok(self.detail(&image, &*link_named(&image, name)?).await)
+        Ok(self.detail(&image, &*link_named(&image, name)?, role).await)
     }
 
     pub(crate) async fn list(&self) -> v1::Links {
         let image = self.context.metadata.image();
-        let details: Vec<_> = image.links().map(|link| self.detail(&image, link)).collect();
+        let details: Vec<_> = image.links().map(|link| self.detail(&image, link, Role::Read)).collect();
         let mut all = v1::Links::default();
         for detail in join_all(details).await {
             all.links.push(detail.link);

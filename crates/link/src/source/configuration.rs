@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Binding, WireBinding};
-use chronik_admin_types::v1::NotCopied;
 use chronik_quota::{Entity, QuotaChange, Quotas};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -14,6 +13,7 @@ use kafka_protocol::messages::{
 
 use super::{Source, SourceError, text};
 use crate::not_copied;
+use crate::omission::{Omission, Resource};
 
 /// The resource type of topics in `DescribeConfigs`, and the source of a setting that is made on the topic.
 const TOPIC: i8 = 2;
@@ -60,7 +60,7 @@ impl Source {
     }
 
     /// Returns all ACLs, and those that have no equivalent here.
-    pub async fn acls(&self) -> Result<(BTreeSet<Binding>, Vec<NotCopied>), SourceError> {
+    pub async fn acls(&self) -> Result<(BTreeSet<Binding>, Vec<Omission>), SourceError> {
         let all = DescribeAclsRequest::default()
             .with_resource_type_filter(ANY)
             .with_resource_name_filter(None)
@@ -88,7 +88,8 @@ impl Source {
             };
             match Binding::try_from(wire) {
                 Ok(binding) => drop(bindings.insert(binding)),
-                Err(error) => invalid.push(not_copied(
+                Err(error) => invalid.push(Omission::new(
+                    Resource::Acl,
                     format_args!("ACL of {} on {}", acl.principal, resource.resource_name),
                     error,
                 )),
@@ -98,7 +99,7 @@ impl Source {
     }
 
     /// Returns all quotas, and those that have no equivalent here.
-    pub async fn quotas(&self) -> Result<(Quotas, Vec<NotCopied>), SourceError> {
+    pub async fn quotas(&self) -> Result<(Quotas, Vec<Omission>), SourceError> {
         let response = self.call_any(|version| (version, DescribeClientQuotasRequest::default())).await?;
         SourceError::check(response.error_code)?;
         let (mut quotas, mut invalid) = (Quotas::default(), Vec::new());
