@@ -185,6 +185,9 @@ pub struct RaftGroups {
     /// Nodes that did not respond in time: the groups that they lead are missing.
     #[serde(default)]
     pub missing_nodes: Vec<i32>,
+    /// Groups that no leader has reported, up to `limit`; they are neither listed nor counted in `total`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_groups: Vec<String>,
 }
 
 impl PartitionView {

@@ -74,6 +74,9 @@ pub struct TopicView {
     pub records_per_second: f64,
     /// Bytes appended per second.
     pub bytes_per_second: f64,
+    /// Partitions that no leader has reported; they are excluded from all totals.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_partitions: Vec<i32>,
 }
 
 /// `GET /admin/v1/topics/{topic}`.

@@ -9,7 +9,7 @@ use clap::{Args, Subcommand};
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
-use crate::support::table::{Column, facts, known, missing, more, number, render, text};
+use crate::support::table::{Column, facts, known, missing_or_unreported, more, number, render, text};
 
 /// The subcommands of `raft`.
 #[derive(Debug, Clone, Subcommand)]
@@ -122,9 +122,15 @@ fn list(groups: &RaftGroups, width: Option<u16>) -> String {
             ]
         })
         .collect();
+    let unknown = groups.unknown_groups.len() as u64;
     render(&LIST, &rows, width)
         + &more(groups.groups.len(), groups.total)
-        + &missing(&groups.missing_nodes, "the groups that they lead are missing", width)
+        + &missing_or_unreported(
+            &groups.missing_nodes,
+            "the groups that they lead are missing",
+            unknown,
+            width,
+        )
 }
 
 fn describe(group: &RaftView, width: Option<u16>) -> String {
@@ -194,6 +200,7 @@ pub(crate) mod tests {
             total: 9,
             next_cursor: Some("x".into()),
             missing_nodes: vec![2],
+            unknown_groups: Vec::new(),
         };
         insta::assert_snapshot!("raft_list", at_each_width(|width| list(&groups, width)));
     }

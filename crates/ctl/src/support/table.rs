@@ -84,6 +84,22 @@ pub fn missing(nodes: &[i32], what: &str, width: Option<u16>) -> String {
     out
 }
 
+/// Like [`missing`]. If all nodes have responded, it mentions the partitions that none of them has reported.
+pub fn missing_or_unreported(
+    nodes: &[i32],
+    consequence: &str,
+    partitions: u64,
+    width: Option<u16>,
+) -> String {
+    let mut out = missing(nodes, consequence, width);
+    if nodes.is_empty() && partitions > 0 {
+        let note = format!("This excludes {} that no leader has reported.", count(partitions, "partition"));
+        out.push('\n');
+        hanging(&mut out, "", &note, width);
+    }
+    out
+}
+
 /// Renders for terminals of 80, 120 and 200 columns and for `-o wide`. Widths with equal results share one entry.
 #[cfg(test)]
 pub fn at_each_width(render: impl Fn(Option<u16>) -> String) -> String {

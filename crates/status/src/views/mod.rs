@@ -27,7 +27,7 @@ pub use health::health;
 pub(super) use health::{is_reported_by_nodes, verdict};
 pub use nodes::nodes;
 pub use partitions::{each, forget_ages, partitions, view};
-pub use raft::{METADATA_NAME, is_group, metadata_raft, raft_groups};
+pub use raft::{METADATA_NAME, is_group, metadata_raft, raft_groups, unreported_groups};
 pub use stopping::can_stop;
 pub use topics::{topic_config, topics};
 pub use transactions::LONG_TRANSACTION;

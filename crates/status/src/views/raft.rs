@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::{Follower, RaftView};
 
-use super::partitions::name_of;
+use super::partitions::{name, name_of};
 use crate::messages::{FollowerReport, RaftGroupReport};
 use crate::snapshot::LedGroup;
 use crate::{ClusterSnapshot, MergedReport};
@@ -27,6 +27,19 @@ pub fn raft_groups(snapshot: &ClusterSnapshot) -> Vec<RaftView> {
         .collect();
     groups.sort_by(|a, b| a.0.cmp(&b.0));
     groups.into_iter().map(|(_, view)| view).collect()
+}
+
+/// Returns the names of the groups that no leader has reported, in the order of [`raft_groups`].
+pub fn unreported_groups(snapshot: &ClusterSnapshot) -> Vec<String> {
+    let led = snapshot.groups();
+    let mut partitions = Vec::new();
+    for topic in snapshot.image.topics() {
+        let unreported = (0..).zip(&topic.partitions).filter(|(_, it)| !led.contains_key(&it.group));
+        partitions.extend(unreported.map(|(index, _)| (&topic.name, index)));
+    }
+    partitions.sort_unstable();
+    let metadata = (!led.contains_key(&METADATA_GROUP)).then(|| METADATA_NAME.to_owned());
+    metadata.into_iter().chain(partitions.into_iter().map(|(topic, index)| name(topic, index))).collect()
 }
 
 /// Returns the metadata group, if its leader answered.

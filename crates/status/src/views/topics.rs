@@ -28,6 +28,7 @@ fn topic(topic: &Topic, partitions: &[PartitionView]) -> TopicView {
         bytes: partitions.iter().filter_map(|p| p.bytes).sum(),
         records_per_second: total(partitions.iter().filter_map(|p| p.records_per_second)),
         bytes_per_second: total(partitions.iter().filter_map(|p| p.bytes_per_second)),
+        unknown_partitions: partitions.iter().filter(|p| records(p).is_none()).map(|p| p.partition).collect(),
     }
 }
 

@@ -231,10 +231,14 @@ async fn raft_groups(backend: Backend, uri: Uri) -> Result<Json<RaftGroups>, Api
     let query = Query::of(&uri, &[CONSISTENCY, "topic", "limit", "cursor"])?;
     let (limit, after) = (query.limit(DEFAULT_LIMIT)?, query.get("cursor").map(str::to_owned));
     let snapshot = look(&backend, &query).await?;
-    let mut groups = views::raft_groups(&snapshot);
+    let (mut groups, mut unknown_groups) =
+        (views::raft_groups(&snapshot), views::unreported_groups(&snapshot));
     if let Some(topic) = query.get("topic") {
-        groups.retain(|group| group.name.rsplit_once('-').is_some_and(|(of, _)| of == topic));
+        let is_of_topic = |name: &str| name.rsplit_once('-').is_some_and(|(of, _)| of == topic);
+        groups.retain(|group| is_of_topic(&group.name));
+        unknown_groups.retain(|name| is_of_topic(name));
     }
+    unknown_groups.truncate(limit);
     let total = groups.len();
     let start = match &after {
         Some(name) => groups.iter().position(|g| g.name == *name).ok_or_else(cursor_gone)? + 1,
@@ -243,7 +247,8 @@ async fn raft_groups(backend: Backend, uri: Uri) -> Result<Json<RaftGroups>, Api
     let more = total - start > limit;
     let groups: Vec<RaftView> = groups.into_iter().skip(start).take(limit).collect();
     let next_cursor = groups.last().filter(|_| more).map(|group| group.name.clone());
-    Ok(Json(RaftGroups { groups, total: total as u64, next_cursor, missing_nodes: snapshot.missing.clone() }))
+    let missing_nodes = snapshot.missing.clone();
+    Ok(Json(RaftGroups { groups, total: total as u64, next_cursor, missing_nodes, unknown_groups }))
 }
 
 async fn raft_group(

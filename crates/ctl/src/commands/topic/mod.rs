@@ -32,7 +32,7 @@ use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::topic_setting;
 use crate::support::preview::{self, Preview, Warning};
-use crate::support::table::{Column, facts, missing, number, quantity, render, text, whole};
+use crate::support::table::{Column, facts, missing_or_unreported, number, quantity, render, text, whole};
 use crate::support::{completion, effect, undo};
 
 /// The subcommands for topics.
@@ -403,8 +403,14 @@ fn list(topics: &Topics, width: Option<u16>) -> String {
             ]
         })
         .collect();
+    let unknown = topics.topics.iter().map(|topic| topic.unknown_partitions.len() as u64).sum();
     render(&LIST, &rows, width)
-        + &missing(&topics.missing_nodes, "totals exclude the partitions that they lead", width)
+        + &missing_or_unreported(
+            &topics.missing_nodes,
+            "totals exclude the partitions that they lead",
+            unknown,
+            width,
+        )
 }
 
 fn describe(topic: &TopicDetail, width: Option<u16>) -> String {
@@ -425,6 +431,10 @@ fn describe(topic: &TopicDetail, width: Option<u16>) -> String {
         ),
         ("Bytes", format!("{} ({}/s)", bytes(summary.bytes), bytes(whole(summary.bytes_per_second)))),
     ];
+    if !summary.unknown_partitions.is_empty() {
+        let unknown = summary.unknown_partitions.len();
+        head.push(("Not counted", format!("{unknown} of the partitions, which no leader has reported")));
+    }
     let uncompacted: Vec<u64> =
         topic.partition_views.iter().filter_map(|one| one.uncompacted_bytes).collect();
     if !uncompacted.is_empty() {
