@@ -64,10 +64,20 @@ async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Js
     });
     let changes =
         Wanted { since_ms: None, limit: ENTRIES, fits: Box::new(|entry| matches!(entry, Entry::Change(_))) };
-    let changes = backend.recall(changes).await.entries;
+    let changes = backend.recall(changes).await;
     let events =
         Wanted { since_ms: None, limit: ENTRIES, fits: Box::new(|entry| matches!(entry, Entry::Event(_))) };
-    let happened = backend.recall(events).await.entries;
+    let happened = backend.recall(events).await;
+    if changes.end.is_none() || happened.end.is_none() {
+        let detail = "the cluster's history cannot be read, so the audit log and the events are incomplete";
+        problems.push(Problem::new(
+            503,
+            "history_unavailable",
+            "History unavailable",
+            detail,
+            "see chronikctl health",
+        ));
+    }
     Json(DebugBundle {
         node_id: backend.node_id(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -78,8 +88,8 @@ async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Js
         config: backend.config(),
         operations,
         storage,
-        audit: changes.into_iter().filter_map(Entry::into_change).rev().collect(),
-        events: happened.into_iter().filter_map(Entry::into_event).collect(),
+        audit: changes.entries.into_iter().filter_map(Entry::into_change).rev().collect(),
+        events: happened.entries.into_iter().filter_map(Entry::into_event).collect(),
         metrics,
         log: backend.last_lines(),
         problems,

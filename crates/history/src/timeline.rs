@@ -44,7 +44,7 @@ pub fn timeline(object: &str, entries: &[Entry]) -> Timeline {
         .map(|entry| moment(entry, explained.get(entry.id()).copied().unwrap_or(0)))
         .collect();
     arrange(&mut moments);
-    Timeline { object: object.to_owned(), moments }
+    Timeline { object: object.to_owned(), moments, unavailable: false }
 }
 
 fn moment(entry: &Entry, explains: u64) -> Moment {

@@ -189,6 +189,9 @@ pub struct Timeline {
     pub object: String,
     /// Oldest first; what has a cause comes after it.
     pub moments: Vec<Moment>,
+    /// Whether the cluster's history cannot be read. Only this node's unrecorded entries are then listed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unavailable: bool,
 }
 
 /// A moment of a [`Timeline`].

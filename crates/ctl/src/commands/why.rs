@@ -55,6 +55,9 @@ impl WhyArgs {
         let since: Vec<_> = self.since.map(|ms| ("since_ms", ms.to_string())).into_iter().collect();
         let object = self.object.join(" ");
         let timeline = client.why(&object, &since).await?;
+        if timeline.unavailable {
+            call.session.console.note("The cluster's history cannot be read now, so events may be missing.");
+        }
         let group = match object.strip_prefix("group ") {
             Some(name) => group_state(&client, name).await.unwrap_or_else(|cause| {
                 call.session.console.note(&format!("The current state of the group is unknown: {cause}"));

@@ -111,7 +111,8 @@ async fn why(backend: Backend, Path(object): Path<String>, uri: Uri) -> Result<J
     let is_admin = is_admin();
     let fits = Box::new(move |entry: &Entry| may_see(is_admin, entry) && may_concern(&about, entry));
     let recalled = backend.recall(Wanted { since_ms, limit: MOST_MOMENTS, fits }).await;
-    let mut history = timeline(&object, &recalled.entries);
+    let mut history =
+        Timeline { unavailable: recalled.end.is_none(), ..timeline(&object, &recalled.entries) };
     if !is_admin {
         for moment in &mut history.moments {
             (moment.by, moment.reason) = (None, None);

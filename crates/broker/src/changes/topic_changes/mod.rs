@@ -150,7 +150,8 @@ impl TopicChanges {
             (Some(effect), extent)
         } else {
             let losses = self.losses(found, Removal::All).await;
-            let (name, old) = ("records".to_owned(), Some(losses.records().to_string()));
+            let bound = if losses.unknown.is_empty() { "" } else { "at least " };
+            let (name, old) = ("records".to_owned(), Some(format!("{bound}{}", losses.records())));
             changes.push(ChangedValue { name, old, new: None });
             self.topics.delete(found, for_good, TIMEOUT).await.map_err(|e| self.topic_error(&topic, e))?;
             (None, extent_text(&records(losses.records()), partitions, losses.unknown.len()))
