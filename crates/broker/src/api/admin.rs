@@ -24,7 +24,7 @@ use chronik_common::admin::{
 };
 use futures::future::BoxFuture;
 
-use super::problem::problem;
+use super::problem::{problem, respond};
 use crate::Node;
 use crate::maintenance::erasure::request as erasure;
 use chronik_admin::{
@@ -37,23 +37,19 @@ use chronik_status::ClusterSnapshot;
 
 impl TopicAdmin for Node {
     fn create_topic(&self, request: CreateTopicRequest) -> ResponseFuture<TopicAnswer> {
-        let topics = self.topic_changes.clone();
-        Box::pin(async move { topics.create_topic(request).await.map_err(problem) })
+        respond(&self.topic_changes, async move |topics| topics.create_topic(request).await)
     }
 
     fn alter_topic(&self, topic: String, request: AlterTopicRequest) -> ResponseFuture<TopicAnswer> {
-        let topics = self.topic_changes.clone();
-        Box::pin(async move { topics.alter_topic(topic, request).await.map_err(problem) })
+        respond(&self.topic_changes, async move |topics| topics.alter_topic(topic, request).await)
     }
 
     fn delete_topic(&self, topic: String, request: DeleteTopicRequest) -> ResponseFuture<TopicAnswer> {
-        let topics = self.topic_changes.clone();
-        Box::pin(async move { topics.delete_topic(topic, request).await.map_err(problem) })
+        respond(&self.topic_changes, async move |topics| topics.delete_topic(topic, request).await)
     }
 
     fn trim_topic(&self, topic: String, request: TrimTopicRequest) -> ResponseFuture<TrimTopicAnswer> {
-        let topics = self.topic_changes.clone();
-        Box::pin(async move { topics.trim_topic(topic, request).await.map_err(problem) })
+        respond(&self.topic_changes, async move |topics| topics.trim_topic(topic, request).await)
     }
 
     fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> ResponseFuture<TopicErasures> {
@@ -64,8 +60,7 @@ impl TopicAdmin for Node {
     }
 
     fn topic_erasures(&self, topic: String) -> ResponseFuture<TopicErasures> {
-        let context = self.context.clone();
-        Box::pin(async move { erasure::progress(&context, &topic).await.map_err(problem) })
+        respond(&self.context, async move |context| erasure::progress(&context, &topic).await)
     }
 
     fn deleted_topics(&self) -> ResponseFuture<DeletedTopics> {
@@ -74,13 +69,11 @@ impl TopicAdmin for Node {
     }
 
     fn undelete_topic(&self, topic: String, request: UndeleteTopicRequest) -> ResponseFuture<TopicAnswer> {
-        let topics = self.topic_changes.clone();
-        Box::pin(async move { topics.undelete_topic(topic, request).await.map_err(problem) })
+        respond(&self.topic_changes, async move |topics| topics.undelete_topic(topic, request).await)
     }
 
     fn topic_clients(&self, topic: String) -> ResponseFuture<TopicClients> {
-        let topics = self.topic_changes.clone();
-        Box::pin(async move { topics.topic_clients(topic).await.map_err(problem) })
+        respond(&self.topic_changes, async move |topics| topics.topic_clients(topic).await)
     }
 }
 
@@ -91,8 +84,9 @@ impl PartitionAdmin for Node {
         partition: i32,
         request: TransferLeaderRequest,
     ) -> ResponseFuture<TransferLeaderAnswer> {
-        let placement = self.placement.clone();
-        Box::pin(async move { placement.transfer_leader(topic, partition, request).await.map_err(problem) })
+        respond(&self.placement, async move |placement| {
+            placement.transfer_leader(topic, partition, request).await
+        })
     }
 
     fn move_replicas(
@@ -102,27 +96,23 @@ impl PartitionAdmin for Node {
         expected_epoch: Option<i32>,
         request: MoveReplicasRequest,
     ) -> ResponseFuture<OperationView> {
-        let placement = self.placement.clone();
-        Box::pin(async move {
-            placement.move_replicas(&topic, partition, expected_epoch, request).await.map_err(problem)
+        respond(&self.placement, async move |placement| {
+            placement.move_replicas(&topic, partition, expected_epoch, request).await
         })
     }
 
     fn recover(&self, request: RecoveryRequest) -> ResponseFuture<RecoveryAnswer> {
-        let placement = self.placement.clone();
-        Box::pin(async move { placement.recover(request).await.map_err(problem) })
+        respond(&self.placement, async move |placement| placement.recover(request).await)
     }
 }
 
 impl BackupAdmin for Node {
     fn archived_clusters(&self) -> ResponseFuture<ArchivedClusters> {
-        let archive = self.archive.clone();
-        Box::pin(async move { archive.clusters().await.map_err(problem) })
+        respond(&self.archive, async move |archive| archive.clusters().await)
     }
 
     fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<VerifiedLog> {
-        let archive = self.archive.clone();
-        Box::pin(async move { archive.verify_step(topic, partition, from).await.map_err(problem) })
+        respond(&self.archive, async move |archive| archive.verify_step(topic, partition, from).await)
     }
 
     fn restore(
@@ -130,25 +120,21 @@ impl BackupAdmin for Node {
         request: RestoreRequest,
         by: chronik_admin::Requester,
     ) -> ResponseFuture<RestoreReport> {
-        let archive = self.archive.clone();
-        Box::pin(async move { archive.restore(request, by).await.map_err(problem) })
+        respond(&self.archive, async move |archive| archive.restore(request, by).await)
     }
 
     fn promote(&self, request: PromoteRequest) -> ResponseFuture<Promoted> {
-        let archive = self.archive.clone();
-        Box::pin(async move { archive.promote(request).await.map_err(problem) })
+        respond(&self.archive, async move |archive| archive.promote(request).await)
     }
 }
 
 impl NodeAdmin for Node {
     fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> ResponseFuture<DrainAnswer> {
-        let placement = self.placement.clone();
-        Box::pin(async move { placement.drain(node, drained, request.dry_run).await.map_err(problem) })
+        respond(&self.placement, async move |placement| placement.drain(node, drained, request.dry_run).await)
     }
 
     fn node_replacement(&self, node: i32, successor: Option<i32>) -> ResponseFuture<NodeReplacement> {
-        let placement = self.placement.clone();
-        Box::pin(async move { placement.replacement(node, successor).await.map_err(problem) })
+        respond(&self.placement, async move |placement| placement.replacement(node, successor).await)
     }
 }
 
@@ -159,30 +145,25 @@ impl GroupAdmin for Node {
     }
 
     fn describe_group(&self, group: String) -> ResponseFuture<GroupDescription> {
-        let groups = self.consumer_groups.clone();
-        Box::pin(async move { groups.describe_group(&group).await.map_err(problem) })
+        respond(&self.consumer_groups, async move |groups| groups.describe_group(&group).await)
     }
 
     fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
-        let groups = self.consumer_groups.clone();
-        Box::pin(async move { groups.reset_offsets(group, request).await.map_err(problem) })
+        respond(&self.consumer_groups, async move |groups| groups.reset_offsets(group, request).await)
     }
 
     fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
-        let groups = self.consumer_groups.clone();
-        Box::pin(async move { groups.copy_offsets(group, request).await.map_err(problem) })
+        respond(&self.consumer_groups, async move |groups| groups.copy_offsets(group, request).await)
     }
 
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer> {
-        let groups = self.consumer_groups.clone();
-        Box::pin(async move { groups.delete_group(group, request.dry_run).await.map_err(problem) })
+        respond(&self.consumer_groups, async move |groups| groups.delete_group(group, request.dry_run).await)
     }
 }
 
 impl UndoAdmin for Node {
     fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoReport> {
-        let undo = self.undo.clone();
-        Box::pin(async move { undo.undo(&object, &change, dry_run).await.map_err(problem) })
+        respond(&self.undo, async move |undo| undo.undo(&object, &change, dry_run).await)
     }
 }
 
@@ -193,15 +174,13 @@ impl TransactionAdmin for Node {
     }
 
     fn abort_transaction(&self, request: AbortTransactionRequest) -> ResponseFuture<AbortedTransaction> {
-        let transactions = self.transactions.clone();
-        Box::pin(async move { transactions.abort_transaction(request).await.map_err(problem) })
+        respond(&self.transactions, async move |transactions| transactions.abort_transaction(request).await)
     }
 }
 
 impl Observe for Node {
     fn cluster_snapshot(&self) -> ResponseFuture<Arc<ClusterSnapshot>> {
-        let status = self.status.clone();
-        Box::pin(async move { status.snapshot_for_operator().await.map_err(problem) })
+        respond(&self.status, async move |status| status.snapshot_for_operator().await)
     }
 
     fn remember(&self, report: HealthReport, cluster_snapshot: &ClusterSnapshot) -> HealthReport {
@@ -262,18 +241,15 @@ impl AdminBackend for Node {
     }
 
     fn add_node(&self, request: AddNodeRequest) -> ResponseFuture<AddNodeAnswer> {
-        let placement = self.placement.clone();
-        Box::pin(async move { placement.add_node(request).await.map_err(problem) })
+        respond(&self.placement, async move |placement| placement.add_node(request).await)
     }
 
     fn remove_node(&self, request: RemoveNodeRequest) -> ResponseFuture<OperationView> {
-        let placement = self.placement.clone();
-        Box::pin(async move { placement.remove_node(request).await.map_err(problem) })
+        respond(&self.placement, async move |placement| placement.remove_node(request).await)
     }
 
     fn rebalance(&self, request: RebalanceRequest) -> ResponseFuture<OperationView> {
-        let placement = self.placement.clone();
-        Box::pin(async move { placement.rebalance(request).await.map_err(problem) })
+        respond(&self.placement, async move |placement| placement.rebalance(request).await)
     }
 
     fn operations(&self) -> ResponseFuture<Operations> {
@@ -282,13 +258,11 @@ impl AdminBackend for Node {
     }
 
     fn operation(&self, id: u64) -> ResponseFuture<OperationView> {
-        let placement = self.placement.clone();
-        Box::pin(async move { placement.operation(id).await.map_err(problem) })
+        respond(&self.placement, async move |placement| placement.operation(id).await)
     }
 
     fn cancel_operation(&self, id: u64) -> ResponseFuture<OperationView> {
-        let placement = self.placement.clone();
-        Box::pin(async move { placement.cancel_operation(id).await.map_err(problem) })
+        respond(&self.placement, async move |placement| placement.cancel_operation(id).await)
     }
 
     fn config(&self) -> ConfigView {
@@ -296,8 +270,7 @@ impl AdminBackend for Node {
     }
 
     fn traffic(&self, filter: TrafficFilter) -> ResponseFuture<RackTraffic> {
-        let status = self.status.clone();
-        Box::pin(async move { status.traffic(filter).await.map_err(problem) })
+        respond(&self.status, async move |status| status.traffic(filter).await)
     }
 
     fn connections(&self) -> Vec<Arc<chronik_kafka::ConnectionStats>> {

@@ -9,7 +9,7 @@ use chronik_common::admin::v1::{
     ReattachRequest, Reattachment, Role, VerifyLinkRequest,
 };
 
-use super::problem::problem;
+use super::problem::{problem, respond};
 use crate::Node;
 
 impl Linking for Node {
@@ -19,8 +19,7 @@ impl Linking for Node {
     }
 
     fn link_for(&self, name: String, role: Role) -> ResponseFuture<LinkDetail> {
-        let links = self.links.clone();
-        Box::pin(async move { links.describe(&name, role).await.map_err(problem) })
+        respond(&self.links, async move |links| links.describe(&name, role).await)
     }
 
     fn link_principals(&self, name: &str) -> BTreeMap<String, String> {
@@ -29,8 +28,7 @@ impl Linking for Node {
     }
 
     fn create_link_with(&self, request: CreateLinkRequest, extras: LinkExtras) -> ResponseFuture<LinkAnswer> {
-        let links = self.links.clone();
-        Box::pin(async move { links.create(request, extras).await.map_err(problem) })
+        respond(&self.links, async move |links| links.create(request, extras).await)
     }
 
     fn alter_link_with(
@@ -39,8 +37,7 @@ impl Linking for Node {
         request: AlterLinkRequest,
         extras: LinkExtras,
     ) -> ResponseFuture<LinkAnswer> {
-        let links = self.links.clone();
-        Box::pin(async move { links.alter(&name, request, extras).await.map_err(problem) })
+        respond(&self.links, async move |links| links.alter(&name, request, extras).await)
     }
 
     fn pause_link(
@@ -49,8 +46,7 @@ impl Linking for Node {
         request: ChangeLinkRequest,
         pauses: bool,
     ) -> ResponseFuture<LinkAnswer> {
-        let links = self.links.clone();
-        Box::pin(async move { links.pause(&name, pauses, request.dry_run).await.map_err(problem) })
+        respond(&self.links, async move |links| links.pause(&name, pauses, request.dry_run).await)
     }
 
     fn reattach(&self, name: String, request: ReattachRequest) -> ResponseFuture<Reattachment> {
@@ -59,8 +55,7 @@ impl Linking for Node {
     }
 
     fn delete_link(&self, name: String, request: ChangeLinkRequest) -> ResponseFuture<LinkAnswer> {
-        let links = self.links.clone();
-        Box::pin(async move { links.delete(&name, request.dry_run).await.map_err(problem) })
+        respond(&self.links, async move |links| links.delete(&name, request.dry_run).await)
     }
 
     fn promote_linked_for(
@@ -69,13 +64,11 @@ impl Linking for Node {
         run: Option<String>,
         role: Role,
     ) -> ResponseFuture<LinkPromotionWithProgress> {
-        let links = self.links.clone();
-        Box::pin(async move { links.promote(request, run, role).await.map_err(problem) })
+        respond(&self.links, async move |links| links.promote(request, run, role).await)
     }
 
     fn compare_link(&self, name: String, request: CompareLinkRequest) -> ResponseFuture<LinkComparison> {
-        let links = self.links.clone();
-        Box::pin(async move { links.compare(name, request).await.map_err(problem) })
+        respond(&self.links, async move |links| links.compare(name, request).await)
     }
 
     fn verify_link_completely(
@@ -83,12 +76,10 @@ impl Linking for Node {
         topic: String,
         request: VerifyLinkRequest,
     ) -> ResponseFuture<LinkVerification> {
-        let links = self.links.clone();
-        Box::pin(async move { links.verify_completely(&topic, request).await.map_err(problem) })
+        respond(&self.links, async move |links| links.verify_completely(&topic, request).await)
     }
 
     fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> ResponseFuture<LinkVerification> {
-        let links = self.links.clone();
-        Box::pin(async move { links.verify(&topic, request).await.map_err(problem) })
+        respond(&self.links, async move |links| links.verify(&topic, request).await)
     }
 }

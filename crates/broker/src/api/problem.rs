@@ -1,8 +1,21 @@
 //! Maps the errors of the services to the HTTP problems of the admin API.
 
+use chronik_admin::ResponseFuture;
 use chronik_common::admin::Problem;
 
 use crate::base::errors::{ErrorKind, ServiceError};
+
+/// Runs a request on a service, and maps its error.
+pub(super) fn respond<S: Clone, T, E: Into<ServiceError>, F>(
+    service: &S,
+    request: impl FnOnce(S) -> F,
+) -> ResponseFuture<T>
+where
+    F: Future<Output = Result<T, E>> + Send + 'static,
+{
+    let response = request(service.clone());
+    Box::pin(async move { response.await.map_err(problem) })
+}
 
 /// The admin API's response to an error.
 pub(super) fn problem(error: impl Into<ServiceError>) -> Problem {

@@ -5,7 +5,7 @@ use chronik_common::admin::v1::{
     WriteRecordsRequest, WrittenRecords,
 };
 
-use super::problem::problem;
+use super::problem::respond;
 use crate::Node;
 use chronik_admin::{RecordClient, RecordStore, ResponseFuture};
 use chronik_kafka::backend::Identity;
@@ -24,22 +24,18 @@ impl RecordStore for Node {
     }
 
     fn record_offsets(&self, topic: String, request: RecordOffsetsRequest) -> ResponseFuture<RecordOffsets> {
-        let records = self.record_access.clone();
-        Box::pin(async move { records.offsets(&topic, request).await.map_err(problem) })
+        respond(&self.record_access, async move |records| records.offsets(&topic, request).await)
     }
 
     fn read_records(&self, topic: String, request: ReadRecordsRequest) -> ResponseFuture<RecordPage> {
-        let records = self.record_access.clone();
-        Box::pin(async move { records.read(&topic, request).await.map_err(problem) })
+        respond(&self.record_access, async move |records| records.read(&topic, request).await)
     }
 
     fn new_producer(&self, topic: String, request: ProducerRequest) -> ResponseFuture<ProducerInfo> {
-        let records = self.record_access.clone();
-        Box::pin(async move { records.new_producer(&topic, request).await.map_err(problem) })
+        respond(&self.record_access, async move |records| records.new_producer(&topic, request).await)
     }
 
     fn write_records(&self, topic: String, request: WriteRecordsRequest) -> ResponseFuture<WrittenRecords> {
-        let records = self.record_access.clone();
-        Box::pin(async move { records.write(&topic, request).await.map_err(problem) })
+        respond(&self.record_access, async move |records| records.write(&topic, request).await)
     }
 }

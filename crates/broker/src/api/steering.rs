@@ -6,13 +6,12 @@ use chronik_common::admin::v1::{
     Redelivery, ResetOffsetsRequest, SkipRequest,
 };
 
-use super::problem::problem;
+use super::problem::{problem, respond};
 use crate::Node;
 
 impl Steering for Node {
     fn group_pause(&self, group: String) -> ResponseFuture<GroupPause> {
-        let groups = self.consumer_groups.clone();
-        Box::pin(async move { groups.paused(&group).await.map_err(problem) })
+        respond(&self.consumer_groups, async move |groups| groups.paused(&group).await)
     }
 
     fn pause_group(
@@ -21,8 +20,7 @@ impl Steering for Node {
         request: PauseGroupRequest,
         pauses: bool,
     ) -> ResponseFuture<GroupPause> {
-        let groups = self.consumer_groups.clone();
-        Box::pin(async move { groups.pause(&group, request, pauses).await.map_err(problem) })
+        respond(&self.consumer_groups, async move |groups| groups.pause(&group, request, pauses).await)
     }
 
     fn skip_records(&self, group: String, request: SkipRequest) -> ResponseFuture<OffsetsAnswer> {
@@ -36,13 +34,13 @@ impl Steering for Node {
         filter: DiscardFilter,
         limit: usize,
     ) -> ResponseFuture<DiscardedRecords> {
-        let groups = self.consumer_groups.clone();
-        Box::pin(async move { groups.discarded_records(group, filter, limit).await.map_err(problem) })
+        respond(&self.consumer_groups, async move |groups| {
+            groups.discarded_records(group, filter, limit).await
+        })
     }
 
     fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<Redelivery> {
-        let groups = self.consumer_groups.clone();
-        Box::pin(async move { groups.redeliver(group, request).await.map_err(problem) })
+        respond(&self.consumer_groups, async move |groups| groups.redeliver(group, request).await)
     }
 
     fn reset_live_offsets(
@@ -50,7 +48,6 @@ impl Steering for Node {
         group: String,
         request: ResetOffsetsRequest,
     ) -> ResponseFuture<OffsetsAnswer> {
-        let groups = self.consumer_groups.clone();
-        Box::pin(async move { groups.reset_live_offsets(group, request).await.map_err(problem) })
+        respond(&self.consumer_groups, async move |groups| groups.reset_live_offsets(group, request).await)
     }
 }

@@ -50,7 +50,15 @@ impl ConsumerGroups {
 
     /// What the coordinators know of their groups, and the nodes whose groups may be missing.
     async fn coordinator_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
-        let topic = self.context.metadata.image().topic(CONSUMER_OFFSETS).cloned();
+        let find = || self.context.metadata.image().topic(CONSUMER_OFFSETS).cloned();
+        // The topic may exist although this node does not know it yet.
+        if find().is_none() && self.context.current_image().await.is_err() {
+            return (
+                Vec::new(),
+                self.context.members().into_iter().filter(|id| *id != self.context.id()).collect(),
+            );
+        }
+        let topic = find();
         let partitions =
             topic.iter().flat_map(|topic| &topic.partitions).map(|it| (it.group, it.group)).collect();
         let by_partition = |node, requested: Vec<GroupId>, reply| {
