@@ -12,6 +12,7 @@
 //! | [`validate`] | validation of the batches of a Produce request |
 //! | [`incoming`], [`compressing`] | recompression and timestamps, as the topic requires |
 //! | [`compression`], [`records`] | decompressing and reading the records of a batch |
+//! | [`search`] | the conditions of an operator's search for records |
 //! | [`builder`] | batches that the broker itself writes |
 //! | [`producers`], [`in_flight`] | idempotence: new, duplicate and out-of-order batches (KIP-98) |
 //! | [`transactions`], [`marker`] | open and aborted transactions, and their markers |
@@ -47,6 +48,7 @@ pub mod prefix;
 pub mod producers;
 pub mod records;
 pub mod retention;
+pub mod search;
 pub mod share;
 pub mod state;
 pub mod times;

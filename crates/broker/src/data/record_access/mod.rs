@@ -1,13 +1,11 @@
 //! Reads, searches and writes records for the admin API. Any node accepts a request, and the partition's leader
 //! executes it, so a search sends only its matches over the network.
 //!
-//! - [`offsets`]: what can be read; [`read`]: one page, which [`scanner`] fills with the records that [`filter`] accepts;
+//! - [`offsets`]: what can be read; [`read`]: one page, which [`scanner`] fills with the records that match;
 //! - [`write`]: one batch, through the same checks as a Kafka producer's.
 //!
 //! Must never: decompress or examine records on a thread that serves requests, or log their contents.
 
-mod filter;
-mod json_field;
 mod offsets;
 mod read;
 mod scanner;

@@ -13,9 +13,10 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
 use super::scanner::Scanner;
-use super::{RecordAccess, filter, partition_unavailable, same_topic};
+use super::{RecordAccess, partition_unavailable, same_topic};
 use crate::base::errors::{ServiceError, invalid, partition_named};
 use chronik_cluster::calls::{Call, Message, Method, read_json, write_json};
+use chronik_log::search;
 use chronik_partition::{Isolation, ReadError, Slice};
 use chronik_raft::GroupId;
 
@@ -161,8 +162,8 @@ fn check(request: &ReadRecordsRequest) -> Result<(), ServiceError> {
     if request.offset < 0 || request.end_offset.is_some_and(|end| end < 0) {
         return Err(invalid("invalid_offset", "an offset cannot be negative", "offsets begin at 0"));
     }
-    if request.filter.as_ref().is_some_and(|wanted| filter::conditions(wanted) > filter::MAX_CONDITIONS) {
-        let message = format!("a search can have at most {} conditions", filter::MAX_CONDITIONS);
+    if request.filter.as_ref().is_some_and(|wanted| search::conditions(wanted) > search::MAX_CONDITIONS) {
+        let message = format!("a search can have at most {} conditions", search::MAX_CONDITIONS);
         return Err(invalid("invalid_filter", message, "use fewer conditions"));
     }
     Ok(())

@@ -9,8 +9,8 @@ use chronik_common::admin::v1::{
     ReadRecordsRequest, RecordBytes, RecordHeader, RecordPage, RecordView, SkippedOffsets,
 };
 
-use super::filter::Filter;
 use chronik_log::records::headers;
+use chronik_log::search::Filter;
 use chronik_log::{BatchError, BatchHeader, Record, RecordSet};
 use chronik_partition::Slice;
 

@@ -1,20 +1,24 @@
-//! The conditions of a search, prepared for many records. Pure.
+//! The conditions of a search, prepared for many records.
 
-use chronik_common::admin::v1::SearchFilter;
+mod json_field;
+
+use chronik_admin_types::v1::SearchFilter;
 use memchr::memmem::Finder;
 
-use super::json_field::FieldMatcher;
-use chronik_log::Record;
-use chronik_log::records::headers;
+use crate::Record;
+use crate::records::headers;
+use json_field::FieldMatcher;
 
 /// The most conditions of a search. Each costs a pass over the records.
-pub(super) const MAX_CONDITIONS: usize = 16;
+pub const MAX_CONDITIONS: usize = 16;
 
-pub(super) fn conditions(filter: &SearchFilter) -> usize {
+/// The number of conditions in a search.
+pub fn conditions(filter: &SearchFilter) -> usize {
     usize::from(filter.key.is_some()) + filter.text.len() + filter.headers.len() + filter.fields.len()
 }
 
-pub(super) struct Filter {
+/// Selects the records that meet all conditions of a search.
+pub struct Filter {
     key: Option<Finder<'static>>,
     text: Vec<Finder<'static>>,
     headers: Vec<(Finder<'static>, Option<Finder<'static>>)>,
@@ -22,7 +26,8 @@ pub(super) struct Filter {
 }
 
 impl Filter {
-    pub(super) fn new(filter: &SearchFilter) -> Self {
+    /// Prepares the conditions.
+    pub fn new(filter: &SearchFilter) -> Self {
         let finder = |bytes: &[u8]| Finder::new(bytes).into_owned();
         let headers = filter.headers.iter().map(|one| (finder(&one.key), one.value.as_deref().map(finder)));
         Self {
@@ -34,14 +39,14 @@ impl Filter {
     }
 
     /// Returns false if none of the encoded records in `bytes` can match.
-    pub(super) fn may_match(&self, bytes: &[u8]) -> bool {
+    pub fn may_match(&self, bytes: &[u8]) -> bool {
         let in_headers = self.headers.iter().flat_map(|(key, value)| value.iter().chain([key]));
         self.key.iter().chain(&self.text).chain(in_headers).all(|finder| finder.find(bytes).is_some())
             && self.fields.iter().all(|field| field.may_match(bytes))
     }
 
     /// Whether a record, whose encoding is `bytes`, meets all conditions.
-    pub(super) fn matches(&self, record: &Record<'_>, bytes: &[u8]) -> bool {
+    pub fn matches(&self, record: &Record<'_>, bytes: &[u8]) -> bool {
         let has_text = |text: &Finder<'_>| {
             let contains = |part: Option<&[u8]>| part.is_some_and(|part| text.find(part).is_some());
             contains(record.value) || contains(record.key) || headers(bytes).any(|(_, value)| contains(value))

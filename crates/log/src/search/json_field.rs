@@ -1,8 +1,8 @@
-//! Compares one field of a JSON value without building the document. Pure.
+//! Compares one field of a JSON value without building the document.
 
 use std::fmt;
 
-use chronik_common::admin::v1::JsonField;
+use chronik_admin_types::v1::JsonField;
 use memchr::memmem::Finder;
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::Number;
