@@ -1,7 +1,7 @@
-//! Messages and service generated from `proto/peer.proto`.
+//! Messages and service generated from `proto/peer.proto`; `proto/generated.rs` describes how.
 
 #![allow(missing_docs, clippy::pedantic)]
 
 mod frame_codec;
 
-tonic::include_proto!("chronik.peer.v1");
+include!("../../proto/chronik.peer.v1.rs");
