@@ -7,6 +7,7 @@ use axum::Router;
 use bytes::Bytes;
 use chronik_history::Recorder;
 use chronik_tls::Tls;
+use futures::future::BoxFuture;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -38,8 +39,8 @@ impl Api {
     }
 
     /// Serves on a listener until `stop` is cancelled; then open connections are dropped.
-    pub async fn serve(self, listener: TcpListener, stop: CancellationToken) {
-        self.serve_within(LIMITS, listener, stop).await;
+    pub fn serve(self, listener: TcpListener, stop: CancellationToken) -> BoxFuture<'static, ()> {
+        Box::pin(self.serve_within(LIMITS, listener, stop))
     }
 
     pub(super) async fn serve_within(self, limits: Limits, listener: TcpListener, stop: CancellationToken) {
@@ -50,7 +51,7 @@ impl Api {
     ///
     /// # Errors
     /// The message cannot be read or handled; the text says why.
-    pub async fn handle_peer(self, head: Bytes, body: Bytes) -> Result<Bytes, String> {
-        forward::handle(self.router, &head, body).await
+    pub fn handle_peer(self, head: Bytes, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
+        Box::pin(async move { forward::handle(self.router, &head, body).await })
     }
 }

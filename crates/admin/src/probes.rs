@@ -7,6 +7,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::routing::get;
 use axum::{Json, Router};
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::net::TcpListener;
@@ -56,10 +57,12 @@ impl Readiness {
     }
 
     /// Serves only the two probes, without TLS, until the future is dropped. The node need not have started.
-    pub async fn serve(self, listener: TcpListener) {
-        let router =
-            Router::new().route(LIVE, get(live)).route(READY, get(move || ready(respond(self.get()))));
-        serve_within(LIMITS, listener, None, router, CancellationToken::new()).await;
+    pub fn serve(self, listener: TcpListener) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let router =
+                Router::new().route(LIVE, get(live)).route(READY, get(move || ready(respond(self.get()))));
+            serve_within(LIMITS, listener, None, router, CancellationToken::new()).await;
+        })
     }
 }
 

@@ -3,6 +3,8 @@
 //! Uploads are atomic: every request to S3 carries a checksum of its body, and a directory gets a file under
 //! its name only once the file is on the disk.
 //!
+//! The requests return boxed futures: the body of an `async fn` is compiled again in each crate that awaits it.
+//!
 //! Must never: wait forever, change an object, or confirm a write to a store that lacks the required marker.
 
 use std::fmt;
@@ -273,26 +275,28 @@ impl Store {
     ///
     /// # Errors
     /// The object may have been written despite the error.
-    pub async fn write(&self, name: &str, pieces: Vec<Bytes>) -> Result<(), StoreError> {
-        let (path, bytes) = (self.path(name), pieces.iter().map(|piece| piece.len() as u64).sum());
-        let put = async {
-            self.prepare_folder(name).await?;
-            let written =
-                self.inner.put(&path, pieces.into_iter().collect()).await.map_err(request_failed)?;
-            if let Some(flag) = &self.is_versioned {
-                flag.fetch_or(
-                    written.version.is_some_and(|id| !matches!(&*id, "" | "null")),
-                    Ordering::Relaxed,
-                );
+    pub fn write<'a>(&'a self, name: &'a str, pieces: Vec<Bytes>) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            let (path, bytes) = (self.path(name), pieces.iter().map(|piece| piece.len() as u64).sum());
+            let put = async {
+                self.prepare_folder(name).await?;
+                let written =
+                    self.inner.put(&path, pieces.into_iter().collect()).await.map_err(request_failed)?;
+                if let Some(flag) = &self.is_versioned {
+                    flag.fetch_or(
+                        written.version.is_some_and(|id| !matches!(&*id, "" | "null")),
+                        Ordering::Relaxed,
+                    );
+                }
+                self.confirm_write(&path).await
+            };
+            self.request(&self.usage.puts, put).await.map_err(|error| self.with_remedy(error))?;
+            self.usage.uploaded_bytes.fetch_add(bytes, Ordering::Relaxed);
+            if let Some(file) = self.directory.as_ref().map(|root| root.join(path.as_ref())) {
+                blocking::run(move || providers::hide_from_others(&file)).await;
             }
-            self.confirm_write(&path).await
-        };
-        self.request(&self.usage.puts, put).await.map_err(|error| self.with_remedy(error))?;
-        self.usage.uploaded_bytes.fetch_add(bytes, Ordering::Relaxed);
-        if let Some(file) = self.directory.as_ref().map(|root| root.join(path.as_ref())) {
-            blocking::run(move || providers::hide_from_others(&file)).await;
-        }
-        Ok(())
+            Ok(())
+        })
     }
 
     /// Checks that an object was written to the store that has the required marker.
@@ -332,26 +336,30 @@ impl Store {
     ///
     /// # Errors
     /// There is no such object, or the store does not respond.
-    pub async fn read(&self, name: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
-        if range.is_empty() {
-            return Ok(Bytes::new());
-        }
-        let get = async {
-            self.inner.get_range(&self.path(name), range).await.map_err(|error| self.lost(name, error))
-        };
-        self.request(&self.usage.gets, get).await
+    pub fn read<'a>(&'a self, name: &'a str, range: Range<u64>) -> BoxFuture<'a, Result<Bytes, StoreError>> {
+        Box::pin(async move {
+            if range.is_empty() {
+                return Ok(Bytes::new());
+            }
+            let get = async {
+                self.inner.get_range(&self.path(name), range).await.map_err(|error| self.lost(name, error))
+            };
+            self.request(&self.usage.gets, get).await
+        })
     }
 
     /// Reads an object as a whole.
     ///
     /// # Errors
     /// As [`Self::read`].
-    pub async fn read_all(&self, name: &str) -> Result<Bytes, StoreError> {
-        let get = async {
-            let found = self.inner.get(&self.path(name)).await.map_err(|error| self.lost(name, error))?;
-            found.bytes().await.map_err(request_failed)
-        };
-        self.request(&self.usage.gets, get).await
+    pub fn read_all<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Bytes, StoreError>> {
+        Box::pin(async move {
+            let get = async {
+                let found = self.inner.get(&self.path(name)).await.map_err(|error| self.lost(name, error))?;
+                found.bytes().await.map_err(request_failed)
+            };
+            self.request(&self.usage.gets, get).await
+        })
     }
 
     fn lost(&self, name: &str, error: object_store::Error) -> StoreError {
@@ -365,11 +373,13 @@ impl Store {
     ///
     /// # Errors
     /// Some of the objects may have been deleted.
-    pub async fn delete(&self, names: Vec<String>) -> Result<(), StoreError> {
-        for page in names.chunks(PAGE) {
-            self.request(&self.usage.deletes, self.delete_page(page)).await?;
-        }
-        Ok(())
+    pub fn delete(&self, names: Vec<String>) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async move {
+            for page in names.chunks(PAGE) {
+                self.request(&self.usage.deletes, self.delete_page(page)).await?;
+            }
+            Ok(())
+        })
     }
 
     async fn delete_page(&self, names: &[String]) -> Result<(), StoreError> {
@@ -388,16 +398,22 @@ impl Store {
     ///
     /// # Errors
     /// The store does not respond.
-    pub async fn list(&self, folder: &str) -> Result<Vec<Object>, StoreError> {
-        self.sorted(|| self.inner.list(Some(&self.path(folder)))).await
+    pub fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<Object>, StoreError>> {
+        Box::pin(async move { self.sorted(|| self.inner.list(Some(&self.path(folder)))).await })
     }
 
     /// Like [`Self::list`], without the objects whose name is `after` or before it.
     ///
     /// # Errors
     /// The store does not respond.
-    pub async fn list_after(&self, folder: &str, after: &str) -> Result<Vec<Object>, StoreError> {
-        self.sorted(|| self.inner.list_with_offset(Some(&self.path(folder)), &self.path(after))).await
+    pub fn list_after<'a>(
+        &'a self,
+        folder: &'a str,
+        after: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<Object>, StoreError>> {
+        Box::pin(async move {
+            self.sorted(|| self.inner.list_with_offset(Some(&self.path(folder)), &self.path(after))).await
+        })
     }
 
     async fn sorted(
@@ -420,28 +436,36 @@ impl Store {
     ///
     /// # Errors
     /// The store does not respond.
-    pub async fn folders(&self, folder: &str) -> Result<Vec<String>, StoreError> {
-        let path = self.path(folder);
-        let within = if path.as_ref().is_empty() { None } else { Some(&path) };
-        let listed = async { self.inner.list_with_delimiter(within).await.map_err(request_failed) };
-        let found = self.request(&self.usage.lists, listed).await?;
-        Ok(found.common_prefixes.iter().filter_map(|path| path.filename().map(ToOwned::to_owned)).collect())
+    pub fn folders<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<String>, StoreError>> {
+        Box::pin(async move {
+            let path = self.path(folder);
+            let within = if path.as_ref().is_empty() { None } else { Some(&path) };
+            let listed = async { self.inner.list_with_delimiter(within).await.map_err(request_failed) };
+            let found = self.request(&self.usage.lists, listed).await?;
+            Ok(found
+                .common_prefixes
+                .iter()
+                .filter_map(|path| path.filename().map(ToOwned::to_owned))
+                .collect())
+        })
     }
 
     /// Reads the footer of an object.
     ///
     /// # Errors
     /// [`StoreError::Damaged`] if the footer is malformed.
-    pub async fn footer(&self, object: &Object) -> Result<Footer, StoreError> {
-        let mut length = TAIL.min(object.size);
-        loop {
-            let tail = self.read(&object.name, object.size - length..object.size).await?;
-            match read_footer(&tail, object.size) {
-                Ok(footer) => return Ok(footer),
-                Err(FooterError::Longer(needed)) if needed > length => length = needed,
-                Err(_) => return Err(StoreError::Corrupt(object.name.clone())),
+    pub fn footer<'a>(&'a self, object: &'a Object) -> BoxFuture<'a, Result<Footer, StoreError>> {
+        Box::pin(async move {
+            let mut length = TAIL.min(object.size);
+            loop {
+                let tail = self.read(&object.name, object.size - length..object.size).await?;
+                match read_footer(&tail, object.size) {
+                    Ok(footer) => return Ok(footer),
+                    Err(FooterError::Longer(needed)) if needed > length => length = needed,
+                    Err(_) => return Err(StoreError::Corrupt(object.name.clone())),
+                }
             }
-        }
+        })
     }
 
     /// Passes the footers of these objects to `visit`. Skips objects that are corrupt or have been deleted

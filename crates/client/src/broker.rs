@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use bytes::Buf;
+use futures::future::BoxFuture;
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
 use kafka_protocol::protocol::{Request, StrBytes, VersionRange};
@@ -30,28 +31,34 @@ struct Renewal {
 impl Broker {
     /// Connects, and asks which APIs the broker offers. Brokers before Kafka 2.4 know only older versions of that
     /// request.
-    pub async fn greet(address: &str, security: &Security, caller: Caller) -> Result<Self, Failure> {
-        let (mut connection, renew_at) = security.open_session(address, caller).await?;
-        let renewal = renew_at.map(|at| {
-            Box::new(Renewal { at, address: address.to_owned(), security: security.clone(), caller })
-        });
-        let software = caller.client_id.split(' ').next().unwrap_or_default();
-        let request = ApiVersionsRequest::default()
-            .with_client_software_name(StrBytes::from_static_str(software))
-            .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")));
-        let response = connection.call_raw(3, &request).await?;
-        let unsupported = response.get(..2).map(|mut code| code.get_i16())
-            == Some(ResponseError::UnsupportedVersion.code());
-        let response = if unsupported {
-            connection.call(0, &ApiVersionsRequest::default()).await?
-        } else {
-            decode::<ApiVersionsRequest>(3, response)?
-        };
-        checked(response.error_code)?;
-        let offer = |api: &kafka_protocol::messages::api_versions_response::ApiVersion| {
-            (api.api_key, VersionRange { min: api.min_version, max: api.max_version })
-        };
-        Ok(Self { connection, offers: response.api_keys.iter().map(offer).collect(), renewal })
+    pub fn greet<'a>(
+        address: &'a str,
+        security: &'a Security,
+        caller: Caller,
+    ) -> BoxFuture<'a, Result<Self, Failure>> {
+        Box::pin(async move {
+            let (mut connection, renew_at) = security.open_session(address, caller).await?;
+            let renewal = renew_at.map(|at| {
+                Box::new(Renewal { at, address: address.to_owned(), security: security.clone(), caller })
+            });
+            let software = caller.client_id.split(' ').next().unwrap_or_default();
+            let request = ApiVersionsRequest::default()
+                .with_client_software_name(StrBytes::from_static_str(software))
+                .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")));
+            let response = connection.call_raw(3, &request).await?;
+            let unsupported = response.get(..2).map(|mut code| code.get_i16())
+                == Some(ResponseError::UnsupportedVersion.code());
+            let response = if unsupported {
+                connection.call(0, &ApiVersionsRequest::default()).await?
+            } else {
+                decode::<ApiVersionsRequest>(3, response)?
+            };
+            checked(response.error_code)?;
+            let offer = |api: &kafka_protocol::messages::api_versions_response::ApiVersion| {
+                (api.api_key, VersionRange { min: api.min_version, max: api.max_version })
+            };
+            Ok(Self { connection, offers: response.api_keys.iter().map(offer).collect(), renewal })
+        })
     }
 
     /// Returns the oldest version of an API that the broker offers.
@@ -76,7 +83,7 @@ impl Broker {
     /// Sends a request in this version.
     pub async fn call<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Failure> {
         if let Some(due) = self.renewal.as_ref().filter(|renewal| renewal.at <= Instant::now()) {
-            *self = Box::pin(Self::greet(&due.address, &due.security, due.caller)).await?;
+            *self = Self::greet(&due.address, &due.security, due.caller).await?;
         }
         self.connection.call(version, request).await
     }

@@ -162,40 +162,42 @@ impl Connection {
         Ok(response)
     }
 
-    async fn exchange(&mut self, frame: &[u8]) -> Result<Bytes, Failure> {
-        let (stream, patience) = (&mut self.stream, self.caller.patience);
-        let mut unsent = frame;
-        while !unsent.is_empty() {
-            let rest = unsent.len().saturating_sub(PART_BYTES);
-            let part = async {
-                while unsent.len() > rest {
-                    check_open(stream.write_buf(&mut unsent).await?)?;
-                }
-                stream.flush().await
-            };
-            within(patience, part).await?;
-        }
-        let mut begin = [0; 4];
-        within(patience, stream.read_exact(&mut begin)).await?;
-        if begin.starts_with(&TLS_ALERT) {
-            return Err(Failure::Tls);
-        }
-        let length = u32::from_be_bytes(begin) as usize;
-        if length > self.caller.max_response_bytes {
-            return Err(invalid_response(format_args!("implausible size of {length} bytes")));
-        }
-        let mut response = BytesMut::with_capacity(length).limit(length);
-        while response.has_remaining_mut() {
-            let rest = response.remaining_mut().saturating_sub(PART_BYTES);
-            let part = async {
-                while response.remaining_mut() > rest {
-                    check_open(stream.read_buf(&mut response).await?)?;
-                }
-                Ok(())
-            };
-            within(patience, part).await?;
-        }
-        Ok(response.into_inner().freeze())
+    fn exchange<'a>(&'a mut self, frame: &'a [u8]) -> BoxFuture<'a, Result<Bytes, Failure>> {
+        Box::pin(async move {
+            let (stream, patience) = (&mut self.stream, self.caller.patience);
+            let mut unsent = frame;
+            while !unsent.is_empty() {
+                let rest = unsent.len().saturating_sub(PART_BYTES);
+                let part = async {
+                    while unsent.len() > rest {
+                        check_open(stream.write_buf(&mut unsent).await?)?;
+                    }
+                    stream.flush().await
+                };
+                within(patience, part).await?;
+            }
+            let mut begin = [0; 4];
+            within(patience, stream.read_exact(&mut begin)).await?;
+            if begin.starts_with(&TLS_ALERT) {
+                return Err(Failure::Tls);
+            }
+            let length = u32::from_be_bytes(begin) as usize;
+            if length > self.caller.max_response_bytes {
+                return Err(invalid_response(format_args!("implausible size of {length} bytes")));
+            }
+            let mut response = BytesMut::with_capacity(length).limit(length);
+            while response.has_remaining_mut() {
+                let rest = response.remaining_mut().saturating_sub(PART_BYTES);
+                let part = async {
+                    while response.remaining_mut() > rest {
+                        check_open(stream.read_buf(&mut response).await?)?;
+                    }
+                    Ok(())
+                };
+                within(patience, part).await?;
+            }
+            Ok(response.into_inner().freeze())
+        })
     }
 
     /// Encodes a request as a frame: its length, its header and its body.

@@ -155,29 +155,31 @@ impl Security {
         })
     }
 
-    async fn establish(
-        &self,
-        address: &str,
+    fn establish<'a>(
+        &'a self,
+        address: &'a str,
         caller: Caller,
-    ) -> Result<(Connection, Option<Instant>), Failure> {
-        let stream = connect(address, self.dialer.as_ref(), caller).await?;
-        let mut connection = match &self.tls {
-            Some(Tls(tls)) => {
-                let host =
-                    address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
-                let name = ServerName::try_from(host.to_owned())
-                    .map_err(|error| Failure::Untrusted(error.to_string()))?;
-                let shaken = timeout(caller.patience, tls.connect(name, stream)).await;
-                let stream = shaken.map_err(|_| Failure::Late(caller.patience))?;
-                let stream = stream.map_err(|error| Failure::Untrusted(error.to_string()))?;
-                Connection::over(Box::new(stream), caller)
-            }
-            None => Connection::over(stream, caller),
-        };
-        let Some(login) = &self.login else { return Ok((connection, None)) };
-        let start = Instant::now();
-        let lifetime = login.log_in(&mut connection).await?;
-        Ok((connection, lifetime.and_then(|lifetime| start.checked_add(lifetime / 100 * SESSION_USED))))
+    ) -> BoxFuture<'a, Result<(Connection, Option<Instant>), Failure>> {
+        Box::pin(async move {
+            let stream = connect(address, self.dialer.as_ref(), caller).await?;
+            let mut connection = match &self.tls {
+                Some(Tls(tls)) => {
+                    let host =
+                        address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
+                    let name = ServerName::try_from(host.to_owned())
+                        .map_err(|error| Failure::Untrusted(error.to_string()))?;
+                    let shaken = timeout(caller.patience, tls.connect(name, stream)).await;
+                    let stream = shaken.map_err(|_| Failure::Late(caller.patience))?;
+                    let stream = stream.map_err(|error| Failure::Untrusted(error.to_string()))?;
+                    Connection::over(Box::new(stream), caller)
+                }
+                None => Connection::over(stream, caller),
+            };
+            let Some(login) = &self.login else { return Ok((connection, None)) };
+            let start = Instant::now();
+            let lifetime = login.log_in(&mut connection).await?;
+            Ok((connection, lifetime.and_then(|lifetime| start.checked_add(lifetime / 100 * SESSION_USED))))
+        })
     }
 }
 

@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use uuid::Uuid;
 
 use crate::schedule::{Schedule, millis};
@@ -27,49 +28,51 @@ const MOST_WAITING: usize = 2 * MAX_OBJECT_BYTES;
 const PRECISION_MS: i64 = 2_000;
 
 /// Deletes the tails that are old at `now_ms`. Returns how many. `node` is the author of the new index.
-pub async fn sweep(
-    store: &Store,
-    cluster: &str,
+pub fn sweep<'a>(
+    store: &'a Store,
+    cluster: &'a str,
     node: i32,
-    image: &MetadataImage,
+    image: &'a MetadataImage,
     schedule: Schedule,
     now_ms: i64,
-) -> Result<usize, StoreError> {
-    let all = store.list(&names::tail_folder(cluster)).await?;
-    // The clock of the writer, or that of the store, may have been ahead.
-    let written_ms = |tail: &Object| names::read_time(&tail.name).map(|named| named.min(tail.written_ms));
-    let is_old =
-        |tail: &&Object| written_ms(tail).is_some_and(|ms| ms + 2 * millis(schedule.settles) <= now_ms);
-    let old: Vec<Object> = all.iter().filter(is_old).take(MOST_TAILS).cloned().collect();
-    if old.is_empty() {
-        return Ok(0);
-    }
-    let (notes, listed, waiting, histories, last) = Default::default();
-    let mut sweep = Sweep { store, cluster, notes, listed, waiting, waiting_bytes: 0, histories, last };
-    let noted = store.visit_footers(all, |_, footer| {
-        for note in footer.runs.into_iter().filter(Run::is_note) {
-            sweep.notes.entry(note.key()).or_default().push(note);
+) -> BoxFuture<'a, Result<usize, StoreError>> {
+    Box::pin(async move {
+        let all = store.list(&names::tail_folder(cluster)).await?;
+        // The clock of the writer, or that of the store, may have been ahead.
+        let written_ms = |tail: &Object| names::read_time(&tail.name).map(|named| named.min(tail.written_ms));
+        let is_old =
+            |tail: &&Object| written_ms(tail).is_some_and(|ms| ms + 2 * millis(schedule.settles) <= now_ms);
+        let old: Vec<Object> = all.iter().filter(is_old).take(MOST_TAILS).cloned().collect();
+        if old.is_empty() {
+            return Ok(0);
         }
-    });
-    noted.await?;
-    let (mut done, erased) = (Vec::new(), image.erased_topics());
-    for tail in old {
-        match sweep.take(&tail, &erased).await {
-            Ok(()) => done.push(tail.name),
-            // Corrupt objects are kept: parts of them may still be recoverable.
-            Err(StoreError::Missing(_) | StoreError::Corrupt(_)) => {}
-            Err(error) => return Err(error),
+        let (notes, listed, waiting, histories, last) = Default::default();
+        let mut sweep = Sweep { store, cluster, notes, listed, waiting, waiting_bytes: 0, histories, last };
+        let noted = store.visit_footers(all, |_, footer| {
+            for note in footer.runs.into_iter().filter(Run::is_note) {
+                sweep.notes.entry(note.key()).or_default().push(note);
+            }
+        });
+        noted.await?;
+        let (mut done, erased) = (Vec::new(), image.erased_topics());
+        for tail in old {
+            match sweep.take(&tail, &erased).await {
+                Ok(()) => done.push(tail.name),
+                // Corrupt objects are kept: parts of them may still be recoverable.
+                Err(StoreError::Missing(_) | StoreError::Corrupt(_)) => {}
+                Err(error) => return Err(error),
+            }
         }
-    }
-    let histories = sweep.finish().await?;
-    let folders = store.folders(&names::log_folder(cluster)).await?;
-    let archived: HashSet<Uuid> = folders.iter().filter_map(|folder| folder.parse().ok()).collect();
-    let is_wanted =
-        |(topic, _): PartitionKey| archived.contains(&topic) || image.topic_by_id(&topic).is_some();
-    index::write(store, cluster, node, histories, is_wanted).await?;
-    let count = done.len();
-    store.delete(done).await?;
-    Ok(count)
+        let histories = sweep.finish().await?;
+        let folders = store.folders(&names::log_folder(cluster)).await?;
+        let archived: HashSet<Uuid> = folders.iter().filter_map(|folder| folder.parse().ok()).collect();
+        let is_wanted =
+            |(topic, _): PartitionKey| archived.contains(&topic) || image.topic_by_id(&topic).is_some();
+        index::write(store, cluster, node, histories, is_wanted).await?;
+        let count = done.len();
+        store.delete(done).await?;
+        Ok(count)
+    })
 }
 
 /// The state of one sweep.

@@ -11,7 +11,7 @@ use kafka_protocol::messages::{
     DescribeUserScramCredentialsRequest,
 };
 
-use super::{Source, SourceError, text};
+use super::{Source, SourceError, SourceFuture, text};
 use crate::not_copied;
 use crate::omission::{Omission, Resource};
 
@@ -34,100 +34,113 @@ pub struct Setting {
 
 impl Source {
     /// Returns the settings of those of these topics that the source describes.
-    pub async fn settings(&self, topics: &[&str]) -> Result<BTreeMap<String, Vec<Setting>>, SourceError> {
-        let resource = |name: &&str| {
-            DescribeConfigsResource::default()
-                .with_resource_type(TOPIC)
-                .with_resource_name(text(name))
-                .with_configuration_keys(None)
-        };
-        let request = |version| {
-            (version, DescribeConfigsRequest::default().with_resources(topics.iter().map(resource).collect()))
-        };
-        let results = match self.call_any(request).await {
-            Err(error) if error.is_refusal => Vec::new(),
-            response => response?.results,
-        };
-        let mut described = BTreeMap::new();
-        for result in results.iter().filter(|result| result.error_code == 0) {
-            let settings = result.configs.iter().filter_map(|config| {
-                let (name, value) = (config.name.to_string(), config.value.as_ref()?.to_string());
-                Some(Setting { name, value, is_override: config.config_source == SET_ON_TOPIC })
-            });
-            described.insert(result.resource_name.to_string(), settings.collect());
-        }
-        Ok(described)
+    pub fn settings<'a>(&'a self, topics: &'a [&'a str]) -> SourceFuture<'a, BTreeMap<String, Vec<Setting>>> {
+        Box::pin(async move {
+            let resource = |name: &&str| {
+                DescribeConfigsResource::default()
+                    .with_resource_type(TOPIC)
+                    .with_resource_name(text(name))
+                    .with_configuration_keys(None)
+            };
+            let request = |version| {
+                (
+                    version,
+                    DescribeConfigsRequest::default().with_resources(topics.iter().map(resource).collect()),
+                )
+            };
+            let results = match self.call_any(request).await {
+                Err(error) if error.is_refusal => Vec::new(),
+                response => response?.results,
+            };
+            let mut described = BTreeMap::new();
+            for result in results.iter().filter(|result| result.error_code == 0) {
+                let settings = result.configs.iter().filter_map(|config| {
+                    let (name, value) = (config.name.to_string(), config.value.as_ref()?.to_string());
+                    Some(Setting { name, value, is_override: config.config_source == SET_ON_TOPIC })
+                });
+                described.insert(result.resource_name.to_string(), settings.collect());
+            }
+            Ok(described)
+        })
     }
 
     /// Returns all ACLs, and those that have no equivalent here.
-    pub async fn acls(&self) -> Result<(BTreeSet<Binding>, Vec<Omission>), SourceError> {
-        let all = DescribeAclsRequest::default()
-            .with_resource_type_filter(ANY)
-            .with_resource_name_filter(None)
-            .with_pattern_type_filter(ANY)
-            .with_principal_filter(None)
-            .with_host_filter(None)
-            .with_operation(ANY)
-            .with_permission_type(ANY);
-        let response = self.call_any(|version| (version, all.clone())).await?;
-        if response.error_code != ResponseError::SecurityDisabled.code() {
-            SourceError::check(response.error_code)?;
-        }
-        let (mut bindings, mut invalid) = (BTreeSet::new(), Vec::new());
-        for (resource, acl) in
-            response.resources.iter().flat_map(|it| it.acls.iter().map(move |acl| (it, acl)))
-        {
-            let wire = WireBinding {
-                resource_type: resource.resource_type,
-                resource_name: resource.resource_name.to_string(),
-                resource_pattern_type: resource.pattern_type,
-                principal: acl.principal.to_string(),
-                host: acl.host.to_string(),
-                operation: acl.operation,
-                permission_type: acl.permission_type,
-            };
-            match Binding::try_from(wire) {
-                Ok(binding) => drop(bindings.insert(binding)),
-                Err(error) => invalid.push(Omission::new(
-                    Resource::Acl,
-                    format_args!("ACL of {} on {}", acl.principal, resource.resource_name),
-                    error,
-                )),
+    pub fn acls(&self) -> SourceFuture<'_, (BTreeSet<Binding>, Vec<Omission>)> {
+        Box::pin(async move {
+            let all = DescribeAclsRequest::default()
+                .with_resource_type_filter(ANY)
+                .with_resource_name_filter(None)
+                .with_pattern_type_filter(ANY)
+                .with_principal_filter(None)
+                .with_host_filter(None)
+                .with_operation(ANY)
+                .with_permission_type(ANY);
+            let response = self.call_any(|version| (version, all.clone())).await?;
+            if response.error_code != ResponseError::SecurityDisabled.code() {
+                SourceError::check(response.error_code)?;
             }
-        }
-        Ok((bindings, invalid))
+            let (mut bindings, mut invalid) = (BTreeSet::new(), Vec::new());
+            for (resource, acl) in
+                response.resources.iter().flat_map(|it| it.acls.iter().map(move |acl| (it, acl)))
+            {
+                let wire = WireBinding {
+                    resource_type: resource.resource_type,
+                    resource_name: resource.resource_name.to_string(),
+                    resource_pattern_type: resource.pattern_type,
+                    principal: acl.principal.to_string(),
+                    host: acl.host.to_string(),
+                    operation: acl.operation,
+                    permission_type: acl.permission_type,
+                };
+                match Binding::try_from(wire) {
+                    Ok(binding) => drop(bindings.insert(binding)),
+                    Err(error) => invalid.push(Omission::new(
+                        Resource::Acl,
+                        format_args!("ACL of {} on {}", acl.principal, resource.resource_name),
+                        error,
+                    )),
+                }
+            }
+            Ok((bindings, invalid))
+        })
     }
 
     /// Returns all quotas, and those that have no equivalent here.
-    pub async fn quotas(&self) -> Result<(Quotas, Vec<Omission>), SourceError> {
-        let response = self.call_any(|version| (version, DescribeClientQuotasRequest::default())).await?;
-        SourceError::check(response.error_code)?;
-        let (mut quotas, mut invalid) = (Quotas::default(), Vec::new());
-        for entry in response.entries.unwrap_or_default() {
-            let parts = entry.entity.iter();
-            let parts = parts
-                .map(|it| (it.entity_type.to_string(), it.entity_name.as_ref().map(ToString::to_string)));
-            let entity = Entity::new(parts).map_err(|error| error.to_string());
-            for value in &entry.values {
-                let change = entity.clone().and_then(|entity| {
-                    QuotaChange::new(entity, &value.key, Some(value.value)).map_err(|error| error.to_string())
-                });
-                match change {
-                    Ok(change) => quotas.make(change),
-                    Err(error) => invalid.push(not_copied(format_args!("quota {}", value.key), error)),
+    pub fn quotas(&self) -> SourceFuture<'_, (Quotas, Vec<Omission>)> {
+        Box::pin(async move {
+            let response = self.call_any(|version| (version, DescribeClientQuotasRequest::default())).await?;
+            SourceError::check(response.error_code)?;
+            let (mut quotas, mut invalid) = (Quotas::default(), Vec::new());
+            for entry in response.entries.unwrap_or_default() {
+                let parts = entry.entity.iter();
+                let parts = parts
+                    .map(|it| (it.entity_type.to_string(), it.entity_name.as_ref().map(ToString::to_string)));
+                let entity = Entity::new(parts).map_err(|error| error.to_string());
+                for value in &entry.values {
+                    let change = entity.clone().and_then(|entity| {
+                        QuotaChange::new(entity, &value.key, Some(value.value))
+                            .map_err(|error| error.to_string())
+                    });
+                    match change {
+                        Ok(change) => quotas.make(change),
+                        Err(error) => invalid.push(not_copied(format_args!("quota {}", value.key), error)),
+                    }
                 }
             }
-        }
-        Ok((quotas, invalid))
+            Ok((quotas, invalid))
+        })
     }
 
     /// Returns the names of the users that have SCRAM credentials.
-    pub async fn users(&self) -> Result<Vec<String>, SourceError> {
-        // Null means all users too, but Kafka sends no response if it denies that form.
-        let all =
-            |version| (version, DescribeUserScramCredentialsRequest::default().with_users(Some(Vec::new())));
-        let response = self.call_any(all).await?;
-        SourceError::check(response.error_code)?;
-        Ok(response.results.iter().map(|result| result.user.to_string()).collect())
+    pub fn users(&self) -> SourceFuture<'_, Vec<String>> {
+        Box::pin(async move {
+            // Null means all users too, but Kafka sends no response if it denies that form.
+            let all = |version| {
+                (version, DescribeUserScramCredentialsRequest::default().with_users(Some(Vec::new())))
+            };
+            let response = self.call_any(all).await?;
+            SourceError::check(response.error_code)?;
+            Ok(response.results.iter().map(|result| result.user.to_string()).collect())
+        })
     }
 }

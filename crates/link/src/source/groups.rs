@@ -8,7 +8,7 @@ use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use kafka_protocol::messages::{GroupId, ListGroupsRequest, OffsetFetchRequest};
 use kafka_protocol::protocol::StrBytes;
 
-use super::{Source, SourceError, text};
+use super::{Source, SourceError, SourceFuture, text};
 
 /// The versions of `OffsetFetch` that introduced `require_stable`, and several groups in a request.
 const WITH_STABLE: i16 = 7;
@@ -41,36 +41,40 @@ type Row<'r> = (&'r str, i32, i64, &'r Option<StrBytes>, i16);
 
 impl Source {
     /// Lists the groups that a broker coordinates.
-    pub async fn groups(&self, broker: i32) -> Result<Vec<SourceGroup>, SourceError> {
-        let response = self.call(broker, |version| (version, ListGroupsRequest::default())).await?;
-        SourceError::check(response.error_code)?;
-        let groups = response.groups.iter().map(|group| SourceGroup {
-            name: group.group_id.as_str().to_owned(),
-            coordinator: broker,
-            is_active: !matches!(group.group_state.as_str(), "" | "Empty" | "Dead"),
-            is_share_group: group.group_type.eq_ignore_ascii_case("share"),
-            settings: BTreeMap::new(),
-        });
-        Ok(groups.collect())
+    pub fn groups(&self, broker: i32) -> SourceFuture<'_, Vec<SourceGroup>> {
+        Box::pin(async move {
+            let response = self.call(broker, |version| (version, ListGroupsRequest::default())).await?;
+            SourceError::check(response.error_code)?;
+            let groups = response.groups.iter().map(|group| SourceGroup {
+                name: group.group_id.as_str().to_owned(),
+                coordinator: broker,
+                is_active: !matches!(group.group_state.as_str(), "" | "Empty" | "Dead"),
+                is_share_group: group.group_type.eq_ignore_ascii_case("share"),
+                settings: BTreeMap::new(),
+            });
+            Ok(groups.collect())
+        })
     }
 
     /// Returns each group's offsets in these topics. With `stable`, an offset that an open transaction may change is
     /// an error of its group.
-    pub async fn committed(
-        &self,
+    pub fn committed<'a>(
+        &'a self,
         broker: i32,
-        groups: &[String],
-        topics: &BTreeSet<String>,
+        groups: &'a [String],
+        topics: &'a BTreeSet<String>,
         stable: bool,
-    ) -> Result<Vec<Offsets>, SourceError> {
-        let mut all = self.fetch_offsets(broker, groups, topics, stable).await?;
-        let mut singles = stream::iter(all.len()..groups.len())
-            .map(|at| self.fetch_offsets(broker, &groups[at..=at], topics, stable))
-            .buffered(SINGLES_AT_ONCE);
-        while let Some(one) = singles.try_next().await? {
-            all.extend(one);
-        }
-        Ok(all)
+    ) -> SourceFuture<'a, Vec<Offsets>> {
+        Box::pin(async move {
+            let mut all = self.fetch_offsets(broker, groups, topics, stable).await?;
+            let mut singles = stream::iter(all.len()..groups.len())
+                .map(|at| self.fetch_offsets(broker, &groups[at..=at], topics, stable))
+                .buffered(SINGLES_AT_ONCE);
+            while let Some(one) = singles.try_next().await? {
+                all.extend(one);
+            }
+            Ok(all)
+        })
     }
 
     /// Sends one request. Before Kafka 3.0, it covers only the first group.

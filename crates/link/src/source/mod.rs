@@ -25,6 +25,7 @@ use std::time::Duration;
 use chronik_client::{Broker, Caller, Dialer, Failure, Login, Security, Tls};
 use chronik_metadata::link::Connection;
 use futures::StreamExt;
+use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::TopicName;
@@ -39,6 +40,9 @@ pub use topology::{Leader, Place, SourceTopic, Topology, Unplaced};
 
 use crate::credentials::NodeCredentials;
 use crate::shown;
+
+/// The result of a request. It is boxed because the body of an `async fn` is compiled in the crate that awaits it.
+pub type SourceFuture<'a, T> = BoxFuture<'a, Result<T, SourceError>>;
 
 const CALLER: Caller =
     Caller { client_id: "chronik-link", patience: Duration::from_secs(10), max_response_bytes: 100 << 20 };

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::join_all;
+use futures::future::{BoxFuture, join_all};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::{BrokerId, FetchRequest, ListOffsetsRequest};
 use tokio::time::Instant;
 
-use super::{Place, Source, SourceError, topic_name};
+use super::{Place, Source, SourceError, SourceFuture, topic_name};
 
 /// The versions of `Fetch` that introduced the current leader epoch, the last fetched epoch, and topic ids.
 const WITH_LEADER_EPOCH: i16 = 9;
@@ -96,113 +96,130 @@ pub struct Bounds {
 impl Source {
     /// Fetches partitions that one broker leads. Returns a result for each; `None` if the response leaves it out, as it does
     /// when a quota is exceeded.
-    pub async fn fetch(
-        &self,
+    pub fn fetch<'a>(
+        &'a self,
         broker: i32,
-        partitions: &[(Place, Position)],
+        partitions: &'a [(Place, Position)],
         options: FetchOptions,
-    ) -> Result<Vec<Option<Result<Fetched, SourceError>>>, SourceError> {
-        let size = self.state.lock().fetch_sizes.get(&broker).copied().unwrap_or_default();
-        let options = FetchOptions { max_bytes: options.max_bytes.min(size.0), ..options };
-        let has_ids = partitions.iter().all(|(place, _)| !place.id.is_nil());
-        let request = |newest: i16| {
-            let version = if has_ids { newest } else { newest.min(WITH_TOPIC_IDS - 1) };
-            (version, fetch_request(version, partitions, options))
-        };
-        let sent = Instant::now();
-        let response = self.call_throttled(broker, request, |response| response.throttle_time_ms).await;
-        let all = response.iter().flat_map(|it| &it.responses).flat_map(|topic| &topic.partitions);
-        let bytes: usize = all.filter_map(|data| data.records.as_ref()).map(Bytes::len).sum();
-        {
-            let mut state = self.state.lock();
-            let size = state.fetch_sizes.entry(broker).or_default();
-            match &response {
-                Ok(_) if bytes > 0 => size.observe(bytes, sent.elapsed()),
-                Ok(response) if response.throttle_time_ms <= 0 => {}
-                _ => size.shrink(),
-            }
-        }
-        let response = response?;
-        SourceError::check(response.error_code)?;
-        let (mut by_id, mut by_name) = (HashMap::new(), HashMap::new());
-        for topic in &response.responses {
-            for data in &topic.partitions {
-                if topic.topic_id.is_nil() {
-                    by_name.insert((topic.topic.as_str(), data.partition_index), data);
-                } else {
-                    by_id.insert((topic.topic_id, data.partition_index), data);
+    ) -> SourceFuture<'a, Vec<Option<Result<Fetched, SourceError>>>> {
+        Box::pin(async move {
+            let size = self.state.lock().fetch_sizes.get(&broker).copied().unwrap_or_default();
+            let options = FetchOptions { max_bytes: options.max_bytes.min(size.0), ..options };
+            let has_ids = partitions.iter().all(|(place, _)| !place.id.is_nil());
+            let request = |newest: i16| {
+                let version = if has_ids { newest } else { newest.min(WITH_TOPIC_IDS - 1) };
+                (version, fetch_request(version, partitions, options))
+            };
+            let sent = Instant::now();
+            let response = self.call_throttled(broker, request, |response| response.throttle_time_ms).await;
+            let all = response.iter().flat_map(|it| &it.responses).flat_map(|topic| &topic.partitions);
+            let bytes: usize = all.filter_map(|data| data.records.as_ref()).map(Bytes::len).sum();
+            {
+                let mut state = self.state.lock();
+                let size = state.fetch_sizes.entry(broker).or_default();
+                match &response {
+                    Ok(_) if bytes > 0 => size.observe(bytes, sent.elapsed()),
+                    Ok(response) if response.throttle_time_ms <= 0 => {}
+                    _ => size.shrink(),
                 }
             }
-        }
-        let result = |(place, _): &(Place, Position)| {
-            let data = by_id.get(&(place.id, place.partition));
-            data.or_else(|| by_name.get(&(&*place.topic, place.partition))).map(|data| fetched(data))
-        };
-        Ok(partitions.iter().map(result).collect())
+            let response = response?;
+            SourceError::check(response.error_code)?;
+            let (mut by_id, mut by_name) = (HashMap::new(), HashMap::new());
+            for topic in &response.responses {
+                for data in &topic.partitions {
+                    if topic.topic_id.is_nil() {
+                        by_name.insert((topic.topic.as_str(), data.partition_index), data);
+                    } else {
+                        by_id.insert((topic.topic_id, data.partition_index), data);
+                    }
+                }
+            }
+            let result = |(place, _): &(Place, Position)| {
+                let data = by_id.get(&(place.id, place.partition));
+                data.or_else(|| by_name.get(&(&*place.topic, place.partition))).map(|data| fetched(data))
+            };
+            Ok(partitions.iter().map(result).collect())
+        })
     }
 
     /// Looks up all offsets of each partition at its leader.
-    pub async fn bounds(&self, places: &[Place]) -> Vec<Result<Bounds, SourceError>> {
-        let (starts, stable, high, ends) = tokio::join!(
-            self.offsets(places, Which::Start),
-            self.offsets(places, Which::Stable),
-            self.offsets(places, Which::End),
-            self.offsets(places, Which::LogEnd)
-        );
-        let all = starts.into_iter().zip(stable).zip(high).zip(ends).zip(places);
-        all.map(|((((start, stable), high), end), place)| {
-            let high_watermark = high?;
-            Ok(Bounds {
-                log_start: start?,
-                last_stable_offset: stable?,
-                high_watermark,
-                log_end: end?.max(high_watermark),
-                leader_epoch: place.leader.epoch,
+    pub fn bounds<'a>(&'a self, places: &'a [Place]) -> BoxFuture<'a, Vec<Result<Bounds, SourceError>>> {
+        Box::pin(async move {
+            let (starts, stable, high, ends) = tokio::join!(
+                self.offsets(places, Which::Start),
+                self.offsets(places, Which::Stable),
+                self.offsets(places, Which::End),
+                self.offsets(places, Which::LogEnd)
+            );
+            let all = starts.into_iter().zip(stable).zip(high).zip(ends).zip(places);
+            all.map(|((((start, stable), high), end), place)| {
+                let high_watermark = high?;
+                Ok(Bounds {
+                    log_start: start?,
+                    last_stable_offset: stable?,
+                    high_watermark,
+                    log_end: end?.max(high_watermark),
+                    leader_epoch: place.leader.epoch,
+                })
             })
+            .collect()
         })
-        .collect()
     }
 
     /// Returns those of these topic names that the link's user may not describe. The topics need not exist, and
     /// unlike a metadata request this one never creates them.
-    pub async fn denied_topics(&self, names: &[String]) -> Result<Vec<String>, SourceError> {
-        let mut denied = Vec::new();
-        for names in names.chunks(PROBED_AT_ONCE) {
-            let topic = |name: &String| {
-                let partition = ListOffsetsPartition::default().with_timestamp(-1);
-                ListOffsetsTopic::default().with_name(topic_name(name)).with_partitions(vec![partition])
-            };
-            let request = ListOffsetsRequest::default()
-                .with_replica_id(CONSUMER)
-                .with_topics(names.iter().map(topic).collect());
-            let response = self.call_any(|version| (version, request.clone())).await?;
-            let is_allowed = |code| !SourceError::check(code).is_err_and(|error| error.is_refusal);
-            let allowed =
-                response.topics.iter().filter(|it| it.partitions.iter().any(|it| is_allowed(it.error_code)));
-            let allowed: BTreeSet<&str> = allowed.map(|topic| topic.name.as_str()).collect();
-            denied.extend(names.iter().filter(|name| !allowed.contains(name.as_str())).cloned());
-        }
-        Ok(denied)
+    pub fn denied_topics<'a>(&'a self, names: &'a [String]) -> SourceFuture<'a, Vec<String>> {
+        Box::pin(async move {
+            let mut denied = Vec::new();
+            for names in names.chunks(PROBED_AT_ONCE) {
+                let topic = |name: &String| {
+                    let partition = ListOffsetsPartition::default().with_timestamp(-1);
+                    ListOffsetsTopic::default().with_name(topic_name(name)).with_partitions(vec![partition])
+                };
+                let request = ListOffsetsRequest::default()
+                    .with_replica_id(CONSUMER)
+                    .with_topics(names.iter().map(topic).collect());
+                let response = self.call_any(|version| (version, request.clone())).await?;
+                let is_allowed = |code| !SourceError::check(code).is_err_and(|error| error.is_refusal);
+                let allowed = response
+                    .topics
+                    .iter()
+                    .filter(|it| it.partitions.iter().any(|it| is_allowed(it.error_code)));
+                let allowed: BTreeSet<&str> = allowed.map(|topic| topic.name.as_str()).collect();
+                denied.extend(names.iter().filter(|name| !allowed.contains(name.as_str())).cloned());
+            }
+            Ok(denied)
+        })
     }
 
     /// Looks up an offset of each partition at its leader.
-    pub async fn offsets(&self, places: &[Place], which: Which) -> Vec<Result<i64, SourceError>> {
-        let mut by_broker: BTreeMap<i32, Vec<&Place>> = BTreeMap::new();
-        for place in places {
-            by_broker.entry(place.leader.broker).or_default().push(place);
-        }
-        let calls = by_broker.iter().map(|(broker, places)| self.offsets_at(*broker, places, which));
-        let responses: BTreeMap<_, _> = by_broker.keys().zip(join_all(calls).await).collect();
-        let result = |place: &Place| {
-            let response =
-                responses.get(&place.leader.broker).map(Result::as_ref).transpose().map_err(Clone::clone)?;
-            let found = response.and_then(|response| response.get(&*place.topic)?.get(&place.partition));
-            let &(code, offset) =
-                found.ok_or_else(|| SourceError::new("the source left out the partition"))?;
-            SourceError::check(code)?;
-            if offset < 0 { Err(SourceError::new("the source reports no offset")) } else { Ok(offset) }
-        };
-        places.iter().map(result).collect()
+    pub fn offsets<'a>(
+        &'a self,
+        places: &'a [Place],
+        which: Which,
+    ) -> BoxFuture<'a, Vec<Result<i64, SourceError>>> {
+        Box::pin(async move {
+            let mut by_broker: BTreeMap<i32, Vec<&Place>> = BTreeMap::new();
+            for place in places {
+                by_broker.entry(place.leader.broker).or_default().push(place);
+            }
+            let calls = by_broker.iter().map(|(broker, places)| self.offsets_at(*broker, places, which));
+            let responses: BTreeMap<_, _> = by_broker.keys().zip(join_all(calls).await).collect();
+            let result = |place: &Place| {
+                let response = responses
+                    .get(&place.leader.broker)
+                    .map(Result::as_ref)
+                    .transpose()
+                    .map_err(Clone::clone)?;
+                let found = response.and_then(|response| response.get(&*place.topic)?.get(&place.partition));
+                let &(code, offset) =
+                    found.ok_or_else(|| SourceError::new("the source left out the partition"))?;
+                SourceError::check(code)?;
+                if offset < 0 { Err(SourceError::new("the source reports no offset")) } else { Ok(offset) }
+            };
+            places.iter().map(result).collect()
+        })
     }
 
     /// Returns the error code and the offset, by topic and partition.

@@ -7,7 +7,7 @@ use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use kafka_protocol::messages::{DescribeConfigsRequest, DescribeShareGroupOffsetsRequest, GroupId};
 
-use super::{Offset, Source, SourceError, SourceGroup, text};
+use super::{Offset, Source, SourceError, SourceFuture, SourceGroup, text};
 
 /// The resource type of groups in `DescribeConfigs`, and the source of a setting that is made on the group.
 const GROUP: i8 = 32;
@@ -21,50 +21,58 @@ fn left_out() -> SourceError {
 
 impl Source {
     /// Returns a share group's start offsets in these topics. Where it has not begun, the offset is -1.
-    pub async fn start_offsets(
-        &self,
-        group: &SourceGroup,
-        topics: &BTreeSet<String>,
-    ) -> Result<Vec<Offset>, SourceError> {
-        let all = DescribeShareGroupOffsetsRequestGroup::default()
-            .with_group_id(GroupId(text(&group.name)))
-            .with_topics(None);
-        let request =
-            |version| (version, DescribeShareGroupOffsetsRequest::default().with_groups(vec![all.clone()]));
-        let response =
-            self.call_throttled(group.coordinator, request, |response| response.throttle_time_ms).await?;
-        let described = response.groups.first().ok_or_else(left_out)?;
-        SourceError::check(described.error_code)?;
-        let mut offsets = Vec::new();
-        for topic in described.topics.iter().filter(|topic| topics.contains(topic.topic_name.as_str())) {
-            for partition in &topic.partitions {
-                SourceError::check(partition.error_code)?;
-                let name = topic.topic_name.to_string();
-                offsets.push((name, partition.partition_index, partition.start_offset, String::new()));
+    pub fn start_offsets<'a>(
+        &'a self,
+        group: &'a SourceGroup,
+        topics: &'a BTreeSet<String>,
+    ) -> SourceFuture<'a, Vec<Offset>> {
+        Box::pin(async move {
+            let all = DescribeShareGroupOffsetsRequestGroup::default()
+                .with_group_id(GroupId(text(&group.name)))
+                .with_topics(None);
+            let request = |version| {
+                (version, DescribeShareGroupOffsetsRequest::default().with_groups(vec![all.clone()]))
+            };
+            let response =
+                self.call_throttled(group.coordinator, request, |response| response.throttle_time_ms).await?;
+            let described = response.groups.first().ok_or_else(left_out)?;
+            SourceError::check(described.error_code)?;
+            let mut offsets = Vec::new();
+            for topic in described.topics.iter().filter(|topic| topics.contains(topic.topic_name.as_str())) {
+                for partition in &topic.partitions {
+                    SourceError::check(partition.error_code)?;
+                    let name = topic.topic_name.to_string();
+                    offsets.push((name, partition.partition_index, partition.start_offset, String::new()));
+                }
             }
-        }
-        Ok(offsets)
+            Ok(offsets)
+        })
     }
 
     /// Returns the settings that are made on a share group.
-    pub async fn share_settings(&self, group: &SourceGroup) -> Result<BTreeMap<String, String>, SourceError> {
-        let resource = DescribeConfigsResource::default()
-            .with_resource_type(GROUP)
-            .with_resource_name(text(&group.name))
-            .with_configuration_keys(None);
-        let request =
-            |version| (version, DescribeConfigsRequest::default().with_resources(vec![resource.clone()]));
-        let response =
-            self.call_throttled(group.coordinator, request, |response| response.throttle_time_ms).await?;
-        let described = response.results.first().ok_or_else(left_out)?;
-        SourceError::check(described.error_code)
-            .map_err(|error| SourceError { message: format!("DescribeConfigs: {error}"), ..error })?;
-        let own = described.configs.iter().filter(|config| {
-            config.config_source == SET_ON_GROUP
-                && PREFIXES.iter().any(|prefix| config.name.starts_with(prefix))
-        });
-        Ok(own
-            .filter_map(|config| Some((config.name.to_string(), config.value.as_ref()?.to_string())))
-            .collect())
+    pub fn share_settings<'a>(
+        &'a self,
+        group: &'a SourceGroup,
+    ) -> SourceFuture<'a, BTreeMap<String, String>> {
+        Box::pin(async move {
+            let resource = DescribeConfigsResource::default()
+                .with_resource_type(GROUP)
+                .with_resource_name(text(&group.name))
+                .with_configuration_keys(None);
+            let request =
+                |version| (version, DescribeConfigsRequest::default().with_resources(vec![resource.clone()]));
+            let response =
+                self.call_throttled(group.coordinator, request, |response| response.throttle_time_ms).await?;
+            let described = response.results.first().ok_or_else(left_out)?;
+            SourceError::check(described.error_code)
+                .map_err(|error| SourceError { message: format!("DescribeConfigs: {error}"), ..error })?;
+            let own = described.configs.iter().filter(|config| {
+                config.config_source == SET_ON_GROUP
+                    && PREFIXES.iter().any(|prefix| config.name.starts_with(prefix))
+            });
+            Ok(own
+                .filter_map(|config| Some((config.name.to_string(), config.value.as_ref()?.to_string())))
+                .collect())
+        })
     }
 }

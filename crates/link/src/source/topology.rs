@@ -9,7 +9,7 @@ use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use uuid::Uuid;
 
-use super::{Source, SourceError, topic_name};
+use super::{Source, SourceError, SourceFuture, topic_name};
 use crate::shown;
 
 /// The first version that has topic ids. Only brokers that know it are trusted not to create the topics of a request.
@@ -95,44 +95,51 @@ impl Topology {
 
 impl Source {
     /// Describes at least these topics; `None`: all.
-    pub async fn topology(&self, topics: Option<&[&str]>) -> Result<Topology, SourceError> {
-        let named = |name: &&str| MetadataRequestTopic::default().with_name(Some(topic_name(name)));
-        let request = |version| {
-            let topics =
-                topics.filter(|_| version >= WITH_TOPIC_IDS).map(|names| names.iter().map(named).collect());
-            // Versions before 4 have no such flag, and the encoder insists on its default.
-            (
-                version,
-                MetadataRequest::default().with_topics(topics).with_allow_auto_topic_creation(version < 4),
-            )
-        };
-        let response = self.call_any(request).await?;
-        // A broker that is cut off from its cluster still responds, so the next request goes to another.
-        let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
-        if response.controller_id.0 < 0 || partitions.any(|partition| partition.leader_id.0 < 0) {
-            self.rotate();
-        }
-        SourceError::check(response.error_code)?;
-        let cluster = response.cluster_id.as_deref().map(shown);
-        if let Some(expected) = self.cluster.as_ref().filter(|expected| cluster.as_ref() != Some(expected)) {
-            let found = cluster.unwrap_or_default();
-            let error =
-                SourceError::new(format_args!("the address leads to cluster {found}, not to {expected}"));
-            return Err(SourceError { remedy: "a link keeps its source; create another link", ..error });
-        }
-        let address =
-            |host: &str, port| HostPort::new(host, u16::try_from(port).unwrap_or_default()).to_string();
-        let brokers: BTreeMap<_, _> =
-            response.brokers.iter().map(|it| (it.node_id.0, address(&it.host, it.port))).collect();
-        let topics = response.topics.iter().filter_map(topic).collect();
-        let topology = Topology { cluster, brokers: brokers.keys().copied().collect(), topics };
-        let mut state = self.state.lock();
-        state.idle.retain(|address, _| {
-            self.bootstrap.contains(address) || brokers.values().any(|it| it == address)
-        });
-        state.fetch_sizes.retain(|broker, _| brokers.contains_key(broker));
-        state.brokers = brokers;
-        Ok(topology)
+    pub fn topology<'a>(&'a self, topics: Option<&'a [&'a str]>) -> SourceFuture<'a, Topology> {
+        Box::pin(async move {
+            let named = |name: &&str| MetadataRequestTopic::default().with_name(Some(topic_name(name)));
+            let request = |version| {
+                let topics = topics
+                    .filter(|_| version >= WITH_TOPIC_IDS)
+                    .map(|names| names.iter().map(named).collect());
+                // Versions before 4 have no such flag, and the encoder insists on its default.
+                (
+                    version,
+                    MetadataRequest::default()
+                        .with_topics(topics)
+                        .with_allow_auto_topic_creation(version < 4),
+                )
+            };
+            let response = self.call_any(request).await?;
+            // A broker that is cut off from its cluster still responds, so the next request goes to another.
+            let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+            if response.controller_id.0 < 0 || partitions.any(|partition| partition.leader_id.0 < 0) {
+                self.rotate();
+            }
+            SourceError::check(response.error_code)?;
+            let cluster = response.cluster_id.as_deref().map(shown);
+            if let Some(expected) =
+                self.cluster.as_ref().filter(|expected| cluster.as_ref() != Some(expected))
+            {
+                let found = cluster.unwrap_or_default();
+                let error =
+                    SourceError::new(format_args!("the address leads to cluster {found}, not to {expected}"));
+                return Err(SourceError { remedy: "a link keeps its source; create another link", ..error });
+            }
+            let address =
+                |host: &str, port| HostPort::new(host, u16::try_from(port).unwrap_or_default()).to_string();
+            let brokers: BTreeMap<_, _> =
+                response.brokers.iter().map(|it| (it.node_id.0, address(&it.host, it.port))).collect();
+            let topics = response.topics.iter().filter_map(topic).collect();
+            let topology = Topology { cluster, brokers: brokers.keys().copied().collect(), topics };
+            let mut state = self.state.lock();
+            state.idle.retain(|address, _| {
+                self.bootstrap.contains(address) || brokers.values().any(|it| it == address)
+            });
+            state.fetch_sizes.retain(|broker, _| brokers.contains_key(broker));
+            state.brokers = brokers;
+            Ok(topology)
+        })
     }
 }
 
