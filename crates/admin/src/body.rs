@@ -99,12 +99,16 @@ pub(super) fn parse<T: RequestBody>(bytes: &[u8]) -> Result<T, ApiError> {
         },
         Err(error) => (error.path().to_string(), error.into_inner()),
     };
+    Err(invalid(&field, &error, hint::<T>()))
+}
+
+fn invalid(field: &str, error: &serde_json::Error, hint: String) -> ApiError {
     let status = match error.classify() {
         Category::Data => StatusCode::UNPROCESSABLE_ENTITY,
         Category::Io | Category::Syntax | Category::Eof => StatusCode::BAD_REQUEST,
     };
-    let detail = format!("invalid request body: {}", in_words(&field, &error.to_string()));
-    Err(ApiError::invalid_request(status, detail, hint::<T>()))
+    let detail = format!("invalid request body: {}", in_words(field, &error.to_string()));
+    ApiError::invalid_request(status, detail, hint)
 }
 
 /// Rewrites an error that names Rust's types in words for people. Other errors stay as they are.

@@ -4,10 +4,12 @@
 
 use std::sync::Arc;
 
-use axum::extract::State;
+use axum::extract::{Request, State};
 use axum::handler::Handler;
+use axum::response::Response;
 use axum::routing::{MethodFilter, MethodRouter, on};
 use chronik_admin_types::v1::{Endpoint, HttpMethod};
+use futures::future::BoxFuture;
 use utoipa::ToSchema;
 use utoipa::openapi::schema::Schema;
 use utoipa::openapi::{Ref, RefOr};
@@ -25,6 +27,10 @@ pub(super) const ACCEPTED_OR_DRY_RUN: &[u16] = &[200, 202];
 
 /// Extracts the node in a handler.
 pub(super) type Backend = State<Arc<dyn AdminBackend>>;
+
+/// A handler without its type, so that axum's routing is compiled once and not for each route.
+type ErasedHandler =
+    Arc<dyn Fn(Request, Arc<dyn AdminBackend>) -> BoxFuture<'static, Response> + Send + Sync>;
 
 /// A type that requests or responses contain.
 #[derive(Clone, Copy)]
@@ -167,6 +173,13 @@ impl Route {
     }
 
     pub(super) fn handler<T: 'static>(self, handler: impl Handler<T, Arc<dyn AdminBackend>>) -> Self {
+        self.erased_handler(Arc::new(move |request, backend| {
+            Box::pin(handler.clone().call(request, backend))
+        }))
+    }
+
+    fn erased_handler(self, handler: ErasedHandler) -> Self {
+        let handler = move |State(backend): Backend, request: Request| handler(request, backend);
         let method = match self.method {
             "post" => MethodFilter::POST,
             "put" => MethodFilter::PUT,

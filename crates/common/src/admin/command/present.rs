@@ -30,8 +30,13 @@ pub fn present<T: Serialize>(
 /// large ones as strings.
 const SCHEMA_VERSION: u32 = 2;
 
-/// Renders the envelope, as YAML if that was asked for and as JSON otherwise.
-pub(super) fn structured<T: Serialize>(output: Output, kind: &str, body: &T) -> Result<String, CommandError> {
+/// Renders the envelope, as YAML if that was asked for and as JSON otherwise. The body's type is erased, so that the two
+/// serializers are compiled once and not for each type of response.
+pub(super) fn structured(
+    output: Output,
+    kind: &str,
+    body: &dyn erased_serde::Serialize,
+) -> Result<String, CommandError> {
     let envelope = Envelope { kind: kind.into(), version: SCHEMA_VERSION, body };
     if output == Output::Yaml {
         return super::yaml::to_yaml(&envelope).map_err(CommandError::Internal);
