@@ -220,6 +220,11 @@ impl Machine {
         self.config.offsets_retention = retention;
     }
 
+    /// Changes how often retention runs, from the node's next start on.
+    pub fn set_retention_check_interval(&mut self, interval: Duration) {
+        self.config.upkeep.retention_check_interval = interval;
+    }
+
     /// Writes the current addresses of all machines into the configuration, for the next start.
     pub fn update_addresses(&mut self) {
         let (dns, config) = (self.network.dns(), &mut self.config);

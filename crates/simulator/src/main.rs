@@ -20,10 +20,12 @@
 //!   wrong clocks and idle days.
 //! - [`verdicts`]: a run that checks a link's verdicts against [`kafka_model`], a source with Kafka's faults.
 //! - [`sweep`]: each kind of [`damage`] to each kind of file.
+//! - [`admin`]: each operation of the admin API during changes of leader, and with a node down.
 //! - [`system`]: the clock and the random numbers of everything else in this process.
 
 #![allow(clippy::expect_used, clippy::panic, reason = "whoever simulates wants to know at once")]
 
+mod admin;
 mod ambush;
 mod archive;
 mod clients;
@@ -135,6 +137,9 @@ struct Args {
     /// Damage each kind of file of one node in each way, for --minutes at most, and check every replica
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "repair", "shares", "slow_nodes", "health_rounds", "nodes", "log"])]
     sweep: bool,
+    /// Run each operation of the admin API while leaders change and while a node is down
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "repair", "shares", "slow_nodes", "sweep", "health_rounds", "nodes"])]
+    admin: bool,
     /// The number of transactional producers
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(2..))]
     transactional: u16,
@@ -202,6 +207,9 @@ fn simulate(args: &Args) -> ExitCode {
         (line, findings.join("\n"), findings.is_empty())
     } else if args.sweep {
         let (line, findings) = sweep::run(plan, &trace);
+        (line, findings.join("\n"), findings.is_empty())
+    } else if args.admin {
+        let (line, findings) = admin::run(plan, &trace);
         (line, findings.join("\n"), findings.is_empty())
     } else if args.verdicts {
         let (line, findings) = verdicts::run(plan, &trace);

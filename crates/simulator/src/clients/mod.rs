@@ -3,6 +3,7 @@
 //! Clients run on a machine of their own that nothing ever happens to. They ask the nodes by the interface that the Kafka
 //! listeners use, so all is simulated but the encoding of requests.
 
+pub mod admin;
 pub mod archive;
 pub mod clocks;
 mod consumer;

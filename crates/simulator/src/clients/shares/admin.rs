@@ -31,12 +31,21 @@ pub async fn configure(session: &mut Session, group: Group) -> Option<()> {
         settings.push(("share.auto.offset.reset", "earliest".into()));
         settings.push(("share.isolation.level", "read_committed".into()));
     }
+    set(session, group.id(), settings).await
+}
+
+/// Changes these settings of a group.
+pub async fn set(
+    session: &mut Session,
+    group: &'static str,
+    settings: Vec<(&'static str, String)>,
+) -> Option<()> {
     let configs = settings.into_iter().map(|(name, value)| {
         AlterableConfig::default().with_name(name.into()).with_value(Some(value.into()))
     });
     let resource = AlterConfigsResource::default()
         .with_resource_type(GROUP_RESOURCE)
-        .with_resource_name(group.id().into())
+        .with_resource_name(group.into())
         .with_configs(configs.collect());
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
     let response = Wire::open(&session.connect(None)?.1).await?.call(1, &request).await?;

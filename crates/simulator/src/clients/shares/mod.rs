@@ -7,7 +7,7 @@ pub mod admin;
 mod fetcher;
 mod ledger;
 mod member;
-mod wire;
+pub mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use uuid::Uuid;
 
 use super::archive::Records;
+pub use ledger::Acknowledgement;
 use ledger::Ledger;
 pub use member::consume;
 
