@@ -1,9 +1,20 @@
-"""What all tests of real nodes share: a failure shows what the nodes logged."""
+"""What all tests of real nodes share: a panic or an unexpected exit of a node fails the test, and a failure keeps the logs."""
 
 import os
+import pathlib
+import time
 
-import cluster as clusters
 import pytest
+from node import REPOSITORY
+from watchdog import WATCHDOG, file_name
+
+KEPT_LOGS = pathlib.Path(os.environ.get("CHRONIK_TEST_LOGS", REPOSITORY / "target" / "test-logs"))
+START_TIME = time.strftime("%Y%m%d-%H%M%S")
+HAS_FAILED = pytest.StashKey()
+
+
+def pytest_configure():
+    WATCHDOG.is_enabled = True
 
 
 def pytest_collection_modifyitems(items):
@@ -12,10 +23,24 @@ def pytest_collection_modifyitems(items):
             item.add_marker(pytest.mark.skip(reason="only root can make network namespaces and boot machines"))
 
 
-@pytest.hookimpl(wrapper=True)
+# The outermost wrapper, so that neither a skip nor an expected failure hides a fault.
+@pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_runtest_makereport(item, call):
     report = yield
-    if report.failed:
-        for running in clusters.Cluster.living:
-            report.sections.append((f"nodes in {running.directory}", running.log_tails()))
+    faults = "\n".join(WATCHDOG.new_faults())
+    if faults and report.failed:
+        report.sections.append(("faults of nodes", faults))
+    elif faults:
+        report.outcome, report.longrepr = "failed", faults
+        vars(report).pop("wasxfail", None)
+    item.stash[HAS_FAILED] = report.failed or item.stash.get(HAS_FAILED, False)
+    # Again after the teardown, which adds the logs of shells.
+    if item.stash[HAS_FAILED] and (WATCHDOG.logs or WATCHDOG.pending_outputs):
+        directory = KEPT_LOGS / f"{START_TIME}-{os.getpid()}-{file_name(item.nodeid)}"
+        WATCHDOG.save_logs(directory)
+        if report.failed:
+            tails = "\n".join(f"--- {log.name}\n{log.tail()}" for log in WATCHDOG.logs)
+            report.sections.append((f"logs, complete in {directory}", tails))
+    if call.when == "teardown":
+        WATCHDOG.release_logs()
     return report

@@ -34,8 +34,6 @@ class Cluster(Operated):
     `removed` is what was in the cluster.
     """
 
-    living = []  # for the report of a failed test
-
     def __init__(self, size=3, node_class=Node, settings=None, first_id=1, threads=THREADS):
         super().__init__()
         self.threads = threads
@@ -49,7 +47,6 @@ class Cluster(Operated):
         return node
 
     def __enter__(self):
-        Cluster.living.append(self)
         try:
             self.start()
         except BaseException:
@@ -70,7 +67,7 @@ class Cluster(Operated):
             for node in nodes:
                 until(node.is_ready, lambda node=node: f"{node} is ready: {node.health()}", READY_SECONDS)
         except Failed as error:
-            raise Failed(f"{error}\n{self.leaderless()}\n{self.log_tails()}") from error
+            raise Failed(f"{error}\n{self.leaderless()}") from error
 
     def leaderless(self):
         """The partitions without a leader, as each node that answers sees it."""
@@ -82,11 +79,6 @@ class Cluster(Operated):
                 return str(error)
 
         return "\n".join(f"node {node.id} sees no leader of {seen_by(node)}" for node in self.answering)
-
-    def close(self):
-        if self in Cluster.living:
-            Cluster.living.remove(self)
-        super().close()
 
     @property
     def ids(self):
@@ -342,8 +334,3 @@ class Cluster(Operated):
             return {node: self.partitions(topic, ask=node).get(partition) for node in self.answering if behind(node)}
 
         until(lambda: not late(), lambda: f"{topic}-{partition} is on {replicas}; {late()}", seconds)
-
-    def log_tails(self):
-        """The last lines of all logs; of nodes that were removed, the newest few."""
-        shown = self.nodes + self.removed[-3:]
-        return "\n".join(f"--- log of node {node.id} in {node.directory.name}\n{node.log_tail()}" for node in shown)

@@ -7,7 +7,6 @@ import signal
 import urllib.error
 import urllib.request
 
-import cluster as clusters
 import server
 from apache_kafka import RUN
 from waiting import until
@@ -78,12 +77,10 @@ class Workers(server.Cluster):
         return worker
 
     def __enter__(self):
-        clusters.Cluster.living.append(self)
         self.start()
         return self
 
     def __exit__(self, *_):
-        clusters.Cluster.living.remove(self)
         self.close()
 
     def stop(self):
@@ -123,6 +120,3 @@ class Workers(server.Cluster):
             return [worker for worker in self.nodes if worker.is_running() and worker.at("rest") in places]
 
         return until(runs, f"a worker runs {name}", SECONDS)[0]
-
-    def log_tails(self):
-        return "\n".join(f"--- log of worker {worker.id}\n{worker.log_tail(30)}" for worker in self.nodes)

@@ -16,6 +16,7 @@ import tempfile
 from cluster import THREADS
 from node import REPOSITORY, server_binary
 from waiting import until
+from watchdog import WATCHDOG
 
 DOCS = REPOSITORY / "docs"
 BLOCK_SECONDS = 150  # a block takes a few; on a machine without any processor left Kafka's tools alone take most of this
@@ -121,6 +122,8 @@ class Shell:
         self.bash.wait()
         until(lambda: not live_threads(self.bash.pid), lambda: f"the killed threads {live_threads(self.bash.pid)} exit")
         self.bash.stdin.close()
+        for path in [self.output, *sorted(self.home.rglob("*.log"))]:
+            WATCHDOG.add_output(f"the shell's {path.relative_to(self.place.name)}", path.read_bytes())
         self.place.cleanup()
 
     def run(self, block):

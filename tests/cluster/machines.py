@@ -6,6 +6,7 @@ the end, nor when the tests are killed. Needs root and a kernel with overlayfs a
 
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import tempfile
@@ -13,9 +14,17 @@ import tempfile
 import hosts
 from node import REPOSITORY, ctl_binary, server_binary
 from waiting import until
+from watchdog import WATCHDOG
 
 SCRIPT = pathlib.Path(__file__).with_name("machine.sh")
 ENVIRONMENT = {"HOME": "/root", "LANG": "C.UTF-8", "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+# The journal, and the files to which consoles, services and start.sh send the output of nodes.
+NODE_OUTPUT = f"""
+journalctl --no-pager --all --unit 'chronik*'
+tail --verbose --lines +1 /tmp/console-*/*.printed /var/log/chronik/*.log 2>/dev/null
+find {REPOSITORY}/tests/cluster/logs -name '*.log' -newer /etc/machine-id -exec tail --verbose --lines +1 {{}} + 2>/dev/null
+"""
+SERVICE_EXIT = re.compile(rb"chronik\S*\.service: Main process exited, code=\w+, status=([1-9]\S*)")
 
 
 class Machines(hosts.Network):
@@ -52,6 +61,7 @@ class Machine:
 
     def __init__(self, name, address, network, table):
         self.name, self.address = name, address
+        self.expected_exits = set()  # of the service, as systemd logs them: "9/KILL"
         self.console = tempfile.TemporaryFile()
         programs = {pathlib.Path(program).resolve().parent for program in (server_binary(), ctl_binary())}
         folders = [REPOSITORY, *(folder for folder in programs if REPOSITORY not in folder.parents)]
@@ -63,6 +73,7 @@ class Machine:
         self.root = pathlib.Path(f"/proc/{self.first}/root")
         if not self.first:
             raise RuntimeError(f"{name} does not boot: {self.printed()}")
+        WATCHDOG.pending_outputs[name] = self.node_output
 
     def __repr__(self):
         return self.name
@@ -97,8 +108,19 @@ class Machine:
         assert process.returncode == 0, f"{self}: {line}\nended with {process.returncode}\n{printed}"
         return printed
 
+    def node_output(self):
+        return self.start(NODE_OUTPUT, stdout=subprocess.PIPE, text=False).communicate()[0]
+
+    def report_nodes(self):
+        """Gives the watchdog the output of the nodes, and the exits of their service."""
+        output = WATCHDOG.pending_outputs.pop(self.name)()
+        WATCHDOG.add_output(f"the nodes on {self}", output)
+        for status in sorted({status.decode() for status in SERVICE_EXIT.findall(output)} - self.expected_exits):
+            WATCHDOG.add_exit(f"the service on {self}", status)
+
     def switch_off(self):
         """As a loss of power does: nothing is told to end, and all that was written is gone."""
+        self.report_nodes()
         self.process.stdin.close()
         self.process.wait()
         self.process.stdout.close()

@@ -113,7 +113,7 @@ def test_a_node_that_lost_its_wal_does_not_come_back_as_if_nothing_had_happened(
     victim.kill()
     shutil.rmtree(victim.directory / "data" / "wal")
     victim.start()
-    assert victim.process.wait(timeout=20) == 1
+    assert victim.ended(20) == 1
     assert "is empty" in victim.log_tail(3)
 
 

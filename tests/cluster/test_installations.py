@@ -311,6 +311,7 @@ def test_the_journal_names_a_peer_that_hangs_or_dies(shells):
     journal.says(JOURNAL_LINE)
     shells[2].type("systemctl kill --signal=STOP chronik")
     journal.says("Raft election timeout")
+    shells[2].machine.expected_exits.add("9/KILL")
     shells[2].type("systemctl kill --signal=KILL chronik")
     journal.says("Failed to connect to peer")
     journal.end()

@@ -42,7 +42,6 @@ def survives(node):
 
     # A decompression that has begun runs to its end after its client has gone.
     until(lambda: grown() < MAY_GROW, lambda: f"the node gives back the {grown() >> 20} MiB by which it grew")
-    assert "panicked" not in node.log.read_text(errors="replace"), node.log_tail()
 
 
 def dial(node):

@@ -163,16 +163,6 @@ def test_a_compacted_topic_keeps_the_committed_value_and_not_a_later_one_that_wa
     assert values(cluster, topic) == ["kept", "last"]
 
 
-@contextlib.contextmanager
-def logs_if_it_fails(cluster):
-    """For a cluster that is gone before the failure is reported."""
-    try:
-        yield
-    except Exception:
-        print(cluster.log_tails())
-        raise
-
-
 @pytest.mark.root
 @pytest.mark.kills
 @pytest.mark.timeout(400 + TRANSACTIONS // 2)
@@ -199,7 +189,7 @@ def test_transactions_are_whole_through_kills_cuts_and_pauses(java, topic):
     faults = [kill, cut, pause, kill_all]
     with hosts.cluster() as cluster:
         checker.create(cluster, topic, PARTITIONS)
-        with logs_if_it_fails(cluster), Load(cluster, java, topic) as load:
+        with Load(cluster, java, topic) as load:
             for count in itertools.count():
                 load.goes_on()
                 if count >= len(faults) and sum(load.made) >= TRANSACTIONS:

@@ -1,4 +1,4 @@
-"""The image, a sandbox to run it in, and Kubernetes. A failure shows the logs of the containers."""
+"""The image, a sandbox to run it in, and Kubernetes."""
 
 import pathlib
 import shutil
@@ -14,15 +14,6 @@ def require(*tools):
     missing = [pathlib.Path(tool).name for tool in tools if not shutil.which(tool)]
     if missing:
         pytest.fail(f"{', '.join(missing)} not found; run tests/install.sh --all", pytrace=False)
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(item, call):
-    report = yield
-    if report.failed and call.when == "call" and "sandbox" in item.funcargs:
-        running = item.funcargs["sandbox"]
-        report.sections.append((f"logs in {running.logs}", running.log_tails()))
-    return report
 
 
 @pytest.fixture(scope="session")

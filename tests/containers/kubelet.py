@@ -33,6 +33,8 @@ POLL_SECONDS = 0.25
 # How long DNS keeps serving old records. CoreDNS's cache does so for up to 30 s.
 DNS_DELAY_SECONDS = int(os.environ.get("CHRONIK_DNS_DELAY", 2))
 SECRET_SYNC_SECONDS = 5
+# Higher statuses mean a failed disk, a panic or a signal.
+ORDERLY_EXITS = range(64)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -107,6 +109,8 @@ class Pod:
     def _run_container(self, host: Host, options: Options) -> int:
         (specification,) = self.pod["spec"]["containers"]
         self.container = container = Container(self.kubelet.sandbox, self.kubelet.image, host, options)
+        # A pod restarts after an orderly exit, and the tests judge these by `Kubelet.exits`.
+        container.watched.expect_exit(ORDERLY_EXITS)
         liveness = Probe(specification, "livenessProbe", host.address, passing=True)
         readiness = Probe(specification, "readinessProbe", host.address, passing=False)
         synced = time.monotonic()

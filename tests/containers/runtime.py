@@ -14,6 +14,7 @@ from typing import Any
 from node import REPOSITORY
 from sandbox import GATEWAY, GATEWAY_IPV6, Host, Sandbox, run
 from waiting import until
+from watchdog import WATCHDOG
 
 DATA = "/var/lib/chronik"
 USER = 10001
@@ -97,6 +98,7 @@ class Container:
             # If the tests are killed, runc passes SIGTERM on to the container.
             command = ["setpriv", "--pdeathsig", "TERM", "--", *self.runc, "run", "--bundle", str(self.bundle), self.name]
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.watched = WATCHDOG.add_process(f"container {options.hostname}", self.process, self.log_file, self.log_start)
         sandbox.cleanup.callback(self.kill)
 
     def _specification(self, image: Image, options: Options) -> Any:
@@ -154,6 +156,8 @@ class Container:
 
     def stop(self, grace_seconds: float = 30) -> int:
         """Sends SIGTERM, and SIGKILL after the grace period. Returns the exit code."""
+        if self.process.poll() is None:
+            self.watched.expect_exit([0])
         self.process.send_signal(signal.SIGTERM)
         try:
             return self.process.wait(grace_seconds)
@@ -164,6 +168,7 @@ class Container:
         def has_exited() -> bool:
             # This fails until runc has created the container.
             if self.process.poll() is None:
+                self.watched.expect_exit([128 + signal.SIGKILL])
                 subprocess.run([*self.runc, "kill", self.name, "KILL"], capture_output=True)
             return self.process.poll() is not None
 

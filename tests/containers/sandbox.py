@@ -122,11 +122,6 @@ class Sandbox:
         threading.Thread(target=accept, daemon=True).start()
         return int(listener.getsockname()[1])
 
-    def log_tails(self) -> str:
-        """Of the containers. The other processes' logs are beside them."""
-        tails = {path.name: path.read_text(errors="replace").splitlines()[-40:] for path in sorted(self.logs.glob("*.log"))}
-        return "".join(f"--- {name}\n" + "\n".join(tail) + "\n" for name, tail in tails.items())
-
 
 def relay(client: socket.socket, target: tuple[str, int] | None) -> None:
     with client, contextlib.suppress(OSError):

@@ -78,6 +78,7 @@ class Node(Server):
     """One chronik-server process."""
 
     services = (*PEER_SERVICES, "admin")
+    may_exit = False
     threads = 0  # one per core; set by a variable, which releases without the setting ignore
 
     def __init__(self, node_id, directory):

@@ -17,6 +17,7 @@ import tempfile
 
 from usage import Usage
 from waiting import Failed, until
+from watchdog import WATCHDOG
 
 # Below Linux's ephemeral range: else a client's own socket could sit on the port of a server that is being restarted. Tests that run at the
 # same time, as workers gw0 to gw4 of pytest-xdist, have ranges of their own.
@@ -59,6 +60,7 @@ class Server:
 
     services = ("kafka",)  # it has a port for each of them
     settings = {}  # what its configuration says beyond what every server's does
+    may_exit = True  # if not, an exit that the test has not caused or waited for fails it
 
     def __init__(self, node_id, directory):
         self.id = node_id
@@ -66,6 +68,7 @@ class Server:
         self.ports = dict(zip(self.services, free_ports(len(self.services))))
         self.log = self.directory / "node.log"
         self.process = None
+        self.watched = None  # the watchdog's record of the process
         self.paused = False
 
     def __repr__(self):
@@ -98,6 +101,7 @@ class Server:
         """Starts the process; the log goes on where the last run left it."""
         assert not self.is_running(), f"{self} runs already"
         with open(self.log, "ab") as log:
+            offset = log.tell()
             self.process = subprocess.Popen(
                 [*TIED, *map(str, self.command())],
                 stdin=subprocess.DEVNULL,
@@ -107,6 +111,9 @@ class Server:
                 env=self.environment(),
                 start_new_session=True,
             )
+        self.watched = WATCHDOG.add_process(f"{self} in {self.directory}", self.process, self.log, offset)
+        if self.may_exit:
+            self.watched.expect_exit()
         self.paused = False
 
     def is_running(self):
@@ -136,17 +143,24 @@ class Server:
     def kill(self):
         """kill -9: the process gets no chance to write anything."""
         self.signal(signal.SIGKILL)
+        self.expect_exit(-signal.SIGKILL)
         self.process.wait()
         self.paused = False
 
     def stop(self):
         """An orderly end; a server that does not end within 20 s is a failure."""
         self.signal(signal.SIGTERM)
+        self.expect_exit(0, -signal.SIGTERM)  # the signal may arrive before its handler is installed
         return self.process.wait(timeout=20)
+
+    def expect_exit(self, *statuses):
+        """Allows the current process to exit with one of these statuses."""
+        self.watched.expect_exit(statuses)
 
     def ended(self, seconds=60):
         """The status with which the process ends by itself, nobody telling it to."""
         until(lambda: not self.is_running(), lambda: f"{self} ends by itself\n{self.log_tail()}", seconds)
+        self.expect_exit(self.process.returncode)
         return self.process.returncode
 
     def pause(self):
