@@ -1,6 +1,7 @@
 """A person at a terminal next to a cluster: types commands, answers questions, and compares each screen with the kept one."""
 
 import functools
+import importlib
 import pathlib
 import re
 import subprocess
@@ -28,6 +29,14 @@ def session(*commands):
         return run
 
     return marked
+
+
+def all_declared():
+    """The commands that have a session in any test file, whether or not this run has collected that file."""
+    for path in pathlib.Path(__file__).parent.glob("test_*.py"):
+        if "@session(" in path.read_text():
+            importlib.import_module(path.stem)
+    return declared
 
 
 def command_tree(*above):

@@ -106,8 +106,8 @@ def leaders(cluster):
 
 def test_every_command_has_a_session():
     commands = sessions.command_tree()
-    written = sessions.declared | set(QUESTIONS) | ALIASES
-    assert commands - written == set(), "these commands have no session here or in test_terminal_shape.py"
+    written = sessions.all_declared() | set(QUESTIONS) | ALIASES
+    assert commands - written == set(), "these commands have no session in any test file"
     assert written - commands == set(), "these commands are no more"
 
 

@@ -5,6 +5,8 @@ with Apache Kafka's knows those.
 """
 
 import contextlib
+import fcntl
+import functools
 import os
 import pathlib
 import random
@@ -19,29 +21,36 @@ from usage import Usage
 from waiting import Failed, until
 from watchdog import WATCHDOG
 
-# Below Linux's ephemeral range: else a client's own socket could sit on the port of a server that is being restarted. Tests that run at the
-# same time, as workers gw0 to gw4 of pytest-xdist, have ranges of their own.
-PORTS = range(20000 + 2000 * int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw")), 30000)[:2000]
+# Below Linux's ephemeral range: else a client's own socket could sit on the port of a server that is being restarted.
+PORTS = range(20000, 30000)
 # The kernel kills the process when the thread that started it has ended, however it did.
 TIED = ["setpriv", "--pdeathsig", "KILL", "--"]
 
 given = set()  # ports of servers of this run, which may not listen yet, or not at the moment
 
 
+@functools.cache
+def port_locks():
+    return os.open(f"/tmp/chronik-ports-{os.getuid()}.lock", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+
+
 def free_ports(count):
-    """Ports that nothing listens on and that no other server of this run was given, all different."""
+    """Ports that nothing listens on and that no other server was given, of this run or of one beside it; all different."""
     found = []
     for port in random.sample(PORTS, len(PORTS)):
         if len(found) == count:
             return found
+        if port in given:
+            continue
         with socket.socket() as probe:
             try:
+                # One byte of the file stands for each port. The lock lasts until this process exits.
+                fcntl.lockf(port_locks(), fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
                 probe.bind(("127.0.0.1", port))
             except OSError:
                 continue
-        if port not in given:
-            given.add(port)
-            found.append(port)
+        given.add(port)
+        found.append(port)
     raise Failed(f"no {count} ports of {PORTS} are free")
 
 
