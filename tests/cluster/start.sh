@@ -14,9 +14,10 @@ profile=
 if [ -z "${CHRONIK_SERVER:-}" ]; then
     programs=${CARGO_TARGET_DIR:-./target}/release
     CHRONIK_SERVER=$programs/chronik-server
-    profile=trial
-    if [ "${1:-}" = --release ] || { [ -f "$CHRONIK_SERVER" ] && [ ! -L "$CHRONIK_SERVER" ]; }; then profile=release; fi
-    cargo build --profile $profile --locked --bin chronik-server --bin chronikctl
+    # With an example, Cargo enables the features that tests need, so tests/run.sh reuses the libraries.
+    profile=trial selection=(--workspace --example empty)
+    if [ "${1:-}" = --release ] || { [ -f "$CHRONIK_SERVER" ] && [ ! -L "$CHRONIK_SERVER" ]; }; then profile=release selection=(); fi
+    cargo build --profile $profile --locked --bin chronik-server --bin chronikctl "${selection[@]}"
     # The manual's commands name target/release. A release build replaces the links.
     mkdir -p "$programs"
     for program in chronik-server chronikctl; do
