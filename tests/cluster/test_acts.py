@@ -79,6 +79,7 @@ def test_the_new_leader_leads_when_the_transfer_is_answered_and_keeps_the_lead(f
     assert (status, problem["code"]) == (422, "not_a_replica")
 
 
+@pytest.mark.smoke
 def test_replicas_move_as_an_operation_that_ends(four, topic):
     checker.create(four, topic, 1, 3)
     four.wait_in_sync(topic)

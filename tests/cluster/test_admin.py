@@ -29,6 +29,7 @@ def test_health_is_open_and_all_else_wants_the_key(cluster):
         assert status_of(node, path, clusters.ADMIN_KEY) == 200
 
 
+@pytest.mark.smoke
 def test_every_node_tells_the_whole_cluster(cluster, topic):
     clients.CONFLUENT.run(cluster, "create", topic=topic, partitions=3, replication=3)
     cluster.wait_in_sync(topic)
@@ -47,6 +48,7 @@ def test_every_node_tells_the_whole_cluster(cluster, topic):
     assert len({node.admin("/admin/status")["leader_id"] for node in cluster.nodes}) == 1
 
 
+@pytest.mark.smoke
 def test_metrics_are_in_prometheus_format(cluster):
     text = cluster.node(1).admin("/metrics")
     assert re.search(r"^# TYPE \w+ (counter|gauge|histogram)$", text, re.M)

@@ -21,6 +21,7 @@ def placed(cluster, topic):
     return topic, leader, cluster.others(leader)[0]
 
 
+@pytest.mark.smoke
 def test_a_produce_at_the_wrong_node_is_routed_to_the_leader(placed):
     topic, leader, other = placed
     with wire.Connection(other.address) as connection:

@@ -67,6 +67,7 @@ def committed(cluster, group, topic, partitions, offsets=None):
     return [at.offset for at in found]
 
 
+@pytest.mark.smoke
 def test_a_cluster_that_is_lost_comes_back_on_new_machines(store, topic):
     with archived_in(store) as lost:
         checker.create(lost, topic, 3)

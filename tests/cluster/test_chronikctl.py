@@ -58,6 +58,7 @@ def test_every_question_has_a_table_and_an_envelope(cluster, topic, command, kin
     assert (envelope["kind"], envelope["version"]) == (kind, 2)
 
 
+@pytest.mark.smoke
 def test_a_topic_is_created_altered_and_deleted(cluster, topic):
     node = cluster.any_node()
     assert ctl_json(node, f"topic create {topic} --partitions 2 --replication-factor 3 --set retention.ms=60000")["kind"] == "TopicCreated"
@@ -74,6 +75,7 @@ def test_a_topic_is_created_altered_and_deleted(cluster, topic):
     ctl(node, f"topic describe {topic}", code=1)
 
 
+@pytest.mark.smoke
 def test_a_leader_is_transferred_and_the_audit_log_says_who_asked_for_it(cluster, topic):
     create(cluster, topic)
     node = cluster.any_node()
@@ -138,6 +140,7 @@ def test_the_lag_of_a_group_is_what_it_has_not_read(cluster, topic):
     assert topic not in ctl(node, "group list -o name").split()
 
 
+@pytest.mark.smoke
 def test_a_key_works_within_its_role_until_it_is_revoked(cluster, topic, tmp_path):
     node = cluster.any_node()
     made = ctl_json(node, f"key create {topic} --role read")
@@ -152,6 +155,7 @@ def test_a_key_works_within_its_role_until_it_is_revoked(cluster, topic, tmp_pat
         until(lambda other=other: other.ctl("node", "list", *with_it.split()).returncode == 4, f"{other} refuses the key")
 
 
+@pytest.mark.smoke
 def test_the_dashboard_prints_once_into_a_pipe(cluster):
     node = cluster.any_node()
     for view in ("overview", "nodes", "partitions", "topics", "groups", "raft", "events", "operations"):

@@ -53,6 +53,7 @@ def consumers_of(cluster, group):
     return [each["client_id"] for each in ctl(cluster, "why", "group", group)["consumers"]["connections"]]
 
 
+@pytest.mark.smoke
 def test_matching_librdkafka_clients_report_until_the_subscription_ends(running, topic):
     node = running.nodes[0]
     checker.create(running, topic, 1, 1)

@@ -8,17 +8,19 @@ import pytest
 from cluster import until
 
 
-def case(client, *more):
+def case(client, *more, smoke=False):
     """Java's cases are slow, because each of their steps starts a JVM."""
-    return pytest.param(client, *more, marks=[pytest.mark.slow] if client is clients.JAVA else [])
+    marks = [pytest.mark.slow] if client is clients.JAVA else [pytest.mark.smoke] if smoke else []
+    return pytest.param(client, *more, marks=marks)
 
 
 each_client = pytest.mark.parametrize("client", [case(client) for client in clients.ALL], ids=str)
 each_codec = pytest.mark.parametrize(
     ("client", "codec"),
-    [case(client, codec) for client in clients.ALL for codec in client.codecs if codec != "none"],
+    [case(client, codec, smoke=client is clients.CONFLUENT) for client in clients.ALL for codec in client.codecs if codec != "none"],
     ids=str,
 )
+IN_PYTHON = (clients.CONFLUENT, clients.KAFKA_PYTHON, clients.AIOKAFKA)
 KEYED = [(f"key-{number % 4}", f"keyed {number}") for number in range(20)]
 UNKEYED = [(None, f"unkeyed {number}") for number in range(20)]
 
@@ -68,7 +70,7 @@ def test_what_is_produced_is_read_back_once_and_in_order(cluster, make_topic, cl
         assert pairs(mine) == [pair for pair in KEYED if pair[0] == key], "in the order produced"
 
 
-@each_client
+@pytest.mark.parametrize("client", [case(client, smoke=client in IN_PYTHON) for client in clients.ALL], ids=str)
 def test_an_idempotent_producer_is_served(cluster, make_topic, client):
     topic = make_topic(2)
     client.produce(cluster, topic, KEYED, idempotent=True)
@@ -86,7 +88,9 @@ def test_a_codec_passes_through_untouched(cluster, make_topic, client, codec):
     assert pairs(clients.CONFLUENT.consume(cluster, topic, 50)) == records
 
 
-@pytest.mark.parametrize("client", clients.ALL, ids=str)
+@pytest.mark.parametrize(
+    "client", [case(client, smoke=True) if client is clients.CONFLUENT else client for client in clients.ALL], ids=str
+)
 def test_a_group_commits_and_resumes_where_it_stopped(cluster, make_topic, client):
     topic = make_topic(1)
     group = f"group-of-{topic}"

@@ -93,3 +93,12 @@ def test_every_replica_keeps_the_last_values_through_kills_and_moves(topic):
         cluster.start()
         cluster.wait_in_sync(topic)
         wait_clean(cluster, table)
+
+
+@pytest.mark.smoke
+def test_only_the_last_value_of_each_key_stays(topic):
+    with clusters.Cluster(1, settings=SETTINGS) as cluster:
+        checker.create(cluster, topic, 1, 1, COMPACTED)
+        table = Table(cluster, topic)
+        table.write(3 * KEYS)
+        wait_clean(cluster, table)

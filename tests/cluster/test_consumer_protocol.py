@@ -190,6 +190,7 @@ def test_a_static_member_restarts_without_a_rebalance_until_the_groups_own_sessi
         until(lambda: len(other.holds) == 2, "the session of the static member expires", 30)
 
 
+@pytest.mark.smoke
 def test_offsets_in_a_transaction_are_fenced_by_membership(nodes, topic):
     checker.create(nodes, topic)
     producer = Producer({"bootstrap.servers": nodes.bootstrap, "transactional.id": topic})

@@ -76,6 +76,7 @@ def test_a_flipped_bit_is_noticed_named_and_never_served(fresh_cluster, topic):
     assert "damaged_replicas" in str(health(victim)[1]), "a log that may be the only copy is kept"
 
 
+@pytest.mark.smoke
 def test_a_damaged_replica_is_made_again_from_the_others(fresh_cluster, topic):
     clients.CONFLUENT.run(fresh_cluster, "create", topic=topic, partitions=1, replication=3)
     fresh_cluster.wait_in_sync(topic)

@@ -68,6 +68,7 @@ def operator_key(nodes, path, *flags):
     return "--api-key-file", path
 
 
+@pytest.mark.smoke
 def test_letters_need_the_rights_of_the_client_that_configured_them(nodes):
     client = team(nodes, "mails")
     settings = EARLIEST | {TOPIC_NAME: "dlq.mails", COPY: "true"}

@@ -85,6 +85,7 @@ def run(cluster, home, command, text="", **variables):
     )
 
 
+@pytest.mark.smoke
 def test_an_export_recreates_the_state_on_an_empty_cluster(node, tmp_path):
     ctl(node, f"apply -f {write(tmp_path, SHOP)}")
     original = state(node)

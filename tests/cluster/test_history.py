@@ -119,6 +119,7 @@ def explains_what_happened(node, victim):
     assert any(change.get("leader_before") == victim.id and "orders" in change["partitions"] for change in changed), changed
 
 
+@pytest.mark.smoke
 def test_any_consumer_can_read_the_history_and_nobody_can_change_it(cluster, topic):
     assert cluster.any_node().ctl("topic", "create", topic).returncode == 0
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": topic, "auto.offset.reset": "earliest"})

@@ -43,6 +43,7 @@ def members(node):
 # By invitation
 
 
+@pytest.mark.smoke
 def test_a_node_that_is_added_and_then_started_is_a_full_member(fresh_cluster, topic):
     create(fresh_cluster, topic)
     with checker.Load(fresh_cluster, topic, PARTITIONS) as load:

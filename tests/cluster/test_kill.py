@@ -58,6 +58,7 @@ def test_the_leaderships_of_a_dead_node_go_to_both_survivors(fresh_cluster, topi
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.smoke
 def test_all_nodes_killed_at_once_lose_nothing(fresh_cluster, topic):
     with checker.Load(fresh_cluster, topic_on(fresh_cluster, topic), PARTITIONS) as load:
         for _ in range(3):

@@ -205,6 +205,7 @@ def test_a_removed_node_hands_over_everything_ends_by_itself_and_says_why(four, 
     checker.verify(load)
 
 
+@pytest.mark.smoke
 def test_the_command_of_the_server_removes_a_node_and_waits(four, topic):
     create(four, topic)
     leaving, asked = four.node(4), four.node(1)

@@ -91,6 +91,7 @@ def metric(cluster, name, link):
     return [float(value) for value in re.findall(rf'^{name}{{link="{link.name}"}} (\S+)$', text, re.M)]
 
 
+@pytest.mark.smoke
 def test_a_topic_moves_with_its_batches_and_its_group(cluster, source, topic):
     source.create([topic], config={"retention.ms": "123456789"})
     for codec in clients.ALL_CODECS:

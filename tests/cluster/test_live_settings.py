@@ -143,6 +143,7 @@ def test_the_audit_log_has_the_scope_and_the_exact_values(live):
     ]
 
 
+@pytest.mark.smoke
 def test_kafka_clients_see_live_values_and_their_throttles_change_none(live, topic):
     node = live.nodes[0]
     admin, broker = AdminClient({"bootstrap.servers": node.address}), ConfigResource("broker", "1")

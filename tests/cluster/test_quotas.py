@@ -7,6 +7,7 @@ import time
 import clients
 import confluent_kafka
 import pytest
+from waiting import until
 
 pytestmark = pytest.mark.timeout(120)
 
@@ -90,3 +91,11 @@ def test_kafka_s_tool_and_ours_speak_of_the_same_quotas(cluster, entity, same, l
     configs(cluster, "--alter", "--entity-type", *entity, "--add-config", limit)
     assert f"Quota configs for {told} are {limit}.0" in configs(cluster, "--describe", "--entity-type", *entity)
     assert limit in chronikctl(cluster, "delete", *same, "--yes")
+
+
+@pytest.mark.smoke
+def test_a_producer_above_its_quota_is_throttled(cluster, topic):
+    clients.CONFLUENT.run(cluster, "create", topic=topic, partitions=1, replication=3)
+    chronikctl(cluster, "set", "--client", topic, f"producer_byte_rate={RATE}")
+    until(lambda: Load(cluster, topic, topic, MESSAGES).result()[1], "a response has a throttle time", 90)
+    chronikctl(cluster, "delete", "--client", topic, "--yes")

@@ -122,3 +122,21 @@ def test_a_partition_whose_voters_are_lost_is_recovered_from_its_read_replica(to
         assert shown["from"] == far.id
         cluster.wait_settled()
         checker.verify(load)
+
+
+@pytest.mark.smoke
+def test_a_consumer_reads_from_the_read_replica_in_its_rack(topic):
+    with clusters.Cluster(2, TwoRackNode, clusters.UNHURRIED | {"broker": QUICK}, first_id=3) as cluster:
+        near, far = cluster.nodes
+        checker.create(cluster, topic, replication=1)
+        cluster.move(topic, 0, [near.id])
+        cluster.wait_moved(topic, 0, [near.id])
+        assert near.ctl("topic", "alter", topic, "--set", f"{RACKS}=far", "--yes").returncode == 0
+        assert read_replica(cluster, topic) is far
+        with (
+            Feed(near.at("kafka"), topic, 1) as feed,
+            Member(cluster.bootstrap, topic, [topic], settings={"client.rack": "far"}) as member,
+        ):
+            until(lambda: consumed(far) > 0, "the read replica serves the consumer", SECONDS)
+            wait_for_new_records(feed, member)
+        assert_nothing_missed(member)

@@ -183,6 +183,7 @@ def test_a_range_is_selected_by_offset_time_or_count(cluster, topic):
     assert (done.stdout, done.stderr) == (b"456789", b"Not read: offsets 1-3 of partition 0: they were deleted.\n")
 
 
+@pytest.mark.smoke
 def test_transactions_are_read_as_librdkafka_reads_them(cluster, topic):
     create(cluster, topic)
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": topic})
@@ -275,6 +276,7 @@ def test_produce_warns_of_expired_records_and_asks_on_a_terminal(cluster, topic,
         assert [json.loads(done.stdout)[name] for name in ("records", "expired_records")] == [3, 2]
 
 
+@pytest.mark.smoke
 def test_a_search_by_text_header_and_field_says_where_it_stopped(cluster, topic):
     create(cluster, topic)
     order = lambda n: json.dumps({"id": n, "customer": {"name": "Zoë" if n % 1000 == 7 else "Al"}, "note": "." * 1000})  # noqa: E731

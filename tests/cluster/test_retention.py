@@ -93,6 +93,7 @@ def test_a_partition_is_kept_to_its_bytes(three, topic):
     assert end_of(three, topic) == 400
 
 
+@pytest.mark.smoke
 def test_records_go_when_they_are_too_old_by_their_own_timestamps(three, topic):
     witness = f"{topic}-witness"
     for name in (topic, witness):
@@ -182,6 +183,7 @@ def delete_records(cluster, topic, before):
     return admin.delete_records([where], request_timeout=30)[where].result(60).low_watermark
 
 
+@pytest.mark.smoke
 def test_records_are_deleted_on_request(three, topic):
     checker.create(three, topic)
     send(three, topic, 20, size=100)

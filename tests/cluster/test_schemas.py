@@ -141,6 +141,7 @@ AVRO_FIELDS = [
 ]
 
 
+@pytest.mark.smoke
 def test_avro_with_references_and_logical_types(single, registry, client, run):
     amount = {"name": "amount", "type": logical("bytes", "decimal", precision=9, scale=2)}
     price = client.register_schema(

@@ -67,6 +67,7 @@ def read(cluster, topic):
 
 
 @pytest.mark.parametrize("victim", [2, 1], ids=["a follower's copy", "the leader's copy"])
+@pytest.mark.smoke
 def test_a_copy_that_a_majority_disagrees_with_is_made_again(scrubbing, topic, victim):
     leader = written(scrubbing, topic, [1, 2, 3])
     until(lambda: described(scrubbing, topic).get("scrubbed_at_ms"), "all replicas were compared, and were the same")

@@ -377,3 +377,11 @@ def test_users_are_described_and_deleted_by_kafkas_own_tool(guarded):
     assert "SCRAM-SHA-256=iterations=4096" in security.configs(guarded, "--describe", "--entity-name", "carol")
     security.configs(guarded, "--entity-name", "carol", "--alter", "--delete-config", "SCRAM-SHA-256")
     assert "carol" not in security.configs(guarded, "--describe")
+
+
+@pytest.mark.smoke
+def test_a_user_of_the_admin_api_logs_in_over_tls_by_each_mechanism(topic):
+    with clusters.Cluster(1, node_class=security.GuardedNode, settings=clusters.UNHURRIED) as single:
+        single.nodes[0].post("/admin/v1/users", name="alice", password=PASSWORD)
+        for mechanism in MECHANISMS:
+            assert by_librdkafka(single, f"{topic}-{mechanism}", mechanism) == b"hello"

@@ -49,6 +49,7 @@ def wait_until_rebuilt(cluster, *dead):
     until(lambda: not unprotected() and not cluster.reassignments(), lambda: f"full replication: {unprotected()}", SECONDS)
 
 
+@pytest.mark.smoke
 def test_two_of_five_nodes_die_in_turn_and_no_write_fails(topic):
     with clusters.Cluster(5, settings=ANY_USAGE | {"repair_after_ms": 2000}) as cluster:
         checker.create(cluster, topic, PARTITIONS, config={"min.insync.replicas": 2})

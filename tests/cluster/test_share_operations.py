@@ -141,6 +141,7 @@ def test_discarded_records_are_listed_read_and_redelivered(nodes, tmp_path):
     assert queue.rejection("redeliver", "--topic", checker.create(nodes, "other")) == "not_subscribed"
 
 
+@pytest.mark.smoke
 def test_every_group_command_acts_on_a_share_group(nodes, topic):
     queue = Queue(nodes, topic)
     with queue.member("slow") as slow, queue.member() as quick:
@@ -180,6 +181,7 @@ def test_every_group_command_acts_on_a_share_group(nodes, topic):
     assert queue.rejection("redeliver") == "unknown_group"
 
 
+@pytest.mark.smoke
 def test_dead_letters_wait_until_their_topic_accepts_them(nodes, topic):
     queue = Queue(nodes, topic, {DEAD_LETTER_TOPIC: f"dlq.{topic}", "errors.deadletterqueue.copy.record.enable": "true"})
     checker.create(nodes, f"dlq.{topic}", config={"max.message.bytes": 2000})

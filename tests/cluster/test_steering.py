@@ -122,6 +122,7 @@ def test_skip_passes_the_record_and_not_only_the_transaction_marker_before_it(no
     consumer.close()
 
 
+@pytest.mark.smoke
 def test_a_classic_group_is_refused_until_it_has_stopped(nodes, topic):
     checker.create(nodes, topic)
     produce(nodes, topic, (0,), 3)

@@ -9,6 +9,7 @@ import cluster as clusters
 import messages
 import pytest
 import s3
+import wire
 from cluster import until
 from confluent_kafka import Consumer, Producer, TopicPartition
 
@@ -81,3 +82,17 @@ def test_old_records_leave_the_disks_and_are_read_from_the_store_whoever_leads(t
 def test_without_an_object_store_no_topic_can_be_tiered(topic):
     with clusters.Cluster(1, settings=SETTINGS) as cluster, pytest.raises(Exception, match="no object store is configured"):
         checker.create(cluster, topic, 1, config=TIERED)
+
+
+@pytest.mark.smoke
+def test_records_that_have_left_the_disk_are_read_from_the_store(topic):
+    def local_start():
+        with wire.Connection(cluster.bootstrap) as connection:
+            return connection.local_log_start(topic, 0)
+
+    numbers = range(2500)
+    with s3.Store() as store, clusters.Cluster(1, settings=clusters.merged(SETTINGS, store.settings)) as cluster:
+        checker.create(cluster, topic, 1, 1, TIERED)
+        produce(cluster, topic, numbers)
+        until(lambda: local_start() > 0, "the first records are only in the store", 120)
+        read(cluster, topic, numbers)

@@ -38,6 +38,7 @@ def test_a_topic_comes_back_with_its_records_and_where_its_readers_were(fresh_cl
     assert deleted(node) == []
 
 
+@pytest.mark.smoke
 def test_another_topic_may_have_the_name_by_now(cluster, topic):
     node = cluster.any_node()
     create(cluster, topic)

@@ -259,6 +259,7 @@ def test_offsets_that_are_in_use_or_have_moved_are_not_restored(three, admin, to
     assert code == "changed_since" and f"{topic}-0 has changed since: expected 6, found 8" in text
 
 
+@pytest.mark.smoke
 def test_topic_settings_return_to_unset_or_to_their_value(three, admin, topic, tmp_path):
     node, about = three.nodes[0], f"topic {topic}"
     create(three, admin, topic)
