@@ -4,9 +4,9 @@
 # install.sh --all: also Kafka 3.9, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, MinIO, container tools and
 # Kubernetes, for the slow tests.
 # install.sh kafka-suites: only Apache Kafka's integration tests and their adapter; --all includes them.
-# install.sh python: only the Python environment.
+# install.sh python: only the Python environment and openssl, which the first tier of tests/run.sh needs.
 # install.sh release: only the tools of deploy/release.sh and tests/lint-project.sh; --all includes them.
-# Without root it cannot install Debian packages: if clients are missing, it names them and exits with 77.
+# Without root it cannot install Debian packages: if any are missing, it names them and fails.
 set -euo pipefail
 cd "$(dirname "$0")"
 
@@ -26,25 +26,42 @@ once() { # TARGET FILES -- COMMAND...
     echo "$now" >"$stamp"
 }
 
+missing=()
+
+have() { # COMMAND PACKAGE
+    command -v "$1" >/dev/null || missing+=("$2")
+}
+
+install_missing() {
+    if [ ${#missing[@]} -eq 0 ]; then return; fi
+    if [ "$EUID" -ne 0 ]; then
+        echo "Packages are missing. Install them as root: apt-get install ${missing[*]}" >&2
+        exit 1
+    fi
+    apt-get update -qq
+    DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends "${missing[@]}" >/dev/null
+}
+
+have_python() {
+    have openssl openssl
+    have python3 python3
+    python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
+    [ -e /etc/ssl/certs/ca-certificates.crt ] || missing+=(ca-certificates)
+}
+
 debian_packages() { # [--all]
-    local missing=()
-    have() { command -v "$1" >/dev/null || missing+=("$2"); }
+    have_python
     have curl curl
     have javac openjdk-17-jdk-headless
     have kcat kcat
     have mvn maven
     have node nodejs
     have npm npm
-    have openssl openssl
-    have python3 python3
     have tmux tmux
     if [ "${1:-}" = --all ]; then have valgrind valgrind; fi
-    python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
-    [ -e /etc/ssl/certs/ca-certificates.crt ] || missing+=(ca-certificates)
     if [ "$EUID" -ne 0 ]; then
-        if [ ${#missing[@]} -eq 0 ]; then return; fi
-        echo "Packages are missing. Install them as root: apt-get install ${missing[*]}" >&2
-        exit 77
+        install_missing
+        return
     fi
     # Without root, the tests that need these are skipped.
     have adduser adduser
@@ -64,9 +81,7 @@ debian_packages() { # [--all]
         have runc runc
         have umoci umoci
     fi
-    if [ ${#missing[@]} -eq 0 ]; then return; fi
-    apt-get update -qq
-    DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends "${missing[@]}" >/dev/null
+    install_missing
 }
 
 python_environment() {
@@ -173,7 +188,12 @@ kafkajs() {
 }
 
 mkdir -p .deps
+# .ci/run starts two installations at once.
+exec 9>.deps/lock
+flock 9
 if [ "${1:-}" = python ]; then
+    have_python
+    install_missing
     once .venv clients/requirements.txt -- python_environment
     exit
 fi

@@ -1,130 +1,137 @@
 #!/usr/bin/env bash
-# Installs what the tests need and runs them; the first step that fails ends the run. The end shows the minutes of each step and
-# what was skipped.
+# Installs what the tests need and runs them.
 #
-#   tests/run.sh          what every change must pass, on one build (the profile "checked")
-#   tests/run.sh --all    before a release: also the slow tests, with the release build and with unit tests in a debug build
+#   tests/run.sh                the unit tests, and a short test of each feature on real nodes; needs only Rust and Python
+#   tests/run.sh --all          before a release: every test, on the release build
+#   tests/run.sh --all PART...  only these parts of it
+#   tests/run.sh --list         lists the parts
 #
-# CHRONIK_KILL_ROUNDS=N changes how often the checker kills a leader (15), CHRONIK_SHAPE_ROUNDS=N how often the cluster
-# changes its shape (1), CHRONIK_TRANSACTIONS=N how many transactions are made at least under faults (100).
+# .ci/run lies between the first two. CHRONIK_KILL_ROUNDS=N changes how often the checker kills a leader (15),
+# CHRONIK_SHAPE_ROUNDS=N how often the cluster changes its shape (1), CHRONIK_TRANSACTIONS=N how many transactions are made at
+# least under faults (100).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-case "$*" in
-"") all= profile=checked seeds=(--quick) alone="alone and not slow" ;;
---all) all=yes profile=release seeds=() alone=alone ;;
-*)
-    echo "usage: tests/run.sh [--all]" >&2
+# In the order in which they run.
+readonly PARTS="\
+lints       rustfmt, clippy, the Python checks and the benchmark's tests
+rust        all Rust tests in a debug build
+simulator   all seeds of tests/seeds.txt, beside the parts up to suites
+upgrade     a rolling upgrade from the last release
+cluster     the cluster, compatibility and differential tests, including the slow ones
+threads     kills, cuts and restarts with the thread layout of a small machine
+containers  the image, the chart and Kubernetes
+suites      samples of franz-go's and Kafka's own suites
+alone       the cluster tests that need the CPU for themselves
+cost        the instructions, memory and latency of costly requests
+model       the large scenarios of the Raft model
+sabotage    the deliberate faults of tests/sabotage, which must be found"
+mapfile -t all_parts < <(cut -d' ' -f1 <<<"$PARTS")
+
+usage() {
+    printf 'usage: tests/run.sh [--all [PART...] | --list]\n\n%s\n' "$PARTS" >&2
     exit 2
-    ;;
-esac
-
-programs=$(realpath -m "${CARGO_TARGET_DIR:-target}/$profile")
-export CHRONIK_SERVER=${CHRONIK_SERVER:-$programs/chronik-server}
-export CHRONIK_SIMULATOR=${CHRONIK_SIMULATOR:-$programs/chronik-simulator}
-logs=$(mktemp -d)
-declare -A jobs
-skipped=()
-
-finish() {
-    local job
-    for job in "${jobs[@]}"; do kill -- "-$job" 2>/dev/null || true; done
-    printf '\n=== Minutes\n'
-    cat "$logs/minutes" 2>/dev/null || true
-    minutes "in all" 0
-    if [ ${#skipped[@]} -gt 0 ]; then printf 'Skipped: %s\n' "${skipped[@]}"; fi
-    rm -rf "$logs"
-}
-trap finish EXIT
-
-minutes() { # NAME START
-    local tenths=$(((SECONDS - $2 + 3) / 6))
-    printf '%3d.%d  %s\n' $((tenths / 10)) $((tenths % 10)) "$1"
 }
 
-step() { # NAME COMMAND...
-    local start=$SECONDS status=0
-    printf '\n=== %s: %s\n' "$1" "${*:2}"
-    "${@:2}" || status=$?
-    minutes "$1$([ "$status" = 0 ] || echo ": ended with $status")" "$start" >>"$logs/minutes"
-    return "$status"
+first_tier() {
+    local unit_tests=(env "RUSTC_WRAPPER=$PWD/tests/rustc-wrapper.sh" cargo test --profile trial --workspace --locked --lib --bins)
+    export CHRONIK_SERVER=${CHRONIK_SERVER:-$target/trial/chronik-server}
+    omitted+=(
+        "lints, Rust's integration and documentation tests, and the simulator: .ci/run"
+        "most cluster tests, among them all with Java, Go, Node.js or root, and compatibility with releases: .ci/run"
+        "slow tests, containers, other projects' suites, the full Raft model and the sabotage patches: tests/run.sh --all"
+    )
+    start install 0 tests/install.sh python
+    # The example selects the same features as in tests/cluster/start.sh.
+    step build cargo build --profile trial --workspace --locked --bin chronik-server --bin chronikctl --bin chronik-check --example empty
+    # The compiler takes the CPU time that the smoke tests leave.
+    start compiler 19 "${unit_tests[@]}" --no-run
+    step "wait for the installation" join install
+    step "smoke tests" pytest "${parallel[@]}" --durations=5 -m "smoke and not slow" tests/cluster
+    step "wait for the unit tests' build" join compiler
+    step "unit tests" "${unit_tests[@]}" -- --quiet
 }
 
-# Starts a command beside the steps that follow. Linux schedules by session first, so the session gets the nice value too.
-start() { # NAME NICE COMMAND...
-    # shellcheck disable=SC2016
-    setsid bash -c '{ echo "$0" >/proc/self/autogroup; } 2>/dev/null; exec nice -n "$0" "$@"' "${@:2}" >"$logs/$1" 2>&1 &
-    jobs[$1]=$!
+selected() { # PART...
+    local part
+    for part; do [[ " ${parts[*]} " != *" $part "* ]] || return 0; done
+    return 1
 }
 
-join() { # NAME
-    local status=0
-    wait "${jobs[$1]}" || status=$?
-    unset "jobs[$1]"
-    cat "$logs/$1"
-    return "$status"
+model() {
+    cargo test --release --locked -p chronik-raft --lib core::model -- --nocapture --ignored | tee "$logs/model" &&
+        grep -q '^test result: ok. [1-9]' "$logs/model"
 }
 
-checked() { # CARGO-COMMAND ARGUMENT...
-    RUSTC_WORKSPACE_WRAPPER=$PWD/tests/rustc-wrapper.sh cargo "$@" --profile checked --workspace --locked
-}
+release_check() {
+    local part with_nodes=(upgrade cluster threads containers suites alone cost)
+    export CHRONIK_SERVER=${CHRONIK_SERVER:-$target/release/chronik-server}
+    export CHRONIK_SIMULATOR=${CHRONIK_SIMULATOR:-$target/release/chronik-simulator}
+    for part in "${all_parts[@]}"; do selected "$part" || omitted+=("$(grep "^$part " <<<"$PARTS")"); done
 
-pytest() { # ARGUMENT...
-    local status=0
-    tests/.venv/bin/pytest -c tests/pytest.ini "$@" | tee "$logs/pytest" || status=$?
-    mapfile -t -O ${#skipped[@]} skipped < <(sed -n 's/^SKIPPED //p' "$logs/pytest")
-    return "$status"
-}
+    if selected "${with_nodes[@]}"; then
+        start install 0 tests/install.sh --all
+    elif selected lints sabotage; then
+        start install 0 tests/install.sh python
+    fi
+    if selected lints; then
+        step format cargo fmt --all --check
+        step clippy cargo clippy --workspace --all-targets --locked -- -D warnings
+    fi
+    if selected rust; then step "debug build" cargo test --workspace --locked --no-run; fi
+    if selected simulator "${with_nodes[@]}"; then
+        step "release build" cargo build --release --locked --bin chronik-server --bin chronikctl --bin chronik-check --bin chronik-simulator
+    fi
+    if [ "${jobs[install]:-}" ]; then step "wait for the installation" join install; fi
+    if selected lints; then
+        step "Python checks" tests/lint-python.sh
+        step "benchmark's tests" tests/.venv/bin/pytest -q -p no:cacheprovider bench/tests
+    fi
 
-step format cargo fmt --all --check
-start install 0 tests/install.sh ${all:+--all}
-if [ "$all" ]; then
-    step clippy cargo clippy --workspace --all-targets --locked -- -D warnings
-    step "debug build" cargo test --workspace --locked --no-run
-    step "release build" cargo build --release --locked --bin chronik-server --bin chronikctl --bin chronik-check --bin chronik-simulator
-else
-    step "build and clippy" checked build --all-targets
-    skipped+=("the slow tests, further simulator seeds, the instruction counts of requests and the clients' own suites; tests/run.sh --all runs them")
-fi
-installed=0
-step "wait for the installation" join install || installed=$?
-[ "$installed" = 0 ] || [ "$installed" = 77 ] || exit "$installed"
-
-# The simulator runs in virtual time, so it can take the CPU time that the other tests leave.
-start simulator 19 tests/simulate.sh "${seeds[@]}"
-if [ "$all" ]; then
-    step "Rust tests" cargo test --workspace --locked
-else
-    step "Rust tests" checked test
-fi
-
-if [ "$installed" = 77 ]; then
-    skipped+=("all checks and tests in Python: $(tail -n 1 "$logs/install")")
-else
-    step "Python checks" tests/lint-python.sh
-    step "benchmark's tests" tests/.venv/bin/pytest -q -p no:cacheprovider bench/tests
-    # Several at a time, since most of them wait for something.
-    parallel=(-n 4 --dist loadfile --durations=30)
-    if [ "$all" ]; then
-        # Alone, since it builds the last release first.
-        step "rolling upgrade" pytest tests/compat/test_rolling_upgrade.py
+    # The simulator runs in virtual time, so it can take the CPU time that the other tests leave.
+    if selected simulator; then start simulator 19 tests/simulate.sh; fi
+    if selected rust; then step "Rust tests" cargo test --workspace --locked; fi
+    # Not beside the cluster tests, since it builds the last release first.
+    if selected upgrade; then step "rolling upgrade" pytest tests/compat/test_rolling_upgrade.py; fi
+    if selected cluster; then
         step "cluster tests" pytest "${parallel[@]}" -m "not alone" tests/{cluster,compat,differential} \
             --ignore tests/compat/test_rolling_upgrade.py --ignore tests/cluster/test_cost.py
+    fi
+    if selected threads; then
         CHRONIK_THREADS=2 step "faults with two threads" pytest "${parallel[@]}" tests/cluster/test_{kill,cuts,handover,restart}.py
-        # One at a time, since they limit the latency of writes.
-        step "containers" pytest tests/containers
+    fi
+    # One at a time, since they limit the latency of writes.
+    if selected containers; then step containers pytest tests/containers; fi
+    if selected suites; then
         # Not librdkafka's: to build them takes minutes.
         step "franz-go's suite" pytest tests/suites --quick -k franz_go
         if [ "$EUID" -eq 0 ]; then
             step "Kafka's suites" tests/suites.sh kafka --quick
         else
-            skipped+=("Kafka's suites: only root can make network namespaces")
+            omitted+=("Kafka's suites: only root can make network namespaces")
         fi
-    else
-        step "cluster tests" pytest "${parallel[@]}" -m "not slow and not alone" tests/cluster tests/compat
     fi
-fi
-step "wait for the simulator" join simulator
-if [ "$installed" = 0 ]; then step "cluster tests that run alone" pytest -m "$alone" tests/cluster; fi
-# Last, since it measures latency and CPU time.
-if [ "$all" ] && [ "$installed" = 0 ]; then step "cost of requests" tests/cost.sh; fi
+    if selected simulator; then step "wait for the simulator" join simulator; fi
+
+    if selected alone; then step "cluster tests that run alone" pytest -m alone tests/cluster; fi
+    if selected cost; then step "cost of requests" tests/cost.sh; fi
+    if selected model; then step "Raft model" model; fi
+    if selected sabotage; then step sabotage tests/sabotage.sh; fi
+}
+
+case "$#:${1:-}" in
+0:) run=first_tier ;;
+1:--list)
+    echo "$PARTS"
+    exit
+    ;;
+1:--all) run=release_check parts=("${all_parts[@]}") ;;
+*:--all)
+    run=release_check parts=("${@:2}")
+    for part in "${parts[@]}"; do printf '%s\n' "${all_parts[@]}" | grep -xF -- "$part" >/dev/null || usage; done
+    ;;
+*) usage ;;
+esac
+# shellcheck source=tests/steps.sh
+source tests/steps.sh
+"$run"

@@ -1,8 +1,8 @@
 #!/bin/sh
-# Compiles the crates of this workspace for tests/run.sh (RUSTC_WORKSPACE_WRAPPER), so that one build serves three purposes.
-# clippy-driver is rustc with clippy's lints. Test executables and examples run too briefly to repay optimisation, and Cargo's
-# profiles cannot treat them differently from the libraries that they link to.
+# Compiles test executables and examples with debug assertions and without optimisation, which they run too briefly to repay.
+# Cargo's profiles cannot treat them differently from the libraries that they link to. As RUSTC_WRAPPER, this script does not
+# invalidate what was compiled without it.
 case " $* " in
-*" --test "* | *"/examples "*) exec clippy-driver "$@" -D warnings -C opt-level=0 -C debug-assertions=on ;;
-*) exec clippy-driver "$@" -D warnings ;;
+*" --test "* | *"/examples "*) exec "$@" -C opt-level=0 -C debug-assertions=on ;;
+*) exec "$@" ;;
 esac
