@@ -27,6 +27,12 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - run: rustup toolchain install
       - run: .ci/run
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: test-logs
+          path: target/test-logs
+          if-no-files-found: ignore
 
   lint:
     runs-on: ubuntu-24.04
