@@ -49,7 +49,7 @@ first_tier() {
     step "wait for the installation" join install
     step "smoke tests" pytest "${parallel[@]}" --durations=5 -m "smoke and not slow" tests/cluster
     step "wait for the unit tests' build" join compiler
-    step "unit tests" "${unit_tests[@]}" -- --quiet
+    step "unit tests" "${unit_tests[@]}" -- --format terse
 }
 
 selected() { # PART...
