@@ -4,16 +4,18 @@
 //! libraries are not: std seeds each hash map from `getrandom`, and so the order in which its entries are
 //! visited; tokio seeds the order in which `select!` looks at its branches in the same way; HTTP/2 answers
 //! carry the date. None of them can be given another source, so this program defines the two functions of the
-//! C library that they all call.
+//! C library that they all call. A third one hides the memory and CPU time of the process, whose digits would
+//! change the length of the nodes' reports, and so the number of packets.
 //!
 //! Must never: be linked into a program that serves real clients.
 
 #![allow(unsafe_code, reason = "functions of the C library can be replaced in no other way")]
 
+use std::ffi::CStr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use libc::{c_int, c_uint, c_void, clockid_t, size_t, ssize_t, timespec};
+use libc::{c_char, c_int, c_uint, c_void, clockid_t, size_t, ssize_t, timespec};
 
 /// The time since the simulation began, in microseconds.
 static NOW: AtomicU64 = AtomicU64::new(0);
@@ -86,4 +88,18 @@ unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_i
     // SAFETY: the caller promises that `time` is its own.
     unsafe { time.write(shown) };
     0
+}
+
+/// In place of open(2). Without `/proc/self/statm`, a node reports no usage of the machine.
+///
+/// # Safety
+/// As in the C library, `path` points to a terminated string.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn open64(path: *const c_char, flags: c_int, mode: c_uint) -> c_int {
+    // SAFETY: the caller promises that `path` is a string. `mode` is only read if `flags` require it.
+    unsafe {
+        // No file has an empty name.
+        let path = if CStr::from_ptr(path) == c"/proc/self/statm" { c"".as_ptr() } else { path };
+        libc::openat(libc::AT_FDCWD, path, flags, mode)
+    }
 }
