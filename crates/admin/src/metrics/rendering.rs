@@ -18,7 +18,7 @@ use super::snapshot::{FollowerLag, FsyncTimes, GroupLag, LinkMetrics, MetricsSna
 /// # Errors
 /// Formatting failed, which writing to memory does not do.
 pub async fn metrics_text(snapshot: MetricsSnapshot) -> Result<String, fmt::Error> {
-    tokio::task::spawn_blocking(move || render_metrics(snapshot)).await.unwrap_or(Err(fmt::Error))
+    chronik_util::blocking::run(move || render_metrics(snapshot)).await.unwrap_or(Err(fmt::Error))
 }
 
 /// Renders a snapshot as `OpenMetrics` text.
