@@ -44,12 +44,10 @@ first_tier() {
     start install 0 tests/install.sh python
     # The example selects the same features as in tests/cluster/start.sh.
     step build cargo build --profile trial --workspace --locked --bin chronik-server --bin chronikctl --bin chronik-check --example empty
-    # The compiler takes the CPU time that the smoke tests leave.
-    start compiler 19 "${unit_tests[@]}" --no-run
+    step "build of the unit tests" "${unit_tests[@]}" --no-run
+    step "unit tests" "${unit_tests[@]}" -- --format terse
     step "wait for the installation" join install
     step "smoke tests" pytest "${parallel[@]}" --durations=5 -m "smoke and not slow" tests/cluster
-    step "wait for the unit tests' build" join compiler
-    step "unit tests" "${unit_tests[@]}" -- --format terse
 }
 
 selected() { # PART...

@@ -47,6 +47,8 @@ start() { # NAME NICE COMMAND...
 
 join() { # NAME
     local status=0
+    # Other programs must not starve the job while the run waits for it. Only root can raise its priority again.
+    { nice >"/proc/${jobs[$1]}/autogroup" || true; renice "$(nice)" -g "${jobs[$1]}" || true; } >/dev/null 2>&1
     wait "${jobs[$1]}" || status=$?
     unset "jobs[$1]"
     cat "$logs/$1"
