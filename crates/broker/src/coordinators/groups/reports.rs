@@ -41,11 +41,18 @@ impl ConsumerGroups {
         GroupListing { all: Groups { groups, missing_nodes }, share_groups }
     }
 
-    /// Like [`Self::coordinator_reports`], with the start offsets of share groups as their offsets.
+    /// Like [`Self::coordinator_reports`], with the start offsets of share groups as their offsets. The missing
+    /// nodes include those of the partitions whose start offset is unknown.
     pub(crate) async fn group_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
         let (mut reports, missing_nodes) = self.coordinator_reports().await;
-        self.gather_shares(reports.iter_mut().map(|(_, report)| report).collect(), 0, Timeouts::ONCE).await;
-        (reports, missing_nodes)
+        let all = reports.iter_mut().map(|(_, report)| report).collect();
+        let shares = self.gather_shares(all, 0, Timeouts::DEFAULT).await;
+        let silent = shares.values().flat_map(GroupShares::silent);
+        let silent: Vec<_> =
+            silent.filter_map(|(topic, index)| self.context.metadata.group_of(topic, *index)).collect();
+        let mut missing = self.context.missing_nodes(&silent);
+        missing.extend(missing_nodes);
+        (reports, Vec::from_iter(missing))
     }
 
     /// What the coordinators know of their groups, and the nodes whose groups may be missing.

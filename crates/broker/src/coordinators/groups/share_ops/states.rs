@@ -95,11 +95,13 @@ impl GroupShares {
         self.0.get(&(partition.topic.clone(), partition.partition))?.as_ref()
     }
 
+    /// The partitions whose leader did not respond.
+    pub(crate) fn silent(&self) -> impl Iterator<Item = &(String, i32)> {
+        self.0.iter().filter(|(_, status)| status.is_none()).map(|(partition, _)| partition)
+    }
+
     fn unavailable(&self) -> impl Iterator<Item = String> {
-        self.0
-            .iter()
-            .filter(|(_, status)| status.is_none())
-            .map(|((topic, index), _)| format!("{topic}-{index}"))
+        self.silent().map(|(topic, index)| format!("{topic}-{index}"))
     }
 
     pub(super) fn require_all(&self) -> Result<(), ServiceError> {
