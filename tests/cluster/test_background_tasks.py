@@ -27,8 +27,9 @@ def test_a_task_that_keeps_failing_is_reported_until_it_recovers(topic):
 
         def metric(name, task):
             found = re.search(rf'(?m)^chronik_task_{name}{{task="{task}"}} (\d+)$', node.admin("/metrics", key=None, timeout=30))
-            return int(found[1])
+            return int(found[1]) if found else None
 
+        until(lambda: metric("success_age_seconds", "peer positions") is not None, "the task has succeeded")
         file = node.data / "peers.json"
         until(lambda: replace_by_directory(file), "the file cannot be written")
         checker.create(cluster, topic)
