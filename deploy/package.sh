@@ -34,7 +34,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p "$output"
 umask 022
 
-# Strip the line tables, which are most of the size. Function names stay, for backtraces.
+# Strip any debug information. Function names stay, for backtraces.
 for program in chronik-server chronikctl; do
     strip --strip-debug -o "$work/$program" "$programs/$program"
 done

@@ -46,8 +46,8 @@ use tracing::{info, warn};
 
 use crate::base::audit::Audit;
 use crate::base::context::Context;
+use crate::base::partitions::worklist::Worklist;
 use crate::base::tasks::Task;
-use crate::base::worklist::Worklist;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::share_copy::ShareCopy;
 use chronik_admin::Requester;

@@ -14,4 +14,3 @@ pub(crate) mod ports;
 pub(crate) mod resources;
 pub(crate) mod tasks;
 pub(crate) mod tracking;
-pub(crate) mod worklist;

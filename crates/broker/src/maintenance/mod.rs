@@ -31,7 +31,7 @@ use parking_lot::Mutex;
 
 use crate::archive::Archive;
 use crate::base::context::Context;
-use crate::base::worklist::Worklist;
+use crate::base::partitions::worklist::Worklist;
 use crate::data::history::History;
 use chronik_cluster::loads::Loads;
 use chronik_partition::LivePartition;

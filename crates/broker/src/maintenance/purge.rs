@@ -13,8 +13,8 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::partitions::worklist::Worklist;
 use crate::base::tasks::Task;
-use crate::base::worklist::Worklist;
 use bytes::Bytes;
 use chronik_common::blocking;
 use futures::{StreamExt, stream};

@@ -9,8 +9,8 @@ use std::time::Duration;
 use tracing::debug;
 
 use super::Maintenance;
+use crate::base::partitions::worklist::for_each;
 use crate::base::tasks::Task;
-use crate::base::worklist::for_each;
 use chronik_cluster::expiry_ms;
 use chronik_log::Deleted;
 use chronik_partition::LivePartition;

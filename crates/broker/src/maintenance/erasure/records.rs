@@ -14,8 +14,8 @@ use std::time::Duration;
 use chronik_common::blocking;
 use chronik_common::config::settings::ERASE_WITHIN;
 
+use crate::base::partitions::worklist::for_each;
 use crate::base::tasks::Task;
-use crate::base::worklist::for_each;
 use crate::maintenance::Maintenance;
 use chronik_archive::schedule::millis;
 use chronik_cluster::now_ms;

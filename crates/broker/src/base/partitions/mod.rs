@@ -1,5 +1,7 @@
 //! The partitions on this node: replicas are started and stopped as the metadata says, and started again after a failure.
 
+pub(crate) mod worklist;
+
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -17,11 +19,11 @@ use uuid::Uuid;
 
 use crate::base::failures::Failures;
 use crate::base::lost_logs::{LostLogs, lost_owner};
-use crate::base::worklist::{Worklist, Worklists};
 use chronik_cluster::view::raft_id;
 use chronik_metadata::{AGREED_TIME_LEVEL, BrokerId, MetadataImage, Replica, Topic, brokers_of};
 use chronik_partition::{ChangedPartitions, LivePartition, NodeWide, PartitionMachine, RemoteLogReader};
 use chronik_raft::{Group, GroupId, GroupSpec, Groups, RaftNodeId};
+use worklist::{Worklist, Worklists};
 
 /// How many replicas are started or removed at the same time. Each waits for the disk. A topic may have thousands of partitions, which then
 /// share their flushes.
@@ -77,7 +79,7 @@ impl Partitions {
     }
 
     /// Takes the partitions that have started or changed since the last call.
-    pub(super) fn take_changed(&self) -> BTreeSet<GroupId> {
+    fn take_changed(&self) -> BTreeSet<GroupId> {
         let changed = self.shared.changes.take_now();
         changed.iter().filter_map(|id| self.get(*id)).for_each(|partition| partition.acknowledge_change());
         changed

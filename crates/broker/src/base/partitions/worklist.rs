@@ -11,7 +11,7 @@ use chronik_raft::{Group, GroupId};
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
 
-use crate::base::partitions::Partitions;
+use super::Partitions;
 
 type Ids = Mutex<BTreeSet<GroupId>>;
 
