@@ -58,7 +58,6 @@ def test_a_running_cluster_is_switched_over(topic, tmp_path):
             assert "refused a connection to a port for nodes" in node.log_text()
 
 
-@pytest.mark.smoke
 def test_all_that_nodes_do_together_they_do_over_tls(topic, tmp_path):
     """Founding, joining, invitations, and what recovers the metadata."""
     authority = Authority(tmp_path / "tls")
