@@ -3,7 +3,7 @@
 //!
 //! - `operations.txt`: the operations and the rules for their responses. [`table`] reads it, [`judge`]
 //!   applies the rules, and [`report`] collects the verdicts.
-//! - `content.txt`: the content of the cluster, which [`world`] creates anew for each round.
+//! - `content.txt`: the content of the cluster, which [`world`] creates again for each round.
 //! - [`situation`]: the faults.
 
 mod judge;
