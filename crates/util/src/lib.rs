@@ -11,6 +11,7 @@ pub mod panics;
 pub mod screen;
 mod suggest;
 pub mod text_file;
+mod tolerance;
 mod topic_name;
 mod versions;
 
@@ -23,5 +24,6 @@ pub use config_source::ConfigSource;
 pub use host_port::{HostPort, HostPortError};
 pub use latency::{Latency, LatencyHistogram};
 pub use suggest::nearest;
+pub use tolerance::{Tolerance, majority};
 pub use topic_name::{MAX_TOPIC_NAME, validate_topic_name};
 pub use versions::VersionRange;
