@@ -180,7 +180,9 @@ class Cluster(Operated):
             if entry["leader"] not in replicas or set(entry["isr"]) != replicas or not replicas <= set(seen):
                 return f"partition {entry}"
         roles = {entry["node_id"]: entry["role"] for entry in node.admin("/admin/cluster/members")["members"]}
-        if sorted(roles) != seen or "learner" in roles.values():
+        # With more nodes or racks, some nodes may stay learners.
+        all_vote = len(members) <= 7 and len({entry.get("rack") for entry in members}) < 3
+        if sorted(roles) != seen or (all_vote and "learner" in roles.values()):
             return f"the roles in the metadata group {roles}"
         with wire.Connection(node.address) as connection:
             return connection.reassignments()

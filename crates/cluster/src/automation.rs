@@ -30,6 +30,8 @@ pub enum Stage {
         reason: String,
         /// The `chronikctl` command that helps, without the program's name.
         next: String,
+        /// Whether the cluster stays at risk until an operator acts.
+        is_overdue: bool,
     },
 }
 

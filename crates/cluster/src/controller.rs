@@ -8,7 +8,8 @@
 //!
 //! Once a rolling upgrade is over, the controller raises the cluster to the newer feature level ([`feature_level`]).
 //!
-//! It moves replicas away from missing nodes and filling disks without an operation ([`auto_repair`]).
+//! It moves replicas away from missing nodes and filling disks, and into unused racks, without an operation
+//! ([`auto_repair`]).
 //!
 //! While the cluster is otherwise idle, it balances leaders by load ([`balance`]) on the schedule in
 //! [`balance_schedule`].
@@ -45,13 +46,14 @@ use super::live_config::LiveConfig;
 use super::loads::Loads;
 use super::reports::{self, Reports};
 use super::view::{condition, plan, requests};
+use super::voters::VoterSelector;
 use super::{MetadataLog, ProposalError, expiry_ms, now_ms};
 use chronik_config::settings;
 use chronik_metadata::{
     Broker, BrokerId, Command, DeletedTopic, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest,
     Operation, OperationKind, OperationResult, OperationState, Partition, Replica,
 };
-use chronik_planner::{Goal, MAX_METADATA_VOTERS, Plan};
+use chronik_planner::{Goal, Plan};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::{GroupId, Groups, METADATA_GROUP, Replication};
 use chronik_wal::DiskSpaceLevel;
@@ -71,6 +73,7 @@ pub struct Controller {
     loads: Loads,
     config: Arc<LiveConfig>,
     auto_repair: AutoRepair,
+    voters: VoterSelector,
     /// When leaders are spread by load.
     balance_schedule: BalanceSchedule,
     /// Decides when to raise the feature level.
@@ -83,6 +86,8 @@ pub struct Controller {
     reports: Option<(Instant, Reports)>,
     /// The metadata generation and the live brokers for which there was nothing to repair.
     sound: Option<(u64, BTreeSet<BrokerId>)>,
+    /// When a blocked repair is planned again, since disk space can become free at any time.
+    repair_retry: Option<Instant>,
     /// The metadata generation and the available brokers for which all read replicas were in place.
     read_replicas_placed: Option<(u64, BTreeSet<BrokerId>)>,
     /// The metadata generation and the live brokers for which all replicas were in the order of their leader racks.
@@ -104,6 +109,7 @@ pub struct Controller {
 
 impl Controller {
     /// Creates a controller with no pending decisions.
+    #[allow(clippy::too_many_arguments, reason = "it acts through each of these parts")]
     pub fn new(
         metadata: MetadataLog,
         groups: Groups,
@@ -112,6 +118,7 @@ impl Controller {
         loads: Loads,
         config: Arc<LiveConfig>,
         automation: Automation,
+        voters: VoterSelector,
     ) -> Self {
         let upkeep = config.get().upkeep.clone();
         Self {
@@ -122,6 +129,7 @@ impl Controller {
             loads,
             config,
             auto_repair: AutoRepair::new(automation),
+            voters,
             balance_schedule: BalanceSchedule::new(None),
             level_upgrade: FeatureLevelUpgrade::new(upkeep.feature_level_after),
             undelete_within: upkeep.undelete_within.unwrap_or_default(),
@@ -129,6 +137,7 @@ impl Controller {
             started: Instant::now(),
             reports: None,
             sound: None,
+            repair_retry: None,
             read_replicas_placed: None,
             leader_racks_applied: None,
             operation: None,
@@ -247,19 +256,22 @@ impl Controller {
     /// Replaces lost replicas: those of brokers that were removed by force, or came back with an empty disk.
     async fn repair(&mut self, image: &MetadataImage, generation: u64) -> Result<(), ProposalError> {
         let alive = self.alive(image);
-        if self.sound.as_ref().is_some_and(|(g, a)| *g == generation && *a == alive) {
+        let is_unchanged = self.sound.as_ref().is_some_and(|(g, a)| *g == generation && *a == alive);
+        if is_unchanged && self.repair_retry.is_none_or(|at| Instant::now() < at) {
             return Ok(());
         }
+        (self.sound, self.repair_retry) = (None, None);
         if image.lost_groups().next().is_none() {
             self.sound = Some((generation, alive));
             return Ok(());
         }
         let plan = self.plan(image, Goal::Repair, None).await;
         if plan.moves.is_empty() {
-            for blocker in plan.blockers.iter().take(3) {
+            for blocker in plan.blockers.iter().take(3).filter(|_| !is_unchanged) {
                 warn!(group = blocker.group, "a lost replica cannot be replaced now: {}", blocker.reason);
             }
             self.sound = Some((generation, alive));
+            self.repair_retry = Some(Instant::now() + REPORT_MAX_AGE);
         }
         let room = self.move_slots(image).repairs;
         self.start(requests(image, plan.moves), room).await
@@ -377,8 +389,11 @@ impl Controller {
 
     /// Whether the broker receives the metadata and keeps up, so that it can be assigned replicas.
     fn follows_the_metadata(&self, broker: BrokerId) -> bool {
-        let replication = self.groups.get(METADATA_GROUP).and_then(|group| group.replication());
-        broker == self.caller.me() || replication.is_some_and(|known| keeps_up(&known, broker))
+        let Some(group) = self.groups.get(METADATA_GROUP) else { return false };
+        let voters = self.voters.select(&self.metadata.image(), &self.liveness, &group.members().voters());
+        let should_vote = voters.iter().any(|voter| voter.broker() == broker);
+        broker == self.caller.me()
+            || group.replication().is_some_and(|known| keeps_up(&known, broker, should_vote))
     }
 
     /// Returns how many moves may be started now.
@@ -497,13 +512,12 @@ fn move_result(image: &MetadataImage, group: GroupId, wanted: &[BrokerId]) -> Op
     partition.moving.is_none().then_some(OperationResult::Done)
 }
 
-/// Whether a follower has nearly all of the log. A new one votes by then, unless there are as many voters already as there may be.
-fn keeps_up(replication: &Replication, broker: BrokerId) -> bool {
-    let voters = 1 + replication.followers.iter().filter(|follower| follower.votes).count();
+/// Whether a follower has nearly all of the log, and votes if it should.
+fn keeps_up(replication: &Replication, broker: BrokerId, should_vote: bool) -> bool {
     let last = replication.last.unwrap_or(0);
     replication.followers.iter().any(|follower| {
         follower.node.broker() == broker
-            && (follower.votes || voters >= MAX_METADATA_VOTERS)
+            && (follower.votes || !should_vote)
             && follower.matched.is_some_and(|matched| matched + 16 >= last)
     })
 }
@@ -529,9 +543,9 @@ mod tests {
 
     #[test]
     fn a_node_that_will_never_vote_gets_its_share_as_well() {
-        assert!(!keeps_up(&with_a_learner(3, 100), 4), "it is about to vote");
-        assert!(keeps_up(&with_a_learner(7, 100), 8), "there are as many voters as there may be");
-        assert!(!keeps_up(&with_a_learner(7, 50), 8), "it lacks too much");
-        assert!(keeps_up(&with_a_learner(3, 100), 3));
+        assert!(!keeps_up(&with_a_learner(3, 100), 4, true), "it is about to vote");
+        assert!(keeps_up(&with_a_learner(7, 100), 8, false));
+        assert!(!keeps_up(&with_a_learner(7, 50), 8, false), "it lacks too much");
+        assert!(keeps_up(&with_a_learner(3, 100), 3, true));
     }
 }

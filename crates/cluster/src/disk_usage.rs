@@ -61,18 +61,13 @@ pub async fn local(groups: &Groups, wal_dir: &Path, image: &MetadataImage) -> Op
     tokio::time::timeout(TIMEOUT, blocking::run(measure)).await.ok()?.flatten()
 }
 
-/// Returns the usage of the other members that respond in time.
+/// Returns the usage of the members that respond in time.
 pub(crate) async fn collect(
     caller: &Caller,
     image: &MetadataImage,
     liveness: &Liveness,
 ) -> BTreeMap<BrokerId, DiskUsage> {
-    let others: Vec<_> = image
-        .brokers()
-        .keys()
-        .copied()
-        .filter(|id| *id != caller.me() && liveness.is_reachable(*id))
-        .collect();
-    let (usage, _unknown) = caller.call_nodes(others, DiskUsageRequest, TIMEOUT).await.split();
+    let nodes: Vec<_> = image.brokers().keys().copied().filter(|id| liveness.is_reachable(*id)).collect();
+    let (usage, _unknown) = caller.call_nodes(nodes, DiskUsageRequest, TIMEOUT).await.split();
     usage
 }

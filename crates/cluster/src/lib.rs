@@ -53,6 +53,7 @@ pub mod reports;
 pub mod retirement;
 pub mod retry;
 pub mod view;
+pub mod voters;
 
 pub use chronik_util::{expiry_ms, now_ms};
 pub use metadata_log::{MetadataLog, ProposalError};

@@ -25,9 +25,9 @@ use tracing::{debug, info, warn};
 use super::MetadataLog;
 use super::controller::{is_repair, newcomers};
 use super::read_index::ReadIndex;
-use super::view::{brokers, condition, raft_id};
+use super::view::raft_id;
+use super::voters::VoterSelector;
 use chronik_metadata::{BrokerId, Command, MetadataImage, TopicDefaults, min_insync_replicas};
-use chronik_planner::metadata_voters;
 use chronik_raft::liveness::Liveness;
 use chronik_raft::membership::{Goal, Members, Step, next_step};
 use chronik_raft::{ChangeError, Group, GroupId, Groups, METADATA_GROUP, RaftNodeId, Replication};
@@ -44,6 +44,7 @@ pub struct Mover {
     groups: Groups,
     liveness: Liveness,
     defaults: TopicDefaults,
+    voters: VoterSelector,
     /// Chooses the moves to work on.
     scheduler: Mutex<MoveScheduler>,
     /// The groups for which a step is in progress.
@@ -70,9 +71,10 @@ impl Mover {
         groups: Groups,
         liveness: Liveness,
         defaults: TopicDefaults,
+        voters: VoterSelector,
     ) -> Arc<Self> {
         let (scheduler, busy, ends) = (Mutex::default(), Mutex::default(), Mutex::default());
-        Arc::new(Self { metadata, read_index, groups, liveness, defaults, scheduler, busy, ends })
+        Arc::new(Self { metadata, read_index, groups, liveness, defaults, voters, scheduler, busy, ends })
     }
 
     /// Begins the next step of each move that can continue.
@@ -197,7 +199,8 @@ impl Mover {
     fn partition_plan(&self, image: &MetadataImage, group: GroupId) -> Option<Destination> {
         let (topic, _, partition) = image.partition(group)?;
         let target = partition.moving.as_ref()?.target.clone();
-        let min_in_sync = min_insync_replicas(topic, &self.defaults.at(image, None)).unsigned_abs() as usize;
+        let min_in_sync =
+            min_insync_replicas(topic, partition, &self.defaults.at(image, None)).unsigned_abs() as usize;
         Some(Destination {
             voters: target.iter().copied().map(raft_id).collect(),
             learners: partition.read_replicas.iter().copied().map(raft_id).collect(),
@@ -211,27 +214,11 @@ impl Mover {
         })
     }
 
-    /// Returns the members that the metadata group should have. Every registered broker receives the
-    /// metadata, and [`metadata_voters`] chooses those that vote. An initial voter that has not registered
-    /// yet stays a voter.
+    /// Returns the members that the metadata group should have. Every registered broker receives the metadata.
     fn metadata_plan(&self, image: &MetadataImage, group: &Group) -> Destination {
-        let brokers = brokers(image, condition(&self.liveness));
-        let members = group.members();
-        let id_of = |b: i32| image.broker(b).map(|b| raft_id(b.metadata_replica()));
-        let current: BTreeSet<RaftNodeId> = members.voters();
-        let voting: Vec<i32> = image
-            .brokers()
-            .keys()
-            .copied()
-            .filter(|b| id_of(*b).is_some_and(|id| current.contains(&id)))
-            .collect();
-        let mut voters: Vec<RaftNodeId> =
-            metadata_voters(&brokers, &voting).into_iter().filter_map(id_of).collect();
-        let unregistered =
-            |id: &&RaftNodeId| !image.registered(id.broker()) && !image.was_removed(id.broker());
-        voters.extend(current.iter().filter(unregistered));
-        let learners =
-            image.brokers().keys().filter_map(|b| id_of(*b)).filter(|id| !voters.contains(id)).collect();
+        let voters = self.voters.select(image, &self.liveness, &group.members().voters());
+        let all = image.brokers().values().map(|broker| raft_id(broker.metadata_replica()));
+        let learners = all.filter(|id| !voters.contains(id)).collect();
         Destination { voters, learners, min_in_sync: 1, newcomers: Vec::new(), finish: None }
     }
 }

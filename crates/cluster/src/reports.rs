@@ -1,13 +1,14 @@
 //! Node reports: the size of each group on a node, the load of the groups that it leads, and the progress of
 //! replicas that are being added. Reports are collected when a plan is made or an operation is queried.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
 use chronik_util::blocking;
 use serde::{Deserialize, Serialize};
 
 use super::calls::{Caller, JsonCall, Method};
+use super::disk_usage::{self, DiskUsage};
 use super::loads::Loads;
 use chronik_metadata::{BrokerId, MetadataImage};
 use chronik_raft::liveness::Liveness;
@@ -51,6 +52,8 @@ pub struct Reports {
     /// For partitions that move: how many bytes each member still lacks. A broker that is missing has nothing yet.
     pub behind: HashMap<GroupId, Vec<(BrokerId, u64)>>,
     loads: HashMap<GroupId, u64>,
+    /// The disks of the nodes that have measured them.
+    pub(crate) disks: BTreeMap<BrokerId, DiskUsage>,
     /// Members that are down and were not asked.
     pub down: Vec<BrokerId>,
     /// Members that are alive and did not respond.
@@ -94,9 +97,10 @@ pub async fn collect(
     let others = image.brokers().keys().copied().filter(|n| *n != caller.me());
     let (reachable, down): (Vec<_>, Vec<_>) = others.partition(|n| liveness.is_reachable(*n));
     let calls = caller.call_nodes(reachable, ReportRequest, TIMEOUT);
-    let (own, responses) = tokio::join!(local(groups, image, loads), calls);
+    let (own, responses, disks) =
+        tokio::join!(local(groups, image, loads), calls, disk_usage::collect(caller, image, liveness));
     let (received, silent) = responses.split();
-    let mut reports = Reports { down, silent, ..Reports::default() };
+    let mut reports = Reports { disks, down, silent, ..Reports::default() };
     for report in [own].into_iter().chain(received.into_values()) {
         reports.add(report);
     }

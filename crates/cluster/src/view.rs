@@ -1,12 +1,14 @@
 //! The planner's view of the cluster: the metadata, which brokers are up and have disk space, and partition
 //! sizes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_admin_types::units::bytes;
 
 use super::reports::Reports;
-use chronik_metadata::{BrokerId, MetadataImage, MoveRequest, OperationKind, Partition, Replica, Topic};
+use chronik_metadata::{
+    BrokerId, MetadataImage, MoveRequest, OperationKind, PLACEMENT_LEVEL, Partition, Replica, Topic,
+};
 use chronik_planner::{Goal, Move, Plan};
 use chronik_raft::RaftNodeId;
 use chronik_raft::liveness::Liveness;
@@ -14,6 +16,9 @@ use chronik_wal::DiskSpaceLevel;
 
 /// The replication factor of internal topics, once there are as many brokers.
 const INTERNAL_REPLICATION: usize = 3;
+
+/// How much of the disk space that is available for replicas an operation may fill.
+const MAX_FILL_PERCENT: u64 = 90;
 
 /// Returns the Raft id of a replica.
 pub fn raft_id(replica: Replica) -> RaftNodeId {
@@ -50,7 +55,7 @@ pub fn brokers(
     let broker = |b: &chronik_metadata::Broker| {
         let Condition { alive, full } = condition(b.id);
         let (id, rack, draining, drained) = (b.id, b.rack.clone(), b.draining, b.drained);
-        chronik_planner::Broker { id, rack, alive, draining, drained, full }
+        chronik_planner::Broker { id, rack, alive, draining, drained, full, capacity: None }
     };
     image.brokers().values().map(broker).collect()
 }
@@ -93,9 +98,10 @@ pub fn view(
     rebalance: Option<&OperationKind>,
     reports: &Reports,
 ) -> chronik_planner::View {
-    let brokers = brokers(image, condition);
+    let mut brokers = brokers(image, condition);
+    set_capacities(&mut brokers, image, reports);
     let targets = brokers.iter().filter(|b| b.alive && !b.draining).count();
-    let selection = Selection::of(rebalance);
+    let selection = Selection::of(image, rebalance);
     let partitions = image
         .topics()
         .flat_map(|topic| topic.partitions.iter().map(move |p| (topic, p)))
@@ -115,6 +121,30 @@ pub fn view(
     chronik_planner::View { brokers, partitions }
 }
 
+/// The planner counts only the targeted voters, so all other replicas reduce a broker's capacity.
+fn set_capacities(brokers: &mut [chronik_planner::Broker], image: &MetadataImage, reports: &Reports) {
+    let mut others: BTreeMap<BrokerId, u64> = BTreeMap::new();
+    for partition in image.topics().flat_map(|topic| &topic.partitions) {
+        for replica in partition.members().filter(|r| !partition.target().contains(r) && !image.is_lost(r)) {
+            let sum = others.entry(replica.broker).or_default();
+            *sum = sum.saturating_add(reports.bytes.get(&partition.group).copied().unwrap_or(0));
+        }
+    }
+    for broker in brokers {
+        let available = reports.disks.get(&broker.id).map(|disk| disk.capacity.saturating_sub(disk.fixed));
+        let taken = others.remove(&broker.id).unwrap_or(0);
+        broker.capacity = available.map(|bytes| (bytes / 100 * MAX_FILL_PERCENT).saturating_sub(taken));
+    }
+}
+
+/// Whether a rebalance leaves pinned partitions alone. An operator's rebalance of replicas has unpinned them; one of
+/// leaders keeps the pins, and reorders these partitions too.
+pub(crate) fn spares_pinned(image: &MetadataImage, kind: &OperationKind) -> bool {
+    let is_requested = image.running_operation().is_some_and(|running| running.kind == *kind);
+    let is_for_leaders = matches!(kind, OperationKind::Rebalance { leaders_only: true, .. });
+    !(is_requested && is_for_leaders && image.level() >= PLACEMENT_LEVEL)
+}
+
 fn planner_replica(image: &MetadataImage, replica: Replica) -> chronik_planner::Replica {
     chronik_planner::Replica { broker: replica.broker, lost: image.is_lost(&replica) }
 }
@@ -126,7 +156,6 @@ fn is_move_in_progress(image: &MetadataImage, partition: &Partition) -> bool {
 
 /// Which partitions a rebalance includes, and the replication factor that it gives them.
 struct Selection<'a> {
-    /// Whether pinned partitions are left alone. An operator who asks for a rebalance unpins them first.
     spares_pinned: bool,
     topics: Option<BTreeSet<&'a str>>,
     factor: Option<usize>,
@@ -134,10 +163,10 @@ struct Selection<'a> {
 }
 
 impl<'a> Selection<'a> {
-    fn of(kind: Option<&'a OperationKind>) -> Self {
+    fn of(image: &MetadataImage, kind: Option<&'a OperationKind>) -> Self {
         match kind {
-            Some(OperationKind::Rebalance { topics, replication_factor, leaders_only, .. }) => Self {
-                spares_pinned: true,
+            Some(kind @ OperationKind::Rebalance { topics, replication_factor, leaders_only, .. }) => Self {
+                spares_pinned: spares_pinned(image, kind),
                 topics: topics.as_ref().map(|t| t.iter().map(String::as_str).collect()),
                 factor: replication_factor.and_then(|f| usize::try_from(f).ok()),
                 raise_internal: !leaders_only,
@@ -167,8 +196,6 @@ impl<'a> Selection<'a> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use chronik_util::HostPort;
     use uuid::Uuid;
 

@@ -238,7 +238,8 @@ declare! {
     /// lost replicas.
     MAX_CONCURRENT_MOVES: usize = ("max_concurrent_moves", "CHRONIK_MAX_CONCURRENT_MOVES", integer(1, 1024, 64), live);
 
-    /// Rebalance replicas and leaders after a node joins.
+    /// Rebalance replicas and leaders after a node joins. With `auto_repair`, also correct an uneven placement
+    /// whatever its cause.
     AUTO_REBALANCE: bool = ("auto_rebalance", "CHRONIK_AUTO_REBALANCE", Values::Boolean(true), live);
 
     /// Repair the cluster automatically; see self-repair.md. In a cluster that was created below feature level

@@ -4,7 +4,7 @@
 
 use chronik_admin_types::v1::{Hazard, Hazards};
 use chronik_metadata::{
-    Command, MetadataImage, OperationKind, Partition, Topic, TopicDefaults, min_insync_replicas,
+    Command, MetadataImage, OperationKind, Partition, Topic, TopicDefaults, min_insync_among,
 };
 
 use crate::destructive::{TopicSettings, compare_topics, settings_after};
@@ -21,9 +21,14 @@ pub fn of_settings(before: &MetadataImage, command: &Command, defaults: &TopicDe
 fn of_topic(old: TopicSettings<'_>, new: TopicSettings<'_>) -> Hazards {
     // Every write needs a majority, whatever the setting.
     let required = |(topic, defaults): TopicSettings<'_>| {
-        min_insync_replicas(topic, defaults).max(i32::from(topic.replication_factor()) / 2 + 1)
+        let replicas = most_replicas(&topic.partitions);
+        (min_insync_among(topic, replicas, defaults) as usize).max(replicas / 2 + 1)
     };
     (required(new) < required(old)).then_some(Hazard::LowerMinIsr).into_iter().collect()
+}
+
+fn most_replicas<'a>(partitions: impl IntoIterator<Item = &'a Partition>) -> usize {
+    partitions.into_iter().map(|partition| partition.replicas.len()).max().unwrap_or(0)
 }
 
 /// The hazard of giving a partition this number of replicas.
@@ -39,9 +44,6 @@ pub struct Reduction {
     replicas: usize,
     /// The topics for which that is less than `min.insync.replicas`, with its value, sorted by name.
     below_min_isr: Vec<(String, usize)>,
-    /// Whether a partition then rejects writes with `acks=all`. The value in force is at most the number of replicas of
-    /// a topic's first partition, so this happens only if that partition keeps more.
-    rejects_writes: bool,
 }
 
 impl Reduction {
@@ -60,15 +62,14 @@ impl Reduction {
         };
         let is_moved = |partition: &Partition| group.is_none_or(|group| group == partition.group);
         let defaults = defaults.at(image, None);
-        let mut reduction =
-            Self { partitions: 0, replicas, below_min_isr: Vec::new(), rejects_writes: false };
+        let mut reduction = Self { partitions: 0, replicas, below_min_isr: Vec::new() };
         for topic in topics {
             let reduced = topic.partitions.iter().filter(|p| is_moved(p) && of_move(p, replicas).is_some());
-            let (reduced, min_isr) = (reduced.count(), min_insync_replicas(topic, &defaults) as usize);
+            let min_isr = min_insync_among(topic, most_replicas(reduced.clone()), &defaults) as usize;
+            let reduced = reduced.count();
             reduction.partitions += reduced;
             if reduced > 0 && replicas < min_isr {
                 reduction.below_min_isr.push((topic.name.clone(), min_isr));
-                reduction.rejects_writes |= topic.partitions.first().is_some_and(|first| !is_moved(first));
             }
         }
         // The topics of users come before the internal ones.
@@ -78,7 +79,7 @@ impl Reduction {
 
     /// Describes the consequences, for the message of a dry run.
     pub fn describe(&self) -> String {
-        let Self { partitions, replicas, below_min_isr, rejects_writes } = self;
+        let Self { partitions, replicas, below_min_isr } = self;
         let count = |n: usize, noun: &str| format!("{n} {noun}{}", if n == 1 { "" } else { "s" });
         let (partitions, replicas) = (count(*partitions, "partition"), count(*replicas, "replica"));
         let text = format!("{partitions} would keep only {replicas}");
@@ -90,9 +91,8 @@ impl Reduction {
         if below_min_isr.len() > MAX_NAMED_TOPICS {
             topics = format!("{topics} and {}", count(below_min_isr.len() - MAX_NAMED_TOPICS, "other topic"));
         }
-        let writes = if *rejects_writes { "rejected".into() } else { format!("acknowledged by {replicas}") };
         format!(
-            "{text}, which is below min.insync.replicas of {topics}: writes with acks=all would be {writes}"
+            "{text}, which is below min.insync.replicas of {topics}: writes with acks=all would be acknowledged by {replicas}"
         )
     }
 }
@@ -159,7 +159,7 @@ mod tests {
         let below = "1 partition would keep only 1 replica, which is below min.insync.replicas of orders (2): \
                      writes with acks=all would be";
         assert_eq!(moved(0, &[3]).unwrap(), format!("{below} acknowledged by 1 replica"));
-        assert_eq!(moved(1, &[3]).unwrap(), format!("{below} rejected"));
+        assert_eq!(moved(1, &[3]).unwrap(), format!("{below} acknowledged by 1 replica"));
     }
 
     #[test]

@@ -103,6 +103,13 @@ pub enum Command {
         /// Which one.
         id: BrokerId,
     },
+    /// Retires the data directory of an initial voter that has never registered, so that it loses its vote.
+    RemoveInitialVoter {
+        /// Which one.
+        id: BrokerId,
+        /// The directory with which it took part in the bootstrap.
+        directory_id: Uuid,
+    },
     /// Keeps leaderships away from a broker, or lets them come back.
     SetDrained {
         /// Which one.

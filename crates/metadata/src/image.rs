@@ -267,6 +267,11 @@ impl MetadataImage {
         self.retired.values().any(|broker| *broker == id)
     }
 
+    /// Whether no broker of this id has ever registered or been removed. Only an initial voter can vote like that.
+    pub fn has_never_registered(&self, id: BrokerId) -> bool {
+        !self.registered(id) && !self.was_removed(id)
+    }
+
     /// Whether this image includes the command that allocated the incarnation. If not, it is out of date
     /// about a replica with that incarnation.
     pub fn has_allocated_incarnation(&self, incarnation: u32) -> bool {
@@ -440,6 +445,7 @@ impl MetadataImage {
                 unavailable: unavailable.contains(&b.id),
                 is_preferred: false,
                 load: self.load(b.id),
+                topic_load: None,
             })
             .collect()
     }

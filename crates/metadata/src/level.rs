@@ -61,8 +61,13 @@ pub const FIRST_LEVEL: Level = 1;
 /// A partition's clock no longer depends on the timestamps of its records.
 /// A broker that has lost acknowledged writes gets a new incarnation ([`Command::RenewBroker`]), and a partition can be
 /// recovered from the log of a lost replica.
-pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 16 };
+/// 17: each topic is spread over the brokers by itself, an assignment at creation pins its partitions, and a rebalance
+/// of leaders keeps the pins. The controller corrects placements, and an initial voter that has never registered can be
+/// removed ([`Command::RemoveInitialVoter`]).
+pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 17 };
 
+/// The level from which assignments at creation are pins, and the controller corrects all other placements.
+pub const PLACEMENT_LEVEL: Level = 17;
 /// The level from which every node reports its agreed time, and only leaders expire producers.
 pub const AGREED_TIME_LEVEL: Level = 16;
 /// The level from which the settings of a group name the principal that has configured its dead letters.
@@ -249,6 +254,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::Link { change } => level_of_link_change(change),
         Command::SetRepairPhase { id: _, phase: _ } => REPAIR_LEVEL,
         Command::RenewBroker { id: _, directory_id: _, replaces: _, renewal: _ } => RENEWAL_LEVEL,
+        Command::RemoveInitialVoter { id: _, directory_id: _ } => PLACEMENT_LEVEL,
         Command::SetArchiveId { id: _ } => ARCHIVE_ID_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,

@@ -26,6 +26,7 @@ mod node_settings;
 mod operation;
 mod partition;
 mod placement;
+mod racks;
 mod read_replicas;
 mod repair;
 mod revision;
@@ -48,10 +49,10 @@ pub use key::{AccessKey, FIRST_KEY, MAX_KEYS};
 pub use level::{
     ACCESS_LEVEL, AGREED_TIME_LEVEL, ARCHIVE_ID_LEVEL, COMPACTED_COPY_LEVEL, COMPACTION_LEVEL,
     CONSUMER_PROTOCOL_LEVEL, DEMOTION_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEVELS, LINK_LEVEL,
-    Level, OFFSET_RECORD_LEVEL, PREFIX_LEVEL, PRODUCER_EXPIRY_LEVEL, PROGRESS_LEVEL, RECORD_ACCESS_LEVEL,
-    RECOVER_FROM_ARCHIVE_LEVEL, RELINK_LEVEL, RENEWAL_LEVEL, REPAIR_LEVEL, REVISION_LEVEL,
-    SHARE_GROUPS_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL, VALIDATION_LEVEL,
-    level_of,
+    Level, OFFSET_RECORD_LEVEL, PLACEMENT_LEVEL, PREFIX_LEVEL, PRODUCER_EXPIRY_LEVEL, PROGRESS_LEVEL,
+    RECORD_ACCESS_LEVEL, RECOVER_FROM_ARCHIVE_LEVEL, RELINK_LEVEL, RENEWAL_LEVEL, REPAIR_LEVEL,
+    REVISION_LEVEL, SHARE_GROUPS_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL,
+    VALIDATION_LEVEL, level_of,
 };
 pub use node_settings::NodeSettings;
 pub use operation::{Operation, OperationKind, OperationResult, OperationState, Progress};
@@ -59,6 +60,7 @@ pub use partition::{
     FIRST_PARTITION_GROUP, GroupId, METADATA_GROUP, Move, Partition, Recovery, Replica, Restoring, brokers_of,
 };
 pub use placement::{Candidate, Load, place};
+pub use racks::RackLayout;
 pub use read_replicas::ReadReplicaRequest;
 pub use repair::RepairPhase;
 pub use revision::{Revision, Subject};
@@ -68,8 +70,8 @@ pub use topic_config::{
     DynamicDefaults, Effect, Incoming, LEADER_RACKS, MAX_MESSAGE_BYTES_LIMIT, READ_REPLICA_RACKS,
     REMOTE_STORAGE_ENABLE, Synonym, THROTTLES, TopicDefaults, built_in, check_compaction_lags, compaction,
     default_names, defaulted_by, deletes_records, describe, describe_defaults, effect, incoming, is_tiered,
-    leader_racks, local_retention_bytes, local_retention_ms, max_message_bytes, min_insync_replicas,
-    read_racks, retention_bytes, retention_ms, segment_ms, tidy, validate_config,
+    leader_racks, local_retention_bytes, local_retention_ms, max_message_bytes, min_insync_among,
+    min_insync_replicas, read_racks, retention_bytes, retention_ms, segment_ms, tidy, validate_config,
 };
 pub use topic_name::{
     CLUSTER_HISTORY, CONSUMER_OFFSETS, SHARE_GROUP_STATE, SHARE_GROUP_STATE_ID, TRANSACTION_STATE,

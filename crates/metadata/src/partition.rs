@@ -43,6 +43,8 @@ pub struct Partition {
     /// An operator has chosen the replicas, and has not asked for a rebalance since. A rebalance that the cluster
     /// starts by itself leaves the partition where it is.
     pub pinned: bool,
+    /// The pin is the assignment at creation, which fixes the brokers but not the leader.
+    pub pinned_at_creation: bool,
     /// How the partition was recovered, if a majority of its replicas has been permanently lost.
     pub recovery: Option<Recovery>,
     /// The records that the partition gets from an archive before it takes any from producers.
@@ -133,6 +135,7 @@ impl Partition {
             read_replicas: Vec::new(),
             moving: None,
             pinned: false,
+            pinned_at_creation: false,
             recovery: None,
             restoring: None,
         }
@@ -167,6 +170,11 @@ impl Partition {
     /// be cancelled.
     pub fn is_recovering(&self) -> bool {
         self.recovery.as_ref().is_some_and(|recovery| !recovery.is_over)
+    }
+
+    /// Whether an operator has chosen the leader, which overrides the racks that the topic prefers.
+    pub fn has_pinned_leader(&self) -> bool {
+        self.pinned && !self.pinned_at_creation
     }
 
     /// Whether the partition's voters are changing.
@@ -223,6 +231,8 @@ struct SerializeView<'a> {
     moving: Option<&'a Move>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pinned: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pinned_at_creation: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     recovery: Option<&'a Recovery>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -243,6 +253,8 @@ struct DeserializeView {
     #[serde(default)]
     pinned: bool,
     #[serde(default)]
+    pinned_at_creation: bool,
+    #[serde(default)]
     recovery: Option<Recovery>,
     #[serde(default)]
     restoring: Option<Restoring>,
@@ -257,6 +269,7 @@ impl Serialize for Partition {
             read_replicas: &self.read_replicas,
             moving: self.moving.as_ref(),
             pinned: self.pinned,
+            pinned_at_creation: self.pinned_at_creation,
             recovery: self.recovery.as_ref(),
             restoring: self.restoring.as_ref(),
         }
@@ -266,9 +279,28 @@ impl Serialize for Partition {
 
 impl From<DeserializeView> for Partition {
     fn from(read: DeserializeView) -> Self {
-        let DeserializeView { group, replicas, founders, read_replicas, moving, pinned, recovery, restoring } =
-            read;
+        let DeserializeView {
+            group,
+            replicas,
+            founders,
+            read_replicas,
+            moving,
+            pinned,
+            pinned_at_creation,
+            recovery,
+            restoring,
+        } = read;
         let founders = if founders.is_empty() { replicas.clone() } else { founders };
-        Self { group, replicas, founders, read_replicas, moving, pinned, recovery, restoring }
+        Self {
+            group,
+            replicas,
+            founders,
+            read_replicas,
+            moving,
+            pinned,
+            pinned_at_creation,
+            recovery,
+            restoring,
+        }
     }
 }

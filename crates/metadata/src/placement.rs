@@ -1,15 +1,15 @@
 //! Placement: the choice of brokers for the replicas of new partitions.
 //!
-//! Greedy, one partition after the other: the leader goes where the fewest
-//! leaders are, each follower goes to a rack that the partition has least
-//! used, and there to the broker with the fewest replicas. Ties fall to the
-//! next broker in id order after the leader, so that three brokers get
-//! `[1, 2, 3]`, `[2, 3, 1]`, `[3, 1, 2]`.
+//! The planner's [rule](chronik_planner::destination) chooses one replica after the other. A broker's load is its share
+//! of the topic, and then its share of the cluster: in leaders for the leader, and in replicas for a follower. Ties
+//! fall to the next broker in id order after the leader, so that three brokers get `[1, 2, 3]`, `[2, 3, 1]`, `[3, 1, 2]`.
 //!
 //! The second replica takes over when the leader fails. [`vary_successors`]
 //! reorders the followers, so that this is not always the same broker.
 
 use std::collections::BTreeMap;
+
+use chronik_planner::destination::{Destination, RackCost, choose};
 
 use super::broker::BrokerId;
 
@@ -35,6 +35,8 @@ pub struct Candidate<'a> {
     pub is_preferred: bool,
     /// What it carries before this placement.
     pub load: Load,
+    /// Its share of the topic; `None` below [`PLACEMENT_LEVEL`](crate::PLACEMENT_LEVEL), which ignores that.
+    pub topic_load: Option<Load>,
 }
 
 /// Returns the replicas of `partitions` new partitions, the preferred leader of each first.
@@ -71,29 +73,40 @@ pub fn vary_successors(brokers: &[Candidate<'_>], placed: &mut [Vec<BrokerId>]) 
 
 /// Chooses the replicas of one partition and adds them to the loads.
 fn place_one(brokers: &mut [Candidate<'_>], replication_factor: usize) -> Option<Vec<BrokerId>> {
-    let leader = (0..brokers.len()).min_by_key(|&i| {
-        let b = &brokers[i];
-        (b.unavailable, !b.is_preferred, b.load.leaders, b.load.replicas, b.id)
-    })?;
-    let mut chosen = vec![leader];
+    let mut chosen = Vec::with_capacity(replication_factor);
     while chosen.len() < replication_factor {
-        chosen.push(next_follower(brokers, leader, &chosen)?);
+        chosen.push(
+            [false, true].into_iter().find_map(|unavailable| next_replica(brokers, &chosen, unavailable))?,
+        );
     }
-    brokers[leader].load.leaders += 1;
     for &i in &chosen {
-        brokers[i].load.replicas += 1;
+        let Candidate { load, topic_load, .. } = &mut brokers[i];
+        for load in topic_load.iter_mut().chain([load]) {
+            load.leaders += u64::from(i == chosen[0]);
+            load.replicas += 1;
+        }
     }
     Some(chosen.into_iter().map(|i| brokers[i].id).collect())
 }
 
-/// The best broker that is not among `chosen` yet.
-fn next_follower(brokers: &[Candidate<'_>], leader: usize, chosen: &[usize]) -> Option<usize> {
-    (0..brokers.len()).filter(|i| !chosen.contains(i)).min_by_key(|&i| {
-        let b = &brokers[i];
-        let rack_used = chosen.iter().filter(|&&c| brokers[c].rack == b.rack).count();
-        let steps_after_leader = (i + brokers.len() - leader) % brokers.len();
-        (b.unavailable, rack_used, b.load.replicas, steps_after_leader)
-    })
+/// The best of the available brokers, or of the `unavailable` ones, that is not among `chosen` yet.
+fn next_replica(brokers: &[Candidate<'_>], chosen: &[usize], unavailable: bool) -> Option<usize> {
+    let others =
+        brokers.iter().enumerate().filter(|(i, b)| b.unavailable == unavailable && !chosen.contains(i));
+    let candidates = others.map(|(i, b)| {
+        let of_topic = b.topic_load.unwrap_or_default();
+        let load = match chosen.first() {
+            None => (of_topic.leaders, b.load.leaders, of_topic.replicas, b.load.replicas, i),
+            Some(leader) => {
+                (0, 0, of_topic.replicas, b.load.replicas, (i + brokers.len() - leader) % brokers.len())
+            }
+        };
+        let voters = chosen.iter().filter(|c| brokers[**c].rack == b.rack).count();
+        let (rack, adds_leader_rack) =
+            (RackCost { is_avoided: false, voters }, chosen.is_empty() && b.is_preferred);
+        Destination { broker: i, rack, has_space: true, adds_leader_rack, load }
+    });
+    choose(candidates, |_| true).ok()
 }
 
 #[cfg(test)]
@@ -113,6 +126,7 @@ mod tests {
                 unavailable: false,
                 is_preferred: false,
                 load: Load::default(),
+                topic_load: Some(Load::default()),
             })
             .collect()
     }
@@ -166,7 +180,7 @@ mod tests {
         let mut candidates = brokers(&[None; 3]);
         candidates[0].load = Load { leaders: 2, replicas: 2 };
         let leaders: Vec<_> = place(candidates, 4, 1).unwrap().into_iter().flatten().collect();
-        assert_eq!(leaders, [2, 3, 2, 3]);
+        assert_eq!(leaders, [2, 3, 1, 2]);
     }
 
     #[test]

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::broker::BrokerId;
 use super::command::Outcome;
 use super::image::MetadataImage;
+use super::level::PLACEMENT_LEVEL;
+use super::partition::{FIRST_PARTITION_GROUP, GroupId, Partition};
 
 /// How far the automatic repair of a broker has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,8 +25,9 @@ pub enum RepairPhase {
     Relieved,
     /// It is getting its share back.
     Refilling,
-    /// It is getting its share of the read replicas in its rack.
-    BalancingReads,
+    /// It is getting its share, which it lacks for another reason than a repair.
+    #[serde(rename = "balancing_reads")]
+    Balancing,
 }
 
 /// The stored state of automatic repair.
@@ -32,6 +35,9 @@ pub enum RepairPhase {
 pub(super) struct Repairs {
     pub(super) is_default: bool,
     pub(super) phases: BTreeMap<BrokerId, RepairPhase>,
+    /// The next group and the next incarnation when the cluster reached [`PLACEMENT_LEVEL`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    inherited_below: Option<(GroupId, u32)>,
 }
 
 impl Repairs {
@@ -49,6 +55,26 @@ impl MetadataImage {
     /// The phase of the broker's automatic repair, if it has one.
     pub fn repair_phase(&self, id: BrokerId) -> Option<RepairPhase> {
         self.repairs.phases.get(&id).copied()
+    }
+
+    /// Whether the partition's replicas date from before [`PLACEMENT_LEVEL`]. An operator may have assigned them, so the
+    /// controller does not correct them before an operator has rebalanced all topics.
+    pub fn has_inherited_placement(&self, partition: &Partition) -> bool {
+        let is_older = |(group, incarnation)| {
+            partition.group < group
+                && partition.target().iter().all(|replica| replica.incarnation < incarnation)
+        };
+        self.level() < PLACEMENT_LEVEL || self.repairs.inherited_below.is_some_and(is_older)
+    }
+
+    pub(super) fn inherit_placements(&mut self) {
+        if self.next_group > FIRST_PARTITION_GROUP {
+            Arc::make_mut(&mut self.repairs).inherited_below = Some((self.next_group, self.next_incarnation));
+        }
+    }
+
+    pub(super) fn release_inherited_placements(&mut self) {
+        Arc::make_mut(&mut self.repairs).inherited_below = None;
     }
 
     pub(super) fn set_repair_phase(&mut self, id: BrokerId, phase: Option<RepairPhase>) -> Outcome {

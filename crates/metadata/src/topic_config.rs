@@ -37,7 +37,7 @@ use self::definitions::{DEFINITIONS, EXTENSIONS, definition};
 pub use self::describe::{ConfigEntry, ConfigSource, Synonym, describe, describe_defaults};
 pub use self::in_force::{
     deletes_records, is_tiered, leader_racks, local_retention_bytes, local_retention_ms, max_message_bytes,
-    min_insync_replicas, read_racks, retention_bytes, retention_ms,
+    min_insync_among, min_insync_replicas, read_racks, retention_bytes, retention_ms,
 };
 pub use self::incoming::{Incoming, incoming};
 pub use self::kinds::{ConfigType, Effect};

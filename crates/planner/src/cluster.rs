@@ -7,6 +7,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use super::destination::{Destination, RackCost, Shortage, choose};
 use super::{Blocker, Broker, Move, Partition, Plan, Reason, View, Why};
 
 /// A broker of the view, or one that is not registered although partitions have replicas on it.
@@ -22,6 +23,8 @@ pub(super) struct Node {
     pub drained: bool,
     /// Whether the disk is low on space.
     pub full: bool,
+    /// The most bytes that it may hold.
+    capacity: u128,
     /// The number of replicas that the broker holds.
     pub replicas: u64,
     /// The bytes of these replicas.
@@ -83,7 +86,13 @@ impl<'a> Cluster<'a> {
         racks.sort_unstable();
         racks.dedup();
         let mut ids: Vec<i32> = brokers.keys().copied().collect();
-        ids.extend(view.partitions.iter().flat_map(|p| &p.replicas).map(|r| r.broker));
+        ids.extend(
+            view.partitions
+                .iter()
+                .flat_map(|p| &p.replicas)
+                .map(|r| r.broker)
+                .filter(|id| !brokers.contains_key(id)),
+        );
         ids.sort_unstable();
         ids.dedup();
 
@@ -96,6 +105,7 @@ impl<'a> Cluster<'a> {
                 staying: broker.is_some_and(|b| !b.draining) && leaving != Some(id),
                 drained: broker.is_some_and(|b| b.drained),
                 full: broker.is_some_and(|b| b.full),
+                capacity: broker.and_then(|b| b.capacity).map_or(u128::MAX, u128::from),
                 replicas: 0,
                 bytes: 0,
                 leaders: 0,
@@ -169,11 +179,19 @@ impl<'a> Cluster<'a> {
         !given.fixed && lost.is_empty() && self.check_quorum(p).is_ok()
     }
 
-    /// How many of `replicas` are in the rack of `node`. A rack that the partition avoids counts as more used than any other.
-    pub fn rack_use(&self, p: usize, replicas: &[usize], node: usize) -> usize {
-        let is_avoided = self.partitions[p].given.avoided.contains(&self.nodes[node].id);
-        let used = replicas.iter().filter(|r| self.nodes[**r].rack == self.nodes[node].rack).count();
-        used + usize::from(is_avoided) * (self.nodes.len() + 1)
+    /// The cost of the rack of `node` beside the other `replicas`.
+    pub fn rack_cost(&self, p: usize, replicas: &[usize], node: usize) -> RackCost {
+        let Node { id, rack, .. } = self.nodes[node];
+        RackCost {
+            is_avoided: self.partitions[p].given.avoided.contains(&id),
+            voters: replicas.iter().filter(|r| **r != node && self.nodes[**r].rack == rack).count(),
+        }
+    }
+
+    /// Whether one more replica of the partition fits on the node's disk.
+    pub fn has_space(&self, p: usize, node: usize) -> bool {
+        let Node { full, bytes, capacity, .. } = self.nodes[node];
+        !full && bytes + u128::from(self.partitions[p].given.bytes) <= capacity
     }
 
     /// Whether `node` is in a rack that the partition prefers for its leader.
@@ -193,18 +211,22 @@ impl<'a> Cluster<'a> {
             || !self.partitions[p].replicas.iter().any(|n| self.is_leader_candidate(p, *n))
     }
 
-    /// Returns the best broker for one more replica beside `others`: in the rack that they use least, then in a
-    /// preferred rack if they are in none, then the one that carries least.
-    pub fn best_beside(&self, p: usize, others: &[usize]) -> Option<usize> {
-        (0..self.nodes.len()).filter(|n| self.nodes[*n].may_get_replicas() && !others.contains(n)).min_by_key(
-            |n| {
-                (
-                    self.rack_use(p, others, *n),
-                    !self.is_only_leader_candidate(p, others, *n),
-                    self.nodes[*n].load(),
-                )
-            },
-        )
+    /// Returns the best broker for one more replica beside `others`, in a rack that costs at most `limit`.
+    pub fn best_beside(
+        &self,
+        p: usize,
+        others: &[usize],
+        limit: Option<RackCost>,
+    ) -> Result<usize, Shortage> {
+        let open = (0..self.nodes.len()).filter(|n| self.nodes[*n].open() && !others.contains(n));
+        let candidates = open.map(|n| Destination {
+            broker: n,
+            rack: self.rack_cost(p, others, n),
+            has_space: self.has_space(p, n),
+            adds_leader_rack: self.is_only_leader_candidate(p, others, n),
+            load: self.nodes[n].load(),
+        });
+        choose(candidates, |rack| limit.is_none_or(|limit| rack <= limit))
     }
 
     /// Returns the replica that a partition can best do without: one that is lost or whose broker is down or leaving,
@@ -218,7 +240,7 @@ impl<'a> Cluster<'a> {
                 alive,
                 staying,
                 self.is_only_leader_candidate(p, replicas, *n),
-                Reverse((self.rack_use(p, replicas, *n), self.nodes[*n].load())),
+                Reverse((self.rack_cost(p, replicas, *n), self.nodes[*n].load())),
             )
         })
     }

@@ -37,7 +37,7 @@ fn with_factor(cluster: &Cluster, p: usize, wanted: usize) -> Result<Vec<usize>,
         return Err(Reason::Unrepaired);
     }
     while replicas.len() < wanted {
-        replicas.push(cluster.best_beside(p, &replicas).ok_or(Reason::NoBroker)?);
+        replicas.push(cluster.best_beside(p, &replicas, None)?);
     }
     Ok(replicas)
 }

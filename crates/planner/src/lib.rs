@@ -6,6 +6,7 @@
 //! Once all moves of a plan are carried out, the same goal gives an empty plan. Equal views give equal plans,
 //! whatever the order of their brokers and partitions.
 //!
+//! - [`destination`] is the rule by which every plan chooses the broker of a replica;
 //! - `repair` replaces replicas that are lost ([`Goal::Repair`]) or on a broker that is being removed
 //!   ([`Goal::RemoveNode`]);
 //! - `factor`, `spread`, `bytes`, `leaders` and `load` are the steps of [`Goal::Rebalance`]; `load` alone is
@@ -17,6 +18,7 @@
 
 mod bytes;
 mod cluster;
+pub mod destination;
 mod factor;
 mod leader_racks;
 mod leaders;
@@ -32,6 +34,7 @@ mod voters;
 use std::fmt;
 
 use cluster::Cluster;
+use destination::Shortage;
 pub use leadership::{Handover, Leadership, leadership_moves};
 pub use load::{Led, led};
 use spread::Spread;
@@ -62,10 +65,19 @@ pub struct Broker {
     pub drained: bool,
     /// Whether the disk is low on space. The broker then gets no new replicas and sheds what it can.
     pub full: bool,
+    /// The most bytes of replicas that a plan may leave on it; `None` if that is unknown.
+    pub capacity: Option<u64>,
+}
+
+impl Broker {
+    /// A broker that is up and can take any replica.
+    pub fn new(id: i32, rack: Option<String>) -> Self {
+        Self { id, rack, alive: true, draining: false, drained: false, full: false, capacity: None }
+    }
 }
 
 /// A partition with its replicas.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Partition {
     /// The partition's Raft group, unique in the view.
     pub group: u64,
@@ -188,9 +200,12 @@ pub struct Blocker {
 /// What is in the way of a move.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reason {
-    /// No broker can take a replica: each one already holds one, is down, is being removed or is low on disk
-    /// space.
+    /// No broker can take a replica: each one already holds one, is down or is being removed.
     NoBroker,
+    /// The brokers that would keep the partition spread over the racks are down.
+    RackDown,
+    /// The replica fits on no suitable broker's disk.
+    DiskSpace,
     /// Every replica has lost its data.
     AllLost,
     /// Raft commits a membership change by majority, and there would be no majority before or after the move.
@@ -261,10 +276,26 @@ impl fmt::Display for Why {
     }
 }
 
+impl From<Shortage> for Reason {
+    fn from(shortage: Shortage) -> Self {
+        match shortage {
+            Shortage::Brokers => Self::NoBroker,
+            Shortage::Racks => Self::RackDown,
+            Shortage::DiskSpace => Self::DiskSpace,
+        }
+    }
+}
+
 impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NoBroker => f.write_str("no eligible node for the replica"),
+            Self::RackDown => f.write_str(
+                "the nodes that would keep it spread over the racks are down; start them, or cancel and remove them",
+            ),
+            Self::DiskSpace => {
+                f.write_str("no eligible node has enough disk space for the replica; add a node, or free space")
+            }
             Self::AllLost => f.write_str("all replicas are lost"),
             Self::NoQuorum { sound, of } => {
                 write!(f, "no quorum: {sound} of {of} replicas are up and have their data")

@@ -1,13 +1,14 @@
-//! Plans the moves of automatic repair: away from one broker, or back to it.
+//! Plans the moves of automatic repair: away from one broker, back to it, or into other racks.
 //!
-//! No operator has reviewed these moves, so the rules are stricter than those of [`plan`](super::plan). Each
-//! move replaces one replica, and a partition waits if it has no safe place.
+//! No operator has reviewed these moves, so each replaces one replica, and a partition waits if it has no safe place.
 //!
 //! Must never: spread a partition less evenly over the racks, fill a disk beyond its limit, or move a live
 //! replica while another one is out of sync.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+
+use super::destination::{Destination, RackCost, Shortage, choose};
 
 /// A relief leaves partitions alone that are this many times smaller than the broker's average.
 const NEGLIGIBLE: u64 = 10;
@@ -19,6 +20,8 @@ pub struct Host {
     pub rack: Option<String>,
     /// Whether it may get replicas.
     pub is_eligible: bool,
+    /// Whether an operator has drained it. It then keeps its replicas.
+    pub is_drained: bool,
     /// The bytes on its disk, including the replicas that are still being copied to it or away from it.
     pub used: u64,
     /// The most bytes that moves may bring it to.
@@ -40,6 +43,8 @@ pub struct Placement {
     pub in_sync: Vec<i32>,
     /// The brokers in the racks that the topic names for read replicas.
     pub avoided: Vec<i32>,
+    /// The brokers in the racks that the topic prefers for its leaders.
+    pub leader_candidates: Vec<i32>,
     /// Whether an operator has chosen the voters. Only a rebuild overrides that.
     pub is_pinned: bool,
     /// Whether another change of its replicas must end first.
@@ -55,8 +60,6 @@ pub enum Aim {
     Relieve(u64),
     /// The broker has about as many voters and read replicas as the others.
     Refill,
-    /// The broker has about as many read replicas as the others in its rack.
-    BalanceReads,
 }
 
 /// Why a replica stays where it is.
@@ -72,8 +75,20 @@ pub enum Obstacle {
     OutOfSync,
     /// See [`Placement::is_pinned`].
     Pinned,
+    /// See [`Host::is_drained`].
+    Drained,
     /// See [`Placement::is_busy`]; or the partition's size is unknown.
     Busy,
+}
+
+impl From<Shortage> for Obstacle {
+    fn from(shortage: Shortage) -> Self {
+        match shortage {
+            Shortage::Brokers => Self::NoBroker,
+            Shortage::Racks => Self::Racks,
+            Shortage::DiskSpace => Self::DiskSpace,
+        }
+    }
 }
 
 /// The move of one replica.
@@ -102,16 +117,23 @@ pub struct Relocations {
 
 /// Plans the moves that reach `aim` for `broker`.
 pub fn relocate(hosts: BTreeMap<i32, Host>, partitions: &[Placement], broker: i32, aim: Aim) -> Relocations {
-    let mut counts = BTreeMap::new();
-    for key in partitions.iter().flat_map(Placement::replicas) {
-        *counts.entry(key).or_default() += 1;
-    }
-    let mut planner = Planner { hosts, counts, aim, result: Relocations::default() };
+    let mut planner = Planner::new(hosts, partitions, aim == Aim::Rebuild);
     let held = partitions.iter().filter(|partition| partition.is_on(broker)).collect();
     match aim {
         Aim::Rebuild => planner.rebuild(held, broker),
         Aim::Relieve(excess) => planner.relieve(held, broker, excess),
-        Aim::Refill | Aim::BalanceReads => planner.refill(partitions, broker),
+        Aim::Refill => planner.refill(partitions, broker),
+    }
+    planner.result
+}
+
+/// Plans one move for each partition that the brokers allow to be spread more evenly over the racks.
+pub fn spread_over_racks(hosts: BTreeMap<i32, Host>, partitions: &[Placement]) -> Relocations {
+    let mut planner = Planner::new(hosts, partitions, false);
+    let mut order: Vec<&Placement> = partitions.iter().collect();
+    order.sort_by_key(|p| (p.bytes, p.group));
+    for partition in order {
+        planner.spread(partition);
     }
     planner.result
 }
@@ -123,7 +145,11 @@ impl Placement {
     }
 
     fn is_on(&self, broker: i32) -> bool {
-        self.replicas().any(|(id, _)| id == broker)
+        self.voters.contains(&broker) || self.readers.contains(&broker)
+    }
+
+    fn lacks_leader_rack_without(&self, broker: i32) -> bool {
+        self.voters.iter().all(|id| *id == broker || !self.leader_candidates.contains(id))
     }
 
     fn size(&self) -> u64 {
@@ -137,15 +163,61 @@ impl Placement {
     }
 }
 
+/// A broker with the moves that have been planned so far.
+struct Node {
+    id: i32,
+    host: Host,
+    /// The number of its rack.
+    rack: usize,
+    /// How many read replicas and how many voters it has.
+    counts: [u64; 2],
+}
+
+impl Node {
+    fn fits(&self, partition: &Placement) -> bool {
+        self.host.used.saturating_add(partition.size()) <= self.host.limit
+    }
+}
+
 struct Planner {
-    hosts: BTreeMap<i32, Host>,
-    /// The number of voters (`true`) and of read replicas on each broker.
-    counts: BTreeMap<(i32, bool), u64>,
-    aim: Aim,
+    /// In ascending order of id.
+    nodes: Vec<Node>,
+    is_rebuild: bool,
     result: Relocations,
 }
 
 impl Planner {
+    fn new(hosts: BTreeMap<i32, Host>, partitions: &[Placement], is_rebuild: bool) -> Self {
+        let mut nodes: Vec<Node> = Vec::new();
+        for (id, host) in hosts {
+            let rack = nodes.iter().position(|other| other.host.rack == host.rack).unwrap_or(nodes.len());
+            nodes.push(Node { id, host, rack, counts: [0; 2] });
+        }
+        let mut planner = Self { nodes, is_rebuild, result: Relocations::default() };
+        for (id, is_voter) in partitions.iter().flat_map(Placement::replicas) {
+            planner.add(id, is_voter, 1, 0);
+        }
+        planner
+    }
+
+    /// Moves a voter out of the rack that the partition uses most, from the broker that has most.
+    fn spread(&mut self, partition: &Placement) {
+        let cost = |id: &i32| {
+            let node = self.node(*id)?;
+            let neighbours = partition.voters.iter().filter(|other| self.rack(**other) == Some(node.rack));
+            Some((neighbours.count() - 1, !node.host.is_drained, node.counts[1], *id))
+        };
+        let Some((neighbours @ 1.., _, _, from)) = partition.voters.iter().filter_map(cost).max() else {
+            return;
+        };
+        let is_better = |rack: RackCost| !rack.is_avoided && rack.voters < neighbours;
+        if self.candidates(partition, from).any(|candidate| is_better(candidate.rack)) {
+            let to =
+                self.check_movable(partition, from).and_then(|()| self.choose(partition, from, is_better));
+            self.book(partition, from, to);
+        }
+    }
+
     /// Among equally protected partitions the smallest go first, so that most are safe soonest.
     fn rebuild(&mut self, mut held: Vec<&Placement>, broker: i32) {
         held.sort_by_key(|p| (p.readers.contains(&broker), p.tolerance_without(broker), p.bytes, p.group));
@@ -172,7 +244,7 @@ impl Planner {
         candidates.sort_by_key(|p| p.group.reverse_bits());
         let mut offers: BTreeMap<(i32, bool), Vec<usize>> = BTreeMap::new();
         for (index, p) in candidates.iter().enumerate() {
-            let moves_voters = self.aim == Aim::Refill && !p.is_pinned && p.voters.len() > 2;
+            let moves_voters = !p.is_pinned && p.voters.len() > 2;
             for key @ (from, is_voter) in p.replicas() {
                 if (moves_voters || !is_voter) && self.keeps_racks(p, from, to) {
                     offers.entry(key).or_default().push(index);
@@ -189,7 +261,8 @@ impl Planner {
                 Some(index) if std::mem::replace(&mut is_taken[index], true) => {}
                 Some(index) => {
                     let partition = candidates[index];
-                    let fitting = self.fits(partition, to).then_some(to).ok_or(Obstacle::DiskSpace);
+                    let fits = self.node(to).is_some_and(|node| node.fits(partition));
+                    let fitting = fits.then_some(to).ok_or(Obstacle::DiskSpace);
                     self.book(partition, from, self.check_movable(partition, from).and(fitting));
                 }
             }
@@ -205,68 +278,101 @@ impl Planner {
 
     fn check_movable(&self, partition: &Placement, from: i32) -> Result<(), Obstacle> {
         let Placement { voters, in_sync, .. } = partition;
-        let is_safe = if self.aim == Aim::Rebuild {
+        let is_safe = if self.is_rebuild {
             partition.tolerance_without(from).is_some()
         } else {
             in_sync.len() > voters.len() / 2 && voters.iter().all(|id| *id == from || in_sync.contains(id))
         };
         match () {
             () if partition.is_busy => Err(Obstacle::Busy),
+            () if self.node(from).is_some_and(|node| node.host.is_drained) => Err(Obstacle::Drained),
             () if !is_safe => Err(Obstacle::OutOfSync),
             () if partition.bytes.is_none() => Err(Obstacle::Busy),
-            () if partition.is_pinned && self.aim != Aim::Rebuild && voters.contains(&from) => {
-                Err(Obstacle::Pinned)
-            }
+            () if partition.is_pinned && !self.is_rebuild && voters.contains(&from) => Err(Obstacle::Pinned),
             () => Ok(()),
         }
     }
 
     fn destination(&self, partition: &Placement, from: i32) -> Result<i32, Obstacle> {
-        let eligible = self.hosts.iter().filter(|(id, host)| host.is_eligible && !partition.is_on(**id));
-        let mut hosts: Vec<(i32, u64)> = eligible.map(|(id, host)| (*id, host.used)).collect();
-        hosts.first().ok_or(Obstacle::NoBroker)?;
-        hosts.retain(|(to, _)| self.keeps_racks(partition, from, *to));
-        hosts.first().ok_or(Obstacle::Racks)?;
-        hosts.retain(|(to, _)| self.fits(partition, *to));
-        let is_voter = partition.voters.contains(&from);
-        let cost =
-            |&(to, used): &(i32, u64)| (self.rack_use(partition, from, to), self.count((to, is_voter)), used);
-        hosts.into_iter().min_by_key(cost).map(|(to, _)| to).ok_or(Obstacle::DiskSpace)
+        let before = self.node(from).map(self.rack_costs(partition, from)).unwrap_or_default();
+        self.choose(partition, from, |rack| rack.is_no_worse_than(before))
     }
 
+    fn choose(
+        &self,
+        partition: &Placement,
+        from: i32,
+        is_acceptable: impl Fn(RackCost) -> bool,
+    ) -> Result<i32, Obstacle> {
+        let eligible = self.candidates(partition, from).filter(|it| it.broker.host.is_eligible);
+        Ok(choose(eligible, is_acceptable)?.id)
+    }
+
+    /// The brokers that could replace `from`, eligible or not.
+    fn candidates<'s>(
+        &'s self,
+        partition: &'s Placement,
+        from: i32,
+    ) -> impl Iterator<Item = Destination<&'s Node, (u64, u64)>> {
+        let (cost, is_voter) = (self.rack_costs(partition, from), partition.voters.contains(&from));
+        let lacks_leader_rack = partition.lacks_leader_rack_without(from);
+        self.nodes.iter().filter(|node| !partition.is_on(node.id)).map(move |node| Destination {
+            broker: node,
+            rack: cost(node),
+            has_space: node.fits(partition),
+            adds_leader_rack: lacks_leader_rack && partition.leader_candidates.contains(&node.id),
+            load: (node.counts[usize::from(is_voter)], node.host.used),
+        })
+    }
+
+    /// Whether the move keeps the partition as well spread, and in a rack that it prefers for its leader.
     fn keeps_racks(&self, partition: &Placement, from: i32, to: i32) -> bool {
-        if partition.readers.contains(&from) {
-            return self.rack(from) == self.rack(to);
+        let (cost, preferred) = (self.rack_costs(partition, from), &partition.leader_candidates);
+        let loses_leader_rack = preferred.contains(&from)
+            && !preferred.contains(&to)
+            && partition.lacks_leader_rack_without(from);
+        let nodes = self.node(from).zip(self.node(to));
+        !loses_leader_rack && nodes.is_some_and(|(from, to)| cost(to).is_no_worse_than(cost(from)))
+    }
+
+    /// Returns what each broker's rack costs the replica on `from`. A read replica avoids all racks but its own.
+    fn rack_costs<'p>(&self, partition: &'p Placement, from: i32) -> impl Fn(&Node) -> RackCost + use<'p> {
+        let read_rack = self.rack(from).filter(|_| partition.readers.contains(&from));
+        let others = partition.voters.iter().filter(|id| **id != from);
+        let racks: Vec<usize> = others.filter_map(|id| self.rack(*id)).collect();
+        move |node| RackCost {
+            is_avoided: read_rack
+                .map_or_else(|| partition.avoided.contains(&node.id), |own| own != node.rack),
+            voters: racks.iter().filter(|rack| **rack == node.rack).count(),
         }
-        let is_avoided = |id| partition.avoided.contains(&id);
-        let is_as_spread = self.rack_use(partition, from, to) <= self.rack_use(partition, from, from);
-        is_as_spread && (is_avoided(from) || !is_avoided(to))
     }
 
-    /// How many voters, other than that on `from`, are in the rack of `broker`.
-    fn rack_use(&self, partition: &Placement, from: i32, broker: i32) -> usize {
-        partition.voters.iter().filter(|id| **id != from && self.rack(**id) == self.rack(broker)).count()
+    fn node(&self, broker: i32) -> Option<&Node> {
+        self.nodes.get(self.nodes.binary_search_by_key(&broker, |node| node.id).ok()?)
     }
 
-    fn rack(&self, broker: i32) -> Option<&str> {
-        self.hosts.get(&broker)?.rack.as_deref()
+    fn rack(&self, broker: i32) -> Option<usize> {
+        Some(self.node(broker)?.rack)
     }
 
-    fn fits(&self, partition: &Placement, to: i32) -> bool {
-        self.hosts.get(&to).is_some_and(|host| host.used.saturating_add(partition.size()) <= host.limit)
+    fn count(&self, (broker, is_voter): (i32, bool)) -> u64 {
+        self.node(broker).map_or(0, |node| node.counts[usize::from(is_voter)])
     }
 
-    fn count(&self, key: (i32, bool)) -> u64 {
-        self.counts.get(&key).copied().unwrap_or(0)
+    fn add(&mut self, broker: i32, is_voter: bool, replicas: i64, bytes: u64) {
+        if let Ok(index) = self.nodes.binary_search_by_key(&broker, |node| node.id) {
+            let Node { host, counts, .. } = &mut self.nodes[index];
+            host.used = host.used.saturating_add(bytes);
+            counts[usize::from(is_voter)] = counts[usize::from(is_voter)].saturating_add_signed(replicas);
+        }
     }
 
     fn book(&mut self, partition: &Placement, from: i32, to: Result<i32, Obstacle>) {
         let (bytes, is_voter) = (partition.size(), partition.voters.contains(&from));
         match to {
             Ok(to) => {
-                self.hosts.entry(to).and_modify(|host| host.used = host.used.saturating_add(bytes));
-                self.counts.entry((from, is_voter)).and_modify(|count| *count -= 1);
-                *self.counts.entry((to, is_voter)).or_default() += 1;
+                self.add(from, is_voter, -1, 0);
+                self.add(to, is_voter, 1, bytes);
                 self.result.moves.push(Relocation { group: partition.group, from, to, bytes, is_voter });
             }
             Err(obstacle) => *self.result.blocked.entry(obstacle).or_default() += 1,

@@ -4,6 +4,7 @@
 //! only affects which broker gets a new replica; nothing moves unnecessarily.
 
 use super::cluster::Cluster;
+use super::destination::RackCost;
 use super::{Reason, Why};
 
 /// Replaces every lost replica. A broker that is back with an empty disk gets its own replica again.
@@ -52,11 +53,15 @@ fn repaired_replicas(cluster: &Cluster, p: usize, leaving: Option<usize>) -> Res
     for &old in &partition.replicas {
         if keeps(old) {
             replicas.push(old);
-        } else if let Some(new) = cluster.best_beside(p, &kept) {
-            kept.push(new);
-            replicas.push(new);
-        } else if !is_recovered && (!partition.given.allow_shrink || could_take_it(&kept)) {
-            return Err(Reason::NoBroker);
+            continue;
+        }
+        match cluster.best_beside(p, &kept, rack_limit(cluster, p, &kept, old)) {
+            Ok(new) => {
+                kept.push(new);
+                replicas.push(new);
+            }
+            Err(_) if is_recovered || (partition.given.allow_shrink && !could_take_it(&kept)) => {}
+            Err(shortage) => return Err(shortage.into()),
         }
     }
     if !is_recovered {
@@ -66,6 +71,17 @@ fn repaired_replicas(cluster: &Cluster, p: usize, leaving: Option<usize>) -> Res
         prefer_fewest_leaders(cluster, &mut replicas);
     }
     Ok(replicas)
+}
+
+/// A working replica waits for a rack that is as good as its own, if the layout has one. A partition that lacks a
+/// replica is better off with a new one in any rack.
+fn rack_limit(cluster: &Cluster, p: usize, kept: &[usize], old: usize) -> Option<RackCost> {
+    if !cluster.nodes[old].alive || !cluster.partitions[p].lost.is_empty() {
+        return None;
+    }
+    let staying = (0..cluster.nodes.len()).filter(|n| cluster.nodes[*n].staying && !kept.contains(n));
+    let best = staying.map(|n| cluster.rack_cost(p, kept, n)).min()?;
+    Some(best.max(cluster.rack_cost(p, kept, old)))
 }
 
 /// A partition that shrinks must not be left without a quorum, or without a replica.

@@ -1,6 +1,6 @@
 //! Spreads replicas over racks and brokers.
 //!
-//! Replicas move only between brokers that are up and not being removed, never to a broker that is low on
+//! Replicas move only between brokers that are up and not being removed, never to a broker without
 //! disk space, and never so that a partition's replicas share racks more than before. A moved replica keeps
 //! its position in the replica list, so a preferred leadership moves with it.
 
@@ -8,16 +8,17 @@ use std::collections::BTreeSet;
 
 use super::Why;
 use super::cluster::Cluster;
+use super::destination::RackCost;
 
 /// The order of the replicas of a broker: by size, then by scattered group. The partitions of a topic have
 /// consecutive group ids; scattering them keeps partitions of the same size from all moving to the same broker.
 type BySize = (u64, u64, usize);
 
-/// The possible moves from one broker to another.
+/// The result of the last search for a move from one broker to another.
 #[derive(Clone, Default)]
-struct Ways {
-    /// The number of partitions that could move their replica.
-    count: u32,
+struct Search {
+    /// Whether no partition could move. The search is repeated in the next pass.
+    has_failed: bool,
     /// At the last search, no partition between these two keys could move.
     exhausted: (BySize, BySize),
 }
@@ -29,8 +30,10 @@ pub(super) struct Spread<'c, 'v> {
     open: Vec<usize>,
     /// For each node, the partitions that have a replica on it and may move.
     held: Vec<BTreeSet<BySize>>,
-    /// The possible moves from x to y, at `x * nodes + y`.
-    ways: Vec<Ways>,
+    /// At `x * nodes + rack`, how many of the partitions on x would be spread less evenly by a move to that rack.
+    barred: Vec<usize>,
+    /// The search from x to y, at `x * nodes + y`.
+    searches: Vec<Search>,
 }
 
 impl<'c, 'v> Spread<'c, 'v> {
@@ -39,18 +42,21 @@ impl<'c, 'v> Spread<'c, 'v> {
         let nodes = cluster.nodes.len();
         let mut spread = Self {
             open: (0..nodes).filter(|n| cluster.nodes[*n].open()).collect(),
-            held: vec![BTreeSet::new(); nodes],
-            ways: vec![Ways::default(); nodes * nodes],
+            held: Vec::new(),
+            barred: vec![0; nodes * nodes],
+            searches: vec![Search::default(); nodes * nodes],
             cluster,
         };
+        let mut held = vec![Vec::new(); nodes];
         for p in 0..spread.cluster.partitions.len() {
             if spread.cluster.is_settled(p) {
                 for &n in &spread.cluster.partitions[p].replicas {
-                    spread.held[n].insert(by_size(spread.cluster, p));
+                    held[n].push(by_size(spread.cluster, p));
                 }
-                spread.count_ways(p, 1);
+                spread.count_barred(p, 1);
             }
         }
+        spread.held = held.into_iter().map(BTreeSet::from_iter).collect();
         spread
     }
 
@@ -74,9 +80,13 @@ impl<'c, 'v> Spread<'c, 'v> {
     fn rack_move(&self, p: usize) -> Option<(usize, usize, Why)> {
         let (cluster, replicas) = (&*self.cluster, &self.cluster.partitions[p].replicas);
         let open = replicas.iter().copied().filter(|n| cluster.nodes[*n].open());
-        let from = open.max_by_key(|n| (cluster.rack_use(p, replicas, *n), cluster.nodes[*n].load()))?;
-        let to = cluster.best_beside(p, replicas)?;
-        if cluster.rack_use(p, replicas, to) + 1 < cluster.rack_use(p, replicas, from) {
+        let from = open.max_by_key(|n| (cluster.rack_cost(p, replicas, *n), cluster.nodes[*n].load()))?;
+        let cost = cluster.rack_cost(p, replicas, from);
+        if cost == RackCost::default() && cluster.partitions[p].given.leader_candidates.is_empty() {
+            return None;
+        }
+        let to = cluster.best_beside(p, replicas, Some(cost)).ok()?;
+        if cluster.rack_cost(p, replicas, to) < cost {
             return Some((from, to, Why::Racks));
         }
         cluster.is_only_leader_candidate(p, replicas, to).then_some((from, to, Why::LeaderRacks))
@@ -86,12 +96,15 @@ impl<'c, 'v> Spread<'c, 'v> {
     /// nothing more can move. Returns whether anything moved.
     pub fn replicas(&mut self) -> bool {
         let mut changed = false;
+        self.searches.fill(Search::default());
         while let Some(way) = self.way_to_fewer() {
             let (from, to) = (&self.cluster.nodes[way[0]], &self.cluster.nodes[way[way.len() - 1]]);
             // If all replicas that have to move had this size, the bytes would become even as well.
             let size = from.bytes.saturating_sub(to.bytes) / u128::from(from.replicas - to.replicas);
-            for hop in way.windows(2).rev() {
-                let Some(p) = self.about(hop[0], hop[1], size) else { return changed };
+            let found: Option<Vec<usize>> =
+                way.windows(2).map(|hop| self.about(hop[0], hop[1], size)).collect();
+            let Some(found) = found else { continue };
+            for (hop, p) in way.windows(2).zip(found).rev() {
                 self.shift(p, hop[0], hop[1], Why::Replicas);
             }
             changed = true;
@@ -101,9 +114,10 @@ impl<'c, 'v> Spread<'c, 'v> {
 
     /// Finds a way from a broker to one that has at least two replicas fewer: directly, or through a third broker
     /// that passes another replica on, where racks forbid the direct way.
-    fn way_to_fewer(&self) -> Option<Vec<usize>> {
-        let mut open = self.open.clone();
-        open.sort_unstable_by_key(|n| self.cluster.nodes[*n].load());
+    fn way_to_fewer(&mut self) -> Option<Vec<usize>> {
+        // The brokers are nearly in order from the last call, which a stable sort exploits.
+        self.open.sort_by_key(|n| self.cluster.nodes[*n].load());
+        let open = &self.open;
         let replicas = |n: usize| self.cluster.nodes[n].replicas;
         let pairs = || {
             let below = |from| open.iter().copied().take_while(move |to| replicas(from) > replicas(*to) + 1);
@@ -147,17 +161,19 @@ impl<'c, 'v> Spread<'c, 'v> {
     fn about(&mut self, from: usize, to: usize, size: u128) -> Option<usize> {
         let size = u64::try_from(size).unwrap_or(u64::MAX);
         let (way, fresh) = (from * self.held.len() + to, ((size, 0, 0), (size, 0, 0)));
-        let (start, end) = self.ways[way].exhausted;
+        let (start, end) = self.searches[way].exhausted;
         let exhausted = if start <= fresh.0 && fresh.0 <= end { (start, end) } else { fresh };
         // A partition that could not move before may be able to move now: if nothing is found, the second search
         // skips none.
-        [exhausted, fresh].into_iter().find_map(|(start, end)| {
+        let found = [exhausted, fresh].into_iter().find_map(|(start, end)| {
             let below = self.below(from, to, start).next();
             let above = self.above(from, to, end).next();
-            self.ways[way].exhausted =
+            self.searches[way].exhausted =
                 (below.unwrap_or_default(), above.unwrap_or((u64::MAX, u64::MAX, usize::MAX)));
             closer(size, below, above).map(|(_, _, p)| p)
-        })
+        });
+        self.searches[way].has_failed = found.is_none();
+        found
     }
 
     /// Partitions that could move a replica from one broker to the other, downwards from `end`.
@@ -179,26 +195,31 @@ impl<'c, 'v> Spread<'c, 'v> {
 
     /// Moves one replica, and updates the index.
     pub fn shift(&mut self, p: usize, from: usize, to: usize, why: Why) {
-        self.count_ways(p, -1);
+        self.count_barred(p, -1);
         let replicas = &self.cluster.partitions[p].replicas;
         let replicas = replicas.iter().map(|n| if *n == from { to } else { *n }).collect();
         self.cluster.place(p, replicas, why);
         self.held[from].remove(&by_size(self.cluster, p));
         self.held[to].insert(by_size(self.cluster, p));
-        self.count_ways(p, 1);
+        self.count_barred(p, 1);
     }
 
-    /// Whether some partition could move a replica from one broker to the other.
+    /// Whether a search for a partition that can move a replica from one broker to the other may succeed.
     fn has_way(&self, from: usize, to: usize) -> bool {
-        self.ways[from * self.held.len() + to].count > 0
+        let (row, node) = (from * self.held.len(), &self.cluster.nodes[to]);
+        self.barred[row + node.rack] < self.held[from].len()
+            && from != to
+            && node.may_get_replicas()
+            && !self.searches[row + to].has_failed
     }
 
     /// Whether the partition could move its replica on `from` to `to`.
     fn fits(&self, p: usize, from: usize, to: usize) -> bool {
         let replicas = &self.cluster.partitions[p].replicas;
         let (rack_from, rack_to) = (self.cluster.nodes[from].rack, self.cluster.nodes[to].rack);
-        let racks_fit = || self.cluster.rack_use(p, replicas, to) < self.cluster.rack_use(p, replicas, from);
-        let takes_it = self.cluster.nodes[to].may_get_replicas() && !replicas.contains(&to);
+        let racks_fit =
+            || self.cluster.rack_cost(p, replicas, to) <= self.cluster.rack_cost(p, replicas, from);
+        let takes_it = self.cluster.has_space(p, to) && !replicas.contains(&to);
         let keeps_leader_rack = || {
             !self.cluster.is_only_leader_candidate(p, replicas, from)
                 || self.cluster.is_leader_candidate(p, to)
@@ -206,18 +227,19 @@ impl<'c, 'v> Spread<'c, 'v> {
         takes_it && (rack_from == rack_to || (racks_fit() && keeps_leader_rack()))
     }
 
-    /// Adds the possible moves of a partition to the counts, or subtracts them if `sign` is negative.
-    fn count_ways(&mut self, p: usize, sign: i32) {
-        for position in 0..self.cluster.partitions[p].replicas.len() {
-            let from = self.cluster.partitions[p].replicas[position];
-            if !self.cluster.nodes[from].open() {
+    /// Adds a partition to [`Self::barred`], or subtracts it if `sign` is negative.
+    fn count_barred(&mut self, p: usize, sign: isize) {
+        let (cluster, replicas) = (&*self.cluster, &self.cluster.partitions[p].replicas);
+        for (position, &other) in replicas.iter().enumerate() {
+            let rack = cluster.nodes[other].rack;
+            if replicas[..position].iter().any(|n| cluster.nodes[*n].rack == rack) {
                 continue;
             }
-            for i in 0..self.open.len() {
-                let to = self.open[i];
-                if self.fits(p, from, to) {
-                    let ways = &mut self.ways[from * self.held.len() + to];
-                    ways.count = ways.count.saturating_add_signed(sign);
+            let cost = cluster.rack_cost(p, replicas, other);
+            for &from in replicas {
+                if cluster.nodes[from].rack != rack && cost >= cluster.rack_cost(p, replicas, from) {
+                    let barred = &mut self.barred[from * cluster.nodes.len() + rack];
+                    *barred = barred.saturating_add_signed(sign);
                 }
             }
         }

@@ -30,8 +30,8 @@ impl Elections {
         // Each unavailable group, and whether enough of its replicas work for it to become available.
         let mut unavailable: Vec<(GroupId, bool)> = Vec::new();
         for topic in snapshot.image.topics() {
-            let min_isr = usize::try_from(min_insync_replicas(topic, &snapshot.defaults)).unwrap_or(0);
-            for Partition { group, replicas, .. } in &topic.partitions {
+            for partition @ Partition { group, replicas, .. } in &topic.partitions {
+                let min_isr = min_insync_replicas(topic, partition, &snapshot.defaults) as usize;
                 let in_sync =
                     |isr: &[BrokerId]| replicas.iter().filter(|it| isr.contains(&it.broker)).count();
                 if snapshot.leaderships.get(group).is_none_or(|led| in_sync(&led.isr) < min_isr) {

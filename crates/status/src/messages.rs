@@ -203,6 +203,9 @@ pub struct NoticeReport {
     /// The command that helps while it waits.
     #[prost(string, tag = "5")]
     pub next: String,
+    /// Whether it has waited for so long that an operator should act.
+    #[prost(bool, tag = "6")]
+    pub is_overdue: bool,
 }
 
 /// A failure to read the keys that verify OAUTHBEARER tokens.

@@ -143,6 +143,7 @@ pub fn cluster_snapshot() -> ClusterSnapshot {
         },
         limits: HealthLimits::default(),
         alive: NODES.into(),
+        full_disks: BTreeSet::new(),
         conditions: BTreeMap::new(),
         wrong_responses: BTreeMap::new(),
         leaderships,

@@ -200,6 +200,15 @@ groups:
           summary: "Some clients fail or make no progress, or soon will: {{ $labels.code }}"
           next: "chronikctl health"
 
+      - alert: ChronikFaultToleranceReduced
+        expr: max by (code) (chronik_health_finding{code=~"rack_tolerance_reduced|voter_unregistered"}) > 0
+        for: 25m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The cluster survives fewer failures than its layout allows: {{ $labels.code }}"
+          next: "chronikctl health"
+
       - alert: ChronikTaskFailing
         expr: max by (code) (chronik_health_finding{code=~"task_failing|node_panicked"}) > 0
         for: 10m

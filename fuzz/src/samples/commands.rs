@@ -131,6 +131,7 @@ pub fn changes() -> Vec<Command> {
         register(6, 6, Standing::Member),
         start(OperationKind::RemoveNode { node: 6, force: false }),
         Command::RemoveBroker { id: 6 },
+        Command::RemoveInitialVoter { id: 77, directory_id: Uuid::from_u128(77) },
         Command::FinishOperation { id: 3, result: OperationResult::Done, now_ms: NOW_MS },
         start(OperationKind::RemoveNode { node: 3, force: true }),
         register(3, 33, Standing::SelfInvited),

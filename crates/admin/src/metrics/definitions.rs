@@ -103,6 +103,10 @@ families! {
     DIFFERING: Gauge "chronik_partitions_differing" [],
         "Partitions led by this node whose replicas differ although their checksums are valid";
     SCRUB_READ: Counter "chronik_scrub_read_bytes_total" [], "Bytes read by this node to compare replicas";
+    TOLERATED_NODES: Gauge "chronik_fault_tolerance_nodes" [],
+        "Nodes that can fail now without stopping the metadata or a partition; absent without a metadata leader";
+    TOLERATED_RACKS: Gauge "chronik_fault_tolerance_racks" [],
+        "Racks that can fail now without stopping the metadata or a partition; also absent with fewer than two racks";
     HELD_BACK: Gauge "chronik_partitions_held_back" [],
         "Partitions led by this node whose last stable offset has been held back by one open transaction for more than 5 minutes";
     UNCOMPACTED: Gauge "chronik_uncompacted_bytes" [],

@@ -71,6 +71,8 @@ impl MetricsSnapshot {
         sheet.one(&table::DAMAGED, self.damaged)?;
         sheet.one(&table::DIFFERING, self.differing)?;
         sheet.one(&table::SCRUB_READ, self.scrub_read_bytes)?;
+        sheet.one(&table::TOLERATED_NODES, self.tolerated_nodes)?;
+        sheet.one(&table::TOLERATED_RACKS, self.tolerated_racks)?;
         sheet.one(&table::HELD_BACK, self.held_back)?;
         sheet.one(&table::UNCOMPACTED, self.uncompacted_bytes)
     }

@@ -51,6 +51,10 @@ pub struct MetricsSnapshot {
     pub uncompacted_bytes: Option<u64>,
     /// Partitions that this node leads in which a transaction has been open for long.
     pub held_back: Option<u64>,
+    /// How many nodes the cluster can lose.
+    pub tolerated_nodes: Option<u64>,
+    /// How many racks it can lose.
+    pub tolerated_racks: Option<u64>,
     /// The archive, if the node has an object store.
     pub archive: Option<ArchiveMetrics>,
     /// The cluster links.

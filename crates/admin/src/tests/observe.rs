@@ -36,6 +36,10 @@ impl Observe for FakeNode {
         Box::pin(std::future::ready(Ok(snapshot)))
     }
 
+    fn fault_tolerance(&self) -> chronik_admin_types::v1::FaultTolerance {
+        chronik_status::views::fault_tolerance(&chronik_status::samples::cluster_snapshot())
+    }
+
     fn remember(&self, report: HealthReport, _: &ClusterSnapshot) -> HealthReport {
         HealthReport { since_ms: Some(5), ..report }
     }
@@ -119,6 +123,7 @@ async fn what_is_not_there_names_what_is() {
     for (path, code, hint) in [
         ("/admin/v1/nodes/9", "unknown_node", "the nodes are 1, 2, 3"),
         ("/admin/v1/nodes/x", "unknown_node", "the nodes are 1, 2, 3"),
+        ("/admin/v1/can-stop?nodes=1,9", "unknown_node", "the nodes are 1, 2, 3"),
         ("/admin/v1/nodes/9/can-stop", "unknown_node", "the nodes are 1, 2, 3"),
         ("/admin/v1/topics/order", "unknown_topic", "did you mean orders?"),
         ("/admin/v1/partitions?topic=order", "unknown_topic", "did you mean orders?"),

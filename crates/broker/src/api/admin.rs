@@ -9,11 +9,11 @@ use bytes::Bytes;
 use chronik_common::admin::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ConfigView,
     CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
-    EraseTopicRequest, GroupAnswer, GroupDescription, GroupListing, HealthReport, MoveReplicasRequest,
-    NodeReplacement, Past, PromoteRequest, Promoted, RackTraffic, RecoveryAnswer, RecoveryRequest,
-    ResetOffsetsRequest, RestoreReport, RestoreRequest, TopicAnswer, TopicClients, TopicErasures,
-    TrafficFilter, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions,
-    VerifiedLog,
+    EraseTopicRequest, FaultTolerance, GroupAnswer, GroupDescription, GroupListing, HealthReport,
+    MoveReplicasRequest, NodeReplacement, Past, PromoteRequest, Promoted, RackTraffic, RecoveryAnswer,
+    RecoveryRequest, ResetOffsetsRequest, RestoreReport, RestoreRequest, TopicAnswer, TopicClients,
+    TopicErasures, TrafficFilter, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
+    UnfinishedTransactions, VerifiedLog,
 };
 use chronik_common::admin::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -181,6 +181,10 @@ impl TransactionAdmin for Node {
 impl Observe for Node {
     fn cluster_snapshot(&self) -> ResponseFuture<Arc<ClusterSnapshot>> {
         respond(&self.status, async move |status| status.snapshot_for_operator().await)
+    }
+
+    fn fault_tolerance(&self) -> FaultTolerance {
+        chronik_status::views::fault_tolerance(&self.context.cluster_snapshot())
     }
 
     fn remember(&self, report: HealthReport, cluster_snapshot: &ClusterSnapshot) -> HealthReport {

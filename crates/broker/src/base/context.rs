@@ -3,7 +3,7 @@
 //!
 //! Must never: keep what belongs to one service.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ use chronik_cluster::automation::Automation;
 use chronik_cluster::calls::Caller;
 use chronik_cluster::live_config::LiveConfig;
 use chronik_cluster::read_index::ReadIndex;
+use chronik_cluster::voters::VoterSelector;
 use chronik_log::Retention;
 use chronik_metadata::{
     BrokerId, DynamicDefaults, MetadataImage, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL,
@@ -28,7 +29,9 @@ use chronik_metadata::{
 };
 use chronik_partition::LivePartition;
 use chronik_raft::liveness::{Leadership, Liveness};
-use chronik_raft::{GroupId, Groups};
+use chronik_raft::transport::hello::InitialVoter;
+use chronik_raft::{GroupId, Groups, METADATA_GROUP, RaftNodeId};
+use chronik_status::ClusterSnapshot;
 use chronik_wal::DiskSpaceLevel;
 
 /// How often leadership is checked while a caller waits for a change of it.
@@ -50,6 +53,9 @@ pub(crate) struct Context {
     pub(crate) partitions: Partitions,
     pub(crate) caller: Caller,
     pub(crate) automation: Automation,
+    pub(crate) voter_selector: VoterSelector,
+    /// The nodes that have bootstrapped the cluster.
+    pub(crate) initial_voters: Vec<InitialVoter>,
     pub(crate) tasks: Tasks,
     pub(crate) new_id: NewId,
     /// The memory and file descriptors that the node may use.
@@ -60,6 +66,36 @@ impl Context {
     /// This node's broker id.
     pub(crate) fn id(&self) -> BrokerId {
         self.caller.me()
+    }
+
+    /// The voters of the metadata group.
+    pub(crate) fn metadata_voters(&self) -> BTreeSet<RaftNodeId> {
+        self.groups.get(METADATA_GROUP).map(|group| group.members().voters()).unwrap_or_default()
+    }
+
+    /// The cluster according to the metadata and gossip, without any node's report.
+    pub(crate) fn cluster_snapshot(&self) -> ClusterSnapshot {
+        let image = self.metadata.image();
+        let members = || image.brokers().keys().copied();
+        ClusterSnapshot {
+            taken_at_ms: chronik_cluster::now_ms(),
+            me: self.id(),
+            leader: self.metadata.leader(),
+            metadata_voters: self.metadata_voters().iter().map(|voter| voter.broker()).collect(),
+            defaults: self.topic_defaults(),
+            limits: self.config.health,
+            alive: self.liveness.alive().into_iter().collect(),
+            full_disks: members().filter(|id| self.liveness.room(*id) == DiskSpaceLevel::Full).collect(),
+            conditions: self.liveness.conditions(),
+            wrong_responses: self.caller.wrong_responses(),
+            leaderships: self.liveness.leaderships(),
+            electing: HashSet::new(),
+            missing: members().collect(),
+            reports: BTreeMap::new(),
+            rates: Arc::default(),
+            processor_time: Duration::ZERO,
+            image,
+        }
     }
 
     /// Returns an image with every change that was committed before the call.

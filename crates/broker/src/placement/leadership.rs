@@ -127,7 +127,7 @@ fn preference(partition: &Partition, to: BrokerId) -> Option<Command> {
     let mut replicas = brokers_of(&partition.replicas);
     let place = replicas.iter().position(|replica| *replica == to)?;
     replicas[..=place].rotate_right(1);
-    let is_so = place == 0 && partition.pinned;
+    let is_so = place == 0 && partition.has_pinned_leader();
     let request = MoveRequest { by_operator: true, ..MoveRequest::planned(partition, replicas) };
     (!is_so && partition.moving.is_none()).then(|| Command::MoveReplicas { moves: vec![request] })
 }

@@ -15,14 +15,16 @@ use crate::base::context::{Context, topic_defaults};
 use crate::base::tasks::Task;
 use crate::coordinators::{dead_letters, transactions};
 use crate::data::history;
+use crate::data::topics::producer_ids;
 use crate::node::Node;
 
 /// `serving` is the runtime that serves clients.
 pub(super) fn start_tasks(node: &Node, serving: &Handle) {
     let Context { config, metadata, read_index, groups, liveness, tasks, .. } = &*node.context;
     tasks.spawn("live settings", &node.context, follow_settings);
-    let defaults = topic_defaults(config);
-    let mover = Mover::new(metadata.clone(), read_index.clone(), groups.clone(), liveness.clone(), defaults);
+    let (defaults, voters) = (topic_defaults(config), node.context.voter_selector.clone());
+    let mover =
+        Mover::new(metadata.clone(), read_index.clone(), groups.clone(), liveness.clone(), defaults, voters);
     tasks.every("replica moves", mover::TICK_INTERVAL, &mover, async |mover| mover.tick());
     tasks.spawn("controller", node, run_controller);
     tasks.spawn("leadership transfers", &node.context, transfer_leaderships);
@@ -39,6 +41,7 @@ pub(super) fn start_tasks(node: &Node, serving: &Handle) {
         },
     );
     tasks.every("audit", COUNTING_INTERVAL, &node.audit, async |audit| audit.note_counted());
+    tasks.spawn("producer ids", &node.topics, producer_ids::refill);
     history::start_tasks(&node.history);
     transactions::start_tasks(&node.transactions);
     node.status.start_tasks();
@@ -65,6 +68,7 @@ async fn run_controller(node: Node, task: Task) {
         node.maintenance.loads().clone(),
         live_config.clone(),
         automation.clone(),
+        node.context.voter_selector.clone(),
     );
     loop {
         task.record(controller.tick().await);

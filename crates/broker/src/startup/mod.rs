@@ -48,6 +48,7 @@ use chronik_cluster::calls::Caller;
 use chronik_cluster::live_config::LiveConfig;
 use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::retirement::retirement;
+use chronik_cluster::voters::VoterSelector;
 use chronik_kafka::Listener;
 use chronik_raft::transport::Positions;
 use chronik_raft::{Group, Runtimes};
@@ -192,6 +193,8 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         partitions,
         caller,
         automation: Automation::default(),
+        voter_selector: VoterSelector::default(),
+        initial_voters: identity.founders.clone(),
         tasks: tasks.clone(),
         new_id,
         resources,

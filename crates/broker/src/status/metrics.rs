@@ -21,7 +21,7 @@ use chronik_coordinator::GroupReport;
 use chronik_metadata::MetadataImage;
 use chronik_partition::LivePartition;
 use chronik_raft::{GroupId, METADATA_GROUP};
-use chronik_status::views;
+use chronik_status::{ClusterSnapshot, views};
 use chronik_wal::FSYNC_BUCKETS_US;
 
 /// The most partitions, and the most committed offsets, that have metrics. The help texts of the metrics that count the omitted
@@ -54,7 +54,11 @@ impl StatusService {
         let wal = self.context.groups.wal().stats();
         let disk = rustix::fs::statvfs(&self.context.config.wal_dir).ok();
         let (partitions, omitted) = self.partition_metrics(&image);
+        let cluster = self.local_cluster_snapshot();
+        let tolerance = views::fault_tolerance(&cluster);
         MetricsSnapshot {
+            tolerated_nodes: tolerance.nodes.map(|loss| loss.count),
+            tolerated_racks: tolerance.racks.map(|loss| loss.count),
             cluster_nodes: Some(image.brokers().len() as u64),
             leader_count: Some(led.len() as u64),
             follower_count: Some((groups.len() - led.len()) as u64),
@@ -73,7 +77,7 @@ impl StatusService {
                 total: wal.fsync_total,
             }),
             replica_moves: Some(image.moves().count() as u64),
-            partition_counts: Some(self.partition_counts()),
+            partition_counts: Some(Self::partition_counts(&cluster)),
             damaged: Some(self.context.partitions.unsound().len() as u64),
             differing: Some(self.scrub_states.differing(led.clone()).len() as u64),
             archive: self.archive.metrics(),
@@ -146,9 +150,9 @@ impl StatusService {
     }
 
     /// Counts the partitions of the whole cluster by state, as far as this node knows without polling others.
-    fn partition_counts(&self) -> PartitionCounts {
+    fn partition_counts(cluster: &ClusterSnapshot) -> PartitionCounts {
         let mut counts = PartitionCounts::default();
-        for partition in views::partitions(&self.local_cluster_snapshot()) {
+        for partition in views::partitions(cluster) {
             match partition.state {
                 PartitionState::Leaderless => counts.leaderless += 1,
                 PartitionState::UnderReplicated => counts.under_replicated += 1,

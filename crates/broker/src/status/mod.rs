@@ -20,7 +20,7 @@ mod summary;
 mod tasks;
 mod traffic;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -44,11 +44,10 @@ use crate::data::records::Records;
 use crate::link::Links;
 use crate::maintenance::ScrubStates;
 use crate::placement::Placement;
-use chronik_cluster::now_ms;
 use chronik_common::blocking;
 use chronik_common::clock::system_ms;
 use chronik_metadata::{BrokerId, compaction};
-use chronik_raft::{Group, GroupId, METADATA_GROUP};
+use chronik_raft::{Group, GroupId};
 use chronik_status::{
     ClusterSnapshot, FollowerReport, GroupObservation, Ledger, MergedReport, NodeReport, NodeReportRequest,
     NodeReports, RaftGroupReport, Rates,
@@ -221,26 +220,13 @@ impl StatusService {
     }
 
     fn compose(&self, collected: &CollectedReports) -> ClusterSnapshot {
-        let image = self.context.metadata.image();
-        let metadata = self.context.groups.get(METADATA_GROUP).map(|g| g.members()).unwrap_or_default();
-        let snapshot = ClusterSnapshot {
-            taken_at_ms: now_ms(),
-            me: self.context.id(),
-            leader: self.context.metadata.leader(),
-            metadata_voters: metadata.voters().iter().map(|v| v.broker()).collect(),
-            defaults: self.context.topic_defaults(),
-            limits: self.context.config.health,
-            alive: self.context.liveness.alive().into_iter().collect(),
-            conditions: self.context.liveness.conditions(),
-            wrong_responses: self.context.caller.wrong_responses(),
-            leaderships: self.context.liveness.leaderships(),
-            electing: HashSet::new(),
-            missing: image.brokers().keys().copied().filter(|b| !collected.reports.contains_key(b)).collect(),
+        let mut snapshot = ClusterSnapshot {
             reports: collected.reports.clone(),
             rates: collected.rates.clone(),
             processor_time: collected.processor_time,
-            image,
+            ..self.context.cluster_snapshot()
         };
+        snapshot.missing.retain(|node| !collected.reports.contains_key(node));
         let electing = self.past.elections.lock().observe(&snapshot, self.last_look.started.elapsed());
         ClusterSnapshot { electing, ..snapshot }
     }

@@ -12,7 +12,9 @@ impl StatusService {
             match stage {
                 Stage::Scheduled(at) => NoticeReport { starts_at_ms: Some(self.uptime_ms(at)), ..running },
                 Stage::Running => running,
-                Stage::Waiting { reason, next } => NoticeReport { reason, next, ..running },
+                Stage::Waiting { reason, next, is_overdue } => {
+                    NoticeReport { reason, next, is_overdue, ..running }
+                }
             }
         };
         self.context.automation.notices().into_iter().map(report).collect()

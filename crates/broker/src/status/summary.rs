@@ -8,7 +8,6 @@ use super::StatusService;
 use chronik_cluster::view::raft_id;
 use chronik_log::epochs::leader_epoch;
 use chronik_metadata::{Broker, MetadataImage, Partition, Topic, brokers_of};
-use chronik_raft::METADATA_GROUP;
 
 impl StatusService {
     pub(crate) fn health(&self) -> Health {
@@ -121,8 +120,7 @@ impl StatusService {
     pub(crate) fn members(&self) -> Members {
         let image = self.context.metadata.image();
         let leader_id = self.context.metadata.leader();
-        let group = self.context.groups.get(METADATA_GROUP).map(|g| g.members()).unwrap_or_default();
-        let voters = group.voters();
+        let voters = self.context.metadata_voters();
         let role = |b: &Broker| match () {
             () if leader_id == Some(b.id) => Role::Leader,
             () if voters.contains(&raft_id(b.metadata_replica())) => Role::Follower,

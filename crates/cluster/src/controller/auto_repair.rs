@@ -9,11 +9,11 @@ use chronik_raft::GroupId;
 use chronik_wal::DiskSpaceLevel;
 use tokio::time::Instant;
 
-use super::{Controller, PROPOSAL_TIMEOUT};
+use super::{Controller, MoveSlots, PROPOSAL_TIMEOUT};
 use crate::ProposalError;
 use crate::automation::{Automation, Stage};
 use crate::disk_usage::{self, DiskUsage};
-use crate::repair::{Contact, Facts, Policy, Presences, Repairer, Sizes, Step, Task, tasks};
+use crate::repair::{Contact, Facts, Policy, Presences, Repairer, Sizes, Step, Task};
 use crate::view::requests;
 
 /// The source of the notices.
@@ -69,6 +69,8 @@ impl Controller {
         };
         let contacts = image.brokers().values().map(|broker| (broker.id, contact(broker)));
         self.auto_repair.presences.observe(contacts, &policy, Instant::now());
+        let has_failed = |b: &&Broker| !b.drained && self.auto_repair.presences.has_failed(b.id, &policy);
+        self.voters.set_failed(image.brokers().values().filter(has_failed).map(|b| b.id).collect());
     }
 
     pub(super) async fn repair_automatically(&mut self) -> Result<(), ProposalError> {
@@ -77,13 +79,15 @@ impl Controller {
         }
         self.measure_disks().await;
         let mut sizes = Sizes::new();
-        if self.with_facts(|facts, _| tasks(facts).iter().any(Task::needs_sizes)) {
+        if self
+            .with_facts(|facts, repairer| repairer.tasks(facts, Instant::now()).iter().any(Task::needs_sizes))
+        {
             self.refresh_reports(&self.metadata.image()).await;
             self.observe_presences();
             sizes = self.sizes();
         }
         let now = Instant::now();
-        let decision = self.with_facts(|facts, repairer| repairer.decide(&tasks(facts), facts, &sizes, now));
+        let decision = self.with_facts(|facts, repairer| repairer.decide(facts, &sizes, now));
         let is_busy = decision.step.is_some() || decision.notices.iter().any(|it| it.stage == Stage::Running);
         let pause = PAUSE_PER_PARTITION * self.metadata.image().partition_count() as u32;
         self.auto_repair.next_decision = Some(now + if is_busy { pause } else { pause * IDLE_FACTOR });
@@ -96,10 +100,10 @@ impl Controller {
 
     fn with_facts<T>(&mut self, decide: impl FnOnce(&Facts, &mut Repairer) -> T) -> T {
         let (image, policy) = (&self.metadata.image(), Policy::of(&self.config.get()));
-        let slots = self.move_slots(image).repairs;
+        let MoveSlots { repairs: slots, others: spreading_slots } = self.move_slots(image);
         let AutoRepair { presences, disks, repairer, .. } = &mut self.auto_repair;
         let leadership = &|group| self.liveness.leadership(group);
-        decide(&Facts { image, policy, presences, disks, leadership, slots }, repairer)
+        decide(&Facts { image, policy, presences, disks, leadership, slots, spreading_slots }, repairer)
     }
 
     /// The sizes of the partitions of which a replica in sync has reported.
@@ -131,8 +135,6 @@ impl Controller {
             return;
         }
         state.disks = disk_usage::collect(&self.caller, &image, &self.liveness).await;
-        let own = disk_usage::local(&self.groups, &config.wal_dir, &image).await;
-        state.disks.extend(own.map(|disk| (self.caller.me(), disk)));
         state.measured = Some((Instant::now(), reachable));
     }
 

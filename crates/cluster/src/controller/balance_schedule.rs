@@ -89,8 +89,15 @@ mod tests {
 
     /// Three brokers; the first leads two busy partitions, the others idle ones.
     fn lopsided() -> View {
-        let broker =
-            |id| Broker { id, rack: None, alive: true, draining: false, drained: false, full: false };
+        let broker = |id| Broker {
+            id,
+            rack: None,
+            alive: true,
+            draining: false,
+            drained: false,
+            full: false,
+            capacity: None,
+        };
         let partition = |(group, first, mib): (u64, i32, u64)| Partition {
             group,
             bytes: 0,

@@ -13,7 +13,7 @@ use chronik_metadata::{BrokerId, Level, MetadataImage};
 use tokio::time::Instant;
 
 /// The shortest wait while an initial voter has not registered, so that its levels are unknown. The wait is
-/// limited, because an operator cannot remove a node that never registers.
+/// limited, because the removal of such a node needs the newer level.
 const REGISTRATION_WAIT: Duration = Duration::from_mins(10);
 
 /// Tracks whether a rolling upgrade has finished.
@@ -51,7 +51,7 @@ impl FeatureLevelUpgrade {
         }
         let since = self.ready.filter(|(known, _)| *known == level).map_or(now, |(_, since)| since);
         self.ready = Some((level, since));
-        let are_known = voters.iter().all(|id| image.registered(*id) || image.was_removed(*id));
+        let are_known = !voters.iter().any(|id| image.has_never_registered(*id));
         let wait = if are_known { self.after } else { self.after.max(REGISTRATION_WAIT) };
         (now.duration_since(since) >= wait).then_some(level)
     }

@@ -1,7 +1,7 @@
 //! Keeps the preferred leaders in the racks that their topics prefer. Leadership then follows
 //! ([`leaders`](crate::leaders)).
 //!
-//! Must never: copy a replica, or reorder a partition that an operator has pinned.
+//! Must never: copy a replica, or reorder a partition whose leader an operator has chosen.
 
 use chronik_metadata::{MetadataImage, Partition, Topic};
 use chronik_planner::{Goal, plan};
@@ -29,7 +29,8 @@ impl Controller {
         if image.topics().any(|topic| needs_reordering(image, topic)) {
             let mut view = view(image, condition(&self.liveness), None, &Reports::default());
             for partition in &mut view.partitions {
-                partition.fixed |= image.partition(partition.group).is_some_and(|(_, _, it)| it.pinned);
+                partition.fixed |=
+                    image.partition(partition.group).is_some_and(|(_, _, it)| it.has_pinned_leader());
             }
             moves = plan(&view, Goal::LeaderRacks).moves;
         }
@@ -46,7 +47,8 @@ impl Controller {
 fn needs_reordering(image: &MetadataImage, topic: &Topic) -> bool {
     let candidates = image.leader_candidates(&topic.config);
     let is_in_order = |it: &Partition| {
-        it.pinned || it.target().is_sorted_by_key(|replica| !candidates.contains(&replica.broker))
+        it.has_pinned_leader()
+            || it.target().is_sorted_by_key(|replica| !candidates.contains(&replica.broker))
     };
     !candidates.is_empty() && !topic.partitions.iter().all(is_in_order)
 }

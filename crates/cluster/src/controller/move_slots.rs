@@ -52,7 +52,8 @@ pub(crate) fn is_repair(image: &MetadataImage, partition: &Partition) -> bool {
             && !partition.target().contains(r)
     };
     partition.replicas.iter().any(|r| image.is_lost(r) || is_given_up(r))
-        || newcomers(partition).any(|r| phase(r) == Some(RepairPhase::Refilling))
+        || newcomers(partition)
+            .any(|r| matches!(phase(r), Some(RepairPhase::Refilling | RepairPhase::Balancing)))
 }
 
 /// Returns the replicas that a partition gets by its move.

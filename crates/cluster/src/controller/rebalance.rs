@@ -12,7 +12,7 @@ use tracing::info;
 use super::{Controller, is_stale_move};
 use crate::ProposalError;
 use crate::leaders::may_lead;
-use crate::view::requests;
+use crate::view::{requests, spares_pinned};
 use chronik_metadata::{BrokerId, MetadataImage, MoveRequest, Operation, OperationResult};
 use chronik_planner::{Goal, Plan};
 
@@ -31,7 +31,9 @@ impl Controller {
         goal: Goal,
     ) -> Result<(), ProposalError> {
         // A partition that an operator has moved since the plan was made stays where the operator wants it.
-        self.pending_moves.retain(|m| image.partition(m.group).is_some_and(|(_, _, p)| !p.pinned));
+        let spares_pinned = spares_pinned(image, &operation.kind);
+        self.pending_moves
+            .retain(|m| image.partition(m.group).is_some_and(|(_, _, p)| !(p.pinned && spares_pinned)));
         if !self.pending_moves.is_empty() {
             let room = self.move_slots(image).others;
             let next: Vec<MoveRequest> =

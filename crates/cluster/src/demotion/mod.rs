@@ -121,7 +121,11 @@ impl Demotion {
 
     fn notice(&self, state: State, period: &str) -> Option<Notice> {
         let node = self.liveness.me();
-        let waiting = |reason: &str, next: &str| Stage::Waiting { reason: reason.into(), next: next.into() };
+        let waiting = |reason: &str, next: &str| Stage::Waiting {
+            reason: reason.into(),
+            next: next.into(),
+            is_overdue: false,
+        };
         let stage = match state {
             State::Normal => return None,
             State::Tolerated if self.is_supported() => {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use chronik_config::{NodeConfig, settings};
-use chronik_metadata::{BrokerId, GroupId, MetadataImage, Partition};
+use chronik_metadata::{BrokerId, GroupId, MetadataImage, Partition, Replica};
 use chronik_raft::liveness::Leadership;
 
 use super::presence::Presences;
@@ -40,6 +40,11 @@ impl Policy {
         (self.after / 4).min(Duration::from_mins(1))
     }
 
+    /// How long an upgrade, or the absence of other nodes, can postpone a repair that is due.
+    pub(super) fn guard_timeout(&self) -> Duration {
+        2 * self.after
+    }
+
     /// Whether the disk needs relief, unless the WAL can free enough of it.
     pub(crate) fn is_too_full(&self, disk: &DiskUsage) -> bool {
         self.disk_percent < 100 && disk.used > disk.share(self.disk_percent)
@@ -66,6 +71,8 @@ pub(crate) struct Facts<'a> {
     pub(crate) leadership: &'a dyn Fn(GroupId) -> Option<Leadership>,
     /// How many moves may start.
     pub(crate) slots: usize,
+    /// The same for spreading partitions over the racks, which yields to all other moves.
+    pub(crate) spreading_slots: usize,
 }
 
 impl Facts<'_> {
@@ -78,6 +85,15 @@ impl Facts<'_> {
         let topics =
             self.image.topics().filter(|t| t.config.contains_key(chronik_metadata::READ_REPLICA_RACKS));
         topics.flat_map(|topic| &topic.partitions)
+    }
+
+    pub(super) fn racks_of(&self, replicas: &[Replica]) -> Vec<Option<&str>> {
+        replicas.iter().map(|replica| self.image.rack_of(replica.broker)).collect()
+    }
+
+    /// Whether an operator has, or may have, chosen the partition's replicas.
+    pub(super) fn may_be_assigned(&self, partition: &Partition) -> bool {
+        partition.pinned || self.image.has_inherited_placement(partition)
     }
 
     /// The brokers of the group's voters that are alive and in sync.

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use chronik_metadata::{
     Broker, BrokerId, Command, GroupId, MoveRequest, Partition, ReadReplicaRequest, Replica, brokers_of,
 };
-use chronik_planner::relocation::{Aim, Host, Obstacle, Placement, Relocation, Relocations, relocate};
+use chronik_planner::relocation::{
+    Aim, Host, Obstacle, Placement, Relocation, Relocations, relocate, spread_over_racks,
+};
 
 use super::facts::{Facts, Sizes};
 use super::presence::Contact;
@@ -17,9 +19,13 @@ pub(super) fn plan(task: &Task, facts: &Facts, sizes: &Sizes) -> Relocations {
     let partitions = placements(task, facts, sizes);
     let aim = match (task.kind, facts.disks.get(&task.node)) {
         (Kind::Rebuild, _) => Aim::Rebuild,
+        (Kind::Spread, _) => {
+            let mut plan = spread_over_racks(hosts(task, facts, sizes), &partitions);
+            plan.blocked.remove(&Obstacle::Pinned);
+            return plan;
+        }
         (_, None) => return Relocations { moves: Vec::new(), blocked: [(Obstacle::Busy, 1)].into() },
-        (Kind::Refill, _) => Aim::Refill,
-        (Kind::BalanceReads, _) => Aim::BalanceReads,
+        (Kind::Refill | Kind::Balance, _) => Aim::Refill,
         (Kind::Relieve, Some(disk)) => {
             let held =
                 partitions.iter().filter(|p| p.voters.contains(&task.node) || p.readers.contains(&task.node));
@@ -41,14 +47,14 @@ fn hosts(task: &Task, facts: &Facts, sizes: &Sizes) -> BTreeMap<BrokerId, Host> 
     let host = |broker: &Broker| {
         let disk = facts.disks.get(&broker.id);
         // A countdown does not depend on how long the others have been up.
-        let is_ready = if task.is_running || task.delay.is_zero() {
-            presences.is_reliable(broker.id, policy)
-        } else {
-            presences.of(broker.id).contact == Contact::Usable
+        let is_ready = match task.kind {
+            _ if !task.is_running && !task.delay.is_zero() => presences.usable_for(broker.id).is_some(),
+            Kind::Spread => presences.usable_for(broker.id) >= Some(policy.after),
+            _ => presences.is_reliable(broker.id, policy),
         };
         let is_eligible = is_ready && disk.is_some() && !broker.draining;
         let (used, limit) = disk.map_or((0, 0), |disk| (disk.fixed, disk.share(percent)));
-        (broker.id, Host { rack: broker.rack.clone(), is_eligible, used, limit })
+        (broker.id, Host { rack: broker.rack.clone(), is_eligible, is_drained: broker.drained, used, limit })
     };
     let mut hosts: BTreeMap<_, _> = facts.image.brokers().values().map(host).collect();
     for partition in facts.partitions() {
@@ -64,19 +70,28 @@ fn placements(task: &Task, facts: &Facts, sizes: &Sizes) -> Vec<Placement> {
     let mut placements = Vec::new();
     for topic in facts.image.topics() {
         let avoided = facts.image.read_rack_brokers(topic);
+        let leader_candidates = facts.image.leader_candidates(&topic.config);
         placements.extend(topic.partitions.iter().map(|p| {
-            // A cancelled move may wait for the missing node for ever, so a rebuild supersedes it.
-            let is_superseded =
-                task.kind == Kind::Rebuild && p.target() == p.replicas && is_on(&p.replicas, task.node);
+            // A move that includes the missing node may never end, so a rebuild supersedes it.
+            let is_superseded = task.kind == Kind::Rebuild
+                && is_on(p.target(), task.node)
+                && !p.target().iter().any(|replica| facts.image.is_lost(replica));
+            let mut in_sync = facts.in_sync(p.group);
+            if is_superseded && !in_sync.is_empty() {
+                // The voters do not change before these have caught up.
+                in_sync.extend(destinations(p).filter(|id| !facts.presences.is_missing(*id)));
+            }
+            let is_correction = matches!(task.kind, Kind::Spread | Kind::Balance);
             Placement {
                 group: p.group,
                 bytes: sizes.get(&p.group).copied(),
                 voters: brokers_of(p.target()),
                 readers: brokers_of(&p.read_replicas),
-                in_sync: facts.in_sync(p.group),
+                in_sync,
                 avoided: avoided.clone(),
-                is_pinned: p.pinned,
-                is_busy: (p.moving.is_some() && !is_superseded) || has_lost_replica(p, facts),
+                leader_candidates: leader_candidates.clone(),
+                is_pinned: if is_correction { facts.may_be_assigned(p) } else { p.pinned },
+                is_busy: !is_superseded && (p.moving.is_some() || has_lost_replica(p, facts)),
             }
         }));
     }
@@ -84,7 +99,8 @@ fn placements(task: &Task, facts: &Facts, sizes: &Sizes) -> Vec<Placement> {
 }
 
 /// Returns the commands that start the first moves, as many as there are slots.
-pub(super) fn commands(planned: &[Relocation], facts: &Facts) -> Vec<Command> {
+pub(super) fn commands(task: &Task, planned: &[Relocation], facts: &Facts) -> Vec<Command> {
+    let slots = if task.kind == Kind::Spread { facts.spreading_slots } else { facts.slots };
     // The change of a read replica ends before the copy does, so copies are counted instead.
     let is_copying = |p: &&Partition| {
         let in_sync = (facts.leadership)(p.group).map(|leadership| leadership.read_isr);
@@ -92,9 +108,9 @@ pub(super) fn commands(planned: &[Relocation], facts: &Facts) -> Vec<Command> {
             p.read_replicas.iter().filter(|r| facts.presences.of(r.broker).contact == Contact::Usable);
         in_sync.is_some_and(|in_sync| usable.any(|r| !in_sync.contains(&r.broker)))
     };
-    let read_slots = facts.slots.saturating_sub(facts.read_partitions().filter(is_copying).count());
+    let read_slots = slots.saturating_sub(facts.read_partitions().filter(is_copying).count());
     let (mut moves, mut changes) = (Vec::new(), Vec::new());
-    for &Relocation { group, from, to, is_voter, .. } in planned.iter().take(facts.slots) {
+    for &Relocation { group, from, to, is_voter, .. } in planned.iter().take(slots) {
         let Some((_, _, partition)) = facts.image.partition(group) else { continue };
         let replaced =
             |old: &[Replica]| old.iter().map(|r| if r.broker == from { to } else { r.broker }).collect();
@@ -109,24 +125,30 @@ pub(super) fn commands(planned: &[Relocation], facts: &Facts) -> Vec<Command> {
     voters.into_iter().chain((!changes.is_empty()).then_some(Command::SetReadReplicas { changes })).collect()
 }
 
-/// The partitions whose voters are moving for the task. An operator's moves, and those that replace lost
-/// replicas, are not among them.
+/// The partitions whose voters are moving for the task. An operator's moves are not among them.
 pub(super) fn in_flight<'a>(task: &'a Task, facts: &'a Facts) -> impl Iterator<Item = &'a Partition> {
     let moving = facts.image.moves().filter_map(|group| Some(facts.image.partition(group)?.2));
     moving.filter(|p| {
         let is_meant = match (is_on(&p.replicas, task.node), is_on(p.target(), task.node)) {
+            _ if task.kind.is_inbound() && facts.image.running_operation().is_some() => false,
+            _ if task.kind == Kind::Spread => {
+                rack_sharing(p.target(), facts) < rack_sharing(&p.replicas, facts)
+            }
             (true, false) => !task.kind.is_inbound(),
-            (false, true) => task.kind == Kind::Refill && facts.image.running_operation().is_none(),
+            (false, true) => task.kind.is_inbound(),
             _ => false,
         };
-        is_meant && !p.pinned && !has_lost_replica(p, facts)
+        is_meant && !p.pinned && (task.kind == Kind::Rebuild || !has_lost_replica(p, facts))
     })
 }
 
-/// The selected moves in flight, without those whose new replica already votes.
+/// The selected moves in flight, without those whose new replica already votes or replaces a lost one.
 pub(super) fn cancellable(task: &Task, facts: &Facts, select: impl Fn(&Partition) -> bool) -> Vec<GroupId> {
     let is_unfinished = |p: &Partition| destinations(p).any(|id| !facts.in_sync(p.group).contains(&id));
-    in_flight(task, facts).filter(|p| is_unfinished(p) && select(p)).map(|p| p.group).collect()
+    in_flight(task, facts)
+        .filter(|p| is_unfinished(p) && !has_lost_replica(p, facts) && select(p))
+        .map(|p| p.group)
+        .collect()
 }
 
 /// The moves in flight to a node that has become unfit. The controller cancels those to a missing node.
@@ -136,6 +158,12 @@ pub(super) fn stalled(task: &Task, facts: &Facts) -> Vec<GroupId> {
         presence.contact == Contact::Unfit && presence.unchanged >= facts.policy.notice()
     };
     cancellable(task, facts, |p| destinations(p).any(is_unfit))
+}
+
+/// How many pairs of these replicas are in the same rack.
+fn rack_sharing(replicas: &[Replica], facts: &Facts) -> usize {
+    let racks = facts.racks_of(replicas);
+    (0..racks.len()).map(|i| racks[..i].iter().filter(|rack| **rack == racks[i]).count()).sum()
 }
 
 fn destinations(partition: &Partition) -> impl Iterator<Item = BrokerId> {

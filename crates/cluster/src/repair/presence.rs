@@ -80,6 +80,17 @@ impl Presences {
         self.of(id).contact == Contact::Missing
     }
 
+    /// Whether automatic repair has stopped waiting for the node.
+    pub(crate) fn has_failed(&self, id: BrokerId, policy: &Policy) -> bool {
+        policy.is_enabled && self.is_missing(id) && self.of(id).downtime >= policy.after
+    }
+
+    /// For how long the node has been usable without a break.
+    pub(super) fn usable_for(&self, id: BrokerId) -> Option<Duration> {
+        let presence = self.of(id);
+        (presence.contact == Contact::Usable).then_some(presence.unchanged)
+    }
+
     /// Whether the node has been back for more than a moment.
     pub(super) fn is_steady(&self, id: BrokerId, policy: &Policy) -> bool {
         self.of(id).uptime >= policy.notice()

@@ -1,33 +1,40 @@
-//! What each node needs, and what forbids it. Needs no partition sizes.
+//! The differences between the placement and its goal, as tasks. Needs no partition sizes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use chronik_metadata::{Broker, BrokerId, Partition, REPAIR_LEVEL, RepairPhase};
+use chronik_metadata::{Broker, BrokerId, Partition, RepairPhase};
 
 use super::facts::Facts;
+use super::guards::{Guard, can_replace};
 use super::presence::Contact;
 
 /// A node that has been gone for less than this is probably restarting, and is not mentioned.
 const RESTART: Duration = Duration::from_secs(5);
+
+/// A node lacks its share if another has this many percent more replicas, and at least two more.
+const IMBALANCE_PERCENT: u64 = 20;
 
 /// The kinds of repair, the most urgent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Kind {
     Rebuild,
     Relieve,
+    /// Partitions share racks more than they must. There is one such task, and its node is one of the destinations.
+    Spread,
     Refill,
-    BalanceReads,
+    Balance,
 }
 
 impl Kind {
-    /// The node's phase while the repair runs.
-    pub(super) fn phase(self) -> RepairPhase {
+    /// The node's phase while the repair runs, if it has one.
+    pub(super) fn phase(self) -> Option<RepairPhase> {
         match self {
-            Self::Rebuild => RepairPhase::Rebuilding,
-            Self::Relieve => RepairPhase::Relieving,
-            Self::Refill => RepairPhase::Refilling,
-            Self::BalanceReads => RepairPhase::BalancingReads,
+            Self::Rebuild => Some(RepairPhase::Rebuilding),
+            Self::Relieve => Some(RepairPhase::Relieving),
+            Self::Spread => None,
+            Self::Refill => Some(RepairPhase::Refilling),
+            Self::Balance => Some(RepairPhase::Balancing),
         }
     }
 
@@ -36,31 +43,14 @@ impl Kind {
         match self {
             Self::Rebuild => Some(RepairPhase::Rebuilt),
             Self::Relieve => Some(RepairPhase::Relieved),
-            Self::Refill | Self::BalanceReads => None,
+            Self::Spread | Self::Refill | Self::Balance => None,
         }
     }
 
     /// Whether replicas move to the node, rather than away from it.
     pub(super) fn is_inbound(self) -> bool {
-        matches!(self, Self::Refill | Self::BalanceReads)
+        self >= Self::Spread
     }
-}
-
-/// Why no move of a task may start.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Guard {
-    SwitchedOff,
-    /// The node is back while its replicas are being rebuilt.
-    Returned,
-    Drained,
-    Upgrade,
-    /// The controller does not reach the node, but others do.
-    CutOff,
-    /// These nodes are missing, and they are all of this rack, if one is named.
-    Missing(Vec<BrokerId>, Option<String>),
-    Operation(u64),
-    /// The node has not been usable for long enough to get replicas.
-    Unstable,
 }
 
 /// A repair that a node needs.
@@ -82,27 +72,47 @@ impl Task {
     }
 }
 
-/// Returns at most one task for each node, the most urgent first.
-pub(crate) fn tasks(facts: &Facts) -> Vec<Task> {
+/// Returns the tasks without their guards, the most urgent first. `spreading` is the node of a running [`Kind::Spread`].
+pub(super) fn tasks(facts: &Facts, spreading: Option<BrokerId>) -> Vec<Task> {
     let mut readers = BTreeMap::new();
     for replica in facts.read_partitions().flat_map(|partition| &partition.read_replicas) {
         *readers.entry(replica.broker).or_default() += 1;
     }
-    let members = || facts.image.brokers().values().filter(|broker| !broker.draining);
-    // A drained node is missing on purpose, and one whose replicas are rebuilt endangers nothing.
-    let is_outage = |b: &&Broker| {
-        facts.presences.is_missing(b.id) && !b.drained && facts.partitions().any(|p| can_replace(p, b.id))
+    let members = facts.image.brokers().values().filter(|broker| !broker.draining);
+    let of_node = |broker: &Broker| {
+        let kind = kind(broker, &readers, facts)?;
+        Some(task(broker.id, kind, facts.image.repair_phase(broker.id) == kind.phase(), facts))
     };
-    let outages: Vec<BrokerId> = members().filter(is_outage).map(|broker| broker.id).collect();
-    let task = |broker| task(broker, kind(broker, &readers, facts)?, &outages, facts);
-    let mut tasks: Vec<Task> = members().filter_map(task).collect();
-    tasks.sort_by_key(|task| task.kind);
+    let spread = spreading.or_else(|| node_in_underused_rack(facts));
+    let spread = spread.map(|node| task(node, Kind::Spread, spreading.is_some(), facts));
+    let mut tasks: Vec<Task> = members.filter_map(of_node).chain(spread).collect();
+    tasks.sort_by_key(|task| (task.kind, !task.is_running, task.delay));
     tasks
 }
 
-/// Whether the partition has a voter on the broker, and a majority without it.
-fn can_replace(partition: &Partition, broker: BrokerId) -> bool {
-    partition.replicas.len() > 2 && partition.replicas.iter().any(|replica| replica.broker == broker)
+/// The most stable node that could spread a partition more evenly over the racks.
+fn node_in_underused_rack(facts: &Facts) -> Option<BrokerId> {
+    let layout = facts.image.rack_layout();
+    // While racks are being introduced, the first node with one would get a replica of every partition.
+    let lacks_racks = facts.image.brokers().values().any(|broker| broker.rack.is_none());
+    if layout.rack_count() < 2 || lacks_racks || !facts.policy.is_enabled || !facts.policy.rebalances {
+        return None;
+    }
+    let mut racks = BTreeSet::new();
+    for topic in facts.image.topics() {
+        let layout = layout.for_topic(topic);
+        for partition in topic.partitions.iter().filter(|p| !facts.may_be_assigned(p)) {
+            racks.extend(layout.underused(&facts.racks_of(partition.target())));
+        }
+    }
+    let nodes = facts.image.brokers().values().filter(|b| !b.draining && racks.contains(&b.rack.as_deref()));
+    nodes.map(|broker| broker.id).max_by_key(|id| facts.presences.usable_for(*id))
+}
+
+fn lacks_voters(node: BrokerId, Facts { image, presences, policy, .. }: &Facts) -> bool {
+    let limit = 1 + image.load(node).replicas * (100 + IMBALANCE_PERCENT) / 100;
+    presences.usable_for(node) >= Some(policy.after)
+        && image.brokers().keys().any(|id| image.load(*id).replicas > limit)
 }
 
 fn kind(broker: &Broker, readers: &BTreeMap<BrokerId, u64>, facts: &Facts) -> Option<Kind> {
@@ -119,76 +129,34 @@ fn kind(broker: &Broker, readers: &BTreeMap<BrokerId, u64>, facts: &Facts) -> Op
         Some(RepairPhase::Relieving) => Some(Kind::Relieve),
         _ if disk.is_some_and(|disk| policy.is_too_full(disk)) => Some(Kind::Relieve),
         Some(RepairPhase::Refilling) => Some(Kind::Refill),
-        Some(RepairPhase::BalancingReads) => Some(Kind::BalanceReads),
+        Some(RepairPhase::Balancing) => Some(Kind::Balance),
         _ if !policy.rebalances => None,
         Some(RepairPhase::Rebuilt) => Some(Kind::Refill),
         Some(RepairPhase::Relieved) => {
             disk.is_some_and(|disk| disk.percent() < policy.vacant_percent()).then_some(Kind::Refill)
         }
-        None => broker.rack.as_deref().is_some_and(lacks_readers).then_some(Kind::BalanceReads),
+        None => (broker.rack.as_deref().is_some_and(lacks_readers) || lacks_voters(broker.id, facts))
+            .then_some(Kind::Balance),
     }
 }
 
-fn task(broker: &Broker, kind: Kind, outages: &[BrokerId], facts: &Facts) -> Option<Task> {
-    let (node, policy, presence) = (broker.id, &facts.policy, facts.presences.of(broker.id));
-    let is_running = facts.image.repair_phase(node) == Some(kind.phase());
+fn task(node: BrokerId, kind: Kind, is_running: bool, facts: &Facts) -> Task {
+    let (policy, presence) = (&facts.policy, facts.presences.of(node));
     let delay = match kind {
+        Kind::Rebuild if presence.contact == Contact::Indirect => {
+            policy.after.saturating_sub(presence.unchanged)
+        }
         Kind::Rebuild => policy.after.saturating_sub(presence.downtime),
         Kind::Relieve => Duration::ZERO,
-        Kind::Refill | Kind::BalanceReads => policy.after.saturating_sub(presence.unchanged),
+        Kind::Spread | Kind::Refill | Kind::Balance => policy.after.saturating_sub(presence.unchanged),
     };
     let has_spare_node =
         |p: &Partition| can_replace(p, node) && p.replicas.len() < facts.image.brokers().len();
     let is_expected = match kind {
         Kind::Rebuild => delay.is_zero() || (policy.is_enabled && facts.partitions().any(has_spare_node)),
         Kind::Relieve => facts.disks.get(&node).is_some_and(|disk| disk.percent() > policy.warning_percent),
-        Kind::Refill => policy.is_enabled,
-        Kind::BalanceReads => false,
+        Kind::Spread | Kind::Refill => policy.is_enabled,
+        Kind::Balance => false,
     };
-    let is_unstable = presence.contact != Contact::Usable || (is_running && !delay.is_zero());
-    let guard = guard(broker, kind, is_running, outages, facts)
-        .or((kind.is_inbound() && is_unstable).then_some(Guard::Unstable));
-    let explains_waiting = is_expected || is_running;
-    (guard.is_none() || explains_waiting).then_some(Task {
-        node,
-        kind,
-        is_running,
-        delay,
-        guard,
-        explains_waiting,
-    })
-}
-
-fn guard(
-    broker: &Broker,
-    kind: Kind,
-    is_running: bool,
-    outages: &[BrokerId],
-    facts: &Facts,
-) -> Option<Guard> {
-    let Facts { image, presences, .. } = facts;
-    let is_other_build = |b: &Broker| (&b.version, b.levels) != (&broker.version, broker.levels);
-    let is_upgrading = image.level() < REPAIR_LEVEL
-        || image.brokers().values().any(|b| !presences.is_missing(b.id) && is_other_build(b));
-    // A filling disk cannot wait for one missing node.
-    let tolerated = usize::from(kind == Kind::Relieve);
-    let is_outage = outages.iter().filter(|id| **id != broker.id).count() > tolerated;
-    match () {
-        // Only its end remains to be recorded.
-        () if is_running && kind == Kind::Rebuild && image.replicas_on(broker.id).next().is_none() => None,
-        () if !facts.policy.is_enabled => Some(Guard::SwitchedOff),
-        () if kind == Kind::Rebuild && !presences.is_missing(broker.id) => {
-            Some(if is_running { Guard::Returned } else { Guard::CutOff })
-        }
-        () if broker.drained => Some(Guard::Drained),
-        () if is_upgrading => Some(Guard::Upgrade),
-        () if is_outage => Some(Guard::Missing(outages.to_vec(), missing_rack(broker.id, facts))),
-        () => image.running_operation().filter(|_| kind.is_inbound()).map(|it| Guard::Operation(it.id)),
-    }
-}
-
-/// The node's rack, if all of its nodes are missing.
-pub(super) fn missing_rack(node: BrokerId, facts: &Facts) -> Option<String> {
-    let rack = facts.image.broker(node)?.rack.as_ref()?;
-    facts.image.brokers_in(rack).all(|broker| facts.presences.is_missing(broker.id)).then(|| rack.clone())
+    Task { node, kind, is_running, delay, guard: None, explains_waiting: is_expected || is_running }
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_metadata::{
-    Assignment, Endpoints, LEVELS, MetadataImage, READ_REPLICA_RACKS, Standing, brokers_of,
+    Assignment, Endpoints, LEVELS, MetadataImage, MoveRequest, PLACEMENT_LEVEL, READ_REPLICA_RACKS, Standing,
+    brokers_of,
 };
 use chronik_raft::liveness::Leadership;
 use chronik_util::HostPort;
@@ -16,6 +17,8 @@ use crate::disk_usage::DiskUsage;
 
 /// The size of a partition, on disks of 1,000 bytes.
 const SIZE: u64 = 20;
+
+const AUTOMATIC: Assignment = Assignment::Automatic { partitions: 10, replication_factor: 3 };
 
 struct World {
     image: MetadataImage,
@@ -33,6 +36,7 @@ struct World {
 
 impl World {
     /// One letter for the rack of each node, and ten partitions on nodes 1, 2 and 3. Rack `z` is for read replicas.
+    /// Their placement is inherited from an older version.
     fn new(racks: &str) -> Self {
         let after = Duration::from_secs(100);
         let mut world = Self {
@@ -53,7 +57,7 @@ impl World {
             notices: Vec::new(),
             records: Vec::new(),
         };
-        world.apply(Command::RaiseLevel { level: LEVELS.newest });
+        world.apply(Command::RaiseLevel { level: PLACEMENT_LEVEL - 1 });
         (1..).zip(racks.chars()).for_each(|(id, rack)| world.register(id, rack, "3"));
         world.apply(Command::CreateTopic {
             name: "orders".into(),
@@ -62,6 +66,7 @@ impl World {
             config: [(READ_REPLICA_RACKS.into(), "z".into())].into(),
             unavailable: BTreeSet::new(),
         });
+        world.apply(Command::RaiseLevel { level: LEVELS.newest });
         world.apply(Command::SetReadReplicas { changes: world.image.plan_read_replicas(&[4].into()) });
         world.pass(30);
         world
@@ -138,12 +143,38 @@ impl World {
             disks: &disks,
             leadership: &leadership,
             slots: 4usize.saturating_sub(self.image.moves().count()),
+            spreading_slots: 4usize.saturating_sub(self.image.moves().count()),
         };
-        self.repairer.decide(&tasks(&facts), &facts, &(1..=10).map(|group| (group, SIZE)).collect(), self.now)
+        self.repairer.decide(&facts, &(1..=20).map(|group| (group, SIZE)).collect(), self.now)
     }
 
     fn held(&self) -> Vec<usize> {
         self.contacts.keys().map(|id| self.image.replicas_on(*id).count()).collect()
+    }
+
+    /// Creates ten more partitions, without the nodes that are missing.
+    fn create(&mut self, assignment: Assignment) {
+        let unavailable = self.contacts.keys().copied().filter(|id| self.contacts[id] == Missing).collect();
+        let (name, id, config) = ("new".into(), Uuid::from_u128(100), BTreeMap::new());
+        self.apply(Command::CreateTopic { name, id, assignment, config, unavailable });
+    }
+
+    /// How many partitions have two replicas in one rack.
+    fn crowded(&self) -> usize {
+        let partitions = self.image.topics().flat_map(|topic| &topic.partitions);
+        let racks = partitions
+            .map(|p| p.replicas.iter().map(|r| self.image.rack_of(r.broker)).collect::<BTreeSet<_>>());
+        racks.filter(|racks| racks.len() < 3).count()
+    }
+
+    /// A topic was created while rack `c` was down, which has just returned.
+    fn after_rack_outage(assignment: Assignment) -> Self {
+        let mut world = Self::new("abcabc");
+        world.contacts.extend([(3, Missing), (6, Missing)]);
+        world.create(assignment);
+        world.pass(60);
+        world.contacts.extend([(3, Usable), (6, Usable)]);
+        world
     }
 
     fn reason(&self) -> &str {
@@ -191,7 +222,8 @@ fn each_guard_prevents_the_rebuild_and_is_named() {
         let mut world = World::new(racks);
         world.contacts.insert(1, Missing);
         cause(&mut world);
-        world.pass(300);
+        world.pass(290);
+        assert!(matches!(world.notices[0].stage, Stage::Waiting { is_overdue: true, .. }), "{reason}");
         assert!(world.reason().contains(reason), "{}", world.reason());
         assert_eq!((world.held()[0], world.records.len()), (10, 0), "{reason}");
     };
@@ -219,7 +251,7 @@ fn a_rebuilt_node_does_not_hold_back_the_next_repair() {
 fn the_end_of_an_outage_and_a_new_controller_each_give_notice() {
     let mut world = World::new("aaaaa");
     world.keep(1, Missing, 0);
-    world.keep(2, Missing, 300);
+    world.keep(2, Missing, 250);
     world.keep(2, Usable, 20);
     world.repairer = Repairer::default();
     world.pass(20);
@@ -307,4 +339,97 @@ fn read_replicas_are_balanced_relieved_and_rebuilt_within_their_rack() {
     assert_eq!(world.held()[3..], [8, 2, 0]);
     world.keep(5, Missing, 110);
     assert_eq!(world.held()[3..], [10, 0, 0]);
+}
+
+#[test]
+fn a_topic_from_a_rack_outage_is_spread_once_the_rack_is_stable() {
+    let mut world = World::after_rack_outage(AUTOMATIC);
+    world.pass(99);
+    assert_eq!(world.crowded(), 10);
+    assert_eq!(world.notices[0].action, "spreading 10 partitions over the racks");
+    world.pass(10);
+    assert_eq!(world.crowded(), 0);
+    assert!(world.records.contains(&"finished spreading partitions over the racks".to_owned()));
+    world.pass(500);
+    assert_eq!((world.crowded(), world.notices), (0, vec![]));
+}
+
+#[test]
+fn switches_drains_pins_and_inherited_placements_prevent_spreading() {
+    let check = |mut world: World, cause: fn(&mut World)| {
+        cause(&mut world);
+        world.pass(1000);
+        assert_eq!(world.crowded(), 10, "{:?}", world.records);
+    };
+    check(World::after_rack_outage(AUTOMATIC), |world| world.policy.is_enabled = false);
+    check(World::after_rack_outage(AUTOMATIC), |world| world.policy.rebalances = false);
+    check(World::after_rack_outage(AUTOMATIC), |world| {
+        for id in [1, 2, 4, 5] {
+            world.apply(Command::SetDrained { id, drained: true });
+        }
+    });
+    check(World::after_rack_outage(Assignment::Explicit(vec![vec![1, 2, 4]; 10])), |_| ());
+    check(World::new("aabcc"), |_| ());
+}
+
+#[test]
+fn a_node_that_has_missed_a_topic_gets_its_share() {
+    let mut world = World::new("aaaa");
+    world.keep(4, Missing, 10);
+    world.create(AUTOMATIC);
+    world.keep(4, Usable, 120);
+    assert_eq!(world.held(), [20, 20, 20, 0]);
+    world.pass(20);
+    assert_eq!(world.held()[3], 10);
+}
+
+#[test]
+fn only_the_outage_of_a_whole_rack_postpones_rebuilds_indefinitely() {
+    let held_after = |racks, seconds| {
+        let mut world = World::new(racks);
+        world.create(Assignment::Explicit(vec![vec![4, 2, 3]; 10]));
+        world.contacts.extend([(1, Missing), (4, Missing)]);
+        world.pass(seconds);
+        world.held()[0] + world.held()[3]
+    };
+    assert_eq!(held_after("abcabcabc", 115), 0);
+    assert_eq!([300, 340].map(|seconds| held_after("aaaaa", seconds)), [20, 0]);
+    assert_eq!(held_after("abcaddbc", 2000), 20);
+}
+
+#[test]
+fn a_node_that_keeps_restarting_postpones_no_rebuild() {
+    for restarting in [2, 5] {
+        let mut world = World::new("aaaaa");
+        world.create(Assignment::Explicit(vec![vec![5, 2, 3]; 10]));
+        world.contacts.insert(1, Missing);
+        for _ in 0..8 {
+            world.keep(restarting, Missing, 3);
+            world.keep(restarting, Usable, 12);
+        }
+        assert_eq!(world.held()[0], 0);
+    }
+}
+
+#[test]
+fn an_upgrade_postpones_a_rebuild_only_for_a_while() {
+    for (upgraded, seconds) in [(&[2, 3, 4][..], 110), (&[2], 340)] {
+        let mut world = World::new("aaaa");
+        for id in upgraded {
+            world.register(*id, 'a', "4");
+        }
+        world.keep(1, Missing, seconds);
+        assert_eq!(world.held()[0], 0);
+    }
+}
+
+#[test]
+fn a_node_that_dies_while_it_is_copied_to_is_rebuilt_elsewhere() {
+    let mut world = World { moves_finish: false, ..World::new("aaaa") };
+    let (directory_id, renewal) = (Uuid::from_u128(1), chronik_metadata::Renewal::All);
+    world.apply(Command::RenewBroker { id: 1, directory_id, replaces: 1, renewal });
+    let moves = vec![MoveRequest::planned(world.image.partition(1).unwrap().2, vec![1, 2, 3])];
+    world.apply(Command::MoveReplicas { moves });
+    world.keep(1, Missing, 110);
+    assert_eq!(brokers_of(world.image.partition(1).unwrap().2.target()), [4, 2, 3]);
 }

@@ -139,6 +139,16 @@ impl MetadataImage {
         Ok(Outcome::BrokerRemoved)
     }
 
+    pub(super) fn remove_initial_voter(&mut self, id: BrokerId, directory: Uuid) -> Applied {
+        if let Some(broker) = self.brokers.values().find(|b| b.id == id || b.directory_id == directory) {
+            let reason = format!("node {} has registered in the meantime; repeat the removal", broker.id);
+            return Err(MetadataError::InvalidRequest { reason });
+        }
+        self.consume_invitation(id);
+        Arc::make_mut(&mut self.retired).entry(directory).or_insert(id);
+        Ok(Outcome::BrokerRemoved)
+    }
+
     /// Removes a broker even if it still holds replicas. Its data directory must never serve again.
     pub(super) fn retire(&mut self, id: BrokerId) {
         if let Some(broker) = Arc::make_mut(&mut self.brokers).remove(&id) {

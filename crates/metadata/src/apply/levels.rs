@@ -5,7 +5,7 @@ use crate::broker::{Broker, BrokerId};
 use crate::command::{Command, Outcome};
 use crate::error::MetadataError;
 use crate::image::MetadataImage;
-use crate::level::{Level, level_of};
+use crate::level::{Level, PLACEMENT_LEVEL, level_of};
 
 impl MetadataImage {
     /// Rejects a command that needs a newer feature level than the one in force. The leader of the metadata
@@ -36,6 +36,9 @@ impl MetadataImage {
             let behind = self.brokers_without(level);
             if !behind.is_empty() {
                 return Err(MetadataError::LevelUnknown { level, behind });
+            }
+            if (self.level + 1..=level).contains(&PLACEMENT_LEVEL) {
+                self.inherit_placements();
             }
             self.level = level;
         }

@@ -67,6 +67,7 @@ impl MetadataImage {
             Command::InviteBroker { id, endpoints } => self.invite_broker(id, endpoints),
             Command::CancelInvitation { id } => Ok(self.cancel_invitation(id)),
             Command::RemoveBroker { id } => self.remove_broker(id),
+            Command::RemoveInitialVoter { id, directory_id } => self.remove_initial_voter(id, directory_id),
             Command::SetRepairPhase { id, phase } => Ok(self.set_repair_phase(id, phase)),
             Command::SetDrained { id, drained } => self.set_drained(id, drained),
             Command::CreateTopic { name, id, assignment, config, unavailable } => {

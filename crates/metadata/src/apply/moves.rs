@@ -114,8 +114,12 @@ impl MetadataImage {
         let is_meant = |topic: &Topic| topics.is_none_or(|names| names.contains(&topic.name));
         let pinned = self.topics().filter(|topic| is_meant(topic)).flat_map(|topic| &topic.partitions);
         let settled = pinned.filter(|p| p.pinned && p.moving.is_none());
-        let free: Vec<_> = settled.map(|p| Partition { pinned: false, ..p.clone() }).collect();
+        let free: Vec<_> =
+            settled.map(|p| Partition { pinned: false, pinned_at_creation: false, ..p.clone() }).collect();
         self.put_partitions(free);
+        if topics.is_none() {
+            self.release_inherited_placements();
+        }
     }
 
     fn moving_among(&self, groups: BTreeSet<GroupId>) -> Vec<GroupId> {
@@ -194,8 +198,9 @@ fn assigned(partition: &Partition, target: Vec<Replica>, by_operator: bool) -> O
     let brokers = |replicas: &[Replica]| replicas.iter().map(|r| r.broker).collect::<BTreeSet<_>>();
     let mut changed = partition.clone();
     changed.pinned = by_operator || partition.pinned && brokers(partition.target()) == brokers(&target);
+    changed.pinned_at_creation &= changed.pinned && !by_operator;
     if partition.target() == target {
-        return (changed.pinned != partition.pinned).then_some(changed);
+        return (changed != *partition).then_some(changed);
     }
     if partition.moving.is_none() && set(&partition.replicas) == set(&target) {
         changed.replicas = target;

@@ -7,6 +7,7 @@ use crate::broker::BrokerId;
 use crate::command::{Command, MoveRequest, Outcome};
 use crate::error::MetadataError;
 use crate::image::{MetadataImage, Topic};
+use crate::level::PLACEMENT_LEVEL;
 use crate::operation::{Operation, OperationKind, OperationResult, OperationState, Progress};
 use crate::partition::GroupId;
 use crate::topic_config::readable;
@@ -88,6 +89,8 @@ impl MetadataImage {
         match &kind {
             OperationKind::RemoveNode { node, force: true } => self.retire(*node),
             OperationKind::RemoveNode { node, force: false } => self.set_draining(*node, true),
+            // Without their pins, the controller could move the replicas of these partitions.
+            OperationKind::Rebalance { leaders_only: true, .. } if self.level() >= PLACEMENT_LEVEL => {}
             OperationKind::Rebalance { topics, .. } if by_operator => self.unpin(topics.as_deref()),
             OperationKind::Rebalance { .. } | OperationKind::MoveReplicas { .. } => {}
         }

@@ -11,11 +11,11 @@ use crate::command::{Assignment, Outcome};
 use crate::deleted::DeletedTopic;
 use crate::error::MetadataError;
 use crate::image::{MetadataImage, Topic};
-use crate::level::SUCCESSOR_LEVEL;
+use crate::level::{PLACEMENT_LEVEL, SUCCESSOR_LEVEL};
 use crate::partition::{GroupId, Partition, Replica, Restoring};
-use crate::placement::{Candidate, place, vary_successors};
+use crate::placement::{Candidate, Load, place, vary_successors};
 use crate::topic_config::{BrokerSettings, read_racks, readable, validate_config};
-use crate::topic_name::is_internal;
+use crate::topic_name::{CLUSTER_HISTORY, is_internal};
 
 /// Most partitions of one topic.
 const MAX_PARTITIONS_PER_TOPIC: usize = 10_000;
@@ -50,11 +50,13 @@ impl MetadataImage {
         self.check_new_name(&name)?;
         validate_config(&config)?;
         self.broker_settings.check_topic(&name, &config)?;
+        // The nodes assign their history themselves.
+        let is_assigned = matches!(assignment, Assignment::Explicit(_)) && name != CLUSTER_HISTORY;
         let replicas = match assignment {
             Assignment::Automatic { partitions, replication_factor } => {
                 let count = positive(partitions)?;
                 self.check_partition_count(0, count)?;
-                self.place_new(count, replication_factor, &config, unavailable)?
+                self.place_new(&[], count, replication_factor, &config, unavailable)?
             }
             Assignment::Explicit(replicas) => {
                 self.check_partition_count(0, positive(replicas.len() as i32)?)?;
@@ -64,7 +66,7 @@ impl MetadataImage {
             }
         };
         let internal = self.is_reserved(&name);
-        let partitions = self.open_partitions(replicas);
+        let partitions = self.open_partitions(replicas, is_assigned);
         let topic = Topic { name, id, internal, partitions, config };
         self.put_topic(topic.clone());
         Ok(Outcome::TopicCreated(topic))
@@ -160,8 +162,9 @@ impl MetadataImage {
         unavailable: &BTreeSet<BrokerId>,
     ) -> Applied {
         let mut topic = self.existing(id)?;
+        let is_assigned = replicas.is_some();
         let replicas = self.place_more(&topic, total, replicas, unavailable)?;
-        self.grow(&mut topic, replicas);
+        self.grow(&mut topic, replicas, is_assigned);
         self.put_topic(topic.clone());
         Ok(Outcome::PartitionsCreated(topic))
     }
@@ -189,7 +192,7 @@ impl MetadataImage {
         // A repeated proposal finds the topic with that many partitions already.
         if usize::try_from(total) != Ok(topic.partitions.len()) {
             let replicas = self.place_more(&topic, total, None, unavailable)?;
-            self.grow(&mut topic, replicas);
+            self.grow(&mut topic, replicas, false);
         }
         self.put_topic(topic.clone());
         Ok(Outcome::TopicAltered(topic))
@@ -217,7 +220,13 @@ impl MetadataImage {
         let wanted = total - have;
         self.check_partition_count(have, wanted)?;
         match replicas {
-            None => self.place_new(wanted, topic.replication_factor(), &topic.config, unavailable),
+            None => self.place_new(
+                &topic.partitions,
+                wanted,
+                topic.replication_factor(),
+                &topic.config,
+                unavailable,
+            ),
             Some(replicas) if replicas.len() == wanted => {
                 self.check_explicit(&replicas, topic.replication_factor() as usize)?;
                 Ok(replicas)
@@ -267,6 +276,7 @@ impl MetadataImage {
 
     fn place_new(
         &self,
+        existing: &[Partition],
         partitions: usize,
         replication_factor: i16,
         config: &BTreeMap<String, String>,
@@ -284,7 +294,15 @@ impl MetadataImage {
             candidates.retain(|broker| !is_in_read_rack(broker));
         }
         let preferred = self.leader_candidates(config);
+        let mut topic_loads: BTreeMap<BrokerId, Load> = BTreeMap::new();
+        for (position, replica) in existing.iter().flat_map(|p| p.target().iter().enumerate()) {
+            let load = topic_loads.entry(replica.broker).or_default();
+            load.leaders += u64::from(position == 0);
+            load.replicas += 1;
+        }
         for broker in &mut candidates {
+            let topic_load = topic_loads.remove(&broker.id).unwrap_or_default();
+            broker.topic_load = (self.level() >= PLACEMENT_LEVEL).then_some(topic_load);
             broker.is_preferred = preferred.contains(&broker.id);
             broker.unavailable |= is_in_read_rack(broker);
         }
@@ -340,10 +358,10 @@ impl MetadataImage {
     }
 
     /// Adds partitions to a topic. Those of a topic that follows another one do so too.
-    fn grow(&mut self, topic: &mut Topic, replicas: Vec<Vec<BrokerId>>) {
+    fn grow(&mut self, topic: &mut Topic, replicas: Vec<Vec<BrokerId>>, is_assigned: bool) {
         let followed = topic.partitions.first().and_then(|first| first.restoring.clone());
         let followed = followed.filter(|from| from.follows);
-        let more = (topic.partitions.len() as i32..).zip(self.open_partitions(replicas));
+        let more = (topic.partitions.len() as i32..).zip(self.open_partitions(replicas, is_assigned));
         topic.partitions.extend(more.map(|(index, mut partition)| {
             partition.restoring = followed.clone().map(|from| Restoring {
                 partition: index,
@@ -357,8 +375,9 @@ impl MetadataImage {
         }));
     }
 
-    /// Gives each new partition its Raft group.
-    fn open_partitions(&mut self, assignments: Vec<Vec<BrokerId>>) -> Vec<Partition> {
+    /// Gives each new partition its Raft group. Those that an operator has assigned are pinned.
+    fn open_partitions(&mut self, assignments: Vec<Vec<BrokerId>>, is_assigned: bool) -> Vec<Partition> {
+        let pinned = is_assigned && self.level() >= PLACEMENT_LEVEL;
         let first = self.next_group;
         self.next_group += assignments.len() as u64;
         let replica = |broker| Replica {
@@ -367,7 +386,11 @@ impl MetadataImage {
         };
         (first..)
             .zip(assignments)
-            .map(|(group, ids)| Partition::new(group, ids.into_iter().map(replica).collect()))
+            .map(|(group, ids)| Partition {
+                pinned,
+                pinned_at_creation: pinned,
+                ..Partition::new(group, ids.into_iter().map(replica).collect())
+            })
             .collect()
     }
 }

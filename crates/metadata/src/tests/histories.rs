@@ -31,6 +31,7 @@ fn broker_steps() -> impl Strategy<Value = Step> {
         1 => (1i32..6).prop_map(|id| Command::CancelInvitation { id }),
         1 => (1i32..6, 1i32..7).prop_map(|(id, at)| listen(id, &format!("host{at}"), 9092)),
         2 => (1i32..6).prop_map(|id| Command::RemoveBroker { id }),
+        1 => (1i32..6).prop_map(|id| Command::RemoveInitialVoter { id, directory_id: directory(id, 1) }),
         2 => (1i32..6, any::<bool>()).prop_map(|(node, force)| start(removal(node, force))),
         2 => (1i32..6, 1u32..3, 0u32..3).prop_map(|(id, oldest, more)| {
             knowing(id, VersionRange { oldest, newest: oldest + more })

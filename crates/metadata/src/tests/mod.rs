@@ -20,6 +20,7 @@ mod links;
 mod moves;
 mod node_settings;
 mod operations;
+mod placement;
 mod quotas;
 mod read_replicas;
 mod recovery;

@@ -50,7 +50,11 @@ fn topics_follow_the_brokers_unless_they_are_the_brokers_own() {
     let in_force = |name| {
         let topic = image.topic(name).unwrap();
         let segment_ms = compaction(topic, &defaults).map(|compaction| compaction.segment_ms);
-        (segment_ms, retention_ms(topic, &defaults), min_insync_replicas(topic, &defaults))
+        (
+            segment_ms,
+            retention_ms(topic, &defaults),
+            min_insync_replicas(topic, &topic.partitions[0], &defaults),
+        )
     };
     assert_eq!(in_force("a"), (Some(7), None, 3));
     assert_eq!(in_force(CLUSTER_HISTORY), (None, DEFAULTS.retention_ms, 2));

@@ -161,9 +161,9 @@ fn settings_are_checked_on_creation_and_on_change() {
     let mut image = cluster(3);
     image.apply(create("a", 1, 1, 3)).unwrap();
     let defaults = DEFAULTS;
-    assert_eq!(min_insync_replicas(image.topic("a").unwrap(), defaults), 2);
+    assert_eq!(min_insync_replicas(image.topic("a").unwrap(), partition(&image, 1), defaults), 2);
     image.apply(set(1, "min.insync.replicas", Some("1"))).unwrap();
-    assert_eq!(min_insync_replicas(image.topic("a").unwrap(), defaults), 1);
+    assert_eq!(min_insync_replicas(image.topic("a").unwrap(), partition(&image, 1), defaults), 1);
     assert_eq!(refusal(&mut image, set(1, "min.insync.replicas", Some("none"))), "invalid_config");
     image.apply(set(1, "min.insync.replicas", None)).unwrap();
     assert!(image.topic("a").unwrap().config.is_empty());
@@ -172,9 +172,18 @@ fn settings_are_checked_on_creation_and_on_change() {
 #[test]
 fn min_insync_replicas_never_exceeds_the_replicas_there_are() {
     let mut image = cluster(3);
-    image.apply(create("single", 1, 1, 1)).unwrap();
+    image.apply(create("single", 1, 2, 1)).unwrap();
     let defaults = DEFAULTS;
-    assert_eq!(min_insync_replicas(image.topic("single").unwrap(), defaults), 1);
+    let in_force = |image: &MetadataImage| {
+        [1, 2].map(|group| {
+            min_insync_replicas(image.topic("single").unwrap(), partition(image, group), defaults)
+        })
+    };
+    assert_eq!(in_force(&image), [1, 1]);
+    image.apply(moves(&[move_to(1, &[1, 2, 3])])).unwrap();
+    assert_eq!(in_force(&image), [1, 1]);
+    image.apply(finish(&image, 1)).unwrap();
+    assert_eq!(in_force(&image), [2, 1]);
 }
 
 #[test]

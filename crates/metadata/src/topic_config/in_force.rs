@@ -97,11 +97,17 @@ pub(super) fn is_compacted_topic(topic: &Topic, defaults: &TopicDefaults) -> boo
         && set(topic, defaults, CLEANUP_POLICY).is_some_and(is_compacted)
 }
 
-/// `min.insync.replicas` in force for the topic: never more than it has
-/// replicas, as in Kafka, so that a topic with one replica accepts writes.
-pub fn min_insync_replicas(topic: &Topic, defaults: &TopicDefaults) -> i32 {
+/// `min.insync.replicas` in force for a partition of the topic: never more than it has replicas, as in Kafka. Replicas
+/// that are being added do not count, unless they replace those that a recovery has given up.
+pub fn min_insync_replicas(topic: &Topic, partition: &crate::Partition, defaults: &TopicDefaults) -> i32 {
+    let (now, then) = (partition.replicas.len(), partition.target().len());
+    min_insync_among(topic, if partition.is_recovering() { then } else { now.min(then) }, defaults)
+}
+
+/// `min.insync.replicas` in force for a partition of the topic that has this many replicas.
+pub fn min_insync_among(topic: &Topic, replicas: usize, defaults: &TopicDefaults) -> i32 {
     let wanted = number(topic, defaults, MIN_INSYNC_REPLICAS).unwrap_or(defaults.min_insync_replicas);
-    wanted.clamp(1, i32::from(topic.replication_factor()).max(1))
+    wanted.clamp(1, (replicas as i32).max(1))
 }
 
 /// `max.message.bytes` in force for the topic, in bytes. It is never above [`MAX_MESSAGE_BYTES_LIMIT`].

@@ -167,6 +167,7 @@ fn any_broker(id: i32) -> impl Strategy<Value = Broker> {
         draining,
         drained,
         full: false,
+        capacity: None,
     })
 }
 

@@ -14,7 +14,15 @@ use super::*;
 /// Brokers 1 to `count`, up and without racks.
 fn brokers(count: i32) -> Vec<Broker> {
     (1..=count)
-        .map(|id| Broker { id, rack: None, alive: true, draining: false, drained: false, full: false })
+        .map(|id| Broker {
+            id,
+            rack: None,
+            alive: true,
+            draining: false,
+            drained: false,
+            full: false,
+            capacity: None,
+        })
         .collect()
 }
 
@@ -27,6 +35,7 @@ fn in_racks(racks: &[&str]) -> Vec<Broker> {
         draining: false,
         drained: false,
         full: false,
+        capacity: None,
     };
     (1..).zip(racks).map(broker).collect()
 }

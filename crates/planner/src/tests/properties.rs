@@ -21,7 +21,15 @@ fn goals() -> impl Strategy<Value = Goal> {
 fn any_broker(id: i32) -> impl Strategy<Value = Broker> {
     let rack = select(vec![None, Some("a"), Some("b"), Some("c")]);
     (rack, prop::bool::weighted(0.85), prop::bool::weighted(0.15)).prop_map(move |(rack, alive, draining)| {
-        Broker { id, rack: rack.map(str::to_owned), alive, draining, drained: false, full: false }
+        Broker {
+            id,
+            rack: rack.map(str::to_owned),
+            alive,
+            draining,
+            drained: false,
+            full: false,
+            capacity: None,
+        }
     })
 }
 
@@ -84,6 +92,7 @@ pub(super) fn healthy_views() -> impl Strategy<Value = View> {
                     draining: false,
                     drained: false,
                     full: false,
+                    capacity: None,
                 })
                 .collect();
             let partition = any_partition((1..=racks * in_each).collect(), vec![size], true);
@@ -234,7 +243,7 @@ proptest! {
         }
         let mut view = carried_out(&view, &plan(&view, REBALANCE));
         let new = view.brokers.len() as i32 + 1;
-        view.brokers.push(Broker { id: new, rack: None, alive: true, draining: false, drained: false, full: false });
+        view.brokers.push(Broker { id: new, rack: None, alive: true, draining: false, drained: false, full: false, capacity: None });
 
         let plan = plan(&view, REBALANCE);
         let total: usize = view.partitions.iter().map(|p| p.replicas.len()).sum();

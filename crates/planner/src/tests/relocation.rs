@@ -2,11 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use crate::relocation::{Aim, Host, Obstacle, Placement, Relocations, relocate};
+use crate::relocation::{Aim, Host, Obstacle, Placement, Relocations, relocate, spread_over_racks};
 
 /// Brokers 1, 2, 3 … with one letter for the rack of each.
 fn hosts(racks: &str) -> BTreeMap<i32, Host> {
-    let host = |rack: char| Host { rack: Some(rack.into()), is_eligible: true, used: 0, limit: 1000 };
+    let host = |rack: char| Host {
+        rack: Some(rack.into()),
+        is_eligible: true,
+        is_drained: false,
+        used: 0,
+        limit: 1000,
+    };
     (1..).zip(racks.chars().map(host)).collect()
 }
 
@@ -76,7 +82,7 @@ fn only_a_rebuild_moves_a_pinned_or_degraded_partition() {
 fn a_relief_gives_away_little_more_than_it_must() {
     let partitions = [1, 100, 200, 300].map(|bytes| placed(bytes, bytes, &[1]));
     let relieve = |excess| groups(&relocate(hosts("aa"), &partitions, 1, Aim::Relieve(excess)));
-    assert_eq!(relieve(0), []);
+    assert_eq!(relieve(0), [0u64; 0]);
     assert_eq!(relieve(150), [200]);
     assert_eq!(relieve(350), [300, 100]);
     assert_eq!(relieve(9999), [300, 200, 100]);
@@ -84,12 +90,33 @@ fn a_relief_gives_away_little_more_than_it_must() {
 
 #[test]
 fn a_refill_evens_out_the_brokers_that_the_racks_allow() {
-    let partitions: Vec<_> =
-        (1..=8).map(|group| Placement { readers: vec![4], ..placed(group, 1, &[1, 2, 3]) }).collect();
-    let donors = |racks, aim| -> Vec<i32> {
-        relocate(hosts(racks), &partitions, 5, aim).moves.iter().map(|m| m.from).collect()
+    let donors = |racks, avoided: &[i32]| -> Vec<i32> {
+        let partition =
+            |group| Placement { readers: vec![4], avoided: avoided.to_vec(), ..placed(group, 1, &[1, 2, 3]) };
+        let partitions: Vec<_> = (1..=8).map(partition).collect();
+        relocate(hosts(racks), &partitions, 5, Aim::Refill).moves.iter().map(|m| m.from).collect()
     };
-    assert_eq!(donors("aaaza", Aim::Refill), [1, 2, 3, 1, 2, 3]);
-    assert_eq!(donors("abczb", Aim::Refill), [2; 4]);
-    assert_eq!(donors("abczz", Aim::BalanceReads), [4; 4]);
+    assert_eq!(donors("aaaza", &[4]), [1, 2, 3, 1, 2, 3]);
+    assert_eq!(donors("abczb", &[4]), [2; 4]);
+    assert_eq!(donors("abczz", &[4, 5]), [4; 4]);
+}
+
+#[test]
+fn repairs_keep_a_replica_in_the_rack_of_the_leaders() {
+    let partition = |group| Placement { leader_candidates: vec![1, 5], ..placed(group, 1, &[1, 2, 3]) };
+    assert_eq!(destination("abcda", partition(1), Aim::Rebuild), Ok(5));
+    let plan = relocate(hosts("abcda"), &[1, 2, 3, 4].map(partition), 4, Aim::Refill);
+    assert!(!plan.moves.is_empty() && plan.moves.iter().all(|m| m.from != 1), "{plan:?}");
+}
+
+#[test]
+fn partitions_are_spread_as_far_as_the_racks_allow() {
+    let partitions = [1, 2].map(|group| placed(group, 1, &[1, 2, 3]));
+    let plan = |hosts| spread_over_racks(hosts, &partitions);
+    let moves: Vec<_> = plan(hosts("abacc")).moves.iter().map(|m| (m.from, m.to)).collect();
+    assert_eq!(moves, [(3, 4), (1, 5)]);
+    assert_eq!(plan(hosts("abab")), Relocations::default());
+    let mut outage = hosts("abacb");
+    outage.get_mut(&4).unwrap().is_eligible = false;
+    assert_eq!(plan(outage).blocked, [(Obstacle::Racks, 2)].into());
 }

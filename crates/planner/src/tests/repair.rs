@@ -81,11 +81,11 @@ fn a_partition_that_may_shrink_drops_a_replica_that_is_gone_permanently_but_wait
 
 #[test]
 fn no_partition_shrinks_because_a_broker_is_down_or_full_while_another_leaves() {
-    for hinder in [|broker: &mut Broker| broker.alive = false, |broker: &mut Broker| broker.full = true] {
+    for (alive, full, reason) in [(false, false, Reason::NoBroker), (true, true, Reason::DiskSpace)] {
         let only = Partition { allow_shrink: true, ..partition(1, &[1, 2, 3]) };
         let mut view = View { brokers: brokers(4), partitions: vec![only] };
-        hinder(&mut view.brokers[3]);
-        assert_eq!(blocked(&plan(&view, Goal::RemoveNode(1))), Some(Reason::NoBroker));
+        (view.brokers[3].alive, view.brokers[3].full) = (alive, full);
+        assert_eq!(blocked(&plan(&view, Goal::RemoveNode(1))), Some(reason));
     }
 }
 
@@ -192,4 +192,28 @@ fn a_recovered_partition_keeps_what_is_left_and_gets_as_many_replicas_as_there_a
     }
     let plan = repaired(brokers(3), recovered(degraded(&[1, 2, 3], &[2, 3])));
     assert_eq!((&plan.moves[0].to, &plan.moves[0].renew), (&vec![1, 2, 3], &vec![2, 3]));
+}
+
+#[test]
+fn no_plan_exceeds_the_capacity_of_a_disk() {
+    let mut view =
+        View { brokers: brokers(4), partitions: (1..=8).map(|g| partition(g, &[1, 2, 3])).collect() };
+    view.brokers[3].capacity = Some(25);
+    assert_eq!(plan(&view, Goal::Rebalance { leaders_only: false }).bytes(), 20);
+    let orderly = plan(&view, Goal::RemoveNode(1));
+    view.brokers.remove(0);
+    for plan in [orderly, plan(&view, Goal::Repair)] {
+        assert_eq!((plan.bytes(), plan.blockers.len(), plan.blockers[0].reason), (20, 6, Reason::DiskSpace));
+    }
+}
+
+#[test]
+fn a_working_replica_waits_for_its_rack_and_a_missing_one_does_not() {
+    let mut view =
+        View { brokers: in_racks(&["a", "b", "c", "a", "b"]), partitions: partitions(&[&[1, 2, 3]]) };
+    view.brokers[3].alive = false;
+    assert_eq!(plan(&view, Goal::RemoveNode(1)).blockers[0].reason, Reason::RackDown);
+    assert!(plan(&view, Goal::RemoveNode(3)).moves[0].to.contains(&5), "its rack has no other broker");
+    view.brokers[0].alive = false;
+    assert!(plan(&view, Goal::RemoveNode(1)).moves[0].to.contains(&5));
 }

@@ -1,5 +1,5 @@
 //! Automatic actions that are scheduled, running or waiting. The faults that they repair have findings of
-//! their own, so these do not change the verdict.
+//! their own, so only a wait that is overdue is a warning.
 
 use chronik_admin_types::units::duration;
 use chronik_admin_types::v1::Severity;
@@ -12,7 +12,7 @@ const STOP: &str = "config set auto_repair=false";
 
 pub(super) fn about_automation(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     for report in snapshot.reports.values() {
-        for NoticeReport { node, action, starts_at_ms, reason, next } in &report.node.notices {
+        for NoticeReport { node, action, starts_at_ms, reason, next, is_overdue } in &report.node.notices {
             let nodes = vec![format!("node {node}")];
             if let Some(at_ms) = starts_at_ms {
                 let left = duration(at_ms.saturating_sub(report.node.uptime_ms).div_ceil(1000));
@@ -24,7 +24,8 @@ pub(super) fn about_automation(findings: &mut Findings, snapshot: &ClusterSnapsh
                 findings.add("repair_running", Severity::Info, nodes, message, "events");
             } else {
                 let message = |_: &str| format!("{action} waits: {reason}");
-                findings.add("repair_waiting", Severity::Info, nodes, message, next);
+                let severity = if *is_overdue { Severity::Warning } else { Severity::Info };
+                findings.add("repair_waiting", severity, nodes, message, next);
             }
         }
     }

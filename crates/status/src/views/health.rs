@@ -23,6 +23,7 @@ use super::progress::about_progress;
 use super::raft::METADATA_NAME;
 use super::read_replicas::about_read_replicas;
 use super::tasks::about_tasks;
+use super::tolerance::about_tolerance;
 use super::transactions::about_transactions;
 use crate::ClusterSnapshot;
 
@@ -45,6 +46,7 @@ pub fn health(
 ) -> HealthReport {
     let mut findings = Findings::default();
     about_metadata(&mut findings, snapshot);
+    about_tolerance(&mut findings, snapshot);
     about_progress(&mut findings, snapshot);
     about_partitions(&mut findings, snapshot, partitions);
     about_differences(&mut findings, snapshot, partitions);
@@ -217,6 +219,21 @@ pub(super) fn describe(object: &str) -> String {
 }
 
 fn about_metadata(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    for node in snapshot.metadata_voters.iter().filter(|id| snapshot.image.has_never_registered(**id)) {
+        let (severity, state) = if snapshot.alive.contains(node) {
+            (Severity::Info, "has not registered yet: see its log")
+        } else {
+            (Severity::Warning, "is down and has never registered: start it, or remove it")
+        };
+        let message = |n: &str| format!("{n} is a metadata voter, but {state}");
+        findings.add(
+            "voter_unregistered",
+            severity,
+            vec![format!("node {node}")],
+            message,
+            &format!("remove-node {node} --force"),
+        );
+    }
     if snapshot.leader.is_some() {
         return;
     }

@@ -14,7 +14,7 @@ pub(super) fn about_leader_racks(findings: &mut Findings, snapshot: &ClusterSnap
         has_empty_racks |= candidates.is_empty();
         for (index, partition) in (0..).zip(&topic.partitions) {
             // The controller reorders the replicas of the others.
-            let eligible = if partition.pinned { 1 } else { usize::MAX };
+            let eligible = if partition.has_pinned_leader() { 1 } else { usize::MAX };
             if !partition.target().iter().take(eligible).any(|replica| candidates.contains(&replica.broker)) {
                 misplaced.push(name(&topic.name, index));
             }

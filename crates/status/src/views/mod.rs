@@ -18,6 +18,7 @@ mod stopping;
 mod tasks;
 #[cfg(test)]
 mod tests;
+mod tolerance;
 mod topics;
 mod transactions;
 
@@ -28,6 +29,7 @@ pub(super) use health::{is_reported_by_nodes, verdict};
 pub use nodes::nodes;
 pub use partitions::{each, forget_ages, partitions, view};
 pub use raft::{METADATA_NAME, is_group, metadata_raft, raft_groups, unreported_groups};
-pub use stopping::can_stop;
+pub use stopping::{can_stop, can_stop_nodes};
+pub use tolerance::{fault_tolerance, projected_tolerance};
 pub use topics::{topic_config, topics};
 pub use transactions::LONG_TRANSACTION;

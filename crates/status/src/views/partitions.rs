@@ -32,7 +32,7 @@ pub fn view(snapshot: &ClusterSnapshot, topic: &Topic, index: i32, partition: &P
     let leadership = snapshot.leaderships.get(&partition.group);
     let isr: Vec<BrokerId> =
         replicas.iter().copied().filter(|b| leadership.is_some_and(|l| l.isr.contains(b))).collect();
-    let min_isr = min_insync_replicas(topic, &snapshot.defaults);
+    let min_isr = min_insync_replicas(topic, partition, &snapshot.defaults);
     let adding: Vec<BrokerId> = target.iter().copied().filter(|b| !replicas.contains(b)).collect();
     let removing: Vec<BrokerId> = replicas.iter().copied().filter(|b| !target.contains(b)).collect();
     let staying = replicas.iter().filter(|b| !removing.contains(b));

@@ -1,4 +1,4 @@
-//! Whether a node can be stopped without an interruption for clients, and the reasons if not.
+//! Whether nodes can be stopped together without an interruption for clients, and the reasons if not.
 //!
 //! What would remain is judged by the ISRs and match indexes that the leaders report, and by which nodes are alive.
 //!
@@ -6,27 +6,35 @@
 
 use std::collections::BTreeSet;
 
-use chronik_admin_types::v1::{CanStop, Severity};
-use chronik_util::CommandLine;
+use chronik_admin_types::v1::{CanStop, CanStopNodes, Severity};
 
 use super::health::Findings;
 use super::partitions::{each, name};
 use super::raft::METADATA_NAME;
+use super::tolerance::{redundancy_remedy, required_replicas};
 use crate::{ClusterSnapshot, FollowerReport};
 use chronik_metadata::{
-    BrokerId, GroupId, METADATA_GROUP, OperationKind, Partition, Topic, brokers_of, min_insync_replicas,
+    BrokerId, CONSUMER_OFFSETS, GroupId, METADATA_GROUP, OperationKind, Partition, TRANSACTION_STATE, Topic,
+    brokers_of,
 };
 
-/// A partition with this many replicas keeps working without one of them.
-const ENOUGH_REPLICAS: usize = 3;
 /// A replica that lags by at most this many bytes counts as caught up, because that much may be in flight.
 const IN_FLIGHT_BYTES: u64 = 4 << 20;
 
 /// Returns whether the node can be stopped; `None` if it is not a member.
 pub fn can_stop(snapshot: &ClusterSnapshot, node: BrokerId) -> Option<CanStop> {
-    let broker = snapshot.image.broker(node)?;
-    let alive = snapshot.alive.contains(&node);
-    let rest = Rest { snapshot, node };
+    can_stop_nodes(snapshot, &[node].into()).ok()?.single()
+}
+
+/// Returns whether the nodes can be stopped together. The error is one of them that is not a member.
+pub fn can_stop_nodes(
+    snapshot: &ClusterSnapshot,
+    nodes: &BTreeSet<BrokerId>,
+) -> Result<CanStopNodes, BrokerId> {
+    let brokers: Vec<_> =
+        nodes.iter().map(|id| snapshot.image.broker(*id).ok_or(*id)).collect::<Result<_, _>>()?;
+    let alive = !snapshot.alive.is_disjoint(nodes);
+    let rest = Rest { snapshot, nodes };
     let mut findings = Findings::default();
     rest.about_metadata(&mut findings);
     if alive {
@@ -38,23 +46,24 @@ pub fn can_stop(snapshot: &ClusterSnapshot, node: BrokerId) -> Option<CanStop> {
     let mut reasons = findings.0;
     reasons.sort_by_key(|reason| std::cmp::Reverse(reason.severity));
     let can_stop = reasons.is_empty();
-    let leads = snapshot.leaderships.values().any(|l| l.leader == node);
-    Some(CanStop {
-        node_id: node,
+    let leader =
+        brokers.iter().find(|b| !b.drained && snapshot.leaderships.values().any(|l| l.leader == b.id));
+    Ok(CanStopNodes {
+        node_ids: nodes.iter().copied().collect(),
         can_stop,
         is_for_good: is_for_good && !can_stop,
         alive,
         reasons,
         must_stay_up: rest.must_stay_up().into_iter().collect(),
-        next: (can_stop && leads && !broker.drained).then(|| format!("node drain {node}")),
+        next: leader.filter(|_| can_stop).map(|broker| format!("node drain {}", broker.id)),
     })
 }
 
-/// The cluster without the node in question.
+/// The cluster without the nodes in question.
 #[derive(Clone, Copy)]
 struct Rest<'a> {
     snapshot: &'a ClusterSnapshot,
-    node: BrokerId,
+    nodes: &'a BTreeSet<BrokerId>,
 }
 
 /// The state of a partition without the node.
@@ -82,10 +91,7 @@ impl Rest<'_> {
         if leader.is_none() {
             let message = "no metadata leader: this node's state may be stale";
             findings.add("no_metadata_leader", Severity::Critical, what, |_| message.into(), "node list");
-        } else if voters.contains(&self.node)
-            && self.snapshot.alive.contains(&self.node)
-            && left < majority(&voters)
-        {
+        } else if voters.iter().any(|b| self.stops(*b)) && left < majority(&voters) {
             let message = format!(
                 "the metadata would have no leader: {left} of its {} voters would be up and in sync",
                 voters.len()
@@ -95,13 +101,13 @@ impl Rest<'_> {
     }
 
     fn about_partitions(self, findings: &mut Findings) {
-        let held = each(self.snapshot).filter(|(_, _, p)| p.replicas.iter().any(|r| r.broker == self.node));
+        let held = each(self.snapshot).filter(|(_, _, p)| p.replicas.iter().any(|r| self.stops(r.broker)));
         let judged: Vec<_> =
             held.map(|(topic, index, p)| (self.left(topic, p), topic, name(&topic.name, index), p)).collect();
         let mut add = |what: Left, code: &str, message: &str| {
             let hit: Vec<_> = judged.iter().filter(|(left, ..)| *left == what).collect();
             // If waiting does not help for a partition, the command that does is suggested first.
-            let remedy = hit.iter().find_map(|(left, topic, _, p)| self.remedy(*left, topic, p));
+            let remedy = hit.iter().find_map(|(_, topic, _, p)| self.remedy(topic, p));
             let next = remedy.unwrap_or_else(|| self.wait());
             let objects = hit.iter().map(|(_, _, name, _)| name.clone()).collect();
             findings.add(code, Severity::Critical, objects, |n| format!("{n} would {message}"), &next);
@@ -117,6 +123,17 @@ impl Rest<'_> {
             "records_refused",
             "reject records: the disks of the other replicas are nearly full",
         );
+        for (name, clients) in [(CONSUMER_OFFSETS, "groups"), (TRANSACTION_STATE, "transactions")] {
+            let hit: Vec<_> = judged
+                .iter()
+                .filter(|(left, topic, ..)| *left != Left::Enough && topic.name == name)
+                .collect();
+            let next =
+                hit.iter().find_map(|(_, topic, _, p)| self.remedy(topic, p)).unwrap_or_else(|| self.wait());
+            let objects = hit.iter().map(|(_, _, name, _)| name.clone()).collect();
+            let message = |n: &str| format!("the {clients} in {n} would have no working coordinator");
+            findings.add("coordinators_unavailable", Severity::Critical, objects, message, &next);
+        }
     }
 
     fn left(self, topic: &Topic, partition: &Partition) -> Left {
@@ -125,13 +142,12 @@ impl Rest<'_> {
         if !self.snapshot.leaderships.contains_key(&partition.group) {
             return Left::NoLeader;
         }
-        let min_isr = usize::try_from(min_insync_replicas(topic, &self.snapshot.defaults)).unwrap_or(0);
         let rejects =
             |b: &BrokerId| self.snapshot.reports.get(b).is_some_and(|known| known.node.refuses_records);
         match () {
             () if self.up(&replicas).count() < needed => Left::NoLeader,
             () if self.up(&replicas).filter(|b| self.has_caught_up(partition.group, *b)).count()
-                < needed.max(min_isr) =>
+                < required_replicas(self.snapshot, topic, partition) =>
             {
                 Left::TooFewInSync
             }
@@ -155,41 +171,30 @@ impl Rest<'_> {
         led.isr.contains(&broker) && (led.leader == broker || is_silent || has_all())
     }
 
-    /// Whether a partition or the metadata group cannot do without the node even when everything is well.
+    /// Whether a partition or the metadata group cannot do without the nodes even when everything is well.
     fn is_missed_for_good(self) -> bool {
-        let is_held = |p: &Partition| p.replicas.iter().any(|r| r.broker == self.node);
-        let mut held = each(self.snapshot).filter(|(_, _, p)| is_held(p));
-        let voters = &self.snapshot.metadata_voters;
-        (voters.contains(&self.node) && voters.len() < ENOUGH_REPLICAS)
-            || held.any(|(topic, _, p)| self.remedy(self.left(topic, p), topic, p).is_some())
+        let voters: Vec<BrokerId> = self.snapshot.metadata_voters.iter().copied().collect();
+        self.others(&voters).count() < majority(&voters)
+            || each(self.snapshot).any(|(topic, _, p)| self.remedy(topic, p).is_some())
     }
 
-    /// The command that helps a partition that cannot do without a replica even when all replicas are in sync.
-    fn remedy(self, left: Left, topic: &Topic, partition: &Partition) -> Option<String> {
-        let (name, replicas) = (&topic.name, partition.replicas.len());
-        let min_isr = usize::try_from(min_insync_replicas(topic, &self.snapshot.defaults)).unwrap_or(0);
-        match left {
-            Left::NoLeader | Left::TooFewInSync if replicas < ENOUGH_REPLICAS => {
-                let enough = self.snapshot.image.brokers().len() >= ENOUGH_REPLICAS;
-                Some(if enough {
-                    CommandLine::new("rebalance")
-                        .option("--topic", name)
-                        .option("--replication-factor", ENOUGH_REPLICAS)
-                        .to_string()
-                } else {
-                    "add-node --help".to_owned()
-                })
-            }
-            Left::TooFewInSync if min_isr >= replicas => {
-                let setting = format!("min.insync.replicas={}", replicas - 1);
-                Some(CommandLine::new("topic alter").operand(name).option("--set", setting).to_string())
-            }
-            _ => None,
+    /// The command that helps a partition that cannot do without the nodes even when all replicas are in sync.
+    fn remedy(self, topic: &Topic, partition: &Partition) -> Option<String> {
+        let (snapshot, replicas) = (self.snapshot, brokers_of(&partition.replicas));
+        let required = required_replicas(snapshot, topic, partition);
+        if self.others(&replicas).count() >= required {
+            return None;
         }
+        redundancy_remedy(snapshot, topic, partition).or_else(|| {
+            let racks: BTreeSet<_> = self.nodes.iter().map(|id| snapshot.image.rack_of(*id)).collect();
+            let best = snapshot.image.rack_layout().for_topic(topic).best(replicas.len(), required);
+            let one_at_a_time = format!("node can-stop {}", self.nodes.first()?);
+            Some(if racks.len() <= best.racks { "rebalance".to_owned() } else { one_at_a_time })
+        })
     }
 
     fn about_moves(self, findings: &mut Findings) {
-        let uses = |p: &Partition| p.replicas.iter().chain(p.target()).any(|r| r.broker == self.node);
+        let uses = |p: &Partition| p.replicas.iter().chain(p.target()).any(|r| self.stops(r.broker));
         let moving = each(self.snapshot).filter(|(_, _, p)| p.moving.is_some() && uses(p));
         findings.add(
             "moving_partitions",
@@ -213,7 +218,7 @@ impl Rest<'_> {
     }
 
     fn about_others(self, findings: &mut Findings) {
-        let others = || self.snapshot.image.brokers().keys().filter(|b| **b != self.node);
+        let others = || self.snapshot.image.brokers().keys().filter(|b| !self.nodes.contains(b));
         let named = |nodes: Vec<&BrokerId>| nodes.iter().map(|b| format!("node {b}")).collect();
         let (up, down): (Vec<_>, Vec<_>) = others().partition(|b| self.snapshot.alive.contains(b));
         findings.add(
@@ -226,7 +231,7 @@ impl Rest<'_> {
         let is_impaired = |b: &&BrokerId| {
             self.snapshot.conditions.get(b).is_some_and(|condition| {
                 let mut cuts = condition.bulk_cuts.iter().chain(&condition.control_cuts);
-                condition.is_stalled() || cuts.any(|peer| *peer != self.node)
+                condition.is_stalled() || cuts.any(|peer| !self.nodes.contains(peer))
             })
         };
         findings.add(
@@ -252,7 +257,7 @@ impl Rest<'_> {
         );
     }
 
-    /// The nodes that must stay up while this one is stopped, because otherwise the metadata group or a partition
+    /// The nodes that must stay up while these are stopped, because otherwise the metadata group or a partition
     /// would have no leader.
     fn must_stay_up(self) -> BTreeSet<BrokerId> {
         let metadata = self.snapshot.metadata_voters.iter().copied().collect();
@@ -268,11 +273,21 @@ impl Rest<'_> {
 
     /// The members that would still be up.
     fn up(self, members: &[BrokerId]) -> impl Iterator<Item = BrokerId> {
-        members.iter().copied().filter(move |b| *b != self.node && self.snapshot.alive.contains(b))
+        self.others(members).filter(move |b| self.snapshot.alive.contains(b))
+    }
+
+    fn others(self, members: &[BrokerId]) -> impl Iterator<Item = BrokerId> {
+        members.iter().copied().filter(move |b| !self.nodes.contains(b))
+    }
+
+    /// Whether the node is up now, and would not be.
+    fn stops(self, node: BrokerId) -> bool {
+        self.nodes.contains(&node) && self.snapshot.alive.contains(&node)
     }
 
     fn wait(self) -> String {
-        format!("node can-stop {} --wait", self.node)
+        let ids: Vec<String> = self.nodes.iter().map(ToString::to_string).collect();
+        format!("node can-stop {} --wait", ids.join(" "))
     }
 }
 
@@ -338,6 +353,25 @@ mod tests {
         assert_eq!((found.can_stop, found.alive, found.must_stay_up), (true, true, vec![1, 3]));
         assert_eq!(found.next.as_deref(), Some("node drain 2"));
         assert_eq!(can_stop(&cluster_snapshot(), 9), None);
+    }
+
+    #[test]
+    fn several_nodes_are_judged_together_with_coordinators_and_metadata() {
+        let snapshot =
+            super::super::tolerance::tests::cluster("abcabc", &[1, 2, 3], CONSUMER_OFFSETS, &[1, 4, 5]);
+        let codes = |nodes: [BrokerId; 2]| {
+            let found = can_stop_nodes(&snapshot, &nodes.into()).unwrap();
+            assert_eq!(found.is_for_good, !found.can_stop);
+            found.reasons.into_iter().map(|r| format!("{}: {}", r.code, r.next.unwrap())).collect::<Vec<_>>()
+        };
+        assert_eq!(codes([2, 5]), [""; 0]);
+        assert_eq!(codes([2, 3]), ["no_metadata_leader: node list"]);
+        assert_eq!(
+            codes([1, 4]),
+            ["leaderless_partitions: rebalance", "coordinators_unavailable: rebalance"]
+        );
+        assert_eq!(codes([4, 5])[0], "leaderless_partitions: node can-stop 4");
+        assert_eq!(can_stop_nodes(&snapshot, &[1, 9].into()), Err(9));
     }
 
     #[test]

@@ -43,6 +43,7 @@ fn a_healthy_cluster_has_no_findings() {
 fn automatic_actions_are_announced_without_changing_the_verdict() {
     let mut snapshot = cluster_snapshot();
     let notice = |starts_at_ms, reason: &str| crate::NoticeReport {
+        is_overdue: false,
         node: 3,
         action: "rebuilding".into(),
         starts_at_ms,

@@ -1,5 +1,6 @@
 //! Requests for the present state of the cluster.
 
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
@@ -9,8 +10,9 @@ use axum::http::header::{ETAG, IF_NONE_MATCH};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::v1::{
-    BackupStatus, CanStop, HealthReport, NodeView, Nodes, PartitionView, Partitions, RaftGroups, RaftView,
-    Scrubbed, TopicConfigs, TopicDefinition, TopicDetail, Topics,
+    BackupStatus, CAN_STOP_NODES, CanStop, CanStopNodes, FAULT_TOLERANCE, FaultTolerance, HealthReport,
+    NodeView, Nodes, PartitionView, Partitions, RaftGroups, RaftView, Scrubbed, TopicConfigs,
+    TopicDefinition, TopicDetail, Topics,
 };
 use chronik_admin_types::{OperationView, Problem};
 use chronik_util::nearest;
@@ -54,6 +56,20 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Whether this node can be stopped now without interrupting clients, and if not, why.")
             .query(&[STALE])
             .handler(can_stop),
+        Route::read("nodes", &CAN_STOP_NODES)
+            .summary(
+                "Whether several nodes, or a rack, can be stopped together, and what would stop otherwise.",
+            )
+            .query(&[
+                STALE,
+                ("nodes", "node ids; comma-separated"),
+                ("rack", "all nodes of this rack; may be repeated"),
+            ])
+            .handler(can_stop_nodes),
+        Route::read("cluster", &FAULT_TOLERANCE)
+            .summary("How many nodes and racks the cluster can lose now, and what limits that.")
+            .query(&[STALE])
+            .handler(fault_tolerance),
         Route::json::<Topics>("topics", "get", "/admin/v1/topics")
             .summary("List topics.")
             .query(&[STALE, ("internal", "true: include internal topics")])
@@ -133,6 +149,32 @@ async fn can_stop(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<
     let response = id.parse().ok().and_then(|node| views::can_stop(&snapshot, node));
     let known = || snapshot.image.brokers().keys().copied().collect::<Vec<_>>();
     response.map(Json).ok_or_else(|| unknown_node(&id, &known()))
+}
+
+async fn can_stop_nodes(backend: Backend, uri: Uri) -> Result<Json<CanStopNodes>, ApiError> {
+    let query = Query::of(&uri, &[CONSISTENCY, "nodes", "rack"])?;
+    let snapshot = look(&backend, &query).await?;
+    let brokers = snapshot.image.brokers();
+    let unknown = |id: &str| unknown_node(id, &brokers.keys().copied().collect::<Vec<_>>());
+    let ids = query.all("nodes").flat_map(|list| list.split(','));
+    let mut nodes: BTreeSet<i32> =
+        ids.map(|id| id.trim().parse().map_err(|_| unknown(id))).collect::<Result<_, _>>()?;
+    for rack in query.all("rack") {
+        let mut members = brokers.values().filter(|broker| broker.rack.as_deref() == Some(rack)).peekable();
+        members.peek().ok_or_else(|| unknown_rack(&snapshot, rack))?;
+        nodes.extend(members.map(|broker| broker.id));
+    }
+    if nodes.is_empty() {
+        let hint = "add nodes=1,2 or rack=NAME";
+        return Err(Problem::new(400, "no_nodes", "Bad Request", "no node is named", hint).into());
+    }
+    views::can_stop_nodes(&snapshot, &nodes).map(Json).map_err(|id| unknown(&id.to_string()))
+}
+
+async fn fault_tolerance(backend: Backend, uri: Uri) -> Result<Json<FaultTolerance>, ApiError> {
+    // Without a quorum the figures are unknown, so there is always a response.
+    Query::of(&uri, &[CONSISTENCY])?.is_stale()?;
+    Ok(Json(backend.fault_tolerance()))
 }
 
 async fn topics(backend: Backend, uri: Uri) -> Result<Json<Topics>, ApiError> {
@@ -285,6 +327,17 @@ fn unknown_node(id: &str, known: &[i32]) -> ApiError {
     let known: Vec<String> = known.iter().map(ToString::to_string).collect();
     let hint = format!("the nodes are {}", known.join(", "));
     not_found("unknown_node", format!("there is no node {}", shown(id)), hint)
+}
+
+fn unknown_rack(snapshot: &ClusterSnapshot, name: &str) -> ApiError {
+    let racks = snapshot.image.brokers().values().filter_map(|broker| broker.rack.as_ref());
+    let known: BTreeSet<String> = racks.map(|rack| format!("{rack:?}")).collect();
+    let hint = if known.is_empty() {
+        "no node has a rack; set broker.rack".to_owned()
+    } else {
+        format!("the racks are {}", Vec::from_iter(known).join(", "))
+    };
+    not_found("unknown_rack", format!("there is no rack {:?}", shown(name)), hint)
 }
 
 fn unknown_topic(snapshot: &ClusterSnapshot, name: &str) -> ApiError {

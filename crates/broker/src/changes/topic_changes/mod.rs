@@ -69,9 +69,10 @@ impl TopicChanges {
             self.topics.create(new, dry_run, TIMEOUT).await.map_err(|e| self.topic_error(&topic, e))?;
         let partitions = created.partitions.len() as u64;
         let replicas = u64::try_from(created.replication_factor()).unwrap_or(0);
+        let caveat = if replicas == 2 { ", so it survives no failure" } else { "" };
         let (what, replicas) = (done("created", dry_run), count(replicas, "replica"));
         let message =
-            format!("topic {topic} {what}: {} with {replicas} each", count(partitions, "partition"));
+            format!("topic {topic} {what}: {} with {replicas} each{caveat}", count(partitions, "partition"));
         Ok(TopicAnswer { topic, partitions, message, changes: Vec::new(), effect: None })
     }
 

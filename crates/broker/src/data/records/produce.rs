@@ -313,7 +313,8 @@ impl Records {
                 )
             });
         }
-        let restoring = image.partition(group).and_then(|(_, _, partition)| partition.restoring.as_ref());
+        let assigned = image.partition(group).map(|(_, _, partition)| partition);
+        let restoring = assigned.and_then(|partition| partition.restoring.as_ref());
         if let Some(followed) = image.following().filter(|_| restoring.is_some_and(|from| from.follows)) {
             let what =
                 format!("this cluster is the standby of {followed}: it accepts records once it is promoted");
@@ -327,7 +328,8 @@ impl Records {
             self.context.partitions.get(group).ok_or_else(|| append_failure(AppendError::NotLeader))?;
         self.check_disk_space(group)?;
         if acks == -1 {
-            let wanted = min_insync_replicas(topic, &self.context.topic_defaults());
+            let assigned = assigned.ok_or_else(|| append_failure(AppendError::NotLeader))?;
+            let wanted = min_insync_replicas(topic, assigned, &self.context.topic_defaults());
             let isr = self.context.leadership(group).map_or(0, |l| l.isr.len());
             if (isr as i32) < wanted {
                 return Err(failed(

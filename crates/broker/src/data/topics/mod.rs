@@ -1,5 +1,5 @@
 //! Topics: they are created, altered, deleted and described by the same rules for all clients and operators. Also hands out
-//! producer ids.
+//! [`producer_ids`].
 //!
 //! - [`view`]: topics and brokers as clients see them;
 //! - [`kafka`]: the requests of Kafka clients; [`configs`]: those about settings, also of brokers;
@@ -11,18 +11,17 @@ mod configs;
 mod coordinators;
 pub(crate) mod internal;
 mod kafka;
+pub(crate) mod producer_ids;
 mod static_configs;
 #[cfg(test)]
 mod tests;
 mod view;
 
 use std::collections::{BTreeMap, HashMap};
-use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use kafka_protocol::error::ResponseError;
 use parking_lot::RwLock;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -34,7 +33,6 @@ use crate::data::access::Access;
 use chronik_cluster::calls::write_json;
 use chronik_cluster::{ProposalError, now_ms};
 use chronik_kafka::LogRateLimiter;
-use chronik_kafka::backend::ProducerIdentity;
 use chronik_metadata::{
     Assignment, BrokerId, Command, ConfigError, MetadataError, MetadataImage, Outcome, REMOTE_STORAGE_ENABLE,
     Topic, UNDELETE_LEVEL, check_compaction_lags, is_internal, tidy,
@@ -42,8 +40,6 @@ use chronik_metadata::{
 use internal::{check_creation, check_deletion, check_growth, check_settings, usual_partitions};
 pub(crate) use view::reassignment;
 
-/// How many producer ids a node takes from the metadata at a time.
-const PRODUCER_ID_RANGE: u32 = 1000;
 /// The size from which a command about a topic is checked before it is proposed, in bytes.
 const LARGE_COMMAND: usize = 16 << 10;
 /// How long a change of the metadata may take if no client has set a timeout for it.
@@ -93,7 +89,7 @@ pub(crate) struct Topics {
     infos: RwLock<HashMap<Uuid, view::Cached>>,
     /// Limits how often the log says that a client has asked for a topic that was deleted a short while ago.
     rejected_creations: LogRateLimiter,
-    producer_ids: tokio::sync::Mutex<Range<i64>>,
+    producer_ids: producer_ids::ProducerIds,
     /// Counts the coordinator look-ups, so that an isolated node names each replica in turn.
     coordinator_lookups: AtomicUsize,
 }
@@ -106,7 +102,7 @@ impl Topics {
             access,
             infos: RwLock::default(),
             rejected_creations: LogRateLimiter::one_in(Duration::from_mins(1)),
-            producer_ids: tokio::sync::Mutex::new(0..0),
+            producer_ids: producer_ids::ProducerIds::default(),
             coordinator_lookups: AtomicUsize::new(0),
         }
     }
@@ -310,21 +306,5 @@ impl Topics {
     fn named(&self, topic: &str) -> Result<Arc<Topic>, MetadataError> {
         let unknown = || MetadataError::UnknownTopicName { name: shortened(topic) };
         self.context.metadata.image().topic(topic).cloned().ok_or_else(unknown)
-    }
-
-    /// A producer id that no one else has or had.
-    pub(crate) async fn next_producer_id(&self) -> Result<ProducerIdentity, ResponseError> {
-        let mut range = self.producer_ids.lock().await;
-        if range.is_empty() || range.start < self.context.metadata.image().lowest_producer_id() {
-            let command = Command::AllocateProducerIds { count: PRODUCER_ID_RANGE };
-            match self.context.metadata.propose(command, METADATA_TIMEOUT).await {
-                Ok(Outcome::ProducerIds { first, count }) => *range = first..first + i64::from(count),
-                Ok(_) => return Err(ResponseError::UnknownServerError),
-                // As in Kafka. After COORDINATOR_NOT_AVAILABLE, Java looks for the coordinator of a transactional id.
-                Err(_) => return Err(ResponseError::CoordinatorLoadInProgress),
-            }
-        }
-        let id = range.next().ok_or(ResponseError::UnknownServerError)?;
-        Ok(ProducerIdentity { id, epoch: 0 })
     }
 }

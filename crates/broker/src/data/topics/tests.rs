@@ -1,5 +1,7 @@
 //! Topics of a node that runs alone.
 
+use kafka_protocol::error::ResponseError;
+
 use super::*;
 use crate::Host;
 use crate::test_node::{TEST_TIMEOUT, TestNode};

@@ -30,8 +30,8 @@ use chronik_metadata::{
     OperationState, Outcome,
 };
 use chronik_planner::{Goal, Plan, Reason};
-use chronik_raft::METADATA_GROUP;
 use chronik_raft::transport::hello::InitialVoter;
+use chronik_status::views::{fault_tolerance, projected_tolerance};
 
 pub(crate) use progress::HighestProgress;
 use views::{name_of, unknown_operation};
@@ -104,8 +104,20 @@ impl Placement {
         let RemoveNodeRequest { node_id: node, force, dry_run, .. } = request;
         let kind = OperationKind::RemoveNode { node, force };
         let image = self.context.metadata.image();
+        let initial = self.context.initial_voters.iter().find(|voter| voter.id == node);
+        if let Some(voter) = initial.filter(|_| image.has_never_registered(node)) {
+            self.check_quorum(&image, node, &Plan::default())?;
+            let command = Command::RemoveInitialVoter { id: node, directory_id: voter.directory_id };
+            image.check_level(&command)?;
+            return self
+                .remove_unregistered(&format!("the vote of node {node}"), command, kind, dry_run)
+                .await;
+        }
         if image.invited().contains_key(&node) && !image.registered(node) {
-            return self.cancel_invitation(node, kind, dry_run).await;
+            let command = Command::CancelInvitation { id: node };
+            return self
+                .remove_unregistered(&format!("the invitation of node {node}"), command, kind, dry_run)
+                .await;
         }
         let reports = self.reports(&image).await;
         let (after, started) = Self::simulate(&image, &kind, dry_run)?;
@@ -118,18 +130,18 @@ impl Placement {
         self.begin(&image, started, kind, plan, dry_run, &reports).await
     }
 
-    /// Cancels the invitation of a node that has not joined. Such a node has no replicas, so this needs no operation.
-    async fn cancel_invitation(
+    /// Removes a node that has not registered. Such a node has no replicas, so this needs no operation.
+    async fn remove_unregistered(
         &self,
-        id: BrokerId,
+        subject: &str,
+        command: Command,
         kind: OperationKind,
         dry_run: bool,
     ) -> Result<OperationView, ServiceError> {
         if !dry_run {
-            let command = Command::CancelInvitation { id };
             self.context.metadata.propose(command, TIMEOUT).await?;
         }
-        Ok(Self::disinvited_view(id, kind, dry_run))
+        Ok(Self::unregistered_view(subject, kind, dry_run))
     }
 
     pub(crate) async fn rebalance(&self, request: RebalanceRequest) -> Result<OperationView, ServiceError> {
@@ -191,6 +203,7 @@ impl Placement {
         destructive::report(reduction.as_ref().map(|_| Hazard::FewerReplicas));
         if dry_run {
             let mut view = Self::dry_view(image, &simulated, &plan, reports);
+            view.message += &self.describe_tolerance(image, &kind, &plan)?;
             view.message.extend(reduction.map(|reduction| format!("; {}", reduction.describe())));
             return Ok(view);
         }
@@ -212,6 +225,25 @@ impl Placement {
         Ok(self.view(image, &simulated, &plan, reports))
     }
 
+    /// Compares the fault tolerance before and after a plan.
+    fn describe_tolerance(
+        &self,
+        image: &MetadataImage,
+        kind: &OperationKind,
+        plan: &Plan,
+    ) -> Result<String, ServiceError> {
+        let (context, (after, _)) = (&self.context, Self::simulate(image, kind, true)?);
+        let voters = context.voter_selector.select(&after, &context.liveness, &context.metadata_voters());
+        let voters: Vec<BrokerId> = voters.iter().map(|voter| voter.broker()).collect();
+        let snapshot = context.cluster_snapshot();
+        let then = projected_tolerance(&snapshot, &after, &voters, &plan.moves);
+        Ok(format!(
+            "; fault tolerance: {} now, {} afterwards",
+            fault_tolerance(&snapshot).in_words(),
+            then.in_words()
+        ))
+    }
+
     /// Rejects the removal of a node if no majority would be left: of the metadata's voters, or of a
     /// partition's replicas.
     fn check_quorum(&self, after: &MetadataImage, node: BrokerId, plan: &Plan) -> Result<(), ServiceError> {
@@ -220,9 +252,8 @@ impl Placement {
             let hint = "restart the nodes that are down, then try again. If their disks are permanently lost: chronikctl recover --help";
             Err(conflict("quorum_at_risk", detail, hint).with_title("Quorum at risk"))
         };
-        let members = self.context.groups.get(METADATA_GROUP).map(|g| g.members()).unwrap_or_default();
         let staying: Vec<BrokerId> =
-            members.voters().iter().map(|v| v.broker()).filter(|b| *b != node).collect();
+            self.context.metadata_voters().iter().map(|v| v.broker()).filter(|b| *b != node).collect();
         let down: Vec<String> = staying.iter().filter(|b| !alive(**b)).map(|b| format!("node {b}")).collect();
         if !staying.is_empty() && staying.len() - down.len() < staying.len() / 2 + 1 {
             return at_risk(format!(

@@ -105,8 +105,8 @@ impl Placement {
         }
     }
 
-    /// The view of the removal of a node that was invited and never joined.
-    pub(crate) fn disinvited_view(id: BrokerId, kind: OperationKind, dry_run: bool) -> OperationView {
+    /// The view of the removal of a node that never registered. `subject` is its invitation or its vote.
+    pub(crate) fn unregistered_view(subject: &str, kind: OperationKind, dry_run: bool) -> OperationView {
         let (now_ms, state) = (now_ms(), OperationState::Done);
         let done = Operation {
             id: 0,
@@ -123,7 +123,7 @@ impl Placement {
             operation_id: None,
             state: if dry_run { State::Planning } else { State::Done },
             percent: if dry_run { 0 } else { 100 },
-            message: format!("the invitation of node {id} {verb}"),
+            message: format!("{subject} {verb}"),
             ..blank(&done)
         }
     }
