@@ -8,7 +8,7 @@ use std::time::Duration;
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::bytes;
-use chronik_common::admin::v1::{Finding, HealthReport, NodeView, RackTraffic, Severity};
+use chronik_common::admin::v1::{Finding, HealthReport, NodeView, RackTraffic, Severity, TOLERANCE_FINDINGS};
 use chronik_common::now_ms;
 use chronik_common::screen::hanging;
 use clap::Args;
@@ -200,7 +200,19 @@ fn versions(nodes: &[NodeView]) -> Check {
 /// Makes the checks whose verdict comes from the cluster itself, by the limits that it is configured with.
 fn judged(nodes: &[NodeView], report: &HealthReport, now_ms: i64) -> Vec<Check> {
     let checks = [clocks(nodes, report), disks(nodes, report), certificates(nodes, report, now_ms)];
-    checks.into_iter().chain(dead_letters(report)).chain([health(report)]).collect()
+    checks
+        .into_iter()
+        .chain(dead_letters(report))
+        .chain(fault_tolerance(report))
+        .chain([health(report)])
+        .collect()
+}
+
+/// Warns of each failure that the cluster would not survive.
+fn fault_tolerance(report: &HealthReport) -> impl Iterator<Item = Check> {
+    let findings =
+        report.findings.iter().filter(|finding| TOLERANCE_FINDINGS.contains(&finding.code.as_str()));
+    findings.map(|finding| check("redundancy", Outcome::Warn, &finding.message, "see \"chronikctl health\""))
 }
 
 /// Lists the share groups whose dead letters no principal's rights cover.

@@ -2,7 +2,7 @@
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report, present};
 use chronik_common::admin::units::{duration, grouped, seconds_between};
-use chronik_common::admin::v1::{Finding, HealthReport, Severity, Verdict};
+use chronik_common::admin::v1::{Finding, HealthReport, Severity, TOLERANCE_FINDINGS, Verdict};
 use chronik_common::admin::{AdminClient, StreamEvent, WatchItem};
 use chronik_common::now_ms;
 use chronik_common::screen::{hanging, line};
@@ -165,6 +165,7 @@ pub(crate) fn render_findings(
     let mut out = String::new();
     for finding in findings {
         let severity = match finding.severity {
+            Severity::Info if TOLERANCE_FINDINGS.contains(&finding.code.as_str()) => "AT RISK",
             Severity::Info => "info",
             Severity::Warning => "WARNING",
             Severity::Critical => "CRITICAL",

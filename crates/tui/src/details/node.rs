@@ -127,7 +127,11 @@ fn stopping(look: Look<'_>, node: &NodeView) -> Vec<Paragraph> {
     }
     match look.data.queries.can_stop(node.node_id) {
         None => vec![said("", DIM, "Querying the cluster.".into())],
-        Some(response) => description(response, node),
+        Some(response) => {
+            let mut all = description(response, node);
+            all.push(said("i", DIM, format!("Fault tolerance: {}.", look.data.model.tolerance.with_cause())));
+            all
+        }
     }
 }
 

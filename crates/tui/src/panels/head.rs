@@ -3,7 +3,7 @@
 //! Must never leave out the verdict or the time; names and counters that are 0 go first.
 
 use chronik_common::admin::units::{duration, grouped, seconds_between};
-use chronik_common::admin::v1::{PartitionState, Scrubbed, Severity, Verdict};
+use chronik_common::admin::v1::{PartitionState, Scrubbed, Severity, TOLERANCE_FINDINGS, Verdict};
 use chronik_common::admin::{NodeState, human_bytes};
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
@@ -288,6 +288,12 @@ fn all(data: Data<'_>) -> Vec<Counter> {
             value: format!("{up} of {nodes}"),
             min_width: 0,
             fault: (up < nodes).then_some(WARNING_CHIP),
+        },
+        Counter {
+            name: "can lose",
+            value: data.model.tolerance.in_words(),
+            min_width: 0,
+            fault: TOLERANCE_FINDINGS.into_iter().find_map(finding).map(|_| BOLD),
         },
         count("leaderless", state(PartitionState::Leaderless), chip("leaderless_partitions")),
         count("under min ISR", state(PartitionState::UnderMinIsr), chip("under_min_isr_partitions")),

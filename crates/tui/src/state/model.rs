@@ -6,7 +6,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{Delta, PartitionState, PartitionView, RaftView, Scrubbed, Snapshot};
+use chronik_common::admin::Role;
+use chronik_common::admin::v1::{
+    Delta, FaultTolerance, PartitionState, PartitionView, RaftView, Scrubbed, Snapshot, ToleranceBuilder,
+};
 
 use super::marks::Map;
 use super::past::BEHIND_BYTES;
@@ -24,6 +27,8 @@ pub struct Model {
     pub map: Map,
     /// The replica lag of each node.
     pub behind: BTreeMap<i32, Behind>,
+    /// How many nodes and racks the cluster can lose.
+    pub tolerance: FaultTolerance,
     /// The highest follower lag, in entries.
     raft_worst: u64,
     /// How many partitions are in each state, in the order of [`PartitionState`].
@@ -199,6 +204,7 @@ impl Model {
     pub fn derive(&mut self) {
         let Some(cluster) = &self.cluster else { return };
         self.map = Map::of(&cluster.nodes, &cluster.partitions);
+        self.tolerance = tolerance(cluster);
         self.counts = [0; 5];
         self.scrubbed = Scrubbed::of(cluster.partitions.iter().map(|partition| &**partition));
         let mut raft = Vec::new();
@@ -217,6 +223,28 @@ impl Model {
         self.topics = topics;
         self.raft = raft;
     }
+}
+
+/// Derives the fault tolerance from the views, so that older nodes and recordings have it too.
+fn tolerance(cluster: &Snapshot) -> FaultTolerance {
+    if cluster.leader_id.is_none() {
+        return FaultTolerance::default();
+    }
+    let members = || cluster.nodes.iter().filter(|node| node.role.is_some());
+    let voters = || members().filter(|node| node.role != Some(Role::Learner));
+    // The leader also knows the voters that have never registered.
+    let followers = cluster.metadata_raft.iter().flat_map(|group| &group.followers);
+    let voter_count = voters().count().max(1 + followers.filter(|follower| follower.votes).count());
+    let mut working: Vec<i32> = voters().filter(|node| node.alive).map(|node| node.node_id).collect();
+    let racks = members().map(|node| (node.node_id, node.rack.as_deref())).collect();
+    let mut builder = ToleranceBuilder::new(racks, voter_count, &working);
+    let down: Vec<i32> = members().filter(|node| !node.alive).map(|node| node.node_id).collect();
+    for partition in &cluster.partitions {
+        working.clone_from(&partition.isr);
+        working.retain(|node| !down.contains(node));
+        builder.add_partition(&partition.topic, partition.replicas.len(), partition.min_isr, &working);
+    }
+    builder.build()
 }
 
 /// Sorts the partitions of a snapshot by topic and number, as the searches in this model need them.

@@ -1,9 +1,12 @@
 //! `status`: the whole cluster.
 
 use clap::Args;
+use serde::Serialize;
 
 use super::{CommandError, CommonArgs, HELP_END, Report, Session, present};
-use crate::admin::render::{is_behind, problems, render_status};
+use crate::admin::Status;
+use crate::admin::render::{is_behind, problems, render_status_with};
+use crate::admin::v1::{FAULT_TOLERANCE, FaultTolerance};
 
 /// The exit code for a cluster that is unhealthy.
 const UNHEALTHY: u8 = 10;
@@ -17,6 +20,15 @@ pub struct StatusArgs {
     pub common: CommonArgs,
 }
 
+/// The structured output.
+#[derive(Serialize)]
+struct ClusterStatus<'a> {
+    #[serde(flatten)]
+    status: &'a Status,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fault_tolerance: Option<&'a FaultTolerance>,
+}
+
 impl StatusArgs {
     pub(super) async fn run(&self, session: &Session<'_>) -> Result<Report, CommandError> {
         let client = self.common.client(session.environment)?;
@@ -28,13 +40,18 @@ impl StatusArgs {
         } else {
             Vec::new()
         };
+        // Older nodes lack this route.
+        let tolerance = client.fetch(&FAULT_TOLERANCE, [], &[]).await.ok();
         let is_well = problems(&status).is_empty();
         let next = || format!("\n{}", session.next("For causes and remedies", "health", &self.common));
         let text = present(
             self.common.output,
             "ClusterStatus",
-            &status,
-            |_| render_status(&status, &lagging) + &if is_well { String::new() } else { next() },
+            &ClusterStatus { status: &status, fault_tolerance: tolerance.as_ref() },
+            |_| {
+                render_status_with(&status, &lagging, tolerance.as_ref())
+                    + &if is_well { String::new() } else { next() }
+            },
             || status.nodes.iter().map(|node| node.node_id.to_string()).collect(),
         )?;
         Ok(Report { text, exit_code: if is_well { 0 } else { UNHEALTHY } })

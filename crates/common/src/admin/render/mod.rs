@@ -19,6 +19,7 @@ pub use operation::{render_added, render_operation, render_operations};
 pub use plan::{render_plan, render_plan_within, render_preview};
 pub use progress::progress_line;
 pub use share::{explain_share, holder, in_flight, offset_range};
+pub(crate) use status::render_status_with;
 pub use status::{is_behind, problems, render_status};
 
 /// Renders node ids as `1,2,3`.

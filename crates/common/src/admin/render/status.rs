@@ -9,13 +9,22 @@ use std::collections::BTreeMap;
 use super::ids;
 use super::lag::render_lag;
 use super::units::count;
-use crate::admin::v1::{PartitionState, PartitionView};
+use crate::admin::v1::{FaultTolerance, PartitionState, PartitionView};
 use crate::admin::{NodeState, NodeStatus, PartitionStatus, Status};
 use crate::screen::{line, paragraph};
 
 /// Renders the text of `chronikctl status`. `lagging` are partitions whose leaders reported how far their replicas are
 /// behind.
 pub fn render_status(status: &Status, lagging: &[PartitionView]) -> String {
+    render_status_with(status, lagging, None)
+}
+
+/// Like [`render_status`], with the fault tolerance if the node has reported it.
+pub(crate) fn render_status_with(
+    status: &Status,
+    lagging: &[PartitionView],
+    tolerance: Option<&FaultTolerance>,
+) -> String {
     let mut out = String::from("Chronik Cluster Status\n======================\n\n");
     line(&mut out, format_args!("Nodes: {}", node_count(&status.nodes)));
     match status.leader_id {
@@ -46,6 +55,9 @@ pub fn render_status(status: &Status, lagging: &[PartitionView]) -> String {
         line(&mut out, format_args!("  {}: {partitions} {}", alike[0].topic, state(alike[0]).in_words()));
     }
     out += &render_lag(lagging);
+    if let Some(tolerance) = tolerance {
+        paragraph(&mut out, format_args!("Fault Tolerance: {}", tolerance.with_cause()));
+    }
     let problems = problems(status);
     if !problems.is_empty() {
         paragraph(&mut out, format_args!("Problems:"));

@@ -14,10 +14,13 @@ async fn status_with(arguments: &str, environment: &Environment) -> Result<Repor
 #[tokio::test]
 async fn the_next_node_is_tried_when_one_is_gone_or_not_ready() {
     let starting = FakeNode::refusing(503, "starting").await;
-    let good = FakeNode::serving(&healthy()).await;
+    let loss = serde_json::json!({ "count": 1, "limited_by_metadata": true, "limiting_topics": [], "limiting_topics_total": 0 });
+    let good =
+        FakeNode::with(vec![Reply::ok(&healthy()), Reply::ok(&serde_json::json!({ "nodes": loss }))]).await;
     let report = status(&[closed_address().await, starting.url(), good.url()]).await.unwrap();
-    assert_eq!(report, Report { text: render_status(&healthy(), &[]), exit_code: 0 });
-    assert_eq!((starting.request_count(), good.request_count()), (1, 1));
+    let text = render_status(&healthy(), &[]) + "\nFault Tolerance: 1 node, limited by the metadata\n";
+    assert_eq!(report, Report { text, exit_code: 0 });
+    assert_eq!((starting.request_count(), good.request_count()), (1, 2));
     assert!(good.last_request().contains("x-api-key: correct-horse\r\n"));
 }
 
@@ -47,7 +50,8 @@ async fn replicas_that_are_behind_are_reported_with_how_much_they_lack() {
     }]});
     let node = FakeNode::with(vec![Reply::ok(&wounded()), Reply::ok(&behind)]).await;
     let report = status(&[node.url()]).await.unwrap();
-    let lag = "\nReplication Lag:\n  my-topic-1: node 3 is behind by 1,234 entries, 2.0 MiB, for 12 s\n\nProblems:\n";
+    let lag = "\nReplication Lag:\n  my-topic-1: node 3 is behind by 1,234 entries, 2.0 MiB, for 12 s\n\n\
+               Fault Tolerance: unknown\n\nProblems:\n";
     assert!(report.text.contains(lag), "{}", report.text);
 }
 

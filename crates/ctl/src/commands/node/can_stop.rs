@@ -1,12 +1,12 @@
-//! `node can-stop`: whether a node can be stopped now without interrupting clients and, if not, why.
+//! `node can-stop`: whether nodes can be stopped now without interrupting clients and, if not, why.
 //!
 //! The nodes decide, never the command.
 
 use std::time::Duration;
 
-use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
-use chronik_common::admin::v1::CanStop;
+use chronik_common::admin::v1::{CAN_STOP_NODES, CanStopNodes};
+use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::screen::{line, width};
 use chronik_util::input::seconds;
 use clap::Args;
@@ -26,14 +26,20 @@ const POLL: Duration = Duration::from_secs(1);
 /// The arguments of `node can-stop`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&[
-    "node can-stop 2", "node can-stop 2 --wait --timeout 600 && ssh host2 sudo systemctl restart chronik",
+    "node can-stop 2", "node can-stop 2 5", "node can-stop --rack zone-a",
+    "node can-stop 2 --wait --timeout 600 && ssh host2 sudo systemctl restart chronik",
 ]))]
 pub struct CanStopArgs {
-    /// Id of the node
-    #[arg(value_name = "ID", value_parser = node_id(), add = completion::nodes())]
-    pub node_id: i32,
+    /// Ids of the nodes that are to be stopped together
+    #[arg(value_name = "ID", value_parser = node_id(), value_delimiter = ',', add = completion::nodes())]
+    #[arg(required_unless_present = "rack")]
+    pub node_id: Vec<i32>,
 
-    /// Wait until the node can be stopped, unless waiting cannot help
+    /// All nodes of this rack; may be repeated
+    #[arg(long, value_name = "RACK")]
+    pub rack: Vec<String>,
+
+    /// Wait until the nodes can be stopped, unless waiting cannot help
     #[arg(long)]
     pub wait: bool,
 
@@ -50,7 +56,7 @@ impl CanStopArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         if !self.wait {
-            let found = client.can_stop(self.node_id).await?;
+            let found = self.query(&client).await?;
             call.warn_if_stale(&client);
             return self.report(&found, call);
         }
@@ -63,28 +69,40 @@ impl CanStopArgs {
         }
     }
 
-    fn report(&self, found: &CanStop, call: &Call<'_>) -> Result<Report, CommandError> {
+    /// The node, if only one is named. Older servers can judge that too.
+    fn single(&self) -> Option<i32> {
+        if let ([id], []) = (&*self.node_id, &*self.rack) { Some(*id) } else { None }
+    }
+
+    async fn query(&self, client: &AdminClient) -> Result<CanStopNodes, AdminError> {
+        if let Some(id) = self.single() {
+            return client.can_stop(id).await.map(Into::into);
+        }
+        let nodes = self.node_id.iter().map(|id| ("nodes", id.to_string()));
+        let query: Vec<_> = nodes.chain(self.rack.iter().map(|rack| ("rack", rack.clone()))).collect();
+        client.fetch(&CAN_STOP_NODES, [], &query).await
+    }
+
+    fn report(&self, found: &CanStopNodes, call: &Call<'_>) -> Result<Report, CommandError> {
         let affected = || found.reasons.iter().flat_map(|reason| reason.objects.iter().cloned()).collect();
-        let report = render_response(
-            &self.common,
-            "CanStop",
-            found,
-            |width| self.render(found, call, width),
-            affected,
-        )?;
+        let text = |width| self.render(found, call, width);
+        let report = match self.single().and(found.single()) {
+            Some(one) => render_response(&self.common, "CanStop", &one, text, affected),
+            None => render_response(&self.common, "CanStopNodes", found, text, affected),
+        }?;
         Ok(Report { exit_code: if found.can_stop { 0 } else { BLOCKED }, ..report })
     }
 
-    fn render(&self, found: &CanStop, call: &Call<'_>, width: Option<u16>) -> String {
+    fn render(&self, found: &CanStopNodes, call: &Call<'_>, width: Option<u16>) -> String {
         render(found, |words| call.session.command(words, &self.common), width)
     }
 
     /// Waits until the node may be stopped, and reports what it is waiting for whenever that changes. Retries
     /// while no node responds, because the node that is being restarted may be the one that was asked.
-    async fn wait_for_it(&self, client: &AdminClient, call: &Call<'_>) -> Result<CanStop, CommandError> {
+    async fn wait_for_it(&self, client: &AdminClient, call: &Call<'_>) -> Result<CanStopNodes, CommandError> {
         let mut last_reported = Vec::new();
         loop {
-            let (waits_for, text) = match client.can_stop(self.node_id).await {
+            let (waits_for, text) = match self.query(client).await {
                 Ok(found) if found.can_stop || found.is_for_good => return Ok(found),
                 Ok(found) => (
                     found.reasons.iter().map(|r| r.code.clone()).collect(),
@@ -102,18 +120,19 @@ impl CanStopArgs {
     }
 }
 
-fn render(found: &CanStop, command: impl Fn(&str) -> String, width: Option<u16>) -> String {
-    let CanStop { node_id, can_stop, alive, reasons, must_stay_up, next, is_for_good: _ } = found;
+fn render(found: &CanStopNodes, command: impl Fn(&str) -> String, width: Option<u16>) -> String {
+    let CanStopNodes { node_ids, can_stop, alive, reasons, must_stay_up, next, is_for_good: _ } = found;
+    let (nodes, is, it) = match **node_ids {
+        [id] => (format!("Node {id}"), "is", "it"),
+        _ => (format!("Nodes {}", ids(node_ids)), "are", "them"),
+    };
     if !can_stop {
-        return format!(
-            "Node {node_id} must not be stopped now.\n{}",
-            render_findings(reasons, command, width)
-        );
+        return format!("{nodes} must not be stopped now.\n{}", render_findings(reasons, command, width));
     }
     let mut out = if *alive {
-        format!("Node {node_id} can be stopped now, without interrupting clients.\n")
+        format!("{nodes} can be stopped now, without interrupting clients.\n")
     } else {
-        format!("Node {node_id} is already down: start it.\n")
+        format!("{nodes} {is} already down: start {it}.\n")
     };
     if !must_stay_up.is_empty() {
         line(&mut out, format_args!("  must stay up meanwhile: nodes {}", ids(must_stay_up)));
@@ -129,15 +148,15 @@ mod tests {
     use super::*;
     use crate::support::table::at_each_width;
 
-    fn found(rest: serde_json::Value) -> CanStop {
+    fn found(rest: serde_json::Value) -> CanStopNodes {
         let mut found = serde_json::json!({
-            "node_id": 2, "can_stop": true, "alive": true, "reasons": [], "must_stay_up": []
+            "node_ids": [2], "is_for_good": false, "can_stop": true, "alive": true, "reasons": [], "must_stay_up": []
         });
         found.as_object_mut().unwrap().extend(rest.as_object().unwrap().clone());
         serde_json::from_value(found).unwrap()
     }
 
-    fn describe(found: &CanStop, width: Option<u16>) -> String {
+    fn describe(found: &CanStopNodes, width: Option<u16>) -> String {
         render(found, |words| format!("chronikctl {words}"), width)
     }
 

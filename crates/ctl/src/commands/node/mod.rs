@@ -48,7 +48,7 @@ pub enum NodeCommand {
     /// instead: the command invites it, and removes the old node once the new one has joined. Exits with 10 if a
     /// partition has no majority without the lost disk.
     Replace(ReplaceArgs),
-    /// Check whether a node can be stopped now without interrupting clients, and if not, why
+    /// Check whether nodes or a rack can be stopped now without interrupting clients, and if not, why
     ///
     /// Exits with 0 if it can be stopped, and with 10 if it cannot or the result is unknown. A node that is
     /// already down can be stopped and restarted. The other nodes listed must stay up meanwhile: without any

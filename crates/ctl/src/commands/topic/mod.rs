@@ -305,7 +305,13 @@ impl CreateArgs {
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };
-        done(&self.common, "TopicCreated", &client.create_topic(&request).await?)
+        let created = client.create_topic(&request).await?;
+        if request.replication_factor == Some(2) {
+            call.session.console.note(
+                "warning: unlike in Kafka, a partition with two replicas stops if either fails. Use three.",
+            );
+        }
+        done(&self.common, "TopicCreated", &created)
     }
 }
 
