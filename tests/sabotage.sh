@@ -80,6 +80,7 @@ simulator_options() { # NAME
     clock-*) echo --expiry --clocks --minutes 6 --faults-every 8 ;;
     damage-*) echo --sweep --minutes 600 ;;
     repair-*) echo --repair --minutes 25 ;;
+    racks-*) echo --racks ;;
     archive-*) echo --archive --minutes 70 ;;
     liveness-*) echo --minutes 0 ;;
     demotion-*) echo --slow-nodes --minutes 0 ;;

@@ -221,6 +221,7 @@ fn configuration(id: MachineId, formation: Formation, initial_voters: Option<Mac
             .or("CHRONIK_JOIN_SECRET", "the secret of the simulation")
     });
     let environment = environment.or("CHRONIK_ERASE_WITHIN_MS", ERASE_WITHIN.as_millis().to_string());
+    let environment = environment.or("CHRONIK_FEATURE_LEVEL_AFTER_MS", "20000");
     // A run that checks automatic repair switches it on.
     let environment = environment.or("CHRONIK_AUTO_REPAIR", "false");
     let mut config = load(&Flags::default(), &environment).expect("the settings are consistent");
@@ -230,7 +231,6 @@ fn configuration(id: MachineId, formation: Formation, initial_voters: Option<Mac
     config.wal_dir = PathBuf::from("/data/wal");
     config.wal_file_size = 1 << 20;
     config.formation = formation;
-    config.upkeep.feature_level_after = Duration::from_secs(20);
     config.upkeep.scrub_interval = Some(Duration::from_mins(2));
     config.offsets_topic_partitions = 2;
     config.replication_factor = 3;

@@ -215,6 +215,11 @@ impl Machine {
         self.config.rack = Some(rack);
     }
 
+    /// Changes the heartbeat interval and the election timeout, from the node's next start on.
+    pub fn set_timing(&mut self, timing: (Duration, Duration)) {
+        (self.config.heartbeat_interval, self.config.election_timeout) = timing;
+    }
+
     /// Changes how long committed offsets are kept, from the node's next start on.
     pub fn set_offsets_retention(&mut self, retention: Duration) {
         self.config.offsets_retention = retention;

@@ -12,7 +12,7 @@
 //! - [`slow_nodes`]: a run that checks when slow nodes lose and regain their leaderships.
 //! - [`groups`]: a run that checks the readers and positions of steered consumer groups.
 //! - [`shares`]: a run that checks the deliveries and acknowledgements of share groups.
-//! - [`repair`]: a run in which the cluster must repair itself.
+//! - [`repair`]: runs in which the cluster must repair itself, and survive the loss of a rack.
 //! - [`ambush`]: faults in the middle of each step of a transaction.
 //! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store; [`link`]: a cluster link in
 //!   place of the standby.
@@ -110,6 +110,9 @@ struct Args {
     /// Let nodes fail, flap, slow down and fill up, and check the automatic repairs
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "shares", "nodes"])]
     repair: bool,
+    /// Take 3 to 30 nodes in racks through a random history, check their fault tolerance, and stop racks
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "shares", "nodes", "repair", "slow_nodes", "sweep", "admin"])]
+    racks: bool,
     /// Slow down disks and networks, and check when nodes lose and regain their leaderships
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "repair", "shares", "health_rounds"])]
     slow_nodes: bool,
@@ -196,8 +199,8 @@ fn simulate(args: &Args) -> ExitCode {
     } else if args.shares {
         let (line, findings) = shares::run(plan, &trace);
         (line, findings.join("\n"), findings.is_empty())
-    } else if args.repair {
-        let (line, findings) = repair::run(plan, &trace);
+    } else if args.repair || args.racks {
+        let (line, findings) = repair::run(plan, &trace, args.racks);
         (line, findings.join("\n"), findings.is_empty())
     } else if args.slow_nodes {
         let (line, findings) = slow_nodes::run(plan, &trace);

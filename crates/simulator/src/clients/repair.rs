@@ -48,13 +48,16 @@ pub async fn write(mut session: Session, topics: usize, shared: Shared) {
         (0..topics).flat_map(|n| (0..PARTITIONS).map(move |index| (format!("topic-{n}"), index)));
     for (topic, index) in partitions.collect::<Vec<_>>().iter().cycle() {
         shared.lock().write = (format!("{topic}-{index}"), session.began.elapsed());
-        loop {
-            sleep(SECOND / 5).await;
-            if timeout(SECOND, prove_writable(&mut session, topic, *index)).await == Ok(true) {
-                break;
-            }
-            session.connections.clear();
-        }
+        sleep(SECOND / 5).await;
+        write_one(&mut session, topic, *index).await;
+    }
+}
+
+/// Writes a record, and retries until it is acknowledged.
+pub async fn write_one(session: &mut Session, topic: &str, index: i32) {
+    while timeout(SECOND, prove_writable(session, topic, index)).await != Ok(true) {
+        session.connections.clear();
+        sleep(SECOND / 5).await;
     }
 }
 

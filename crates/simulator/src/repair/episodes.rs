@@ -23,7 +23,7 @@ pub enum Episode {
     Failures,
     /// A node fails repeatedly, and is never up for the repair time.
     Flapping,
-    /// Two nodes fail together.
+    /// Two nodes fail together. Nothing moves if they are a whole rack, or over a third of the nodes.
     Outage,
     /// Every node is cut off from another, so the metadata leader cannot hand over to one that reaches all.
     CutLink,
@@ -64,6 +64,10 @@ impl Run {
                 if self.image.replicas_on(one).next().is_none() {
                     self.keep_quiet(AFTER);
                     self.fail(other);
+                    self.pass(2 * AFTER)?;
+                    if self.image.repair_phase(other).is_none() && !self.is_rebuilt(other) {
+                        return Err(format!("the rebuild of node {other} has not begun"));
+                    }
                     self.wait_for_rebuild(other)?;
                 }
                 Ok(())
@@ -75,7 +79,10 @@ impl Run {
                 self.pass_part(0.1, 0.7)
             }),
             Episode::Outage => {
-                (self.rules.quiet_until, self.serves_since) = (Duration::MAX, Duration::MAX);
+                self.serves_since = Duration::MAX;
+                if self.cluster.members().len() < 6 || self.image.rack_of(one) == self.image.rack_of(other) {
+                    self.rules.quiet_until = Duration::MAX;
+                }
                 self.fail(one);
                 self.fail(other);
                 self.pass(2 * AFTER)
@@ -131,8 +138,8 @@ impl Run {
     }
 
     /// Lets a random multiple of the repair time pass.
-    fn pass_part(&mut self, least: f64, most: f64) -> Result<(), String> {
-        let time = AFTER.mul_f64(self.random.random_range(least..most));
+    pub(super) fn pass_part(&mut self, least: f64, most: f64) -> Result<(), String> {
+        let time = self.after.mul_f64(self.random.random_range(least..most));
         self.pass(time)
     }
 
@@ -149,11 +156,12 @@ impl Run {
     /// Notes a fault. One that recurs may only repeat the moves that were cancelled.
     fn mark(&mut self, node: MachineId, what: &str) -> &mut Machine {
         self.cluster.trace.line(self.cluster.now, format_args!("node {node} {what}"));
-        self.rules.budget += if self.rules.faulty.insert(node) { self.moves_per_fault() } else { SLOTS };
+        let moves = if self.rules.faulty.insert(node) { self.moves_per_fault() } else { SLOTS };
+        self.rules.budget = self.rules.budget.saturating_add(moves);
         self.cluster.machines.get_mut(&node).expect("it is a member")
     }
 
-    fn fail(&mut self, node: MachineId) {
+    pub(super) fn fail(&mut self, node: MachineId) {
         let now = self.cluster.now;
         match self.random.random_range(0..4) {
             0 => self.mark(node, "is killed").kill(),
@@ -182,9 +190,13 @@ impl Run {
         }
     }
 
-    fn wait_for_rebuild(&mut self, node: MachineId) -> Result<(), String> {
+    pub(super) fn wait_for_rebuild(&mut self, node: MachineId) -> Result<(), String> {
         self.wait_until(&format!("node {node} still has replicas that other nodes could take"), |run| {
-            !partitions(&run.image).any(|(topic, p)| run.rules.is_repairable(&run.image, node, topic, p))
+            run.is_rebuilt(node)
         })
+    }
+
+    fn is_rebuilt(&self, node: MachineId) -> bool {
+        !partitions(&self.image).any(|(topic, p)| self.rules.is_repairable(&self.image, node, topic, p))
     }
 }

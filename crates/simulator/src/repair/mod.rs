@@ -1,12 +1,16 @@
-//! A run with automatic repair and without an operator: [`episodes`] of faults, judged by [`rules`].
+//! Runs with automatic repair: [`episodes`] of faults without an operator, judged by [`rules`], or a random [`history`]
+//! of a cluster in racks, judged by its [`tolerance`].
 
 mod episodes;
+mod history;
 mod rules;
+mod tolerance;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_metadata::{MetadataImage, REPAIR_LEVEL};
+use chronik_status::ClusterSnapshot;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use tokio::task::JoinHandle;
@@ -41,7 +45,10 @@ struct Run {
     observations: Shared,
     /// The nodes without a fault.
     sound: Endpoints,
-    /// The metadata and the notices in the newest snapshot.
+    /// The setting `repair_after_ms`.
+    after: Duration,
+    /// The newest snapshot, with its metadata and its notices.
+    snapshot: Option<Arc<ClusterSnapshot>>,
     image: Arc<MetadataImage>,
     notices: Vec<String>,
     /// From when on writes are bounded.
@@ -50,12 +57,18 @@ struct Run {
 }
 
 /// Runs the cluster. Returns a summary in one line, and what was wrong, in whole sentences.
-pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
-    let mut run = Run::start(plan.seed, trace);
-    let mut findings = run.play_all(plan).unwrap_or_else(|finding| vec![finding]);
+pub fn run(plan: Plan, trace: &Trace, has_history: bool) -> (String, Vec<String>) {
+    let racks = if has_history {
+        history::layout(plan.seed)
+    } else {
+        LAYOUTS[plan.seed as usize % LAYOUTS.len()].into()
+    };
+    let mut run = Run::start(&racks, plan.seed, trace);
+    let result = if has_history { run.play_history(plan.seed) } else { run.play_all(plan) };
+    let mut findings = result.unwrap_or_else(|finding| vec![finding]);
     findings.append(&mut run.cluster.findings);
     let line = format!(
-        "seed {}: {}, {} episodes and {} moves in {} virtual minutes, trace {:08x}",
+        "seed {}: {}, racks {racks}, {} episodes and {} moves in {} virtual minutes, trace {:08x}",
         plan.seed,
         if findings.is_empty() { "good" } else { "BAD" },
         run.episodes,
@@ -67,8 +80,7 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
 }
 
 impl Run {
-    fn start(seed: u64, trace: &Trace) -> Self {
-        let racks = LAYOUTS[seed as usize % LAYOUTS.len()];
+    fn start(racks: &str, seed: u64, trace: &Trace) -> Self {
         let mut cluster = Cluster::new(racks.len() as MachineId, seed, trace.clone(), None);
         for (machine, rack) in cluster.machines.values_mut().zip(racks.chars()) {
             machine.kill();
@@ -83,6 +95,8 @@ impl Run {
             rules: Rules::default(),
             observations: Shared::default(),
             sound: Endpoints::default(),
+            after: AFTER,
+            snapshot: None,
             image: Arc::default(),
             notices: Vec::new(),
             serves_since: Duration::MAX,
@@ -91,7 +105,9 @@ impl Run {
     }
 
     fn play_all(&mut self, plan: Plan) -> Result<Vec<String>, String> {
-        self.prepare(plan.seed).map_err(|what| self.finding("the start", &what))?;
+        self.prepare(plan.seed)
+            .and_then(|()| self.recover())
+            .map_err(|what| self.finding("the start", &what))?;
         while self.episodes == 0 || self.cluster.now < plan.time {
             let episode = EPISODES[(plan.seed as usize % EPISODES.len() + self.episodes) % EPISODES.len()];
             self.cluster.trace.line(self.cluster.now, format_args!("episode {episode:?}"));
@@ -114,7 +130,7 @@ impl Run {
         })?;
         self.clients.start(LOAD, &self.cluster.endpoints, &self.cluster.trace, seed);
         self.clients.keep(repair::write(writer, LOAD.topics, self.observations.clone()));
-        self.recover()
+        Ok(())
     }
 
     /// Ends the faults, and waits until every node has its share and nothing is left to do.
@@ -137,7 +153,7 @@ impl Run {
     fn configure(&mut self) -> Result<(), String> {
         let settings = [
             ("auto_repair", "true".to_owned()),
-            ("repair_after_ms", AFTER.as_millis().to_string()),
+            ("repair_after_ms", self.after.as_millis().to_string()),
             ("max_concurrent_moves", SLOTS.to_string()),
             ("replica_move_rate", (20_000 + 150 * self.cluster.now.as_secs()).to_string()),
         ];
@@ -200,7 +216,7 @@ impl Run {
             self.cluster.trace.line(self.cluster.now, format_args!("notices: {notices:?}"));
         }
         (self.image, self.notices) = (snapshot.image.clone(), notices);
-        self.rules.check(&snapshot, self.cluster.now)
+        self.rules.check(self.snapshot.insert(snapshot), self.cluster.now)
     }
 
     fn finding(&self, during: &str, what: &str) -> String {

@@ -17,6 +17,8 @@ const IN_FLIGHT: u64 = 20;
 
 #[derive(Default)]
 pub struct Rules {
+    /// Whether an operator changes the cluster too, so that moves are only counted.
+    pub has_operator: bool,
     /// The nodes with a fault. They may get no replica.
     pub faulty: BTreeSet<MachineId>,
     /// No move may start before this time.
@@ -37,8 +39,12 @@ fn rack(image: &MetadataImage, node: MachineId) -> Option<&str> {
     image.broker(node)?.rack.as_deref()
 }
 
-fn racks(image: &MetadataImage, nodes: &[MachineId]) -> usize {
-    nodes.iter().map(|node| rack(image, *node)).collect::<BTreeSet<_>>().len()
+/// How many ordered pairs of these nodes are in the same rack.
+fn sharing(image: &MetadataImage, nodes: &[MachineId]) -> usize {
+    nodes
+        .iter()
+        .map(|one| nodes.iter().filter(|other| rack(image, **other) == rack(image, *one)).count())
+        .sum()
 }
 
 impl Rules {
@@ -58,11 +64,13 @@ impl Rules {
         now: Duration,
     ) -> Result<(), String> {
         let (first, target) = (brokers_of(&partition.founders), brokers_of(partition.target()));
-        if target.len() < first.len() || racks(image, &target) < racks(image, &first) {
+        if !self.has_operator
+            && (target.len() < first.len() || sharing(image, &target) > sharing(image, &first))
+        {
             return Err(format!("moves from {first:?} to {target:?}, which tolerates fewer failures"));
         }
         for replica in partition.members().filter(|replica| !partition.founders.contains(replica)) {
-            if !self.added.insert((partition.group, replica)) {
+            if !self.added.insert((partition.group, replica)) || self.has_operator {
                 continue;
             }
             if now < self.quiet_until {
@@ -109,10 +117,11 @@ impl Rules {
                 return rack(image, *spare) == rack(image, node);
             }
             let replaced: Vec<_> = voters.iter().map(|id| if *id == node { *spare } else { *id }).collect();
-            racks(image, &replaced) >= racks(image, &voters) && !read_racks.contains(spare)
+            sharing(image, &replaced) <= sharing(image, &voters) && !read_racks.contains(spare)
         };
         let mut spares = image.brokers().keys().filter(|id| !self.faulty.contains(id) && !p.involves(**id));
         let are_others_sound = voters.iter().all(|id| *id == node || !self.faulty.contains(id));
-        p.involves(node) && are_others_sound && (p.moving.is_some() || spares.any(can_replace))
+        let is_leaving = p.moving.is_some() && !brokers_of(p.target()).contains(&node);
+        p.involves(node) && are_others_sound && (is_leaving || spares.any(can_replace))
     }
 }
