@@ -51,6 +51,8 @@ struct Assignment<'c, 'v> {
     /// At `x * nodes + y`, for each of the [`COSTS`], the partitions that x leads and y could lead. A partition that x
     /// has handed on is only removed when a search comes across it.
     offers: Vec<[Vec<usize>; COSTS.len()]>,
+    /// At the same index, the cost of the cheapest offer. The search for paths reads only this.
+    costs: Vec<Option<i32>>,
     /// The partition of each handover so far.
     changed: Vec<usize>,
 }
@@ -62,13 +64,17 @@ impl<'c, 'v> Assignment<'c, 'v> {
             leaders: vec![0; cluster.partitions.len()],
             counts: cluster.nodes.iter().map(|node| node.leaders).collect(),
             offers: vec![Default::default(); cluster.nodes.len().pow(2)],
+            costs: vec![None; cluster.nodes.len().pow(2)],
             changed: Vec::new(),
         };
         let mut order: Vec<usize> =
             (0..cluster.partitions.len()).filter(|p| cluster.is_settled(*p)).collect();
-        order.sort_by_key(|p| scatter(cluster.partitions[*p].given.group));
+        order.sort_by_cached_key(|p| scatter(cluster.partitions[*p].given.group));
         for p in order {
             assignment.assign(p, cluster.partitions[p].replicas[0]);
+        }
+        for (cost, offers) in assignment.costs.iter_mut().zip(&assignment.offers) {
+            *cost = offers.iter().zip(COSTS).find(|(offers, _)| !offers.is_empty()).map(|(_, cost)| cost);
         }
         assignment
     }
@@ -101,6 +107,12 @@ impl<'c, 'v> Assignment<'c, 'v> {
             for (hop, (p, _)) in chain.iter().zip(offers) {
                 self.assign(p, hop.to);
                 self.changed.push(p);
+                for &to in &self.cluster.partitions[p].replicas {
+                    for from in [hop.from, hop.to] {
+                        let cost = self.cheapest_offer(from, to).map(|(_, cost)| cost);
+                        self.costs[from * self.counts.len() + to] = cost;
+                    }
+                }
             }
             self.counts[start] -= 1;
             self.counts[end] += 1;
@@ -108,7 +120,7 @@ impl<'c, 'v> Assignment<'c, 'v> {
     }
 
     /// Finds a chain that makes the counts more even, or keeps them as even and saves moves. Its last hop comes first.
-    fn next_chain(&mut self) -> Option<Vec<Hop>> {
+    fn next_chain(&self) -> Option<Vec<Hop>> {
         let mut open: Vec<usize> =
             (0..self.counts.len()).filter(|n| self.cluster.nodes[*n].may_lead()).collect();
         open.sort_unstable_by_key(|n| (self.counts[*n], *n));
@@ -125,13 +137,13 @@ impl<'c, 'v> Assignment<'c, 'v> {
 
     /// Returns the cost and the last hop of the cheapest path from `start` to each node (Bellman-Ford). No cycle has a
     /// negative cost, because leaderships only ever move along cheapest paths.
-    fn cheapest_paths(&mut self, start: usize, open: &[usize]) -> Vec<Option<(i32, Hop)>> {
+    fn cheapest_paths(&self, start: usize, open: &[usize]) -> Vec<Option<(i32, Hop)>> {
         let mut paths: Vec<Option<(i32, Hop)>> = vec![None; self.counts.len()];
         let mut queue = VecDeque::from([start]);
         while let Some(from) = queue.pop_front() {
             let so_far = paths[from].map_or(0, |(cost, _)| cost);
             for &to in open.iter().filter(|to| **to != start) {
-                if let Some((_, cost)) = self.cheapest_offer(from, to)
+                if let Some(cost) = self.costs[from * self.counts.len() + to]
                     && paths[to].is_none_or(|(best, _)| so_far + cost < best)
                 {
                     paths[to] = Some((so_far + cost, Hop { from, to, cost }));
