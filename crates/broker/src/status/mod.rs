@@ -379,7 +379,15 @@ impl StatusService {
                 Some(Some(seen)) => own.ledger.note(id, Some(seen)),
                 // This node has only just become the leader, and Raft does not know the state of the followers yet.
                 Some(None) => own.ledger.look_again(id),
-                None => own.ledger.note(id, None),
+                None => {
+                    own.ledger.note(id, None);
+                    // A leader that has lost its majority can resume its term, which does not mark the group as dirty.
+                    let is_elected =
+                        |group: Arc<Group>| group.leader().is_some_and(|(_, node)| node == group.me());
+                    if self.context.groups.get(id).is_some_and(is_elected) {
+                        own.ledger.look_again(id);
+                    }
+                }
             }
         }
     }

@@ -201,7 +201,10 @@ impl Run {
     /// Restarts the nodes in turn, each for much less than the repair time.
     fn upgrade(&mut self) -> Result<(), String> {
         self.wait_for_rest()?;
-        let moves = self.rules.added.len();
+        // For ten minutes after a join, a new controller may repeat its rebalance.
+        let last_join =
+            |run: &Self| run.image.operations().rfind(|it| it.kind.joined_node().is_some()).map(|it| it.id);
+        let (moves, join) = (self.rules.added.len(), last_join(self));
         for node in self.cluster.members() {
             let machine = self.machine(node);
             machine.upgrade();
@@ -211,7 +214,11 @@ impl Run {
         }
         self.wait_until("the feature level has not risen", |run| run.image.level() == LEVELS.newest)?;
         self.wait_for_rest()?;
-        if self.rules.added.len() == moves { Ok(()) } else { Err("replicas have moved".into()) }
+        if self.rules.added.len() == moves || last_join(self) != join {
+            Ok(())
+        } else {
+            Err("replicas have moved".into())
+        }
     }
 
     /// Tries once, and returns the topic's name.

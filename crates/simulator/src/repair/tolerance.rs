@@ -154,40 +154,44 @@ impl Run {
 
     /// Waits until any one node could be stopped, and no repair is pending.
     pub(super) fn wait_for_sync(&mut self) -> Result<(), String> {
-        self.wait_until("the replicas are not in sync, or still move", Self::is_in_sync)
+        let waited = self.wait_until("the cluster is not in sync", |run| run.unrest().is_none());
+        waited.map_err(|what| format!("{what}: {}", self.unrest().unwrap_or_default()))
     }
 
-    fn is_in_sync(&self) -> bool {
+    /// Returns why the cluster is not in sync.
+    fn unrest(&self) -> Option<String> {
         let snapshot = self.newest();
-        let is_complete = |group, voters: usize| {
-            let has_reported = snapshot
-                .led_group(group)
-                .is_some_and(|led| led.group.followers.iter().all(|it| it.matched.is_some()));
-            has_reported && snapshot.leaderships[&group].isr.len() == voters
-        };
-        self.notices.is_empty()
-            && self.image.lost_groups().next().is_none()
-            && is_complete(METADATA_GROUP, snapshot.metadata_voters.len())
-            && partitions(&self.image).all(|(_, p)| is_complete(p.group, p.replicas.len()))
-            && self
-                .cluster
-                .members()
-                .iter()
-                .all(|id| views::can_stop(snapshot, *id).is_some_and(|it| it.can_stop))
+        if !self.notices.is_empty() || self.image.lost_groups().next().is_some() {
+            return Some("a repair is pending".into());
+        }
+        let sizes = partitions(&self.image).map(|(_, p)| (p.group, p.replicas.len()));
+        for (group, voters) in sizes.chain([(METADATA_GROUP, snapshot.metadata_voters.len())]) {
+            let (led, report) =
+                (snapshot.leaderships.get(&group), snapshot.led_group(group).map(|it| it.group));
+            let has_reported = report.is_some_and(|it| it.followers.iter().all(|it| it.matched.is_some()));
+            if !has_reported || led.is_none_or(|led| led.isr.len() != voters) {
+                return Some(format!("group {group} has {led:?} and {report:?}"));
+            }
+        }
+        let mut verdicts = self.cluster.members().into_iter().map(|id| views::can_stop(snapshot, id));
+        verdicts.find(|it| it.as_ref().is_none_or(|it| !it.can_stop)).map(|it| format!("{it:?}"))
     }
 
     /// Waits until no replica has moved and no voter has changed for twice the repair time.
     pub(super) fn wait_for_rest(&mut self) -> Result<(), String> {
         let state = |run: &Self| (run.rules.added.len(), run.newest().metadata_voters.clone());
         let (deadline, mut since) = (self.cluster.now + PATIENCE, self.cluster.now);
-        while self.cluster.now < since + 2 * self.after || !self.is_in_sync() {
+        while self.cluster.now < since + 2 * self.after || self.unrest().is_some() {
             let before = state(self);
             self.pass(Duration::from_secs(1))?;
             if state(self) != before || !self.notices.is_empty() {
                 since = self.cluster.now;
             }
             if self.cluster.now > deadline {
-                return Err(format!("the cluster has not come to rest after {PATIENCE:?}"));
+                return Err(format!(
+                    "the cluster has not come to rest after {PATIENCE:?}: {:?}",
+                    self.unrest()
+                ));
             }
         }
         Ok(())
