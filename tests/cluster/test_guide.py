@@ -151,9 +151,9 @@ def test_every_finding_has_its_entry():
     promised = set(re.findall(r"`(\w+)`", described["description"]))
     views = REPOSITORY / "crates/status/src/views"
     files = ("health.rs", "differences.rs", "backup.rs", "transactions.rs", "clients.rs", "read_replicas.rs", "links.rs")
-    files += ("leader_racks.rs", "tasks.rs")
+    files += ("leader_racks.rs", "tasks.rs", "tolerance.rs")
     source = "".join((views / page).read_text() for page in (*files, "progress.rs", "access.rs", "groups.rs", "automation.rs"))
-    made = set(re.findall(r'\badd(?:_listed)?\(\s*"(\w+)"', source))
+    made = set(re.findall(r'\b(?:add\(|add_listed\(|report\(findings,)\s*"(\w+)"', source))
     explained = re.findall(r"^\| `(\w+)` \| (?:critical|warning|info) \|", (DOCS / "troubleshooting.md").read_text(), re.M)
     assert made and made == promised == set(explained) and len(explained) == len(set(explained))
 
