@@ -11,6 +11,7 @@ REFERENCE = clusters.REPOSITORY / "docs" / "metrics.md"
 # There is no snapshot before the metadata log has been purged, which a short test does not see, and no certificate
 # without TLS.
 SELDOM = {"chronik_raft_snapshot_size_bytes", "chronik_admin_certificate_expiry_timestamp_seconds"}
+SELDOM |= {"chronik_fault_tolerance_racks"}
 # Only nodes with a rack count traffic; test_rack_traffic.py reads these.
 SELDOM |= {f"chronik_{name}_bytes_total" for name in ("rack_traffic", "topic_cross_rack", "client_cross_rack")}
 # These need an unsupported request, an object store or a standby. The tests of those features look at them.

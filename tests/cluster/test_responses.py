@@ -39,11 +39,12 @@ def test_every_node_describes_the_metadata_quorum(cluster):
 
 
 @pytest.mark.kills
-def test_a_producer_is_told_to_wait_for_its_id_while_there_is_no_quorum():
+def test_a_producer_gets_its_id_while_there_is_no_quorum():
     with clusters.Cluster(3) as cluster:
         survivor, *others = cluster.nodes
+        survivor.says("reserved producer ids")
         for node in others:
             node.kill()
         with messages.Connection(survivor.address, timeout=60) as connection:
             response = connection.ask("InitProducerId", 4, transactional_id=None, transaction_timeout_ms=1000)
-        assert response["error_code"] == COORDINATOR_LOAD_IN_PROGRESS
+        assert response["error_code"] == 0 and response["producer_id"] > 0
