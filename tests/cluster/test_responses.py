@@ -11,7 +11,6 @@ import wire
 from test_batches import NOW, produce, record
 from waiting import until
 
-COORDINATOR_LOAD_IN_PROGRESS = 14
 
 
 def test_a_duplicate_gets_the_append_time_of_the_original(cluster, topic):

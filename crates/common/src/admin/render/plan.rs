@@ -24,7 +24,7 @@ pub fn render_plan_within(view: &OperationView, width: Option<u16>) -> String {
         paragraph(&mut out, format_args!("{partitions} {change}, {size} to copy."));
     }
     if !view.message.is_empty() {
-        line(&mut out, format_args!("{}", view.message));
+        hanging(&mut out, "", &view.message, width);
     }
     blockers(&mut out, "Blockers", &view.blocked_on);
     out
