@@ -75,6 +75,7 @@ def test_a_node_comes_and_goes_under_the_eyes_of_a_person(tmp_path):
         planned = ask(terminal, "rebalance --topic light --dry-run")
         keep("rebalance", [planned, ask(terminal, "rebalance --topic light")], known)
 
+        running.wait_settled()
         planned = ask(terminal, "remove-node 4 --dry-run")
         terminal.begin("chronikctl remove-node 4")
         progress(terminal)
