@@ -12,7 +12,6 @@ from test_batches import NOW, produce, record
 from waiting import until
 
 
-
 def test_a_duplicate_gets_the_append_time_of_the_original(cluster, topic):
     checker.create(cluster, topic, config={"message.timestamp.type": "LogAppendTime"})
     checked = struct.pack(">hiqqqhii", 0, 0, NOW, NOW, 7, 0, 0, 1) + record(0)
