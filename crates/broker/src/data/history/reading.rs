@@ -11,21 +11,25 @@ use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::History;
 use chronik_cluster::calls::{CALL_TIMEOUT, Call, Message, Method, read_json, write_json};
 use chronik_cluster::now_ms;
+use chronik_cluster::retry::Backoff;
 use chronik_history::entry::{self, Stored};
 use chronik_history::{Entry, Page, Recalled, Wanted};
 use chronik_metadata::BrokerId;
 use chronik_partition::{Waiter, Waiting};
 use chronik_raft::GroupId;
+use chronik_util::majority;
 
 /// How many bytes are read at a time.
 const READ_BYTES: usize = 1 << 20;
 /// How long a reader that follows the history waits for new entries.
 const FOR_NEWS: Duration = Duration::from_secs(2);
+/// How long a request waits for the topic's leader.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(3);
 /// How many entries back a reader continues after a gap.
 const PAST: i64 = 2000;
 /// The most offsets that are searched for one request.
@@ -110,6 +114,7 @@ impl History {
     pub(crate) async fn recall(&self, wanted: Wanted) -> Recalled {
         // These come first: an entry that is written to the topic meanwhile is then found twice, and not missed.
         let unrecorded = self.unrecorded();
+        self.wait_for_leader().await;
         let Recalled { mut entries, end } = self.recall_recorded(&wanted).await;
         entries.extend(unrecorded.into_iter().filter(|entry| wanted.includes(entry)));
         let mut known = HashSet::new();
@@ -117,6 +122,19 @@ impl History {
         entries.sort_by_key(Entry::at_ms);
         entries.drain(..entries.len().saturating_sub(wanted.limit));
         Recalled { entries, end }
+    }
+
+    /// Waits for the end of an election. Until then a replica may not have applied the newest entries, above all
+    /// after its restart. Without a majority, an operator gets what the replicas have at once.
+    async fn wait_for_leader(&self) {
+        let Some(topic) = self.history_topic() else { return };
+        let replicas = || topic.partitions.iter().flat_map(|partition| &partition.replicas);
+        let reachable = || replicas().filter(|it| self.context.liveness.is_reachable(it.broker)).count();
+        let (deadline, mut backoff) = (Instant::now() + ELECTION_TIMEOUT, Backoff::POLL);
+        while reachable() >= majority(replicas().count())
+            && !self.is_history_led().await
+            && backoff.pause_before(deadline).await
+        {}
     }
 
     /// The newest wanted entries of the topic, which is read backwards, in steps that grow.
