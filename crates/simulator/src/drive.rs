@@ -9,6 +9,8 @@ use chronik_wal::Clock;
 use chronik_wal::disk::MemoryDisk;
 use parking_lot::Mutex;
 
+use crate::resources::DiskSpeed;
+
 /// The flush time of a disk that has stalled.
 pub const STALLED: Duration = Duration::MAX;
 
@@ -19,6 +21,7 @@ const FREED_PER_SLEEP: u64 = 1 << 10;
 #[derive(Clone, Default)]
 pub struct Drive {
     flush_time: Arc<Mutex<Duration>>,
+    speed: Arc<Mutex<Option<DiskSpeed>>>,
 }
 
 impl Drive {
@@ -27,13 +30,24 @@ impl Drive {
         *self.flush_time.lock() = time;
     }
 
+    /// Makes a flush take longer the more it writes.
+    pub fn set_speed(&self, speed: DiskSpeed) {
+        *self.speed.lock() = Some(speed);
+    }
+
+    fn time_for(&self, bytes: u64) -> Duration {
+        let transfer = self.speed.lock().map_or(Duration::ZERO, |speed| speed.time_for(bytes));
+        self.flush_time.lock().saturating_add(transfer)
+    }
+
     /// Makes the WAL of a new process wait for this drive.
     pub fn attach(&self, host: &mut Host, disk: MemoryDisk) {
         let clock = Arc::new(WalClock { disk, sleeps_until: Mutex::default() });
-        let flush_time = self.flush_time.clone();
+        let drive = self.clone();
         host.wal.clock = clock.clone();
         host.is_disk_ready = Arc::new(move |wal| {
-            !clock.is_asleep() && wal.queued_for().is_none_or(|waited| waited >= *flush_time.lock())
+            !clock.is_asleep()
+                && wal.queued_for().is_none_or(|waited| waited >= drive.time_for(wal.queued_bytes()))
         });
     }
 }

@@ -10,6 +10,7 @@
 //! - [`liveness`]: lasting faults of one node, during which the others must serve; [`drive`]: the speed of a disk.
 //! - [`health`]: compares the reported health with the outcome of client operations.
 //! - [`slow_nodes`]: a run that checks when slow nodes lose and regain their leaderships.
+//! - [`pressure`]: a run that checks latency, elections and round trips with finite [`resources`].
 //! - [`groups`]: a run that checks the readers and positions of steered consumer groups.
 //! - [`shares`]: a run that checks the deliveries and acknowledgements of share groups.
 //! - [`repair`]: runs in which the cluster must repair itself, and survive the loss of a rack.
@@ -44,7 +45,9 @@ mod liveness;
 mod machine;
 mod nemesis;
 mod network;
+mod pressure;
 mod repair;
+mod resources;
 mod run;
 mod shares;
 mod slow_nodes;
@@ -116,6 +119,12 @@ struct Args {
     /// Slow down disks and networks, and check when nodes lose and regain their leaderships
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "repair", "shares", "health_rounds"])]
     slow_nodes: bool,
+    /// Load finite links and disks, and check latency, elections, copied bytes and round trips
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "repair", "shares", "slow_nodes", "sweep", "admin", "racks", "nodes"])]
+    pressure: bool,
+    /// Cause the random faults with finite links and disks, and omit the liveness rounds
+    #[arg(long, conflicts_with_all = ["archive", "link", "expiry", "groups", "verdicts", "repair", "shares", "slow_nodes", "sweep", "admin", "racks", "pressure", "liveness_rounds"])]
+    finite: bool,
     /// Run a cluster and its standby with an object store, and check restores and promotions
     #[arg(long, conflicts_with_all = ["beyond", "ambush"])]
     archive: bool,
@@ -182,8 +191,9 @@ fn simulate(args: &Args) -> ExitCode {
         time: Duration::from_mins(args.minutes),
         nodes: args.nodes,
         faults_every: Some(Duration::from_secs(args.faults_every)).filter(|pause| !pause.is_zero()),
-        liveness_rounds: if args.faults_every == 0 { 0 } else { args.liveness_rounds },
+        liveness_rounds: if args.faults_every == 0 || args.finite { 0 } else { args.liveness_rounds },
         health_rounds: args.health_rounds,
+        resources: args.finite.then(|| resources::Resources::of(args.seed)),
         beyond: args.beyond,
         ambush: args.ambush,
         transactional: args.transactional.into(),
@@ -204,6 +214,9 @@ fn simulate(args: &Args) -> ExitCode {
         (line, findings.join("\n"), findings.is_empty())
     } else if args.slow_nodes {
         let (line, findings) = slow_nodes::run(plan, &trace);
+        (line, findings.join("\n"), findings.is_empty())
+    } else if args.pressure {
+        let (line, findings) = pressure::run(plan.seed, &trace);
         (line, findings.join("\n"), findings.is_empty())
     } else if args.groups {
         let (line, findings) = groups::run(plan, &trace);

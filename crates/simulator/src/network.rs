@@ -26,14 +26,17 @@ use rand::{RngExt, SeedableRng};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::dns::Dns;
+use crate::resources::LinkSpeed;
 
 /// The number of a machine, which is also the broker id of its node.
 pub type MachineId = i32;
 
 /// How long a sender waits before it sends again what was not acknowledged.
 const SENT_AGAIN_AFTER: Duration = Duration::from_millis(200);
-/// The most bytes that are in flight in one direction of a connection.
-const WINDOW: usize = 1 << 20;
+/// The most bytes that are in flight in one direction of a connection, as with Linux's default buffers.
+const WINDOW: usize = 4 << 20;
+/// The most bytes that arrive together over a link of finite speed.
+const PACKET_BYTES: usize = 8 << 10;
 
 /// The network. Clones are the same one.
 #[derive(Clone)]
@@ -55,7 +58,20 @@ struct State {
     delays: Delays,
     /// How much longer everything takes from and to a machine.
     machine_delays: BTreeMap<MachineId, Duration>,
+    /// `None`: the bandwidth is unlimited.
+    speed: Option<LinkSpeed>,
+    /// By sender and receiver.
+    links: BTreeMap<(MachineId, MachineId), Link>,
     dns: Dns,
+}
+
+#[derive(Default)]
+struct Link {
+    /// `None`: that of the network.
+    speed: Option<LinkSpeed>,
+    /// When the link has sent all its packets.
+    free_at: Duration,
+    delivered_bytes: usize,
 }
 
 /// One direction of the connections that a machine opens to a port of another.
@@ -65,6 +81,16 @@ pub struct Flow {
     pub server: MachineId,
     pub port: u16,
     pub direction: Direction,
+}
+
+impl Flow {
+    /// The sender and the receiver.
+    fn link(self) -> (MachineId, MachineId) {
+        match self.direction {
+            Direction::ToServer => (self.client, self.server),
+            Direction::ToClient => (self.server, self.client),
+        }
+    }
 }
 
 /// The direction of packets within a connection.
@@ -100,6 +126,8 @@ struct Pipe {
     /// What is in flight, with the time at which it arrives.
     sent: VecDeque<(Duration, Packet)>,
     sent_bytes: usize,
+    /// When its last packet leaves the link's queue.
+    departure: Duration,
     arrived: VecDeque<Bytes>,
     /// Why nothing more arrives.
     ended: Option<Ending>,
@@ -140,6 +168,8 @@ impl Network {
             port_cuts: BTreeSet::new(),
             delays: Delays::SHORT,
             machine_delays: BTreeMap::new(),
+            speed: None,
+            links: BTreeMap::new(),
             dns: Dns::default(),
         })))
     }
@@ -186,6 +216,23 @@ impl Network {
         self.0.lock().delays = delays;
     }
 
+    /// Limits every link from now on.
+    pub fn set_speed(&self, speed: LinkSpeed) {
+        let mut state = self.0.lock();
+        state.speed = Some(speed);
+        state.links.values_mut().for_each(|link| link.speed = None);
+    }
+
+    /// Sets the bandwidth and the queue from one machine to another, until [`Self::set_speed`].
+    pub fn set_link_speed(&self, link: (MachineId, MachineId), speed: LinkSpeed) {
+        self.0.lock().links.entry(link).or_default().speed = Some(speed);
+    }
+
+    /// The bytes that have arrived from one machine at another.
+    pub fn delivered_bytes(&self, from: MachineId, to: MachineId) -> usize {
+        self.0.lock().links.get(&(from, to)).map_or(0, |link| link.delivered_bytes)
+    }
+
     /// Sets how much longer everything takes from and to one machine.
     pub fn set_machine_delay(&self, machine: MachineId, delay: Duration) {
         self.0.lock().machine_delays.insert(machine, delay);
@@ -213,23 +260,28 @@ impl State {
     }
 
     fn is_cut(&self, flow: Flow) -> bool {
-        let way = match flow.direction {
-            Direction::ToServer => (flow.client, flow.server),
-            Direction::ToClient => (flow.server, flow.client),
-        };
-        self.cuts.contains(&way) || self.port_cuts.contains(&flow)
+        self.cuts.contains(&flow.link()) || self.port_cuts.contains(&flow)
     }
 
     fn delay(&mut self) -> Duration {
         let Delays { least, jitter, lost } = self.delays;
         let again = if self.random.random_range(0..1000) < lost { SENT_AGAIN_AFTER } else { Duration::ZERO };
-        least + jitter.mul_f64(self.random.random::<f64>()) + again
+        let distance = self.speed.map_or(Duration::ZERO, |speed| speed.delay);
+        distance + least + jitter.mul_f64(self.random.random::<f64>()) + again
     }
 
     /// Sends something through a pipe.
     fn send(&mut self, id: u64, parcel: Packet) {
-        let due = self.now + self.delay();
+        let delay = self.delay();
         let Some(pipe) = self.pipes.get_mut(&id) else { return };
+        pipe.departure = pipe.departure.max(self.now);
+        let link = self.links.entry(pipe.flow.link()).or_default();
+        if let (Some(speed), Packet::Bytes(bytes)) = (link.speed.or(self.speed), &parcel) {
+            let time = speed.time_for(bytes.len());
+            pipe.departure = pipe.departure.max(link.free_at.min(self.now + speed.queue)) + time;
+            link.free_at = link.free_at.max(self.now) + time;
+        }
+        let due = pipe.departure + delay;
         let ends = [pipe.flow.client, pipe.flow.server];
         let due = due + ends.iter().filter_map(|end| self.machine_delays.get(end)).sum::<Duration>();
         let due = pipe.sent.back().map_or(due, |(last, _)| due.max(*last));
@@ -255,6 +307,7 @@ impl State {
         while pipe.sent.front().is_some_and(|(due, _)| *due <= now) {
             match pipe.sent.pop_front() {
                 Some((_, Packet::Bytes(bytes))) if knows => {
+                    self.links.entry(pipe.flow.link()).or_default().delivered_bytes += bytes.len();
                     pipe.arrived.push_back(bytes);
                 }
                 Some((_, Packet::Bytes(_))) => is_unknown = true,
@@ -315,6 +368,7 @@ impl Pipe {
             back,
             sent: VecDeque::new(),
             sent_bytes: 0,
+            departure: Duration::ZERO,
             arrived: VecDeque::new(),
             ended: None,
             reader: None,
@@ -410,7 +464,9 @@ impl AsyncWrite for Connection {
             return Poll::Pending;
         }
         let taken = buf.len().min(room);
-        state.send(self.writes, Packet::Bytes(Bytes::copy_from_slice(&buf[..taken])));
+        for packet in buf[..taken].chunks(if state.speed.is_some() { PACKET_BYTES } else { WINDOW }) {
+            state.send(self.writes, Packet::Bytes(Bytes::copy_from_slice(packet)));
+        }
         Poll::Ready(Ok(taken))
     }
 
@@ -512,6 +568,15 @@ mod tests {
         wired.write(b"two").unwrap();
         wired.pass(LONG);
         assert_eq!([wired.read(), wired.read()].map(|read| read.unwrap().unwrap()), [b"one", b"two"]);
+    }
+
+    #[test]
+    fn a_link_delivers_no_more_than_its_bandwidth() {
+        let mut wired = Wired::new();
+        wired.network.set_speed(LinkSpeed { bytes_per_second: 100_000, delay: LONG, queue: LONG });
+        wired.write(&vec![0; 300_000]).unwrap();
+        wired.pass(3 * LONG);
+        assert!((200_000 - PACKET_BYTES..=200_000).contains(&wired.network.delivered_bytes(1, 2)));
     }
 
     #[test]

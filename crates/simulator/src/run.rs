@@ -17,6 +17,7 @@ use crate::judge::Replicas;
 use crate::liveness::{Check, Summary};
 use crate::nemesis::{Fault, Nemesis};
 use crate::network::MachineId;
+use crate::resources::Resources;
 use crate::trace::Trace;
 
 /// How long the cluster may take, in virtual time, until every partition takes writes again once nothing breaks any more; and from
@@ -41,6 +42,8 @@ pub struct Plan {
     pub liveness_rounds: usize,
     /// The number of rounds of the [health check](crate::health).
     pub health_rounds: usize,
+    /// `None`: links and disks have no limit.
+    pub resources: Option<Resources>,
     /// Whether two disks are lost at once in the end, which is more than the cluster promises to survive.
     /// Then it need not heal, and it must still never return a false response.
     pub beyond: bool,
@@ -70,6 +73,9 @@ pub struct Outcome {
 pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     let began = processor_time();
     let mut cluster = Cluster::new(plan.nodes, plan.seed, trace.clone(), None);
+    if let Some(resources) = plan.resources {
+        resources.apply(&cluster);
+    }
     let mut clients = Clients::new();
     let load =
         Load { topics: 3, clients: 4, transactional: plan.transactional, rest: Duration::from_millis(500) };
@@ -155,7 +161,7 @@ fn wait_for_coverage(clients: &mut Clients, cluster: &mut Cluster) -> Vec<String
 }
 
 /// Lets time pass until that client has its result.
-fn wait_for<T>(client: JoinHandle<T>, clients: &mut Clients, cluster: &mut Cluster) -> T {
+pub fn wait_for<T>(client: JoinHandle<T>, clients: &mut Clients, cluster: &mut Cluster) -> T {
     while !client.is_finished() {
         clients.run(STEP);
         cluster.step();

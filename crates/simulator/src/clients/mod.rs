@@ -16,6 +16,7 @@ mod mixed_group;
 mod offsets;
 mod operator;
 pub mod patient;
+pub mod pressure;
 pub mod probes;
 mod producer;
 pub mod repair;
