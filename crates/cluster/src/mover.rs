@@ -4,7 +4,7 @@
 //! ([`chronik_raft::membership`]). A move therefore survives any failure: the next leader resumes from the
 //! current state.
 //!
-//! A replica counts as caught up if it is alive and has the log up to where it ended at the previous check. A
+//! A replica counts as caught up if it is alive and its [`Lag`] is about that of a round trip and a flush. A
 //! move is done when the target replicas are the only voters, and those of the new ones that are alive are in
 //! the ISR. Read replicas stay learners, and no move waits for them.
 //!
@@ -30,10 +30,12 @@ use super::voters::VoterSelector;
 use chronik_metadata::{BrokerId, Command, MetadataImage, TopicDefaults, min_insync_replicas};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::membership::{Goal, Members, Step, next_step};
-use chronik_raft::{ChangeError, Group, GroupId, Groups, METADATA_GROUP, RaftNodeId, Replication};
+use chronik_raft::{ChangeError, Group, GroupId, Groups, Lag, METADATA_GROUP, RaftNodeId, Replication};
 
 /// How often the groups are checked.
 pub const TICK_INTERVAL: Duration = Duration::from_millis(100);
+/// The lag of a replica that has caught up, besides its node's latency.
+const MAX_LAG: Duration = Duration::from_millis(500);
 /// A step that takes longer is abandoned; the next tick sees its result.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -49,8 +51,15 @@ pub struct Mover {
     scheduler: Mutex<MoveScheduler>,
     /// The groups for which a step is in progress.
     busy: Mutex<HashSet<GroupId>>,
-    /// Where the log of each group ended at the previous check.
-    ends: Mutex<HashMap<GroupId, Option<u64>>>,
+    catch_ups: Mutex<HashMap<GroupId, HashMap<RaftNodeId, CatchUp>>>,
+}
+
+/// The progress of a follower.
+#[derive(Default)]
+struct CatchUp {
+    lag: Lag,
+    /// Until when it counts as caught up. The followers' rounds end at different ticks.
+    until: Option<Instant>,
 }
 
 /// The members that a group should have, and the command to propose once it has them.
@@ -73,8 +82,18 @@ impl Mover {
         defaults: TopicDefaults,
         voters: VoterSelector,
     ) -> Arc<Self> {
-        let (scheduler, busy, ends) = (Mutex::default(), Mutex::default(), Mutex::default());
-        Arc::new(Self { metadata, read_index, groups, liveness, defaults, voters, scheduler, busy, ends })
+        let (scheduler, busy, catch_ups) = (Mutex::default(), Mutex::default(), Mutex::default());
+        Arc::new(Self {
+            metadata,
+            read_index,
+            groups,
+            liveness,
+            defaults,
+            voters,
+            scheduler,
+            busy,
+            catch_ups,
+        })
     }
 
     /// Begins the next step of each move that can continue.
@@ -87,7 +106,7 @@ impl Mover {
         };
         let mut active = self.scheduler.lock().choose(image.moves().filter(led).map(candidate));
         active.extend(Some(METADATA_GROUP).filter(led));
-        self.ends.lock().retain(|group, _| active.contains(group));
+        self.catch_ups.lock().retain(|group, _| active.contains(group));
         for group in active {
             self.advance(&image, group);
         }
@@ -96,8 +115,7 @@ impl Mover {
     fn advance(self: &Arc<Self>, image: &MetadataImage, id: GroupId) {
         let Some(group) = self.groups.get(id) else { return };
         let Some(replication) = group.replication() else { return };
-        let before = self.ends.lock().insert(id, replication.last);
-        let end = before.unwrap_or(replication.last);
+        let caught_up = self.caught_up(id, &replication);
         let plan = match id {
             METADATA_GROUP => Some(self.metadata_plan(image, &group)),
             _ => self.partition_plan(image, id),
@@ -105,7 +123,7 @@ impl Mover {
         let Some(plan) = plan else { return };
         let goal = Goal { voters: &plan.voters, learners: &plan.learners, min_in_sync: plan.min_in_sync };
         let members = group.members();
-        let step = next_step(group.me(), &members, &goal, |id| self.caught_up(id, &replication, end));
+        let step = next_step(group.me(), &members, &goal, |id| caught_up.contains(&id));
         if let Step::Await(behind) = &step {
             let awaited = self.awaited(behind, &replication);
             self.scheduler.lock().waits(id, awaited, Instant::now());
@@ -184,9 +202,19 @@ impl Mover {
         Awaited { matched, alive: behind.iter().all(|id| self.liveness.is_alive(id.broker())) }
     }
 
-    fn caught_up(&self, id: RaftNodeId, replication: &Replication, end: Option<u64>) -> bool {
-        let has_it = replication.followers.iter().any(|f| f.node == id && f.matched >= end);
-        has_it && self.liveness.is_reachable(id.broker())
+    fn caught_up(&self, group: GroupId, replication: &Replication) -> Vec<RaftNodeId> {
+        let (mut catch_ups, now) = (self.catch_ups.lock(), Instant::now());
+        let known = catch_ups.entry(group).or_default();
+        let caught_up = replication.followers.iter().filter(|follower| {
+            let (CatchUp { lag, until }, broker) =
+                (known.entry(follower.node).or_default(), follower.node.broker());
+            let max_lag = MAX_LAG + self.liveness.latency(broker) * 3;
+            if let Some(lag) = lag.observe(follower.matched, replication.last, now) {
+                *until = (lag <= max_lag).then(|| now + lag);
+            }
+            *until >= Some(now) && self.liveness.is_reachable(broker)
+        });
+        caught_up.map(|follower| follower.node).collect()
     }
 
     /// Whether all live new replicas are in the ISR, so that they can be relied on once the move is reported

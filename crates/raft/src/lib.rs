@@ -29,7 +29,7 @@ mod types;
 pub mod wire;
 
 pub use self::codec::decode_checkpoint;
-pub use self::core::{Progress, Replication, membership};
+pub use self::core::{Lag, Progress, Replication, membership};
 pub use self::groups::{GroupSpec, Groups, liveness};
 pub use self::replica::change::ChangeError;
 pub use self::replica::group::Group;

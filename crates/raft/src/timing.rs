@@ -26,6 +26,10 @@ pub struct Timing {
 /// for the lease to expire.
 const LEASE: u64 = 4;
 
+/// How many flushes and round trips an election takes: the candidate and a voter each wake and store a vote, and the
+/// winner stores its result. A flush may first wait for the previous one.
+pub(crate) const LATENCIES_PER_ELECTION: u32 = 6;
+
 impl Timing {
     /// How long a disk, a stream or a group may complete nothing before that counts as a fault. Healthy disks pause
     /// too, so a short election timeout does not shorten it.
@@ -42,15 +46,12 @@ impl Timing {
             election_timeout_min: election,
             // This only sets the length of the lease.
             election_timeout_max: election * LEASE,
-            // openraft also uses this as the time limit of votes and heartbeats.
             heartbeat_interval: election.saturating_sub(1).max(1),
             enable_tick: false,
             // The log reader limits the size of messages. A probe may span the whole log (`placeholders`).
             max_payload_entries: 1 << 40,
             snapshot_policy: SnapshotPolicy::Never,
             max_in_snapshot_log_to_keep: u64::MAX,
-            // In milliseconds, for sending and installing a whole snapshot.
-            install_snapshot_timeout: 60_000,
             enable_pre_vote: Some(true),
             allow_log_reversion: Some(false),
             enable_leader_restore: Some(false),

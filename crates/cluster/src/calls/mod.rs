@@ -202,7 +202,7 @@ impl Caller {
 
     /// Calls another node, without a timeout: the call ends when the node responds or becomes unreachable.
     ///
-    /// The request is sent before this method returns, so that the order of calls is the order on the wire.
+    /// The request is sent before this method returns, so that the calls of one method keep their order.
     /// It takes nothing of the stream's byte budget: data that is passed on is held by the budget of the
     /// listener that it came from.
     pub fn call<C: Call>(

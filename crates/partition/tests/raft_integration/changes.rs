@@ -103,10 +103,28 @@ async fn a_leader_without_a_majority_cannot_say_that_it_leads_one() {
     assert_eq!(group.leads_a_majority().await, None);
 }
 
+async fn has_whole_log(cluster: &Cluster, leader: i32, follower: i32) {
+    let replication = || cluster.node(leader).group().replication();
+    until("it has the log", || replication().is_some_and(|it| it.matched(replica(follower)) == it.last))
+        .await;
+}
+
+#[tokio::test]
+async fn a_leader_keeps_its_term_if_the_target_of_a_transfer_lags() {
+    let mut cluster = Cluster::start().await;
+    let (leader, target, _) = cluster.roles().await;
+    cluster.kill(target).await;
+    let leader = cluster.node(leader);
+    assert_eq!(leader.append(&batch("a")).await, Ok(0));
+    assert!(!leader.group().hand_over(&[replica(target)]).await);
+    assert_eq!(leader.append(&batch("b")).await, Ok(1));
+}
+
 #[tokio::test]
 async fn a_leader_whose_heir_is_dead_does_not_stay_mute() {
     let mut cluster = Cluster::start().await;
     let (leader, target, _) = cluster.roles().await;
+    has_whole_log(&cluster, leader, target).await;
     cluster.kill(target).await;
     assert!(cluster.node(leader).group().hand_over(&[replica(target)]).await, "another one takes it");
     until("it is known", || cluster.node(leader).group().leads().is_none()).await;
@@ -117,6 +135,7 @@ async fn a_leader_whose_heir_is_dead_does_not_stay_mute() {
 async fn a_hand_over_goes_on_though_its_caller_is_gone() {
     let mut cluster = Cluster::start().await;
     let (leader, target, _) = cluster.roles().await;
+    has_whole_log(&cluster, leader, target).await;
     cluster.kill(target).await;
     let group = cluster.node(leader).group();
     let transfer_targets = [replica(target)];
@@ -129,6 +148,7 @@ async fn a_hand_over_goes_on_though_its_caller_is_gone() {
 async fn a_leader_without_a_successor_is_replaced_once_the_others_are_back() {
     let mut cluster = Cluster::start().await;
     let (leader, target, third) = cluster.roles().await;
+    has_whole_log(&cluster, leader, target).await;
     cluster.kill(target).await;
     cluster.kill(third).await;
     assert!(!cluster.node(leader).group().hand_over(&[replica(target)]).await, "nobody is there");

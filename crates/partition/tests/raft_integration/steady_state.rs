@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::time::Instant;
 
 use chronik_partition::AppendError;
-use chronik_raft::transport::{Class, PeerAddress};
+use chronik_raft::transport::{Class, Lane, PeerAddress};
 use chronik_raft::{Command, ProposeError, Reply, Timing};
 use futures::future::join_all;
 use tokio::sync::OwnedSemaphorePermit;
@@ -51,8 +51,9 @@ fn connect(cluster: &Cluster, from: i32, to: i32) {
 }
 
 /// Takes the whole byte budget of the leader's stream to the follower, until the result is dropped.
-async fn congest(leader: &Node, follower: i32) -> OwnedSemaphorePermit {
-    leader.peers.link(follower, Class::Bulk).unwrap().reserve(usize::MAX).await.unwrap()
+async fn congest(leader: &Node, follower: i32) -> Vec<Option<OwnedSemaphorePermit>> {
+    let link = leader.peers.link(follower, Class::Bulk).unwrap();
+    futures::future::join_all(Lane::ALL.map(|lane| link.reserve(lane, usize::MAX))).await
 }
 
 #[tokio::test]

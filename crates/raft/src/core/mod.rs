@@ -16,6 +16,7 @@
 //! Must never: do I/O, read a clock, or change a vote, a membership or an existing entry.
 
 mod follower;
+mod lag;
 mod leader;
 pub(crate) mod liveness;
 pub mod membership;
@@ -27,6 +28,7 @@ mod protocol;
 mod tracker;
 
 use self::follower::Follower;
+pub use self::lag::Lag;
 use self::leader::Leader;
 pub(crate) use self::phases::is_settled;
 pub use self::progress::{Progress, Replication};

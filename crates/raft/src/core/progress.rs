@@ -39,6 +39,11 @@ pub struct Replication {
 }
 
 impl Replication {
+    /// The last index that is known to be on a follower's disk.
+    pub fn matched(&self, node: RaftNodeId) -> Option<u64> {
+        self.followers.iter().find(|follower| follower.node == node)?.matched
+    }
+
     /// Adds what else is known of a follower in the same term.
     pub(super) fn advance(&mut self, node: RaftNodeId, matched: Option<u64>, acked: Option<Instant>) {
         if let Some(follower) = self.followers.iter_mut().find(|follower| follower.node == node) {

@@ -134,6 +134,18 @@ impl Groups {
         self.inner.common.throttle.set_rate(rate);
     }
 
+    /// Paces elections so that the instances of openraft reserve about this much address space at most.
+    pub fn limit_address_space(&self, bytes: usize) {
+        /// An instance preallocates queues that it hardly touches.
+        const INSTANCE_BYTES: usize = 3 << 20;
+        self.inner.common.max_instances.store(bytes / INSTANCE_BYTES, Ordering::Relaxed);
+    }
+
+    fn spare_instances(&self) -> usize {
+        let Common { instances, max_instances, .. } = &self.inner.common;
+        max_instances.load(Ordering::Relaxed).saturating_sub(Arc::strong_count(instances))
+    }
+
     /// Returns the bytes of the entries and snapshots sent since the last call, by group and receiving broker.
     pub fn take_sent_bytes(&self) -> Vec<((GroupId, i32), u64)> {
         self.inner.common.sent_bytes.take()

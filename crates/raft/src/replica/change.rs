@@ -14,8 +14,10 @@ use openraft::{ChangeMembers, EmptyNode};
 use tokio::time::Instant;
 
 use super::group::Group;
+use crate::core::Lag;
 use crate::storage::log::purge;
 use crate::storage::machine::StateMachine;
+use crate::timing::LATENCIES_PER_ELECTION;
 use crate::types::{GroupId, LogId, RaftNodeId};
 
 /// Why a change of a group has failed. The change may have begun, and another leader may still complete it.
@@ -27,6 +29,8 @@ pub struct ChangeError {
     /// What went wrong.
     pub why: String,
 }
+
+const TRANSFER_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 type Change = ChangeMembers<u64, EmptyNode>;
 
@@ -69,8 +73,8 @@ impl Group {
         }
     }
 
-    /// Transfers leadership to the first voter in `targets` that accepts it. The targets should be alive and
-    /// caught up. Returns whether this node no longer leads.
+    /// Transfers leadership to the first voter in `targets` that keeps up with the log and accepts it. Returns
+    /// whether this node no longer leads. If no target keeps up, this node continues to accept proposals.
     ///
     /// From the first attempt on, openraft's leader rejects proposals for the rest of its term. If no target
     /// takes over, the transfer is therefore retried, finally with every other voter. The attempts continue
@@ -93,28 +97,52 @@ impl Group {
             return false;
         }
         let others: Vec<RaftNodeId> = self.voters().into_iter().filter(|v| *v != self.me()).collect();
-        let offers = targets.iter().chain(targets).chain(others.iter().cycle().take(others.len() * 2));
         // With a stalled disk the group does not wake. It steps down instead.
         let woken = tokio::select! { biased; woken = self.awake() => woken, () = self.steps_down(term) => return false };
         let Ok(instance) = woken else { return true };
+        let candidates = if targets.is_empty() { &others } else { targets };
+        let targets = self.keeping_up(candidates.iter().filter(can_take_over).copied().collect()).await;
+        if targets.is_empty() {
+            return self.elected() != Some(term);
+        }
+        let offers = targets.iter().chain(&targets).chain(others.iter().cycle().take(others.len() * 2));
         let mut was_offered = false;
         for target in offers.filter(can_take_over) {
             was_offered = true;
             if instance.raft.trigger().transfer_leader(target.raw()).await.is_err() {
                 return true;
             }
-            let deadline = Instant::now() + self.election_timeout;
-            while Instant::now() < deadline {
+            let offered = Instant::now();
+            while offered.elapsed() < self.election_timeout + self.latency(*target) * LATENCIES_PER_ELECTION {
                 if self.elected() != Some(term) {
                     return true;
                 }
-                tokio::time::sleep(Duration::from_millis(5)).await;
+                tokio::time::sleep(TRANSFER_CHECK_INTERVAL).await;
             }
         }
         if was_offered {
             self.abandon_term(term);
         }
         self.elected() != Some(term)
+    }
+
+    /// Returns those of the voters that would have the whole log soon after the last proposal. Waits a little for
+    /// the first of them, and longer for any.
+    async fn keeping_up(&self, voters: Vec<RaftNodeId>) -> Vec<RaftNodeId> {
+        let max_lag = |voter| self.election_timeout / 2 + self.latency(voter) * 2;
+        let (began, mut lags, mut ready) = (Instant::now(), vec![Lag::default(); voters.len()], Vec::new());
+        while let Some((first, replication)) = voters.first().zip(self.replication()) {
+            for (voter, lag) in voters.iter().zip(&mut lags) {
+                let lag = lag.observe(replication.matched(*voter), replication.last, Instant::now());
+                ready.extend(lag.filter(|lag| *lag <= max_lag(*voter)).map(|_| *voter));
+            }
+            let timeout = max_lag(*first) * if ready.is_empty() { 8 } else { 1 };
+            if ready.contains(first) || began.elapsed() > timeout {
+                break;
+            }
+            tokio::time::sleep(TRANSFER_CHECK_INTERVAL).await;
+        }
+        voters.into_iter().filter(|voter| ready.contains(voter)).collect()
     }
 
     /// Purges the log up to the entry at which the state in `checkpoint` was taken, if the index of that entry is at most

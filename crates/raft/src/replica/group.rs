@@ -404,6 +404,21 @@ impl Group {
         self.executor.lock().core.needs_heartbeat(is_selected)
     }
 
+    /// See [`Cluster::latency`](super::node::Cluster::latency).
+    pub(super) fn latency(&self, to: RaftNodeId) -> Duration {
+        self.node.upgrade().map_or(Duration::ZERO, |node| node.common().liveness.latency(to.broker()))
+    }
+
+    /// Drops the unsent entries of a leader that has lost its term. The next leader sends them.
+    pub(crate) fn discard_unsent(&self) {
+        let members = self.members();
+        for to in members.voters().into_iter().chain(members.learners) {
+            if let Some(link) = self.link(to, Class::Bulk) {
+                link.discard(self.id, to.raw());
+            }
+        }
+    }
+
     pub(super) fn link(&self, to: RaftNodeId, class: Class) -> Option<Link> {
         self.node.upgrade()?.common().peers.link(to.broker(), class)
     }

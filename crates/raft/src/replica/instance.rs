@@ -39,6 +39,11 @@ pub(crate) struct Instance {
     pub(crate) purges_before: AtomicU64,
     /// The highest [`Use`] since the last check; 0 if there was none.
     used: AtomicU8,
+    /// The vote in the log when it started.
+    pub(crate) first_vote: Option<chronik_wal::Vote>,
+    /// See [`Factory::vote_requests`].
+    vote_requests: Arc<()>,
+    _counted: Arc<()>,
 }
 
 /// What an instance is used for.
@@ -66,6 +71,7 @@ impl Instance {
             group.machine.clone(),
             end.clone().drop_guard(),
         );
+        let (first_vote, vote_requests) = (group.log().state().vote, Arc::new(()));
         let factory = Factory {
             group: group.id(),
             peers: common.peers.clone(),
@@ -74,6 +80,7 @@ impl Instance {
             sent_bytes: common.sent_bytes.clone(),
             liveness: common.liveness.clone(),
             placeholders,
+            vote_requests: Arc::downgrade(&vote_requests),
         };
         // Only an election since the group was started counts here, not the vote in the log.
         let resumes = group.elected().is_some();
@@ -88,7 +95,16 @@ impl Instance {
             raft.wait(None).metrics(has_begun, "it has begun").await.map_err(io::Error::other)?;
         }
         let (purges_before, used) = (AtomicU64::new(0), AtomicU8::new(Use::Control as u8));
-        Ok(Self { raft, end, applied_last, purges_before, used })
+        Ok(Self {
+            raft,
+            end,
+            applied_last,
+            purges_before,
+            used,
+            first_vote,
+            vote_requests,
+            _counted: common.instances.clone(),
+        })
     }
 
     /// Marks the instance as used.
@@ -100,6 +116,11 @@ impl Instance {
     pub(crate) fn take_use(&self) -> Option<Use> {
         let used = self.used.swap(0, Ordering::Relaxed);
         [Use::Replication, Use::Control].into_iter().find(|purpose| *purpose as u8 == used)
+    }
+
+    /// Whether a request for a vote has no response yet.
+    pub(crate) fn awaits_votes(&self) -> bool {
+        Arc::strong_count(&self.vote_requests) > 1
     }
 
     /// Whether a caller waits for the instance. The group and the task that would stop the instance hold it too.

@@ -2,6 +2,8 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::time::Duration;
 
 use chronik_wal::DiskSpaceLevel;
 use openraft::Config;
@@ -34,6 +36,8 @@ pub(crate) trait Cluster: Send + Sync {
     fn can_take_over(&self, group: &Group, broker: i32) -> bool;
     /// Whether this node and the broker hear each other.
     fn is_reachable(&self, broker: i32) -> bool;
+    /// The recent time for a round trip to the broker and a flush. Zero while both are quick.
+    fn latency(&self, broker: i32) -> Duration;
     /// The free space on the broker's disk.
     fn room(&self, broker: i32) -> DiskSpaceLevel;
     /// Whether the broker has a read replica of the group that is in sync.
@@ -58,6 +62,10 @@ pub(crate) struct Common {
     /// One permit per in-flight heartbeat of a quiesced group.
     pub(crate) heartbeats: Arc<Semaphore>,
     pub(crate) starts: Arc<Starts>,
+    /// Each instance of openraft holds a clone.
+    pub(crate) instances: Arc<()>,
+    /// Beyond this many instances, elections in quiesced groups slow down.
+    pub(crate) max_instances: AtomicUsize,
     pub(crate) throttle: Arc<Throttle>,
     pub(crate) sent_bytes: Arc<SentBytes>,
     pub(crate) notifications: Arc<Notifications>,
@@ -82,6 +90,8 @@ impl Common {
             timing,
             heartbeats,
             starts,
+            instances: Arc::default(),
+            max_instances: AtomicUsize::new(usize::MAX),
             throttle,
             sent_bytes: Arc::default(),
             notifications,

@@ -189,7 +189,8 @@ impl Group {
             {
                 return;
             }
-            idle = if used.is_some() { Duration::ZERO } else { idle + look };
+            idle =
+                if used.is_some() || self.is_in_election(&instance) { Duration::ZERO } else { idle + look };
             // More records may follow. A group that woke for an election or a move quiesces again soon, so
             // that few are awake at a time when thousands have such work.
             let enough = if self.log().state().end == records { timing.election } else { timing.sleep_after };
@@ -197,6 +198,17 @@ impl Group {
                 return;
             }
         }
+    }
+
+    /// Whether the replica waits for its own vote to become durable, or for those of others. Only its instance can
+    /// count them.
+    fn is_in_election(&self, instance: &Instance) -> bool {
+        let (written, durable) = (self.log().state().vote, *self.voted.lock());
+        let is_flushing = written.is_some_and(|vote| {
+            let is_durable = durable.is_some_and(|it| (it.term, it.leads) == (vote.term, vote.committed));
+            vote.leader == self.me().raw() && !is_durable && written != instance.first_vote
+        });
+        is_flushing || (instance.awaits_votes() && self.elected().is_none())
     }
 
     /// Offers the core to replace the instance by the steady state, and returns whether the instance has ended.

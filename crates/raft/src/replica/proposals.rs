@@ -145,7 +145,7 @@ impl Group {
         };
         instance
             .raft
-            .wait(Some(self.election_timeout))
+            .wait(Some(self.election_timeout + self.latency(replica) * 2))
             .metrics(has_responded, "the replica answers")
             .await
             .is_ok()

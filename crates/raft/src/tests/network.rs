@@ -24,6 +24,7 @@ fn factory(group: GroupId, rate: u64) -> network::Factory {
         sent_bytes: Arc::default(),
         liveness: Arc::new(liveness),
         placeholders: Arc::default(),
+        vote_requests: std::sync::Weak::new(),
     }
 }
 

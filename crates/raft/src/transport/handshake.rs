@@ -28,6 +28,8 @@ pub const POSITION: &str = "chronik-position";
 pub const NEWEST: &str = "chronik-protocol";
 /// The oldest protocol that the sender speaks. Builds that spoke protocol 2 did not send it: they spoke no other.
 pub const OLDEST: &str = "chronik-protocol-oldest";
+/// Present if the sender knows pieces and receipts on a direct stream. Both sides send it.
+pub const PIECES: &str = "chronik-pieces";
 
 /// In a rejection: the data directory that the cluster has retired. No request has this key, so a service
 /// that echoes a request's metadata cannot produce such a rejection by accident.
@@ -42,6 +44,7 @@ pub fn value<'a>(of: &'a MetadataMap, key: &str) -> &'a str {
 pub fn advertise_protocols(words: &mut MetadataMap) {
     words.insert(NEWEST, MetadataValue::from(PROTOCOLS.newest));
     words.insert(OLDEST, MetadataValue::from(PROTOCOLS.oldest));
+    words.insert(PIECES, MetadataValue::from(1));
 }
 
 /// Reads the protocols that the other side speaks.

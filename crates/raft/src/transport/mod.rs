@@ -7,7 +7,7 @@
 //! - [`hello`]: a new node's requests: whether there is a cluster, and whether it may join.
 //! - [`announce`]: a member's statement of where it listens.
 //! - [`link`]: the requesting side of a stream: many requests in flight, answers matched by id, a byte
-//!   budget. [`target`] opens its stream.
+//!   budget. [`target`] opens its stream, and [`lanes`] gives its messages their priorities.
 //! - [`meter`]: latency and errors of Raft's calls to a peer, for the metrics.
 //! - [`peers`]: the two links to every peer (control on the `raft` port, bulk on the `wal` port).
 //! - [`positions`]: what nodes remember of each other's WALs.
@@ -22,6 +22,7 @@ mod dial;
 mod direct;
 pub(crate) mod handshake;
 pub mod hello;
+mod lanes;
 pub mod link;
 mod listener;
 mod meter;
@@ -36,6 +37,7 @@ use chronik_util::VersionRange;
 
 pub use crate::wire;
 pub use dial::Dialer;
+pub use lanes::Lane;
 pub use link::{Link, LinkError};
 pub use meter::RpcMeter;
 pub use peer_network::{PeerNetwork, PeerStream};
@@ -49,7 +51,7 @@ pub use server::{Admission, CallHandler, PeerEvents, Replicas, Standing, serve};
 /// A new protocol is added at the end. An old one stays until no cluster can have a node that speaks nothing newer.
 pub const PROTOCOLS: VersionRange = VersionRange::only(3);
 
-/// The largest frame accepted from a peer. Frames are filled up to about [`link::FRAME_BYTES`]. Only a single large
+/// The largest frame accepted from a peer. Frames are filled up to about [`lanes::FRAME_BYTES`]. Only a single large
 /// entry makes a larger one, and an entry is at most as large as a produce request.
 pub const MAX_FRAME_BYTES: usize = 128 * 1024 * 1024;
 

@@ -14,9 +14,9 @@ use super::meter::RpcMeter;
 use super::server::PeerEvents;
 use crate::runtimes::Runtimes;
 
-/// The most unsent bytes per peer, beyond which requests wait. Control messages are small; bulk data is limited to save memory.
-const CONTROL_BUDGET: usize = 8 * 1024 * 1024;
-const BULK_BUDGET: usize = 32 * 1024 * 1024;
+/// The most unsent bytes per peer, in all lanes together. Further requests wait.
+const CONTROL_BUDGET: usize = 20 * 1024 * 1024;
+const BULK_BUDGET: usize = 60 * 1024 * 1024;
 
 /// The two kinds of streams.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

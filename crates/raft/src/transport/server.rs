@@ -23,7 +23,8 @@ use tracing::debug;
 use super::announce::{AnnounceOutcome, Announcement, Credentials};
 use super::direct::{opening, stream};
 use super::hello::{Announced, Introduction, Verdict};
-use super::link::{FRAME_BYTES, LinkState};
+use super::lanes::FRAME_BYTES;
+use super::link::LinkState;
 use super::listener::{Connection, Source};
 use super::peer_network::PeerStream;
 use super::session::Session;
@@ -272,7 +273,7 @@ impl Service {
             Err(rejection) => return opening::write(&mut socket, &rejection).await,
         };
         opening::write(&mut socket, &opening::with_headers(session.acceptance())).await?;
-        let (writer, requests) = stream::split(socket, session.from);
+        let (writer, requests) = stream::split(socket, session.from, headers.contains_key(handshake::PIECES));
         let (out, responses) = mpsc::channel(2);
         // A later rejection only ends the stream. The peer gets the reason when it reconnects.
         let responses = tokio_stream::StreamExt::map_while(ReceiverStream::new(responses), Result::ok);

@@ -19,7 +19,7 @@ use tonic::metadata::MetadataMap;
 use tracing::{debug, warn};
 
 use super::direct::stream::Frames;
-use super::link::FRAME_BYTES;
+use super::lanes::FRAME_BYTES;
 use super::server::{BoxFuture, Parts, Service};
 use super::wire::envelope::Body;
 use super::wire::{CallReply, Envelope, Frame};

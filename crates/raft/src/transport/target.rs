@@ -3,7 +3,10 @@
 //!
 //! Must never: fall back to gRPC after a rejection or a timeout. A peer that is starting or busy would stay on it.
 
-use futures::{Stream, StreamExt};
+use std::io;
+
+use futures::StreamExt;
+use prost::Message;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Code;
@@ -16,7 +19,7 @@ use super::direct::opening;
 use super::direct::stream::{self, Frames, Writer};
 use super::wire::Frame;
 use super::wire::peer_client::PeerClient;
-use super::{Class, MAX_FRAME_BYTES, PROTOCOLS, handshake};
+use super::{Class, Lane, MAX_FRAME_BYTES, PROTOCOLS, handshake};
 
 /// The peer that a link connects to, and what this node says about itself.
 #[derive(Clone)]
@@ -39,21 +42,34 @@ pub struct Target {
 
 /// The sending half of a link's stream.
 pub(super) enum FrameSender {
-    Direct(Writer),
+    Direct(Box<Writer>),
     Grpc(mpsc::Sender<Frame>),
 }
 
+/// The methods are those of [`Writer`]. gRPC carries only whole frames.
 impl FrameSender {
-    /// Sends the frames until they end or the stream breaks.
-    pub async fn run(self, mut frames: impl Stream<Item = Frame> + Unpin) {
+    pub fn is_window_open(&self) -> bool {
         match self {
-            Self::Direct(writer) => writer.run(frames).await,
+            Self::Direct(writer) => writer.is_window_open(),
+            Self::Grpc(_) => true,
+        }
+    }
+
+    pub async fn wait<T>(&mut self, next: impl Future<Output = T>) -> io::Result<Option<T>> {
+        match self {
+            Self::Direct(writer) => writer.wait(next).await,
+            Self::Grpc(_) => Ok(Some(next.await)),
+        }
+    }
+
+    pub async fn write(&mut self, lane: Lane, new: Option<Frame>) -> io::Result<(usize, bool)> {
+        match self {
+            Self::Direct(writer) => writer.write(lane, new).await,
             Self::Grpc(sender) => {
-                while let Some(frame) = frames.next().await {
-                    if sender.send(frame).await.is_err() {
-                        return;
-                    }
-                }
+                let frame = new.unwrap_or_default();
+                let size = frame.encoded_len();
+                sender.send(frame).await.map_err(|_| io::ErrorKind::BrokenPipe)?;
+                Ok((size, true))
             }
         }
     }
@@ -74,8 +90,9 @@ impl Target {
         match response {
             Ok(response) if response.code() == Code::Ok => {
                 self.agree(response.metadata())?;
-                let (writer, frames) = stream::split(socket, self.peer);
-                Ok((FrameSender::Direct(writer), frames))
+                let (writer, frames) =
+                    stream::split(socket, self.peer, response.metadata().contains_key(handshake::PIECES));
+                Ok((FrameSender::Direct(Box::new(writer)), frames))
             }
             Ok(rejection) => Err(ConnectError::refusal(&rejection, &self.directory_id)),
             Err(cause) => {

@@ -3,7 +3,9 @@
 //! A follower is in sync while it is alive and has caught up with the leader's log within
 //! `replica.lag.time.max.ms`. It has caught up when it has everything that the log had at the previous check.
 //! A follower that keeps up with a busy log therefore counts as caught up, although it is always a few
-//! records behind. Only voters count, because no record waits for a learner's acknowledgement. Read replicas are
+//! records behind. One that is further behind was caught up as long ago as its [`Lag`].
+//!
+//! Only voters count, because no record waits for a learner's acknowledgement. Read replicas are
 //! listed separately.
 //!
 //! After a follower's node was away, the follower's earlier progress proves nothing: the node may be back
@@ -17,7 +19,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::core::Replication;
+use crate::core::{Lag, Replication};
 use crate::types::{GroupId, RaftNodeId};
 
 /// When the followers were last caught up, for every group that this node leads.
@@ -38,7 +40,7 @@ struct Record {
     /// what was committed before, and counts as caught up at that moment. A follower that came back later does not: it
     /// may be the lost leader itself, with an empty disk.
     led_before: Instant,
-    caught_up: HashMap<i32, Instant>,
+    caught_up: HashMap<i32, (Instant, Lag)>,
     /// When each read replica last caught up with this leader.
     read_replicas: Vec<(RaftNodeId, Instant)>,
     /// The last index of the log at the previous check. A follower that has this index by now had caught up
@@ -96,7 +98,11 @@ impl IsrRecords {
         for follower in replication.followers.iter().filter(|f| f.votes) {
             let broker = follower.node.broker();
             // A new leader does not know yet how far its followers are. It gives them the lag time to catch up.
-            let caught_up = record.caught_up.entry(broker).or_insert(record.led_before);
+            let (caught_up, lag) =
+                record.caught_up.entry(broker).or_insert((record.led_before, Lag::default()));
+            if let Some(lag) = lag.observe(follower.matched, replication.last, now) {
+                *caught_up = (*caught_up).max(now - lag);
+            }
             if record.last.is_some() && follower.matched >= record.last {
                 *caught_up = now;
             }
@@ -149,7 +155,7 @@ impl IsrRecords {
     /// When the follower of a group that this node leads last had the whole log. If it has not caught up since this
     /// node leads, this is the time at which the previous leader was lost.
     pub(crate) fn caught_up(&self, group: GroupId, broker: i32) -> Option<Instant> {
-        self.of.get(&group)?.caught_up.get(&broker).copied()
+        self.of.get(&group)?.caught_up.get(&broker).map(|(at, _)| *at)
     }
 
     /// Forgets a group that this node no longer leads.
@@ -230,6 +236,15 @@ mod tests {
         for end in [100, 200, 300, 400, 500] {
             assert_eq!(leader.look(end, [end - 100, end], now), [1, 2, 3]);
             now += LAG_MAX;
+        }
+    }
+
+    #[test]
+    fn a_follower_that_is_always_three_seconds_behind_stays_in_sync() {
+        let (mut leader, start) = (Leader::new(), Instant::now());
+        for second in 1..30 {
+            let now = start + Duration::from_secs(second);
+            assert_eq!(leader.look(second + 3, [second, second + 3], now), [1, 2, 3]);
         }
     }
 

@@ -4,6 +4,7 @@
 //! Must never: wait for an election, or inspect more than a few queued groups at a time.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use rand::RngExt;
 use tokio::time::Instant;
@@ -42,6 +43,7 @@ impl Liveness {
 
         for kind in [Kind::New, Kind::Quiesced] {
             let free = elections().free(kind, now);
+            let free = elections().limit_wakes(free, groups.spare_instances(), now);
             let candidates = elections().queue_len(kind).min(MAX_CHECKED);
             let in_turn = std::iter::from_fn(|| elections().take_turn(kind)).take(candidates);
             in_turn.filter(|id| run_for(*id)).take(free).for_each(drop);
@@ -104,6 +106,17 @@ impl Liveness {
         let voted_at =
             group.voted_for().filter(|(target, _)| is_reachable(target.broker())).map(|(_, at)| at);
         let (rank, jitter) = (rank(&voters, group.me(), may_campaign), self.inner.random.lock().random());
+        let mut latencies: Vec<Duration> = voters
+            .iter()
+            .filter(|voter| is_reachable(voter.broker()))
+            .map(|voter| self.latency(voter.broker()))
+            .collect();
+        latencies.sort_unstable();
+        let latency = latencies.into_iter().take(voters.len() / 2 + 1).next_back().unwrap_or_default();
+        let term = group.log().state().vote.map_or(0, |vote| vote.term);
+        if self.inner.elections.lock().must_wait(id, rank.unwrap_or(0), term, latency, now) {
+            return false;
+        }
         let candidacy =
             self.inner.elections.lock().candidacy(id, rank, leader_is_lost, voted_at, now, jitter);
         match candidacy {

@@ -1,5 +1,7 @@
 //! The driver as its node's replicas see it.
 
+use std::time::Duration;
+
 use chronik_wal::DiskSpaceLevel;
 
 use super::Liveness;
@@ -20,6 +22,10 @@ impl Cluster for Liveness {
         self.is_reachable(broker)
     }
 
+    fn latency(&self, broker: i32) -> Duration {
+        self.latency(broker)
+    }
+
     fn room(&self, broker: i32) -> DiskSpaceLevel {
         self.room(broker)
     }
@@ -34,6 +40,9 @@ impl Cluster for Liveness {
 
     fn renounces(&self, group: GroupId, term: u64) {
         self.renounces(group, term);
+        if let Some(group) = self.groups().and_then(|groups| groups.get(group)) {
+            group.discard_unsent();
+        }
     }
 
     fn voters_changed(&self, group: GroupId) {

@@ -111,6 +111,15 @@ impl Liveness {
             && !self.inner.progress.conditions.load().is_obstructed(from, to, true)
     }
 
+    /// The recent time for a round trip to the broker and a flush on the slower of the two nodes. Both are sampled
+    /// at heartbeats, so this is zero while they take less than one.
+    pub fn latency(&self, broker: i32) -> Duration {
+        let conditions = self.inner.progress.conditions.load();
+        let wait = |node| conditions.of(node).map_or(Duration::ZERO, |it| it.flush_wait);
+        let flush = wait(broker).max(wait(self.me())).saturating_sub(self.inner.timing.heartbeat);
+        flush + self.inner.contacts.lock().delay(broker)
+    }
+
     /// Whether the broker should be given leaderships: it is not impaired, and its `wal` port is not cut off.
     pub fn is_fit(&self, broker: i32) -> bool {
         self.inner.progress.conditions.load().is_fit(broker)
@@ -214,12 +223,15 @@ impl Liveness {
     fn sample_peer(&self, peers: &Peers, id: i32) -> Option<PeerSample> {
         let (link, control) = (peers.link(id, Class::Bulk)?, peers.link(id, Class::Control)?);
         let condition = self.inner.progress.reports.lock().get(&id).cloned();
+        let delay = self.inner.contacts.lock().delay(id);
         Some(PeerSample {
             id,
             is_reachable: self.is_reachable(id),
             is_alive: self.is_alive(id),
             awaits_ping: !link.is_up() || (condition.is_some() && link.awaits_ping()),
             has_responded: link.take_has_responded(),
+            is_stream_busy: link.take_was_busy(),
+            delay,
             awaits_control: !control.take_has_responded() && condition.is_some() && control.awaits_ping(),
             condition,
         })

@@ -14,7 +14,7 @@ use crate::core::{Backlog, Completion, Outcome, Request};
 use crate::replica::executor::Attachment;
 use crate::replica::group::Group;
 use crate::storage::reader::{LogReader, REPLICATION_READ_BYTES};
-use crate::transport::{Class, Link, LinkError};
+use crate::transport::{Class, Lane, Link, LinkError};
 use crate::wire::{self, append_reply::Status, envelope::Body};
 
 /// The entries for the requests of one step.
@@ -68,9 +68,10 @@ impl Steady {
         if let Some(Outgoing { entries, size, reserved }) = outgoing {
             message.entries = if is_last { std::mem::take(entries) } else { entries.clone() };
             let size = *size.get_or_insert_with(|| message.encoded_len());
+            let lane = Lane::of_append(&message, size);
             budget = match reserved {
                 Some(reserved) => reserved.split(size.min(reserved.num_permits())),
-                None => Some(link.try_reserve(size).ok_or(Outcome::Congested)?),
+                None => Some(link.try_reserve(lane, size).ok_or(Outcome::Congested)?),
             };
             bytes = Some(size);
         }
@@ -108,18 +109,24 @@ impl Steady {
     /// Reads one message of a backlog, at the pace of the follower's link.
     pub(crate) fn read_backlog(&self, group: &Group, backlog: Backlog) {
         let (handle, link) = (self.handle(), group.link(backlog.to, Class::Bulk));
+        let lane = if Some(backlog.after) < group.machine.applied() { Lane::CatchUp } else { Lane::Medium };
         group.runtime.spawn(async move {
+            let link = link.as_ref();
+            let reserve = |lane, size| async move { link?.reserve(lane, size).await };
             // Reserved before the read, so that the backlogs of many groups do not wait in memory.
-            let reserved = match link {
-                Some(link) => link.reserve(REPLICATION_READ_BYTES).await,
-                None => None,
-            };
+            let mut reserved = reserve(lane, REPLICATION_READ_BYTES).await;
             let log = handle.locked(|group, executor| executor.steady.is_some().then(|| group.log().clone()));
             let Some(log) = log else { return };
             let range = backlog.after + 1..log.state().next_index();
             let entries = LogReader::new(log, Arc::default()).for_follower(range).await.unwrap_or_default();
             let completion = Completion::BacklogRead(backlog, entries.len() as u64);
-            let outgoing = Outgoing::new(entries.into_iter().map(entry_to_wire).collect(), reserved);
+            let entries: Vec<_> = entries.into_iter().map(entry_to_wire).collect();
+            let size = entries.iter().map(Message::encoded_len).sum();
+            if Lane::of_size(size) == Lane::Large {
+                // A read returns at least one entry, whatever its size.
+                reserved = reserve(Lane::Large, size).await;
+            }
+            let outgoing = Outgoing::new(entries, reserved);
             handle.report(completion, Attachment::Outgoing(outgoing));
         });
     }

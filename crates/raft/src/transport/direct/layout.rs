@@ -6,6 +6,8 @@
 //! | Head | For each envelope: its length-delimited Protobuf with empty payloads, then their sizes as varints |
 //! | Payloads | Their bytes, in the same order |
 //!
+//! The first byte of a prefix is 0. If both sides have announced pieces, two other [`Header`]s can take its place.
+//!
 //! Must never: copy a payload, or allocate for a size that it has not checked.
 
 use std::io;
@@ -14,7 +16,7 @@ use bytes::Bytes;
 use prost::Message;
 
 use crate::codec::invalid;
-use crate::transport::MAX_FRAME_BYTES;
+use crate::transport::{Lane, MAX_FRAME_BYTES};
 use crate::wire::envelope::Body;
 use crate::wire::{Envelope, Frame};
 
@@ -22,6 +24,40 @@ pub const PREFIX_BYTES: usize = 8;
 /// These two limits bound the memory of a decoded head, in which two bytes can become a whole struct.
 pub const MAX_HEAD_BYTES: usize = 8 * 1024 * 1024;
 pub const MAX_ENVELOPES: usize = 65_536;
+
+const PIECE: u8 = 1;
+const RECEIPT: u8 = 2;
+
+/// Eight bytes that announce what follows. In the last two kinds they are the kind, the lane, two zeros and a
+/// big-endian `u32`.
+#[derive(Clone, Copy)]
+pub enum Header {
+    Frame(Prefix),
+    /// This many bytes of the lane's frame follow. The first piece has at least the frame's prefix.
+    Piece(Lane, usize),
+    /// This many further pieces have arrived. 0 reports progress within a frame or a piece.
+    Receipt(u32),
+}
+
+impl Header {
+    pub fn decode(bytes: [u8; PREFIX_BYTES]) -> io::Result<Self> {
+        let number = u64::from_be_bytes(bytes) as u32;
+        match (bytes[0], Lane::ALL.get(usize::from(bytes[1]))) {
+            (PIECE, Some(lane)) => Ok(Self::Piece(*lane, number as usize)),
+            (RECEIPT, _) => Ok(Self::Receipt(number)),
+            _ => Prefix::decode(bytes).map(Self::Frame),
+        }
+    }
+
+    pub fn encode(self) -> Bytes {
+        let (kind, lane, number) = match self {
+            Self::Frame(prefix) => return Bytes::copy_from_slice(&prefix.encode()),
+            Self::Piece(lane, bytes) => (PIECE, lane as u8, bytes as u32),
+            Self::Receipt(pieces) => (RECEIPT, 0, pieces),
+        };
+        [[kind, lane, 0, 0], number.to_be_bytes()].concat().into()
+    }
+}
 
 /// The sizes of a frame's parts, which are within the limits.
 #[derive(Clone, Copy)]
@@ -56,28 +92,28 @@ impl Prefix {
     }
 }
 
-/// Returns the pieces to write. None of them is empty.
+/// Returns the buffers to write. None of them is empty.
 pub fn encode(frame: Frame) -> io::Result<Vec<Bytes>> {
     const USUAL_ENVELOPE_BYTES: usize = 96;
     let mut head = Vec::with_capacity(PREFIX_BYTES + USUAL_ENVELOPE_BYTES * frame.envelopes.len());
     head.resize(PREFIX_BYTES, 0);
-    let mut pieces = vec![Bytes::new()];
+    let mut buffers = vec![Bytes::new()];
     for mut envelope in frame.envelopes {
-        let first = pieces.len();
+        let first = buffers.len();
         for_each_payload(&mut envelope, |payload| {
-            pieces.push(std::mem::take(payload));
+            buffers.push(std::mem::take(payload));
             Ok(())
         })?;
         envelope.encode_length_delimited(&mut head)?;
-        for payload in &pieces[first..] {
+        for payload in &buffers[first..] {
             prost::encode_length_delimiter(payload.len(), &mut head)?;
         }
     }
-    let prefix = Prefix::new(head.len() - PREFIX_BYTES, pieces.iter().map(Bytes::len).sum())?;
+    let prefix = Prefix::new(head.len() - PREFIX_BYTES, buffers.iter().map(Bytes::len).sum())?;
     head[..PREFIX_BYTES].copy_from_slice(&prefix.encode());
-    pieces[0] = head.into();
-    pieces.retain(|piece| !piece.is_empty());
-    Ok(pieces)
+    buffers[0] = head.into();
+    buffers.retain(|buffer| !buffer.is_empty());
+    Ok(buffers)
 }
 
 /// Decodes the bytes after a prefix. The payloads are slices of them.

@@ -3,11 +3,13 @@
 //!
 //! - [`opening`]: the preface and the handshake.
 //! - [`layout`]: the bytes of a frame. Pure.
-//! - [`stream`]: reading and writing frames, and keepalives.
+//! - [`stream`]: reading and writing frames, pieces, receipts and keepalives.
+//! - [`window`]: how many bytes of pieces may be in flight. Pure.
 
 pub(super) mod layout;
 pub(super) mod opening;
 pub(super) mod stream;
+mod window;
 
 #[cfg(test)]
 mod tests;

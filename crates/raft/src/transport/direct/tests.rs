@@ -7,14 +7,14 @@ use bytes::Bytes;
 use futures::{FutureExt, StreamExt, stream};
 use proptest::prelude::*;
 use prost::Message;
-use tokio::io::{AsyncWriteExt, duplex};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Code;
 
 use super::layout::{self, MAX_ENVELOPES, MAX_HEAD_BYTES, Prefix};
 use super::opening::{self, PREFACE};
 use super::stream::{Frames, Writer, split};
-use crate::transport::{MAX_FRAME_BYTES, PeerStream};
+use crate::transport::{Lane, MAX_FRAME_BYTES, PeerStream};
 use crate::wire::envelope::Body;
 use crate::wire::{Append, Call, CallReply, Entry, Envelope, Frame, Handshake, Header, Snapshot};
 
@@ -48,7 +48,7 @@ fn raw(head: usize, payloads: usize, rest: &[u8]) -> Vec<u8> {
 }
 
 fn pair(capacity: usize) -> [(Writer, Frames); 2] {
-    <[_; 2]>::from(duplex(capacity)).map(|end| split(PeerStream::new(end), 1))
+    <[_; 2]>::from(duplex(capacity)).map(|end| split(PeerStream::new(end), 1, true))
 }
 
 #[test]
@@ -105,8 +105,12 @@ async fn a_bad_frame_ends_the_stream_with_its_cause() {
         (raw(0, 2, b"ab"), "2 bytes of a frame belong to no message"),
         (raw(2, 0, b"\x01\xff"), "Protobuf"),
         (raw(2, 0, b"\x01"), "end of file"),
+        (raw(0x0101_0000, 7, b""), "lacks its prefix"),
+        (raw(0x0101_0000, 10, &raw(1, 0, b"ab")), "beyond its frame"),
+        (raw(0x0109_0000, 8, b""), "the limits are"),
+        (raw(0x0200_0000, 1, b""), "more pieces than were sent"),
     ] {
-        let (_, mut frames) = split(PeerStream::new(io::Cursor::new(bytes)), 1);
+        let (_, mut frames) = split(PeerStream::new(io::Cursor::new(bytes)), 1, true);
         let error = frames.next().await.unwrap().unwrap_err();
         assert!(error.message().contains(cause), "{error}");
         assert!(frames.next().await.is_none());
@@ -161,7 +165,7 @@ async fn a_peer_that_does_not_read_slows_the_sender_and_stays_connected() {
 #[tokio::test(start_paused = true)]
 async fn silence_ends_a_stream_and_a_slow_frame_does_not() {
     let (near, mut far) = duplex(100);
-    let (_, mut frames) = split(PeerStream::new(near), 1);
+    let (_, mut frames) = split(PeerStream::new(near), 1, true);
     let sent = frame([append(vec!["abc".into()])]);
     let trickle = async {
         for byte in layout::encode(sent.clone()).unwrap().concat() {
@@ -173,4 +177,40 @@ async fn silence_ends_a_stream_and_a_slow_frame_does_not() {
     let since = Instant::now();
     assert_eq!(frames.next().await.unwrap().unwrap_err().code(), Code::DeadlineExceeded);
     assert_eq!(since.elapsed().as_secs(), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_small_frame_passes_the_pieces_of_a_large_one_whose_receipts_open_the_window() {
+    let [(mut writer, mut receipts), (peer, mut requests)] = pair(1 << 20);
+    tokio::spawn(peer.run(stream::pending()));
+    let large = frame([append((0..200).map(|n| vec![n; 3001].into()).collect())]);
+    let (small, mut new) = (frame([append(vec!["small".into()])]), Some(large.clone()));
+    while writer.is_window_open() {
+        assert!(!writer.write(Lane::Large, new.take()).await.unwrap().1);
+    }
+    writer.write(Lane::Small, Some(small.clone())).await.unwrap();
+    assert_eq!(requests.next().await.unwrap().unwrap(), small);
+    assert_eq!(receipts.next().await.unwrap().unwrap(), Frame::default());
+    assert!(writer.is_window_open());
+    while !writer.write(Lane::Large, None).await.unwrap().1 {}
+    assert_eq!(requests.next().await.unwrap().unwrap(), large);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_older_build_gets_neither_pieces_nor_receipts() {
+    let (near, mut far) = duplex(1 << 20);
+    let (mut writer, mut frames) = split(PeerStream::new(near), 1, false);
+    let sent = frame([append(vec![vec![7; 100_000].into()])]);
+    let bytes = layout::encode(sent.clone()).unwrap().concat();
+    let trickle = async {
+        for chunk in bytes.chunks(10_000) {
+            sleep(Duration::from_secs(1)).await;
+            far.write_all(chunk).await.unwrap();
+        }
+    };
+    assert_eq!(tokio::join!(trickle, frames.next()).1.unwrap().unwrap(), sent);
+    assert_eq!(writer.write(Lane::Large, Some(sent)).await.unwrap(), (bytes.len(), true));
+    let mut received = vec![0; bytes.len()];
+    far.read_exact(&mut received).await.unwrap();
+    assert_eq!(received, bytes);
 }

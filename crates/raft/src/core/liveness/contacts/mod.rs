@@ -2,18 +2,21 @@
 //!
 //! A peer is reachable while its gossip arrives here and confirms that this node's gossip arrives there. It is no
 //! longer reachable when either has been missing for an election timeout, or when a stream breaks. If a link works in
-//! one direction only, both sides therefore take it for cut.
+//! one direction only, both sides therefore take it for cut. The timeout grows with the [`delays`] of the gossip.
 //!
 //! A peer that this node cannot reach may still be alive: then other peers, which are reachable, say in their gossip
 //! that they hear it.
 //!
 //! Must never: do I/O or read a clock. The callers say when an event has happened.
 
+mod delays;
+
 use std::collections::HashMap;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
+use self::delays::Delays;
 use crate::transport::link::LinkState;
 
 /// The state of the streams to and from a peer.
@@ -63,6 +66,7 @@ struct PeerContact {
     at: Option<Instant>,
     /// When this node sent the newest gossip that the peer has confirmed, or when the peer's session began.
     confirmed_at: Instant,
+    delays: Delays,
     contact: Contact,
     /// When the contact was last found broken.
     broke: Instant,
@@ -88,6 +92,7 @@ impl PeerContact {
         Self {
             at: None,
             confirmed_at: now,
+            delays: Delays::default(),
             contact: Contact::Good,
             broke: now,
             reachable_since: now,
@@ -117,10 +122,16 @@ impl Contacts {
 
     /// When the contact with the peer was lost, or will be if nothing more is heard of it.
     fn lost_at(&self, heard: &PeerContact) -> Instant {
-        let silent = heard.at.map_or(heard.confirmed_at, |at| at + self.election);
-        let deaf = heard.confirmed_at + self.election + self.round_trip;
+        let timeout = self.election.max(heard.delays.repeated() * 2);
+        let silent = heard.at.map_or(heard.confirmed_at, |at| at + timeout);
+        let deaf = heard.confirmed_at + timeout + self.round_trip;
         let broke = if heard.contact == Contact::Good { deaf } else { heard.broke };
         silent.min(deaf).min(broke)
+    }
+
+    /// How much longer than on a quick network the peer has repeatedly taken to confirm a gossip.
+    pub(crate) fn delay(&self, peer: i32) -> Duration {
+        self.peers.get(&peer).map_or(Duration::ZERO, |heard| heard.delays.repeated())
     }
 
     fn reachable(&self, peer: i32, now: Instant) -> Option<&PeerContact> {
@@ -218,10 +229,14 @@ impl Contacts {
     /// Takes in a gossip of the peer. Returns whether it is the first of its session.
     pub(crate) fn heard(&mut self, peer: i32, said: PeerContacts, now: Instant) -> bool {
         let PeerContacts { hears, acked_sent_at, sent_at } = said;
+        let (election, round_trip) = (self.election, self.round_trip);
         let heard = self.of(peer, now);
         let first_of_session = std::mem::take(&mut heard.fresh_session);
         if first_of_session || heard.contact != Contact::Good {
             heard.reachable_since = now;
+        }
+        if !first_of_session && acked_sent_at > Some(heard.confirmed_at) {
+            heard.delays.record((now - heard.confirmed_at).saturating_sub(round_trip), now, election);
         }
         // Nothing can have reached the peer before its session began.
         let confirmed_at = if first_of_session { Some(now) } else { acked_sent_at };

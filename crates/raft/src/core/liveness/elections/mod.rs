@@ -8,6 +8,9 @@
 //! the leader, or when the leader is alive but has not claimed the group for half an election timeout. If the take-over fails,
 //! because this replica's log lacks entries that another one has, ordinary elections follow, with growing pauses.
 //!
+//! With slow disks or links, a further candidacy would interrupt the election in progress. The pauses therefore grow
+//! with the observed latency, and with each term that has ended without a leader.
+//!
 //! When a node that led thousands of groups dies, all of them lose their leader. If all elections ran at
 //! once, they would delay each other and the gossip until the next node was considered dead. So each [`Kind`]
 //! of group has its own limit on concurrent elections. Among busy groups, those that have waited longest come
@@ -28,11 +31,15 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use self::queue::ElectionQueue;
-use crate::timing::Timing;
+use crate::timing::{LATENCIES_PER_ELECTION, Timing};
 use crate::types::{GroupId, RaftNodeId};
 
 /// The most elections of this node that may be in flight at a time in busy groups.
 const BATCH_LIMIT: usize = 256;
+/// How many terms may end without a leader before the candidates back off.
+const TERMS_WITHOUT_BACKOFF: u32 = 2;
+/// How often the backoff doubles, from one election timeout.
+const MAX_DOUBLINGS: u32 = 4;
 
 /// The state of a group when it lost its leader. A quiesced group keeps its kind although an election wakes
 /// it.
@@ -64,6 +71,7 @@ pub(crate) struct Elections {
     quiesced: ElectionQueue,
     /// The groups in which an election of this node may be in flight.
     running: BTreeSet<GroupId>,
+    last_candidacy: Option<Instant>,
 }
 
 /// A group without a live leader.
@@ -74,12 +82,25 @@ struct Leaderless {
     /// The pause before the next election, without its random part.
     pause: Duration,
     took_over: bool,
+    /// The newest term, and when it was first seen.
+    term: Option<(u64, Instant)>,
+    /// How often the term has changed.
+    new_terms: u32,
     kind: Kind,
 }
 
 impl Leaderless {
     fn new(kind: Kind, now: Instant, timing: &Timing) -> Self {
-        Self { since: now, last_try: None, next_try: now, pause: timing.heartbeat, took_over: false, kind }
+        Self {
+            since: now,
+            last_try: None,
+            next_try: now,
+            pause: timing.heartbeat,
+            took_over: false,
+            term: None,
+            new_terms: 0,
+            kind,
+        }
     }
 
     /// Whether this node's last election in the group may still be won. In a busy group it no longer counts after half an election timeout,
@@ -102,6 +123,7 @@ impl Elections {
             new: ElectionQueue::new(),
             quiesced: ElectionQueue::new(),
             running: BTreeSet::new(),
+            last_candidacy: None,
         }
     }
 
@@ -193,6 +215,13 @@ impl Elections {
         self.queue(kind).map_or(BATCH_LIMIT, |queue| queue.window).saturating_sub(running)
     }
 
+    /// Limits `free` elections in quiesced groups to the instances of openraft for which there is memory. One
+    /// election per heartbeat interval is always allowed, because other groups may stay awake.
+    pub(crate) fn limit_wakes(&self, free: usize, spare_instances: usize, now: Instant) -> usize {
+        let is_due = self.last_candidacy.is_none_or(|last| now >= last + self.timing.heartbeat);
+        free.min(spare_instances.saturating_sub(self.running.len()).max(is_due.into()))
+    }
+
     /// Since when the group has lacked a leader, if it does.
     pub(crate) fn leaderless_since(&self, group: GroupId) -> Option<Instant> {
         self.leaderless.get(&group).map(|group| group.since)
@@ -201,6 +230,28 @@ impl Elections {
     /// Whether the group has lacked a leader for half an election timeout.
     pub(crate) fn is_overdue(&self, group: GroupId, now: Instant) -> bool {
         self.leaderless.get(&group).is_some_and(|group| now >= group.since + self.timing.election / 2)
+    }
+
+    /// Whether this node must wait because an election in the group may still succeed. `term` is that of its
+    /// replica, and `latency` that of the quickest majority.
+    pub(crate) fn must_wait(
+        &mut self,
+        id: GroupId,
+        rank: u32,
+        term: u64,
+        latency: Duration,
+        now: Instant,
+    ) -> bool {
+        let Some(group) = self.leaderless.get_mut(&id) else { return false };
+        let (known, since) = group.term.get_or_insert((term, group.since));
+        if *known != term {
+            (*known, *since, group.new_terms) = (term, now, group.new_terms + 1);
+        }
+        let doublings = group.new_terms.checked_sub(TERMS_WITHOUT_BACKOFF + 1);
+        let backoff =
+            doublings.map_or(Duration::ZERO, |n| self.timing.election * (1 << n.min(MAX_DOUBLINGS)));
+        let election = backoff.max(latency * LATENCIES_PER_ELECTION);
+        now < *since + election * group.new_terms.min(1) + election / 2 * rank
     }
 
     /// Decides whether this node becomes a candidate now, in a group that [lacks a leader](Self::note_leaderless). The node has the given
@@ -234,6 +285,9 @@ impl Elections {
             return None;
         };
         group.last_try = Some(now);
+        if group.kind != Kind::Busy {
+            self.last_candidacy = Some(now);
+        }
         self.running.insert(id);
         Some(candidacy)
     }

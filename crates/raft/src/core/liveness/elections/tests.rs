@@ -287,3 +287,27 @@ fn who_is_no_voter_or_one_of_an_earlier_incarnation_has_no_rank() {
     assert_eq!(rank(&voters(), RaftNodeId::new(4, 1), |_| true), None);
     assert_eq!(rank(&voters(), RaftNodeId::new(3, 2), |_| true), None);
 }
+
+#[test]
+fn a_candidate_gives_a_slow_election_its_time() {
+    let (mut elections, now) = elections();
+    let (latency, whole) = (ELECTION, ELECTION * LATENCIES_PER_ELECTION);
+    assert!(!elections.must_wait(GROUP, 0, 1, latency, now), "the first candidate never waits");
+    assert!(elections.must_wait(GROUP, 1, 1, latency, now + whole / 2 - MOMENT));
+    assert!(!elections.must_wait(GROUP, 1, 2, Duration::ZERO, now), "a quick cluster");
+    assert!(elections.must_wait(GROUP, 0, 2, latency, now + whole - MOMENT));
+    assert!(!elections.must_wait(GROUP, 0, 2, latency, now + whole));
+}
+
+#[test]
+fn candidates_back_off_while_terms_end_without_a_leader() {
+    let (mut elections, mut now) = elections();
+    let waits = (1..10).map(|term| {
+        let began = now;
+        while elections.must_wait(GROUP, 0, term, Duration::ZERO, now) {
+            now += ELECTION;
+        }
+        (now - began).as_secs()
+    });
+    assert_eq!(waits.collect::<Vec<_>>(), [0, 0, 0, 1, 2, 4, 8, 16, 16]);
+}

@@ -47,6 +47,10 @@ pub(crate) struct PeerSample {
     pub(crate) awaits_ping: bool,
     /// Whether anything has arrived on the bulk stream.
     pub(crate) has_responded: bool,
+    /// Whether large messages or a catch-up have waited for the bulk stream.
+    pub(crate) is_stream_busy: bool,
+    /// The repeated delay of its gossip.
+    pub(crate) delay: Duration,
     /// Whether a ping waits on the control stream, and nothing has arrived there.
     pub(crate) awaits_control: bool,
     /// The peer's last report; `None` if its version makes none. Such a peer gets no pings.
@@ -89,6 +93,8 @@ impl Waits {
 #[derive(Debug, Default)]
 struct PeerStreams {
     pings: Waits,
+    queues: Waits,
+    delay: Duration,
     bulk_silence: Duration,
     control_silence: Duration,
     control_wait: Duration,
@@ -120,14 +126,18 @@ impl Monitor {
         self.timeout / PROBES_PER_TIMEOUT
     }
 
-    /// Whether all recent pings to the peer were answered in time. They queue with the entries.
+    /// Whether all recent pings to the peer were answered in time, and no entries have waited behind them.
     pub(crate) fn is_prompt(&self, peer: i32) -> bool {
-        self.peers.get(&peer).is_none_or(|streams| streams.pings.longest() <= self.probe_interval())
+        self.peers.get(&peer).is_none_or(|streams| {
+            streams.pings.longest().max(streams.queues.longest()) <= self.probe_interval()
+        })
     }
 
     /// Whether the control stream to the peer has returned nothing for much longer than a round trip.
     pub(crate) fn loses_responses(&self, peer: i32) -> bool {
-        self.peers.get(&peer).is_some_and(|streams| streams.control_wait > self.probe_interval() * 2)
+        self.peers
+            .get(&peer)
+            .is_some_and(|streams| streams.control_wait > self.probe_interval().max(streams.delay) * 2)
     }
 
     /// Takes in a sample. Returns the node's condition, and what to probe before the next sample.
@@ -210,13 +220,18 @@ impl Monitor {
         for peer in &sample.peers {
             let (streams, condition) = (self.peers.entry(peer.id).or_default(), peer.condition.as_ref());
             streams.pings.advance(peer.awaits_ping, elapsed, self.timeout);
+            streams.queues.advance(peer.is_stream_busy, elapsed, self.timeout);
+            streams.delay = peer.delay;
             streams.control_wait =
                 if peer.awaits_control { streams.control_wait + elapsed } else { Duration::ZERO };
             // A stalled peer stops reading its bulk streams.
             let is_expected = peer.is_reachable && !condition.is_some_and(Condition::is_stalled);
             if !is_expected || !peer.awaits_ping || peer.has_responded {
                 streams.bulk_silence = Duration::ZERO;
-            } else if are_threads_late || condition.is_some_and(|other| other.is_busy) {
+            } else if are_threads_late
+                || peer.delay > interval * 2
+                || condition.is_some_and(|other| other.is_busy)
+            {
                 streams.bulk_silence += elapsed / BUSY_FACTOR;
             } else {
                 streams.bulk_silence += elapsed;

@@ -2,38 +2,28 @@
 //!
 //! A link connects by itself, and reconnects after a failure. While it is down, requests fail at once, and openraft
 //! tries again after a pause. When the stream breaks, all unanswered requests fail. Small messages that wait together
-//! travel in one frame. Requests are sent in the order given. A link ends when it is closed or its last handle is
-//! dropped, whatever it is doing at that moment.
+//! travel in one frame. Requests keep their order within a [flow](super::lanes). A link ends when it is closed or
+//! its last handle is dropped, whatever it is doing at that moment.
 //!
 //! Must never: hold more than its byte budget of unsent requests, or answer a request twice.
 
+mod runner;
+
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use futures::TryStreamExt;
 use parking_lot::Mutex;
-use prost::Message;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
-use tracing::{debug, info, warn};
 
-use super::Positions;
-use super::dial::{ConnectError, ErrorKind};
-use super::direct::stream::Frames;
+use self::runner::Runner;
+use super::lanes::{Flow, Lane};
 use super::meter::RpcMeter;
-use super::target::FrameSender;
 pub use super::target::Target;
 use super::wire::envelope::Body;
-use super::wire::{Envelope, Frame, Ping};
-
-/// Frames are filled up to this size while messages wait.
-pub const FRAME_BYTES: usize = 1024 * 1024;
-const FRAME_ENVELOPES: usize = 1024;
-const RECONNECT_MIN: Duration = Duration::from_millis(20);
-const RECONNECT_MAX: Duration = Duration::from_millis(500);
+use super::wire::{Envelope, Ping};
 
 /// Why a request failed.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -102,14 +92,21 @@ struct Pending {
     measured_since: Option<Instant>,
 }
 
+/// Work for the link's task.
+#[expect(clippy::large_enum_variant, reason = "nearly all commands are messages")]
+enum Command {
+    Send(Outgoing),
+    Discard(Flow),
+}
+
 struct Outgoing {
     envelope: Envelope,
-    size: usize,
     /// Held until the message has been handed to the transport.
     _budget: Option<OwnedSemaphorePermit>,
 }
 
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent observations")]
 struct Shared {
     up: bool,
     /// Whether the peer is silent although the stream is open.
@@ -119,8 +116,10 @@ struct Shared {
     wrong_response: Option<String>,
     /// The id of the ping that has no response yet.
     ping: Option<u64>,
-    /// Whether a frame has arrived since [`Link::take_has_responded`].
+    /// Whether a frame or a receipt has arrived since [`Link::take_has_responded`].
     has_responded: bool,
+    /// Whether a paced lane has had work since [`Link::take_was_busy`].
+    was_busy: bool,
     next_id: u64,
     pending: HashMap<u64, Pending>,
 }
@@ -131,8 +130,8 @@ pub struct Link {
     peer: i32,
     shared: Arc<Mutex<Shared>>,
     meter: Arc<RpcMeter>,
-    queue: mpsc::UnboundedSender<Outgoing>,
-    budget: Arc<Semaphore>,
+    queue: mpsc::UnboundedSender<Command>,
+    budgets: Arc<[Arc<Semaphore>; Lane::ALL.len()]>,
     budget_bytes: usize,
     closed: CancellationToken,
     /// Closes the link with its last handle.
@@ -157,7 +156,7 @@ impl Link {
             shared: shared.clone(),
             meter: meter.clone(),
             queue,
-            budget: Arc::new(Semaphore::new(budget_bytes)),
+            budgets: Arc::new(Lane::ALL.map(|lane| Arc::new(Semaphore::new(lane.budget(budget_bytes))))),
             budget_bytes,
             _last: Arc::new(closed.clone().drop_guard()),
             closed: closed.clone(),
@@ -182,7 +181,7 @@ impl Link {
         shared.up && !shared.silent
     }
 
-    /// Queues a ping after the other requests, unless the last one has no response yet.
+    /// Queues a ping, unless the last one has no response yet.
     pub(crate) fn ping(&self) {
         let mut shared = self.shared.lock();
         if shared.up && shared.ping.is_none() {
@@ -211,26 +210,34 @@ impl Link {
         std::mem::take(&mut self.shared.lock().has_responded)
     }
 
+    /// Whether large messages or a catch-up have waited since the last call. Pings overtake them.
+    pub(crate) fn take_was_busy(&self) -> bool {
+        std::mem::take(&mut self.shared.lock().was_busy)
+    }
+
     /// What the other side said at the last attempt to connect, if something responds at the peer's address but does not
     /// take the stream.
     pub fn wrong_response(&self) -> Option<String> {
         self.shared.lock().wrong_response.clone()
     }
 
-    /// Waits until the byte budget for unsent messages has capacity for `size` bytes, and reserves it until
+    /// Waits until the lane's budget for unsent messages has capacity for `size` bytes, and reserves it until
     /// the permit is dropped.
-    pub async fn reserve(&self, size: usize) -> Option<OwnedSemaphorePermit> {
-        let permits = size.min(self.budget_bytes) as u32;
-        self.budget.clone().acquire_many_owned(permits).await.ok()
+    pub async fn reserve(&self, lane: Lane, size: usize) -> Option<OwnedSemaphorePermit> {
+        let permits = size.min(lane.budget(self.budget_bytes)) as u32;
+        self.budgets[lane as usize].clone().acquire_many_owned(permits).await.ok()
     }
 
     /// Like [`Link::reserve`], but returns `None` instead of waiting.
-    pub(crate) fn try_reserve(&self, size: usize) -> Option<OwnedSemaphorePermit> {
-        self.budget.clone().try_acquire_many_owned(size.min(self.budget_bytes) as u32).ok()
+    pub(crate) fn try_reserve(&self, lane: Lane, size: usize) -> Option<OwnedSemaphorePermit> {
+        self.budgets[lane as usize]
+            .clone()
+            .try_acquire_many_owned(size.min(lane.budget(self.budget_bytes)) as u32)
+            .ok()
     }
 
-    /// Sends a request; the receiver gets the response. Requests are sent in the order of the calls. `to` is
-    /// the replica of the group that a Raft message is meant for, and 0 for all other messages.
+    /// Sends a request; the receiver gets the response. `to` is the replica of the group that a Raft message is
+    /// meant for, and 0 for all other messages.
     pub fn request(
         &self,
         group: u64,
@@ -304,153 +311,14 @@ impl Link {
         }
     }
 
+    /// Fails the unsent requests to a replica on this bulk link, because their sender has ended or starts over.
+    pub(crate) fn discard(&self, group: u64, to: u64) {
+        if self.is_up() {
+            drop(self.queue.send(Command::Discard(Flow::Replica { group, to })));
+        }
+    }
+
     fn enqueue(&self, envelope: Envelope, budget: Option<OwnedSemaphorePermit>) {
-        let size = envelope.encoded_len();
-        drop(self.queue.send(Outgoing { envelope, size, _budget: budget }));
+        drop(self.queue.send(Command::Send(Outgoing { envelope, _budget: budget })));
     }
-}
-
-struct Runner {
-    target: Target,
-    shared: Arc<Mutex<Shared>>,
-    meter: Arc<RpcMeter>,
-    on_event: OnEvent,
-}
-
-impl Runner {
-    /// Runs until the link is closed, and then ends at once, without a further event.
-    async fn run(self, mut queue: mpsc::UnboundedReceiver<Outgoing>, closed: CancellationToken) {
-        let _essential = chronik_util::panics::Essential("stream to a peer");
-        closed.run_until_cancelled(self.keep_connected(&mut queue)).await;
-        self.fail_all(&mut queue);
-    }
-
-    async fn keep_connected(&self, queue: &mut mpsc::UnboundedReceiver<Outgoing>) {
-        let mut pause = RECONNECT_MIN;
-        let mut last_error = String::new();
-        loop {
-            match self.target.connect().await {
-                Ok((frames, responses)) => {
-                    pause = RECONNECT_MIN;
-                    last_error.clear();
-                    self.exchange_frames(queue, frames, responses).await;
-                }
-                Err(e) => {
-                    self.report_error(&e);
-                    self.shared.lock().wrong_response =
-                        (e.kind == ErrorKind::WrongResponse).then(|| e.what.clone());
-                    if last_error != e.what {
-                        info!(peer = self.target.peer, address = %self.target.address, class = %self.target.class, "Failed to connect to peer: {}", e.what);
-                        last_error = e.what;
-                    }
-                }
-            }
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(RECONNECT_MAX);
-        }
-    }
-
-    fn report_error(&self, e: &ConnectError) {
-        match e.kind {
-            ErrorKind::PortClosed => (self.on_event)(LinkEvent::Changed(LinkState::Refused)),
-            ErrorKind::Retired => (self.on_event)(LinkEvent::Retired(e.what.clone())),
-            ErrorKind::WrongResponse | ErrorKind::Other => {}
-        }
-    }
-
-    /// Sends and receives until either direction of the stream ends.
-    async fn exchange_frames(
-        &self,
-        queue: &mut mpsc::UnboundedReceiver<Outgoing>,
-        frames: FrameSender,
-        mut responses: Frames,
-    ) {
-        {
-            let mut shared = self.shared.lock();
-            (shared.up, shared.wrong_response) = (true, None);
-        }
-        (self.on_event)(LinkEvent::Changed(LinkState::Up));
-        let positions = self.target.dialer.positions.as_ref();
-        let send = frames.run(futures::stream::poll_fn(|cx| {
-            queue.poll_recv(cx).map(|first| {
-                let mut frame = pack(first?, queue);
-                if let Some(positions) = positions {
-                    positions.stamp(&mut frame);
-                }
-                Some(frame)
-            })
-        }));
-        let receive = async {
-            loop {
-                match responses.try_next().await {
-                    Ok(Some(_)) if positions.is_some_and(Positions::has_loss) => return,
-                    Ok(Some(frame)) => self.deliver(frame),
-                    Ok(None) => return,
-                    Err(status) => {
-                        debug!(peer = self.target.peer, "stream ended: {}", status.message());
-                        self.report_error(&ConnectError::refusal(&status, &self.target.directory_id));
-                        return;
-                    }
-                }
-            }
-        };
-        tokio::select! { () = send => {}, () = receive => {} }
-        self.fail_all(queue);
-        (self.on_event)(LinkEvent::Changed(LinkState::Broken));
-    }
-
-    fn deliver(&self, frame: Frame) {
-        if let Some(positions) = &self.target.dialer.positions {
-            positions.note(self.target.peer, &frame);
-        }
-        {
-            let mut shared = self.shared.lock();
-            shared.has_responded = true;
-            shared.ping.take_if(|ping| frame.envelopes.iter().any(|response| response.id == *ping));
-        }
-        for Envelope { id, body, .. } in frame.envelopes {
-            let Some(pending) = self.shared.lock().pending.remove(&id) else { continue };
-            let result = match body {
-                Some(Body::Failure(what)) => Err(LinkError::Refused(self.target.peer, what)),
-                Some(body) => Ok(body),
-                None => Err(LinkError::Refused(self.target.peer, "unknown response type".into())),
-            };
-            match pending.measured_since {
-                Some(since) if result.is_ok() => self.meter.record_response(since.elapsed()),
-                Some(_) => self.meter.failed(),
-                None => {}
-            }
-            pending.responder.send(result);
-        }
-    }
-
-    fn fail_all(&self, queue: &mut mpsc::UnboundedReceiver<Outgoing>) {
-        let pending = {
-            let mut shared = self.shared.lock();
-            (shared.up, shared.ping) = (false, None);
-            while queue.try_recv().is_ok() {}
-            std::mem::take(&mut shared.pending)
-        };
-        if !pending.is_empty() {
-            warn!(peer = self.target.peer, class = %self.target.class, unanswered = pending.len(), "connection lost");
-        }
-        for (_, Pending { responder, measured_since }) in pending {
-            if measured_since.is_some() {
-                self.meter.failed();
-            }
-            responder.send(Err(LinkError::Broken(self.target.peer)));
-        }
-    }
-}
-
-/// Packs the messages that wait into one frame, in order, until the frame is full.
-fn pack(first: Outgoing, queue: &mut mpsc::UnboundedReceiver<Outgoing>) -> Frame {
-    let mut size = first.size;
-    let mut envelopes = vec![first.envelope];
-    while size < FRAME_BYTES && envelopes.len() < FRAME_ENVELOPES {
-        let Ok(next) = queue.try_recv() else { break };
-        size += next.size;
-        envelopes.push(next.envelope);
-    }
-    Frame { envelopes }
 }

@@ -2,6 +2,8 @@
 //!
 //! One configuration serves every group: what differs (metadata or partition) is opaque to Raft.
 
+mod runtime;
+
 use std::fmt;
 
 use bytes::Bytes;
@@ -104,6 +106,7 @@ openraft::declare_raft_types!(
         Node = EmptyNode,
         Term = u64,
         LeaderId = leader_id_std::LeaderId<u64, u64>,
+        AsyncRuntime = runtime::Runtime,
 );
 
 pub(super) type CommittedLeaderId = openraft::type_config::alias::CommittedLeaderIdOf<TypeConfig>;

@@ -1,0 +1,202 @@
+//! The task of a link: it connects, sends the queued messages, and delivers their responses.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::TryStreamExt;
+use parking_lot::Mutex;
+use prost::Message;
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+use tracing::{debug, info, warn};
+
+use super::{Command, LinkError, LinkEvent, LinkState, OnEvent, Outgoing, Pending, Shared};
+use crate::transport::dial::{ConnectError, ErrorKind};
+use crate::transport::direct::stream::Frames;
+use crate::transport::lanes::{Flow, Lane, Lanes};
+use crate::transport::target::{FrameSender, Target};
+use crate::transport::{Class, Positions, RpcMeter};
+use crate::wire::envelope::Body;
+use crate::wire::{Envelope, Frame};
+
+const RECONNECT_MIN: Duration = Duration::from_millis(20);
+const RECONNECT_MAX: Duration = Duration::from_millis(500);
+
+pub(super) struct Runner {
+    pub target: Target,
+    pub shared: Arc<Mutex<Shared>>,
+    pub meter: Arc<RpcMeter>,
+    pub on_event: OnEvent,
+}
+
+impl Runner {
+    /// Runs until the link is closed, and then ends at once, without a further event.
+    pub async fn run(self, mut queue: mpsc::UnboundedReceiver<Command>, closed: CancellationToken) {
+        let _essential = chronik_util::panics::Essential("stream to a peer");
+        closed.run_until_cancelled(self.keep_connected(&mut queue)).await;
+        self.fail_all(&mut queue);
+    }
+
+    async fn keep_connected(&self, queue: &mut mpsc::UnboundedReceiver<Command>) {
+        let mut pause = RECONNECT_MIN;
+        let mut last_error = String::new();
+        loop {
+            match self.target.connect().await {
+                Ok((frames, responses)) => {
+                    pause = RECONNECT_MIN;
+                    last_error.clear();
+                    self.exchange_frames(queue, frames, responses).await;
+                }
+                Err(e) => {
+                    self.report_error(&e);
+                    self.shared.lock().wrong_response =
+                        (e.kind == ErrorKind::WrongResponse).then(|| e.what.clone());
+                    if last_error != e.what {
+                        info!(peer = self.target.peer, address = %self.target.address, class = %self.target.class, "Failed to connect to peer: {}", e.what);
+                        last_error = e.what;
+                    }
+                }
+            }
+            tokio::time::sleep(pause).await;
+            pause = (pause * 2).min(RECONNECT_MAX);
+        }
+    }
+
+    fn report_error(&self, e: &ConnectError) {
+        match e.kind {
+            ErrorKind::PortClosed => (self.on_event)(LinkEvent::Changed(LinkState::Refused)),
+            ErrorKind::Retired => (self.on_event)(LinkEvent::Retired(e.what.clone())),
+            ErrorKind::WrongResponse | ErrorKind::Other => {}
+        }
+    }
+
+    /// Sends and receives until either direction of the stream ends.
+    async fn exchange_frames(
+        &self,
+        queue: &mut mpsc::UnboundedReceiver<Command>,
+        frames: FrameSender,
+        mut responses: Frames,
+    ) {
+        {
+            let mut shared = self.shared.lock();
+            (shared.up, shared.wrong_response) = (true, None);
+        }
+        (self.on_event)(LinkEvent::Changed(LinkState::Up));
+        let positions = self.target.dialer.positions.as_ref();
+        let receive = async {
+            loop {
+                match responses.try_next().await {
+                    Ok(Some(_)) if positions.is_some_and(Positions::has_loss) => return,
+                    Ok(Some(frame)) => self.deliver(frame),
+                    Ok(None) => return,
+                    Err(status) => {
+                        debug!(peer = self.target.peer, "stream ended: {}", status.message());
+                        self.report_error(&ConnectError::refusal(&status, &self.target.directory_id));
+                        return;
+                    }
+                }
+            }
+        };
+        tokio::select! { _ = self.send(queue, frames) => {}, () = receive => {} }
+        self.fail_all(queue);
+        (self.on_event)(LinkEvent::Changed(LinkState::Broken));
+    }
+
+    /// Sends the queued messages until the stream breaks.
+    async fn send(
+        &self,
+        queue: &mut mpsc::UnboundedReceiver<Command>,
+        mut sender: FrameSender,
+    ) -> io::Result<()> {
+        let mut lanes = Lanes::new();
+        loop {
+            while let Ok(command) = queue.try_recv() {
+                self.execute(command, &mut lanes);
+            }
+            if lanes.next_paced().is_some() {
+                self.shared.lock().was_busy = true;
+            }
+            if let Some(lane) = lanes.next(sender.is_window_open()) {
+                let frame = lanes.begin_frame(lane).map(|messages| self.pack(messages));
+                let (bytes, is_frame_sent) = sender.write(lane, frame).await?;
+                lanes.advance(lane, bytes, is_frame_sent);
+            } else if let Some(received) = sender.wait(queue.recv()).await? {
+                let Some(command) = received else { return Ok(()) };
+                self.execute(command, &mut lanes);
+            }
+        }
+    }
+
+    fn execute(&self, command: Command, lanes: &mut Lanes<Outgoing>) {
+        match command {
+            Command::Send(message) => {
+                let size = message.envelope.encoded_len();
+                let (flow, lane) = match (self.target.class, &message.envelope.body) {
+                    (Class::Bulk, Some(body)) => (Flow::of(&message.envelope), Lane::of(body, size)),
+                    _ => (Flow::Other, Lane::Small),
+                };
+                lanes.push(flow, lane, size, message);
+            }
+            Command::Discard(flow) => {
+                for message in lanes.discard(flow) {
+                    let Some(pending) = self.shared.lock().pending.remove(&message.envelope.id) else {
+                        continue;
+                    };
+                    pending.responder.send(Err(LinkError::Down(self.target.peer)));
+                }
+            }
+        }
+    }
+
+    fn pack(&self, messages: Vec<Outgoing>) -> Frame {
+        let mut frame = Frame { envelopes: messages.into_iter().map(|message| message.envelope).collect() };
+        if let Some(positions) = &self.target.dialer.positions {
+            positions.stamp(&mut frame);
+        }
+        frame
+    }
+
+    fn deliver(&self, frame: Frame) {
+        if let Some(positions) = &self.target.dialer.positions {
+            positions.note(self.target.peer, &frame);
+        }
+        {
+            let mut shared = self.shared.lock();
+            shared.has_responded = true;
+            shared.ping.take_if(|ping| frame.envelopes.iter().any(|response| response.id == *ping));
+        }
+        for Envelope { id, body, .. } in frame.envelopes {
+            let Some(pending) = self.shared.lock().pending.remove(&id) else { continue };
+            let result = match body {
+                Some(Body::Failure(what)) => Err(LinkError::Refused(self.target.peer, what)),
+                Some(body) => Ok(body),
+                None => Err(LinkError::Refused(self.target.peer, "unknown response type".into())),
+            };
+            match pending.measured_since {
+                Some(since) if result.is_ok() => self.meter.record_response(since.elapsed()),
+                Some(_) => self.meter.failed(),
+                None => {}
+            }
+            pending.responder.send(result);
+        }
+    }
+
+    fn fail_all(&self, queue: &mut mpsc::UnboundedReceiver<Command>) {
+        let pending = {
+            let mut shared = self.shared.lock();
+            (shared.up, shared.ping) = (false, None);
+            while queue.try_recv().is_ok() {}
+            std::mem::take(&mut shared.pending)
+        };
+        if !pending.is_empty() {
+            warn!(peer = self.target.peer, class = %self.target.class, unanswered = pending.len(), "connection lost");
+        }
+        for (_, Pending { responder, measured_since }) in pending {
+            if measured_since.is_some() {
+                self.meter.failed();
+            }
+            responder.send(Err(LinkError::Broken(self.target.peer)));
+        }
+    }
+}
