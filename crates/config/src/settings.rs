@@ -207,6 +207,14 @@ declare! {
     /// limit. See security.md.
     CONNECTIONS_MAX_REAUTH: Option<Duration> = ("broker.connections_max_reauth_ms", "CHRONIK_CONNECTIONS_MAX_REAUTH_MS", integer(0, 365 * DAY_MS, 0));
 
+    /// Maximum number of client connections to this node (`max.connections`). Half of the limit of open files
+    /// applies if that is less.
+    MAX_CONNECTIONS: usize = ("broker.max_connections", "CHRONIK_MAX_CONNECTIONS", integer(1, 2_147_483_647, 10_000));
+
+    /// Maximum number of client connections from one address (`max.connections.per.ip`); 0 means three quarters
+    /// of all.
+    MAX_CONNECTIONS_PER_IP: usize = ("broker.max_connections_per_ip", "CHRONIK_MAX_CONNECTIONS_PER_IP", integer(0, 2_147_483_647, 0));
+
     /// How long a follower waits without hearing from the leader before it starts an election, in ms.
     ELECTION_TIMEOUT_MS: u64 = ("cluster.raft.election_timeout_ms", "CHRONIK_ELECTION_TIMEOUT_MS", integer(50, 60_000, 500));
 

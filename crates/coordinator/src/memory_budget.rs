@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use chronik_util::limits::{LastRejection, Limit, Usage};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -19,12 +20,13 @@ const ORDINARY: usize = 16 << 10;
 pub struct MemoryBudget {
     most: usize,
     taken: AtomicUsize,
+    rejection: LastRejection,
 }
 
 impl MemoryBudget {
     /// Creates a budget of `most` bytes.
     pub fn new(most: usize) -> Arc<Self> {
-        Arc::new(Self { most, taken: AtomicUsize::new(0) })
+        Arc::new(Self { most, taken: AtomicUsize::new(0), rejection: LastRejection::default() })
     }
 
     /// Whether the budget admits a member that needs this many more bytes.
@@ -35,7 +37,16 @@ impl MemoryBudget {
     /// Whether this many more bytes fit. The last quarter is the reserve.
     pub fn fits(&self, bytes: usize, may_use_reserve: bool) -> bool {
         let most = if may_use_reserve { self.most } else { self.most / 4 * 3 };
-        bytes == 0 || self.taken.load(Ordering::Relaxed).saturating_add(bytes) <= most
+        let fits = bytes == 0 || self.taken.load(Ordering::Relaxed).saturating_add(bytes) <= most;
+        if !fits {
+            self.rejection.record();
+        }
+        fits
+    }
+
+    /// The usage of the limit that this budget enforces.
+    pub fn usage(&self, limit: &'static Limit) -> Usage {
+        limit.usage(self.taken.load(Ordering::Relaxed), self.most).reached_by(&self.rejection)
     }
 
     /// Returns the share of one group, which takes no bytes yet.

@@ -170,7 +170,7 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
         let closed = tokio::select! {
             biased;
             () = shutdown.cancelled(), if reading => Some(Closed::Shutdown),
-            happened = write_or_hang_up(&mut outbox, writing, socket), if !outbox.is_empty() || !hung_up => {
+            happened = write_or_hang_up(&mut outbox, writing, socket, &session.account), if !outbox.is_empty() || !hung_up => {
                 match happened {
                     Ok(ConnectionEvent::Wrote) => {}
                     Ok(ConnectionEvent::HungUp) => hung_up = true,
@@ -260,12 +260,13 @@ async fn write_or_hang_up<W: AsyncWrite + Unpin>(
     outbox: &mut Outbox,
     writing: &mut W,
     socket: &Socket,
+    account: &Account,
 ) -> io::Result<ConnectionEvent> {
     if outbox.is_empty() {
         socket.hung_up().await?;
         return Ok(ConnectionEvent::HungUp);
     }
-    outbox.write(writing).await?;
+    outbox.write_unless_stalled(writing, account).await?;
     Ok(ConnectionEvent::Wrote)
 }
 

@@ -22,7 +22,7 @@ const CHUNK: usize = 4 + SMALL;
 const BYTES_PER_TURN: usize = 1024 * 1024;
 /// The units of cooperative budget that tokio gives a task for one turn.
 const UNITS_PER_TURN: usize = 128;
-/// The slowest pace at which a frame may arrive, in bytes per second: it holds budget that others wait for.
+/// The slowest pace at which a frame may arrive, in bytes per second, while others wait for its budget.
 const MIN_BYTES_PER_SECOND: u32 = 256 * 1024;
 
 /// Why no further frame can be read.
@@ -59,7 +59,7 @@ pub(crate) struct FrameReader<R> {
 
 impl<R: AsyncRead + Unpin> FrameReader<R> {
     /// Creates a reader for frames of up to `max` bytes. `max_pause` is the longest pause within a frame,
-    /// which must also arrive at a minimum pace.
+    /// which must also arrive at a minimum pace while memory is short.
     pub(crate) fn new(socket: R, max: usize, max_pause: Duration, account: Arc<Account>) -> Self {
         Self { socket, buffer: BytesMut::new(), max, max_pause, account }
     }
@@ -93,7 +93,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         let mut reservation = self.account.reservation(size);
         let bytes = if size <= SMALL {
             if size > 0 {
-                reservation.grow().await;
+                self.account.grow(&mut reservation).await;
             }
             self.buffer.split_to(start).freeze().slice(4..)
         } else {
@@ -115,7 +115,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         let mut bytes = Vec::new();
         while bytes.len() < size {
             if bytes.len() >= reservation.bytes() {
-                pace.pause(reservation.grow()).await;
+                pace.pause(self.account.grow(reservation)).await;
                 bytes.reserve_exact(reservation.bytes() - bytes.len());
                 // The buffer has the frame's beginning the first time, and is empty after that.
                 bytes.extend_from_slice(&self.buffer);
@@ -124,6 +124,9 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
             let before = bytes.len();
             let spare = (reservation.bytes() - before).min(BYTES_PER_TURN);
             pace.read(self.socket.read_buf(&mut (&mut bytes).limit(spare))).await?;
+            if !reservation.is_contended() {
+                pace = Pace::new(size, self.max_pause);
+            }
             if before >= BYTES_PER_TURN {
                 // Yields by using up the budget. With `yield_now`, a connection whose client has hung up
                 // would treat this read as blocked and drop its running requests.
@@ -254,6 +257,20 @@ mod tests {
             assert!(reader.next().await.unwrap().is_none());
         };
         tokio::join!(sending, receiving);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_frame_arrives_while_no_other_needs_its_memory() {
+        let (mut near, far) = tokio::io::duplex(50_000);
+        tokio::spawn(async move {
+            near.write_all(&1_000_000_i32.to_be_bytes()).await.unwrap();
+            while near.write_all(&[0; 10_000]).await.is_ok() {
+                tokio::time::sleep(SECOND).await;
+            }
+        });
+        let account = Arc::new(Budget::new(512 << 20, 0, 10)).open([127, 0, 0, 1].into()).unwrap();
+        let frame = FrameReader::new(far, 1_000_000, MAX_PAUSE, account).next().await;
+        assert_eq!(frame.unwrap().unwrap().bytes.len(), 1_000_000);
     }
 
     #[tokio::test]

@@ -64,9 +64,10 @@ pub struct Listener<S = TcpListener> {
 /// Limits on what clients may take. Each one bounds memory or time.
 #[derive(Debug, Clone)]
 pub struct Limits {
-    /// Open connections; further ones wait in the kernel's queue. A single address may have three quarters of
-    /// them.
+    /// `max.connections`: further ones wait in the kernel's queue.
     pub max_connections: usize,
+    /// `max.connections.per.ip`; `None`: three quarters of all.
+    pub max_connections_per_ip: Option<usize>,
     /// `socket.request.max.bytes`: the largest frame.
     pub max_request_bytes: usize,
     /// Bytes of all requests being read or served on this node.
@@ -75,8 +76,8 @@ pub struct Limits {
     pub response_budget: usize,
     /// Requests of one connection that run at the same time.
     pub max_in_flight: usize,
-    /// The longest pause within a frame. The whole frame may take this long, plus one second for every 256
-    /// KiB that has arrived.
+    /// The longest pause within a frame. While other frames wait for memory, the whole frame may take this long,
+    /// plus one second for every 256 KiB that has arrived.
     pub frame_timeout: Duration,
     /// `connections.max.idle.ms`.
     pub idle_timeout: Duration,
@@ -91,6 +92,7 @@ impl Default for Limits {
     fn default() -> Self {
         Self {
             max_connections: 10_000,
+            max_connections_per_ip: None,
             max_request_bytes: 100 << 20,
             request_budget: 512 << 20,
             response_budget: 512 << 20,
@@ -132,14 +134,13 @@ pub struct Server<B> {
 impl<B: Backend> Server<B> {
     /// Creates a server in front of `node` that counts its requests in `traffic`.
     pub fn new(node: Arc<B>, limits: Limits, traffic: Arc<Traffic>) -> Arc<Self> {
+        let budget = Budget::new(limits.request_budget, limits.response_budget, limits.max_connections);
+        let budget = Arc::new(budget.with_address_connections(limits.max_connections_per_ip));
+        drop(traffic.budget.set(Arc::clone(&budget)));
         Arc::new(Self {
             meters: node.quota_meters(),
             node,
-            budget: Arc::new(Budget::new(
-                limits.request_budget,
-                limits.response_budget,
-                limits.max_connections,
-            )),
+            budget,
             connections: Arc::new(Semaphore::new(limits.max_connections.min(Semaphore::MAX_PERMITS))),
             hashing: Arc::new(Semaphore::new(HASHING)),
             limits,
@@ -165,9 +166,11 @@ impl<B: Backend> Server<B> {
                 }
                 accepted = self.accept(&listener.socket) => accepted,
             };
-            let Some((stream, peer, place)) = accepted else {
+            let Some((stream, peer)) = accepted else {
                 continue;
             };
+            let place = Arc::clone(&self.connections).acquire_owned();
+            let Some(place) = shutdown.run_until_cancelled(place).await else { break };
             let (server, listener) = (Arc::clone(&self), Arc::clone(&listener));
             let shutdown = shutdown.clone();
             open.spawn(async move {
@@ -191,14 +194,17 @@ impl<B: Backend> Server<B> {
         tracing::debug!(%peer, reason = %closed, "connection closed");
     }
 
-    async fn accept(
-        &self,
-        listener: &TcpListener,
-    ) -> Option<(TcpStream, SocketAddr, tokio::sync::OwnedSemaphorePermit)> {
-        // The semaphore is never closed.
-        let place = Arc::clone(&self.connections).acquire_owned().await.ok()?;
+    async fn accept(&self, listener: &TcpListener) -> Option<(TcpStream, SocketAddr)> {
+        if self.connections.available_permits() == 0 {
+            let limit = self.limits.max_connections;
+            self.log_limited(|held_back| {
+                tracing::warn!(limit, held_back, "the limit of connections is reached: new clients wait");
+            });
+        }
+        // The semaphore is never closed. An idle listener must hold no place that another one needs.
+        drop(self.connections.acquire().await);
         match listener.accept().await {
-            Ok((stream, peer)) => Some((stream, peer, place)),
+            Ok(accepted) => Some(accepted),
             Err(error) => {
                 self.log_limited(|held_back| tracing::warn!(%error, held_back, "cannot accept a connection"));
                 if out_of_descriptors(&error) {

@@ -1,15 +1,24 @@
 //! Responses that wait to be written: in order, and in as few system calls as their pieces allow.
 
-use std::{collections::VecDeque, io, io::IoSlice};
+use std::{collections::VecDeque, io, io::IoSlice, time::Duration};
 
 use bytes::{Buf, Bytes};
 use futures::FutureExt;
-use tokio::io::{AsyncWrite, AsyncWriteExt};
+use tokio::{
+    io::{AsyncWrite, AsyncWriteExt},
+    time::{Instant, sleep, sleep_until},
+};
 
-use super::response::Hold;
+use super::{
+    budget::{Account, SMALL},
+    response::Hold,
+};
 
 /// The most pieces in one system call.
 const VECTOR: usize = 64;
+/// How long a client may read nothing of a large response while other responses wait for memory.
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
+const STALL_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Frames not yet written.
 #[derive(Debug, Default)]
@@ -18,6 +27,8 @@ pub(crate) struct Outbox {
     bytes: usize,
     /// Whether TLS may still buffer some of what was written.
     unflushed: bool,
+    /// Since when the socket has accepted no byte of a large response.
+    blocked_since: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -46,6 +57,32 @@ impl Outbox {
         if let Some(last) = self.pieces.back_mut() {
             last.hold = Some(hold);
         }
+    }
+
+    /// Like [`Self::write`], and fails if the client does not read while others wait for the memory that it holds.
+    pub(crate) async fn write_unless_stalled<W: AsyncWrite + Unpin>(
+        &mut self,
+        socket: &mut W,
+        account: &Account,
+    ) -> io::Result<()> {
+        if self.bytes <= SMALL && self.blocked_since.is_none() {
+            return self.write(socket).await;
+        }
+        let deadline = *self.blocked_since.get_or_insert_with(Instant::now) + STALL_TIMEOUT;
+        let stalled = async {
+            sleep_until(deadline).await;
+            while !account.do_responses_wait() {
+                sleep(STALL_CHECK_INTERVAL).await;
+            }
+            io::Error::new(io::ErrorKind::TimedOut, "the client does not read, and others need the memory")
+        };
+        tokio::select! {
+            biased;
+            written = self.write(socket) => written?,
+            error = stalled => return Err(error),
+        }
+        self.blocked_since = (self.bytes > 0).then(Instant::now);
+        Ok(())
     }
 
     /// Writes once, or flushes what was written. If the future is dropped before it is ready, nothing was

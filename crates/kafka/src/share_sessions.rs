@@ -10,6 +10,7 @@ use std::{
     sync::{Arc, Weak},
 };
 
+use chronik_util::limits::{self, Usage};
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
@@ -72,6 +73,11 @@ impl ShareSessions {
     /// Creates a table for at most `limit` sessions (`group.share.max.share.sessions`).
     pub fn new(limit: usize) -> Self {
         Self { limit, by_member: Mutex::default() }
+    }
+
+    /// The usage of the limit on sessions.
+    pub fn limit_usage(&self) -> Usage {
+        limits::SHARE_SESSIONS.usage(self.by_member.lock().len(), self.limit)
     }
 
     /// Opens a session, in place of the member's earlier one.

@@ -3,13 +3,15 @@
 //! Counting a request costs a few relaxed atomic additions. Nothing is counted per record.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Duration;
 
+use chronik_util::limits::Usage;
 use chronik_util::{Latency, LatencyHistogram};
 use kafka_protocol::messages::ApiKey;
 use tokio::time::Instant;
 
+use super::budget::Budget;
 use super::connection_stats::{ConnectionStats, ConnectionTable};
 use super::record_bytes::ClientBytes;
 use super::response::Response;
@@ -27,6 +29,8 @@ static PLACES: LazyLock<Vec<Option<usize>>> = LazyLock::new(|| {
 #[derive(Debug)]
 pub struct Traffic {
     pub(crate) open: ConnectionTable,
+    /// That of the server, once there is one.
+    pub(crate) budget: OnceLock<Arc<Budget>>,
     received: AtomicU64,
     sent: AtomicU64,
     /// The part of `sent` that is record batches for consumers.
@@ -41,6 +45,7 @@ impl Default for Traffic {
     fn default() -> Self {
         Self {
             open: ConnectionTable::default(),
+            budget: OnceLock::new(),
             received: AtomicU64::new(0),
             sent: AtomicU64::new(0),
             records: AtomicU64::new(0),
@@ -94,6 +99,11 @@ impl InFlightRequest {
 }
 
 impl Traffic {
+    /// The usage of the limits on connections and their memory.
+    pub fn limit_usage(&self) -> Vec<Usage> {
+        self.budget.get().map(|budget| budget.usage()).unwrap_or_default()
+    }
+
     /// The open connections, in no order.
     pub fn connections(&self) -> Vec<Arc<ConnectionStats>> {
         self.open.all()

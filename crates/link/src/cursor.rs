@@ -15,7 +15,7 @@ use crate::entries::{Entries, Rejected};
 use crate::source::{Fetched, Position};
 
 /// The most bytes of one partition in a fetch.
-const PARTITION_BYTES: usize = 4 << 20;
+const PARTITION_BYTES: usize = 8 << 20;
 /// The attribute that Kafka's cleaner sets in a batch whose tombstones or marker it keeps for now.
 const DELETE_HORIZON: i16 = 0x40;
 

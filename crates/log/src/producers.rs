@@ -21,10 +21,12 @@
 //! resend. Kafka accepts any number at once (and within transactions only 0, KIP-890); its ISR does not come
 //! back as fast.
 
-use std::collections::HashMap;
+mod table;
 
 use bytes::BytesMut;
+use smallvec::SmallVec;
 
+use self::table::Table;
 use super::batch::advance_sequence;
 use super::transactions::{Participant, Transactions};
 use super::wire::{DecodeError, Reader, put_i64, put_u64};
@@ -32,7 +34,7 @@ use super::wire::{DecodeError, Reader, put_i64, put_u64};
 /// The number of batches remembered per producer, which is as many as a client may have in flight
 /// (`max.in.flight.requests.per.connection`).
 pub const REMEMBERED_BATCHES: usize = 5;
-/// The maximum number of producers remembered per partition (about 150 bytes each). Beyond it, those that
+/// The maximum number of producers remembered per partition. Beyond it, those that
 /// wrote longest ago are dropped.
 pub const MAX_PRODUCERS: usize = 4096;
 /// How many extra producers are evicted when the limit is exceeded, so that the search for the oldest is not
@@ -112,19 +114,18 @@ pub struct Remembered {
 }
 
 /// The state of one producer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Producer {
     epoch: i16,
     /// Time of the log at its last batch.
     seen_ms: i64,
-    /// The remembered batches, oldest first; only the first `kept` elements are used.
-    batches: [Remembered; REMEMBERED_BATCHES],
-    kept: u8,
+    /// The remembered batches, oldest first. A short-lived producer often has only one.
+    batches: SmallVec<[Remembered; 1]>,
 }
 
 impl Producer {
     fn new(epoch: i16) -> Self {
-        Self { epoch, seen_ms: 0, batches: [Remembered::default(); REMEMBERED_BATCHES], kept: 0 }
+        Self { epoch, seen_ms: 0, batches: SmallVec::new() }
     }
 
     /// Its epoch.
@@ -134,7 +135,7 @@ impl Producer {
 
     /// Its last batches, oldest first; never empty.
     pub fn batches(&self) -> &[Remembered] {
-        self.batches.get(..usize::from(self.kept)).unwrap_or_default()
+        &self.batches
     }
 
     fn last(&self) -> Option<&Remembered> {
@@ -146,14 +147,12 @@ impl Producer {
     }
 
     fn push(&mut self, batch: Remembered) {
-        if usize::from(self.kept) == REMEMBERED_BATCHES {
-            self.batches.rotate_left(1);
-            self.kept -= 1;
+        match self.batches.len() {
+            1 => self.batches.reserve_exact(REMEMBERED_BATCHES - 1),
+            REMEMBERED_BATCHES => drop(self.batches.remove(0)),
+            _ => {}
         }
-        if let Some(slot) = self.batches.get_mut(usize::from(self.kept)) {
-            *slot = batch;
-            self.kept += 1;
-        }
+        self.batches.push(batch);
     }
 }
 
@@ -180,7 +179,7 @@ pub(super) fn check_order(batch: &Sequenced, epoch: i16, last: i32) -> Verdict {
 /// The producers that wrote to the partition and have not expired.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Producers {
-    known: HashMap<i64, Producer>,
+    known: Table,
     /// Time of the log: rises with the timestamps of the applied batches. 0 before the first, or [`STOPPED`].
     now_ms: i64,
     /// Time of the log when expired producers were last removed.
@@ -190,7 +189,7 @@ pub struct Producers {
 impl Producers {
     /// Checks a batch against the applied ones.
     pub fn check(&self, batch: &Sequenced) -> Verdict {
-        let Some(producer) = self.known.get(&batch.producer_id) else {
+        let Some(producer) = self.known.get(batch.producer_id) else {
             let begins = batch.first == 0 || self.known.len() >= KEPT_AFTER_EVICTION;
             return if begins { Verdict::Accept } else { Verdict::UnknownProducer };
         };
@@ -202,7 +201,7 @@ impl Producers {
 
     /// The remembered batch with the same epoch and sequence numbers.
     pub fn duplicate_of(&self, batch: &Sequenced) -> Option<&Remembered> {
-        let producer = self.known.get(&batch.producer_id).filter(|known| known.epoch == batch.epoch)?;
+        let producer = self.known.get(batch.producer_id).filter(|known| known.epoch == batch.epoch)?;
         producer.batches().iter().find(|known| (known.first, known.last) == (batch.first, batch.last))
     }
 
@@ -226,12 +225,13 @@ impl Producers {
         if matches!(verdict, Verdict::Fenced { .. } | Verdict::Duplicate { .. }) {
             return false;
         }
-        let producer = self.known.entry(batch.producer_id).or_insert_with(|| Producer::new(batch.epoch));
-        if producer.epoch != batch.epoch {
-            *producer = Producer::new(batch.epoch);
-        }
-        producer.seen_ms = self.now_ms;
-        producer.push(Remembered { first: batch.first, last: batch.last, base_offset, timestamp });
+        self.known.update(batch.producer_id, |producer| {
+            if producer.epoch != batch.epoch {
+                *producer = Producer::new(batch.epoch);
+            }
+            producer.seen_ms = self.now_ms;
+            producer.push(Remembered { first: batch.first, last: batch.last, base_offset, timestamp });
+        });
         self.evict_if_full(is_spared);
         matches!(verdict, Verdict::Accept | Verdict::UnknownProducer)
     }
@@ -243,7 +243,7 @@ impl Producers {
 
     /// Forgets all such producers.
     pub(super) fn expire(&mut self, offset: i64, transactions: &Transactions) {
-        self.known.retain(|id, producer| !producer.is_idle_since(offset, transactions.of(*id)));
+        self.known.retain(|id, producer| !producer.is_idle_since(offset, transactions.of(id)));
     }
 
     /// Whether the timestamps of batches can still expire producers.
@@ -257,7 +257,7 @@ impl Producers {
 
     /// The base offsets of the batches that may be sent again.
     pub fn remembered(&self) -> impl Iterator<Item = i64> {
-        self.known.values().flat_map(|producer| producer.batches().iter().map(|batch| batch.base_offset))
+        self.iter().flat_map(|(_, producer)| producer.batches().iter().map(|batch| batch.base_offset))
     }
 
     /// Number of producers remembered.
@@ -265,19 +265,29 @@ impl Producers {
         self.known.len()
     }
 
+    /// The memory that the producers take.
+    pub fn bytes(&self) -> usize {
+        self.known.bytes()
+    }
+
+    /// Whether there are so many producers that new ones replace the oldest.
+    pub fn is_full(&self) -> bool {
+        self.len() >= KEPT_AFTER_EVICTION
+    }
+
     /// Whether no producer is remembered.
     pub fn is_empty(&self) -> bool {
-        self.known.is_empty()
+        self.len() == 0
     }
 
     /// Returns the state of a producer.
     pub fn get(&self, producer_id: i64) -> Option<&Producer> {
-        self.known.get(&producer_id)
+        self.known.get(producer_id)
     }
 
-    /// All producers, in no order (`DescribeProducers`).
+    /// All producers, by id (`DescribeProducers`).
     pub fn iter(&self) -> impl Iterator<Item = (i64, &Producer)> {
-        self.known.iter().map(|(id, producer)| (*id, producer))
+        self.known.iter()
     }
 
     fn pass_time(&mut self, timestamp: i64, is_spared: impl Fn(i64) -> bool) {
@@ -286,14 +296,14 @@ impl Producers {
         }
         if self.now_ms == 0 {
             // Producers that wrote before the first timestamp count as having written now.
-            self.known.values_mut().for_each(|producer| producer.seen_ms = timestamp);
+            self.known.set_all_seen(timestamp);
             (self.now_ms, self.swept_ms) = (timestamp, timestamp);
         }
         self.now_ms = timestamp.min(self.now_ms.saturating_add(MAX_CLOCK_STEP_MS));
         if self.now_ms.saturating_sub(self.swept_ms) >= MAX_CLOCK_STEP_MS {
             self.swept_ms = self.now_ms;
             let oldest = self.now_ms.saturating_sub(EXPIRATION_MS);
-            self.known.retain(|id, producer| producer.seen_ms > oldest || is_spared(*id));
+            self.known.retain(|id, producer| producer.seen_ms > oldest || is_spared(id));
         }
     }
 
@@ -302,8 +312,8 @@ impl Producers {
         if self.known.len() <= MAX_PRODUCERS {
             return;
         }
-        let last_offset = |(id, producer): (&i64, &Producer)| {
-            if is_spared(*id) { i64::MAX } else { producer.last().map_or(-1, |last| last.base_offset) }
+        let last_offset = |(id, producer): (i64, &Producer)| {
+            if is_spared(id) { i64::MAX } else { producer.last().map_or(-1, |last| last.base_offset) }
         };
         let mut offsets: Vec<i64> = self.known.iter().map(last_offset).collect();
         let (_, newest_to_go, _) = offsets.select_nth_unstable(EVICTED_AT_ONCE);
@@ -314,27 +324,22 @@ impl Producers {
     pub(super) fn encode(&self, out: &mut BytesMut) {
         put_i64(out, self.now_ms);
         put_i64(out, self.swept_ms);
-        // Sorted, so that equal states have equal bytes.
-        let mut ids: Vec<i64> = self.known.keys().copied().collect();
-        ids.sort_unstable();
-        put_u64(out, ids.len() as u64);
-        for id in ids {
-            if let Some(producer) = self.known.get(&id) {
-                put_i64(out, id);
-                encode_producer(producer, out);
-            }
+        put_u64(out, self.len() as u64);
+        for (id, producer) in self.iter() {
+            put_i64(out, id);
+            encode_producer(producer, out);
         }
     }
 
     pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         reader.part("the producers");
         let (now_ms, swept_ms) = (reader.i64()?, reader.i64()?);
-        let mut producers = Self { known: HashMap::new(), now_ms, swept_ms };
+        let mut producers = Self { known: Table::default(), now_ms, swept_ms };
         for _ in 0..reader.count(MAX_PRODUCERS)? {
             let id = reader.i64()?;
             let producer = decode_producer(reader)?;
-            let doubled = producers.known.insert(id, producer).is_some();
-            reader.ensure(id >= 0 && !doubled)?;
+            reader.ensure(id >= 0 && producers.get(id).is_none())?;
+            producers.known.update(id, |new| *new = producer);
         }
         Ok(producers)
     }
@@ -361,7 +366,7 @@ fn decode_producer(reader: &mut Reader<'_>) -> Result<Producer, DecodeError> {
         reader.ensure(first >= 0 && last >= 0 && base_offset >= 0)?;
         producer.push(Remembered { first, last, base_offset, timestamp });
     }
-    reader.ensure(producer.epoch >= 0 && producer.kept > 0)?;
+    reader.ensure(producer.epoch >= 0 && !producer.batches.is_empty())?;
     Ok(producer)
 }
 

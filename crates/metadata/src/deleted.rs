@@ -14,7 +14,7 @@ use super::image::{MetadataImage, Topic};
 use super::partition::GroupId;
 
 /// The most partitions that are kept. Those of the topics that were deleted first go when there are more.
-const MAX_PARTITIONS: usize = 10_000;
+pub(crate) const MAX_DELETED_PARTITIONS: usize = 10_000;
 
 /// A deleted topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,11 +47,26 @@ impl MetadataImage {
         self.kept_groups.contains(&group)
     }
 
+    /// The deleted topics of an `earlier` image that later deletions have displaced.
+    pub fn displaced_since<'a>(&self, earlier: &'a Self) -> Vec<&'a Topic> {
+        if Arc::ptr_eq(&self.deleted, &earlier.deleted) {
+            return Vec::new();
+        }
+        let is_gone =
+            |topic: &&Topic| !self.deleted.contains_key(&topic.id) && self.topic_by_id(&topic.id).is_none();
+        let gone: Vec<&Topic> =
+            earlier.deleted.values().map(|deleted| &deleted.topic).filter(is_gone).collect();
+        let partitions: usize = gone.iter().map(|topic| topic.partitions.len()).sum();
+        if self.kept_groups.len() + partitions > MAX_DELETED_PARTITIONS { gone } else { Vec::new() }
+    }
+
     /// Keeps a topic that has just been removed, and lets go of the oldest ones beyond the limit.
     pub(super) fn keep_deleted(&mut self, deleted: DeletedTopic) {
         let mut all = BTreeMap::clone(&self.deleted);
         all.insert(deleted.topic.id, Arc::new(deleted));
-        while all.values().map(|deleted| deleted.topic.partitions.len()).sum::<usize>() > MAX_PARTITIONS {
+        while all.values().map(|deleted| deleted.topic.partitions.len()).sum::<usize>()
+            > MAX_DELETED_PARTITIONS
+        {
             let oldest = all.values().min_by_key(|deleted| (deleted.at_ms, deleted.topic.id));
             let Some(oldest) = oldest.cloned() else { break };
             all.remove(&oldest.topic.id);

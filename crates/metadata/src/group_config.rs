@@ -12,7 +12,7 @@ use super::image::MetadataImage;
 use super::level::DEAD_LETTER_OWNER_LEVEL;
 
 /// The most groups that can have settings.
-const MAX_GROUPS: usize = 10_000;
+pub(crate) const MAX_GROUPS: usize = 10_000;
 
 /// Values by group id and by the name of the setting. No group is without values.
 pub type GroupConfigs = BTreeMap<String, BTreeMap<String, String>>;

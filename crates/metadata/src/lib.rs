@@ -20,6 +20,7 @@ mod image;
 mod key;
 mod leader_racks;
 mod level;
+mod limits;
 pub mod link;
 pub mod name_pattern;
 mod node_settings;

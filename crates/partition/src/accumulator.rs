@@ -67,6 +67,11 @@ pub enum AppendError {
     /// Too many bytes are waiting for this node's disk or quorum. Nothing was appended.
     #[error("too many batches are waiting for a quorum: try again later")]
     Overloaded,
+    /// The node has no memory for another producer. Nothing was appended.
+    #[error(
+        "the limit producer_state_bytes is reached: reuse producers, or wait until idle ones have expired"
+    )]
+    TooManyProducers,
     /// This node's disk is full. Nothing was appended.
     #[error("this node's disk is full: nothing was appended")]
     DiskFull,

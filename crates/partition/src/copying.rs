@@ -1,6 +1,6 @@
 //! Appends the batches of a linked cluster at the offsets that they have there, and ends that at the promotion.
 //!
-//! Each entry is on the disks of a quorum before the next one is proposed. Unlike in a [restore](super::restoring), a gap
+//! The entries of a fetch are [proposed together](super::verbatim). Unlike in a [restore](super::restoring), a gap
 //! aborts no transaction: the source has compacted these offsets, and the marker follows. The batches keep the source's
 //! leader epoch on disk; consumers get this cluster's.
 //!
@@ -16,7 +16,6 @@ use futures::future::join_all;
 use super::{AppendError, LivePartition, ReadError};
 use chronik_log::epochs::leader_epoch;
 use chronik_log::{BatchHeader, Control, batches};
-use chronik_wal::Body;
 
 /// How long an election for a higher leader epoch is waited for.
 const ELECTED_WITHIN: Duration = Duration::from_secs(1);
@@ -35,23 +34,20 @@ impl LivePartition {
     pub async fn copy(
         self: &Arc<Self>,
         term: u64,
-        mut first: i64,
+        first: i64,
         entries: Vec<(u32, Vec<Bytes>)>,
     ) -> Result<(), AppendError> {
         let partition = self.clone();
         // A task of its own holds the lock until the outcome is known, even if the caller stops waiting.
         let append = tokio::spawn(async move {
             let is_sealed = partition.is_sealed.lock().await;
-            for (count, batches) in entries {
-                if *is_sealed || partition.ready().await?.1 != term || partition.bounds().1 != first {
-                    return Err(AppendError::NotLeader);
-                }
-                let body = Body::Many(batches.into());
-                let bytes = body.len();
-                first = partition.propose_as_is(term, first, count, body).await?;
-                partition.node.appended.fetch_add(bytes as u64, Ordering::Relaxed);
-                partition.count_traffic(bytes);
+            if *is_sealed || partition.ready().await?.1 != term || partition.bounds().1 != first {
+                return Err(AppendError::NotLeader);
             }
+            let bytes: usize = entries.iter().flat_map(|(_, batches)| batches).map(Bytes::len).sum();
+            partition.propose_as_is(term, first, entries).await?;
+            partition.node.appended.fetch_add(bytes as u64, Ordering::Relaxed);
+            partition.count_traffic(bytes);
             Ok(())
         });
         append.await.unwrap_or(Err(AppendError::Unavailable))

@@ -28,6 +28,7 @@ mod linger;
 mod machine;
 mod offsets;
 mod prefix;
+mod producer_memory;
 mod proposal;
 mod proposer;
 mod reader;
@@ -40,6 +41,7 @@ mod tick;
 mod transactions;
 mod undeletion;
 mod unvalidated;
+mod verbatim;
 mod waiters;
 
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
@@ -62,6 +64,7 @@ pub use expiry::Expired;
 pub use machine::PartitionMachine;
 pub use offsets::TimestampOffset;
 pub use prefix::PrefixError;
+pub use producer_memory::ProducerMemory;
 pub use reader::{Isolation, ReadError, Slice};
 pub use remote_log::RemoteLogReader;
 pub use share::{AutoOffset, ChangedPartitions, Delivery, ShareError, ShareFetch, ShareWaiting};
@@ -77,6 +80,8 @@ pub struct LivePartition {
     /// The group's state machine is this partition, so the two hold each other until the partition is closed.
     group: ArcSwapOption<Group>,
     state: Mutex<PartitionState>,
+    /// This replica's part of [`NodeWide::producer_memory`].
+    producer_bytes: AtomicUsize,
     /// Set when an entry could not be applied: the replica is corrupt and serves nothing.
     broken: OnceLock<String>,
     /// Whether a proposal is in flight whose producers have received a not-leader error. Its records may
@@ -129,6 +134,8 @@ pub struct NodeWide {
     pub share_changes: ChangedPartitions,
     /// Those of them in which records wait for their dead letters.
     pub dead_letters: ChangedPartitions,
+    /// The budget for the producer state of all replicas.
+    pub producer_memory: ProducerMemory,
     share_entries: share::EntryCache,
     /// Bytes of batches that wait for a proposal, over all partitions.
     queued: AtomicUsize,
@@ -152,6 +159,7 @@ impl Default for NodeWide {
             share_changes: ChangedPartitions::default(),
             dead_letters: ChangedPartitions::default(),
             share_entries: share::EntryCache::default(),
+            producer_memory: ProducerMemory::default(),
             queued: AtomicUsize::default(),
             tick: Arc::default(),
             is_any_broken: AtomicBool::new(false),
@@ -191,6 +199,7 @@ impl LivePartition {
             index,
             group: ArcSwapOption::empty(),
             state: Mutex::default(),
+            producer_bytes: AtomicUsize::new(0),
             broken: OnceLock::new(),
             unsettled: AtomicBool::new(false),
             queue: accumulator::Queue::default(),

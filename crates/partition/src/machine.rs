@@ -16,6 +16,11 @@ use chronik_raft::{Applied, Payload, Reply, StateMachine};
 pub struct PartitionMachine(pub Arc<LivePartition>);
 
 impl PartitionMachine {
+    fn report_change(&self) {
+        self.0.count_producer_bytes(self.0.state.lock().producers().bytes());
+        self.0.report_change();
+    }
+
     fn advance(&self, entry: &Applied<'_>) -> Result<Reply, String> {
         // Raft's first index is 0; here 0 means "nothing applied yet".
         let position = Position { term: entry.term, leader: 0, index: entry.index + 1 };
@@ -59,7 +64,7 @@ impl StateMachine for PartitionMachine {
             self.0.node.is_any_broken.store(true, Ordering::Release);
             drop(self.0.broken.set(why.clone()));
         });
-        self.0.report_change();
+        self.report_change();
         if matches!(applied, Ok(Reply::None)) {
             self.0.report_share_changes(entry.term);
         }
@@ -77,7 +82,7 @@ impl StateMachine for PartitionMachine {
 
     fn reset(&self) {
         *self.0.state.lock() = PartitionState::new();
-        self.0.report_change();
+        self.report_change();
     }
 
     fn encode(&self) -> Bytes {
@@ -88,7 +93,7 @@ impl StateMachine for PartitionMachine {
         let restored = PartitionState::decode(state)
             .map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e.to_string()))?;
         *self.0.state.lock() = restored;
-        self.0.report_change();
+        self.report_change();
         Ok(())
     }
 }

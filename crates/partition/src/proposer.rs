@@ -158,7 +158,12 @@ impl<'a> Proposer<'a> {
         }
         let mut builder = ProposalBuilder::after(&mut self.uncommitted);
         for Queued { item, responder } in batches {
-            builder.admit(&self.partition.state.lock(), self.term, item, responder);
+            let state = self.partition.state.lock();
+            if self.partition.node.producer_memory.rejects(&state, &item) {
+                reply(responder, Err(AppendError::TooManyProducers));
+            } else {
+                builder.admit(&state, self.term, item, responder);
+            }
         }
         let (entry, responses) = builder.finish();
         let Some((count, body)) = entry else {

@@ -1,7 +1,7 @@
 //! Appends the records of another log at the offsets that they had there: a partition is restored from an archive.
 //!
-//! The batches go through Raft like those of producers, each entry to the disks of a quorum before the next
-//! one is proposed. They are not validated again: their producers were checked when they were first written.
+//! The batches go through Raft like those of producers. They are not validated again: their
+//! producers were checked when they were first written.
 //!
 //! A gap may have held the abort marker of any open transaction, so each is aborted in the gap. If the gap has too few
 //! offsets for that, the transactions are *undecided*: the gap gets [`NARROW_GAP`], and their next markers become aborts.
@@ -11,17 +11,13 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use futures::future::join_all;
 use tracing::warn;
 
-use super::accumulator::wait_for_disk;
 use super::{AppendError, LivePartition, OpenTransaction};
 use chronik_log::{Control, Marker, Outcome, ProducerEpoch, batches, gap};
-use chronik_raft::{Command, ProposeError, Reply};
-use chronik_wal::Body;
 
 /// The most offsets without records in one batch.
 const MAX_GAP: i64 = 1 << 30;
@@ -35,7 +31,7 @@ const NARROW_GAP: Marker = Marker {
 };
 
 impl LivePartition {
-    /// Appends whole batches, of which the first begins at `first`. If the log ends before that, the offsets between are left without
+    /// Appends entries of whole batches, of which the first begins at `first`. If the log ends before that, the offsets between are left without
     /// records. Returns the end of the log once a quorum has it.
     ///
     /// Nothing is appended where the log has these offsets already.
@@ -43,16 +39,20 @@ impl LivePartition {
         self: &Arc<Self>,
         term: u64,
         first: i64,
-        records: Vec<Bytes>,
+        entries: Vec<Vec<Bytes>>,
     ) -> Result<i64, AppendError> {
         self.skip_to(term, first).await?;
-        let headers = records.iter().flat_map(|batch| batches(batch)).flatten();
-        let count = headers.filter_map(|(header, _)| header.offsets().ok()).sum::<u32>();
-        if count == 0 || self.bounds().1 != first {
-            return Ok(self.bounds().1);
+        let mut undecided = self.undecided().iter().map(|open| open.producer.id).collect();
+        let counted = |records: Vec<Bytes>| {
+            let headers = records.iter().flat_map(|batch| batches(batch)).flatten();
+            let count = headers.filter_map(|(header, _)| header.offsets().ok()).sum::<u32>();
+            (count > 0).then(|| (count, self.without_commits(records, &mut undecided)))
+        };
+        if self.bounds().1 == first {
+            let entries = entries.into_iter().filter_map(counted).collect();
+            self.propose_as_is(term, first, entries).await?;
         }
-        let records = self.without_undecided_commits(records);
-        self.propose_as_is(term, first, count, Body::Many(records.into())).await
+        Ok(self.bounds().1)
     }
 
     /// The open transactions that began before the last narrow gap.
@@ -62,8 +62,7 @@ impl LivePartition {
     }
 
     /// Makes the first marker of each undecided transaction an abort.
-    fn without_undecided_commits(&self, records: Vec<Bytes>) -> Vec<Bytes> {
-        let mut undecided: BTreeSet<_> = self.undecided().iter().map(|open| open.producer.id).collect();
+    fn without_commits(&self, records: Vec<Bytes>, undecided: &mut BTreeSet<i64>) -> Vec<Bytes> {
         if undecided.is_empty() {
             return records;
         }
@@ -120,7 +119,7 @@ impl LivePartition {
             let is_narrow = open.len() > wide as usize && open.len() > self.undecided().len();
             let marker = if is_narrow { Some(NARROW_GAP) } else { open.first().and_then(abort) };
             let (count, batch) = marker.map_or_else(|| (wide, gap(wide)), |marker| (1, marker.encode(-1)));
-            self.propose_as_is(term, end, count, Body::One(batch)).await?;
+            self.propose_as_is(term, end, vec![(count, vec![batch])]).await?;
         }
     }
 
@@ -129,42 +128,5 @@ impl LivePartition {
     pub async fn forget_producers(self: &Arc<Self>, term: u64) -> Result<(), AppendError> {
         self.abort_all(term, &self.open_transactions()).await?;
         self.propose(term, Control::ForgetProducers).await
-    }
-
-    pub(super) async fn propose_as_is(
-        self: &Arc<Self>,
-        term: u64,
-        first: i64,
-        count: u32,
-        body: Body,
-    ) -> Result<i64, AppendError> {
-        wait_for_disk(self).await;
-        let (group, now) = self.ready().await?;
-        if now != term {
-            return Err(AppendError::NotLeader);
-        }
-        let proposer = group.clone();
-        let command = Command { count, base: 0, body };
-        let mut proposal = tokio::spawn(async move { proposer.propose(term, command).await });
-        let result = tokio::select! {
-            result = &mut proposal => result,
-            () = group.steps_down(term) => {
-                // As with the records of producers: the entry may still be committed, and nothing may be
-                // appended until the outcome is known.
-                self.unsettled.store(true, Ordering::Release);
-                let partition = self.clone();
-                tokio::spawn(async move {
-                    drop(proposal.await);
-                    partition.unsettled.store(false, Ordering::Release);
-                });
-                return Err(AppendError::NotLeader);
-            }
-        };
-        match result.unwrap_or(Err(ProposeError::NotLeader { group: self.id, term })) {
-            Ok(Reply::BaseOffset(base)) if base as i64 == first => Ok(self.bounds().1),
-            Ok(_) => Err(AppendError::Unavailable),
-            Err(_) if self.broken().is_some() => Err(AppendError::Unavailable),
-            Err(ProposeError::NotLeader { .. } | ProposeError::Stopped { .. }) => Err(AppendError::NotLeader),
-        }
     }
 }

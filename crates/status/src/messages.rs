@@ -22,6 +22,23 @@ pub struct NodeReportRequest {
     pub without_groups: bool,
 }
 
+/// The [usage](chronik_util::limits::Usage) of a limit.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct LimitReport {
+    /// The limit's name.
+    #[prost(string, tag = "1")]
+    pub name: String,
+    /// The amount in use.
+    #[prost(uint64, tag = "2")]
+    pub used: u64,
+    /// The limit's value.
+    #[prost(uint64, tag = "3")]
+    pub max: u64,
+    /// Whether the limit has its effect.
+    #[prost(bool, tag = "4")]
+    pub is_reached: bool,
+}
+
 /// The report of one node.
 #[derive(Clone, PartialEq, Message)]
 pub struct NodeReport {
@@ -107,6 +124,9 @@ pub struct NodeReport {
     /// Whether the node has rejected an offset commit for lack of memory within that time.
     #[prost(bool, tag = "34")]
     pub rejects_offsets: bool,
+    /// The limits that are nearly or fully used. Only the metadata leader reports those of the cluster.
+    #[prost(message, repeated, tag = "120")]
+    pub limits: Vec<LimitReport>,
     /// Produced batches that have waited at the node for more than [`OVERDUE`](crate::views::OVERDUE).
     #[prost(uint64, tag = "41")]
     pub overdue_batches: u64,

@@ -3,10 +3,12 @@
 pub mod blocking;
 pub mod clock;
 mod command_line;
+mod concurrency;
 mod config_source;
 mod host_port;
 pub mod input;
 mod latency;
+pub mod limits;
 pub mod panics;
 pub mod screen;
 mod suggest;
@@ -20,6 +22,7 @@ pub const DEFAULT_LISTENER: &str = "default";
 
 pub use clock::{expiry_ms, now_ms};
 pub use command_line::CommandLine;
+pub use concurrency::{concurrently, concurrently_by};
 pub use config_source::ConfigSource;
 pub use host_port::{HostPort, HostPortError};
 pub use latency::{Latency, LatencyHistogram};

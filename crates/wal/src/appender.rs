@@ -108,13 +108,23 @@ fn aligned(buffer: &mut Option<MmapMut>) -> io::Result<&mut [u8]> {
     let map = if let Some(map) = buffer {
         map
     } else {
-        let map = MmapMut::map_anon(2 * HUGE_PAGE)?;
+        let mut map = MmapMut::map_anon(2 * HUGE_PAGE)?;
         // This fails on a kernel without huge pages.
-        drop(map.advise(Advice::HugePage));
+        drop(allocate_huge_page(&mut map));
         buffer.insert(map)
     };
     let start = map.as_ptr().addr().wrapping_neg() % HUGE_PAGE;
     Ok(&mut map[start..start + BUFFER])
+}
+
+/// The process may have disabled huge pages. One that is allocated in between stays.
+fn allocate_huge_page(map: &mut MmapMut) -> io::Result<()> {
+    map.advise(Advice::HugePage)?;
+    let were_disabled = rustix::thread::transparent_huge_pages_are_disabled()?;
+    rustix::thread::disable_transparent_huge_pages(false)?;
+    let start = map.as_ptr().addr().wrapping_neg() % HUGE_PAGE;
+    map[start] = 1;
+    Ok(rustix::thread::disable_transparent_huge_pages(were_disabled)?)
 }
 
 /// Writes the parts from the page at `offset` on, and zeros up to the next page. Returns the bytes of the parts

@@ -175,6 +175,8 @@ families! {
         "1 if this node has a stalled or slow disk or a blocked thread, or cannot reach a port of a running node";
     FINDING: Gauge "chronik_health_finding" ["code", "severity"],
         "1 for each current finding of chronikctl health, as this node sees the cluster; other nodes are polled once a minute";
+    LIMIT_USED: Gauge "chronik_limit_used" ["limit"], "The amount in use of a limit of this node or of the cluster";
+    LIMIT_MAX: Gauge "chronik_limit_max" ["limit"], "The value of that limit";
     TASK_SUCCESS_AGE: Gauge "chronik_task_success_age_seconds" ["task"],
         "Seconds since a background task last completed a pass. Some tasks run only after a change, or once a day";
     TASK_FAILURES: Counter "chronik_task_failures_total" ["task"], "Failed passes and panics of a background task";

@@ -157,6 +157,8 @@ impl MetricsSnapshot {
         let findings =
             self.findings.iter().map(|(code, severity)| ([code.clone(), (*severity).to_owned()], 1_u64));
         sheet.each(&table::FINDING, findings)?;
+        sheet.each(&table::LIMIT_USED, self.limits.iter().map(|it| ([it.limit.name.to_owned()], it.used)))?;
+        sheet.each(&table::LIMIT_MAX, self.limits.iter().map(|it| ([it.limit.name.to_owned()], it.max)))?;
         let ages = self.tasks.iter().filter_map(|it| Some(([it.name.clone()], it.success_age?.as_secs())));
         sheet.each(&table::TASK_SUCCESS_AGE, ages)?;
         sheet.each(&table::TASK_FAILURES, self.tasks.iter().map(|it| ([it.name.clone()], it.failures)))?;

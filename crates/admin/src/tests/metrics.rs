@@ -78,6 +78,7 @@ fn everything() -> MetricsSnapshot {
         appended_bytes: Some(45),
         is_impaired: Some(true),
         findings: vec![("stuck_groups".into(), "warning")],
+        limits: vec![chronik_util::limits::CONNECTIONS.usage(7, 100)],
         tasks: vec![crate::TaskMetrics {
             name: "retention".into(),
             success_age: Some(Duration::from_secs(8)),
@@ -206,6 +207,8 @@ fn everything_measured_has_the_name_that_dashboards_know() {
         "chronik_node_impaired 1",
         r#"chronik_health_finding{code="stuck_groups",severity="warning"} 1"#,
         r#"chronik_task_success_age_seconds{task="retention"} 8"#,
+        r#"chronik_limit_used{limit="connections"} 7"#,
+        r#"chronik_limit_max{limit="connections"} 100"#,
         r#"chronik_task_failures_total{task="retention"} 9"#,
         "chronik_panics_total 1",
         "chronik_produce_overdue_batches 7",

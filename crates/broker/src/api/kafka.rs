@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use chronik_acl::{Authorizer, Binding, Filter, Operation, ResourceType, Who};
 use chronik_quota::{Meters, QuotaChange, Quotas};
+use chronik_util::{concurrently, concurrently_by};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, DeleteGroupsRequest, DeleteGroupsResponse,
@@ -243,17 +244,18 @@ impl Backend for Node {
     ) -> impl Future<Output = Vec<Result<CreatedTopic, Failure>>> + Send + 'static {
         let node = self.clone();
         async move {
-            let mut results = Vec::with_capacity(topics.len());
-            for topic in topics {
+            let (node, by) = (&node, &by);
+            let create = |topic: NewTopic| async move {
                 let object = format!("topic {}", topic.name);
                 let created = node.topics.create_for_client(topic, validate_only, timeout);
-                results.push(node.audit.audited(&by, "topic.create", object, validate_only, created).await);
+                let result = node.audit.audited(by, "topic.create", object, validate_only, created).await;
                 if validate_only {
                     // Validation awaits nothing, and planning thousands of partitions takes a while: let other tasks run.
                     tokio::task::yield_now().await;
                 }
-            }
-            results
+                result
+            };
+            concurrently_by(topics, |_| validate_only.then_some(()), create).await
         }
     }
 
@@ -267,13 +269,13 @@ impl Backend for Node {
         async move {
             // A name may belong to a newer topic than this node knows.
             node.confirm_metadata().await;
-            let mut results = Vec::with_capacity(topics.len());
-            for topic in topics {
-                let object = format!("topic {}", topic_name(&node, &topic));
+            let (node, by) = (&node, &by);
+            let delete = |topic| async move {
+                let object = format!("topic {}", topic_name(node, &topic));
                 let deleted = node.topics.delete_for_client(topic, timeout);
-                results.push(node.audit.audited(&by, "topic.delete", object, false, deleted).await);
-            }
-            results
+                node.audit.audited(by, "topic.delete", object, false, deleted).await
+            };
+            concurrently(topics, delete).await
         }
     }
 
@@ -289,14 +291,14 @@ impl Backend for Node {
             if topics.iter().any(|more| node.topic(&more.topic).is_none()) {
                 node.confirm_metadata().await;
             }
-            let mut results = Vec::with_capacity(topics.len());
-            for topic in topics {
+            let (node, by) = (&node, &by);
+            let grow = |topic: MorePartitions| async move {
                 let object = format!("topic {}", topic.topic);
                 let grown = node.topics.create_partitions(topic, validate_only, timeout);
                 let (what, sets) = (("topic.alter", object), vec!["partitions".to_owned()]);
-                results.push(node.audit.audited_values(&by, what, Some(sets), validate_only, grown).await);
-            }
-            results
+                node.audit.audited_values(by, what, Some(sets), validate_only, grown).await
+            };
+            concurrently(topics, grow).await
         }
     }
 
@@ -347,8 +349,8 @@ impl Backend for Node {
             if changes.iter().any(|change| is_unknown_topic(&node, &change.resource)) {
                 node.confirm_metadata().await;
             }
-            let mut results = Vec::with_capacity(changes.len());
-            for change in changes {
+            let (node, by) = (&node, &by);
+            let alter = |change: AlterConfig| async move {
                 let object = configured(&change.resource);
                 let sets = match &change.change {
                     ConfigChange::Incremental(set) => {
@@ -368,10 +370,15 @@ impl Backend for Node {
                     }
                     _ => BTreeSet::new(),
                 };
-                let altered = node.topics.alter_config(&by, change, &sources, validate_only);
-                results.push(node.audit.audited_values(&by, what, sets, validate_only, altered).await);
-            }
-            results
+                let altered = node.topics.alter_config(by, change, &sources, validate_only);
+                node.audit.audited_values(by, what, sets, validate_only, altered).await
+            };
+            // The settings of brokers are validated against each other.
+            let key = |change: &AlterConfig| match &change.resource {
+                ConfigResource::Broker(_) => Some(String::new()),
+                resource => Some(configured(resource)),
+            };
+            concurrently_by(changes, key, alter).await
         }
     }
 
@@ -384,13 +391,13 @@ impl Backend for Node {
     ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static {
         let node = self.clone();
         async move {
-            let mut results = Vec::with_capacity(changes.len());
-            for change in changes {
+            let (node, by) = (&node, &by);
+            let reassign = |change: Reassign| async move {
                 let object = format!("partition {}-{}", change.topic.name, change.partition);
                 let reassigned = node.placement.reassign(change, allow_replication_factor_change, timeout);
-                results.push(node.audit.audited(&by, "replicas.move", object, false, reassigned).await);
-            }
-            results
+                node.audit.audited(by, "replicas.move", object, false, reassigned).await
+            };
+            concurrently_by(changes, |change| Some((change.topic.id, change.partition)), reassign).await
         }
     }
 

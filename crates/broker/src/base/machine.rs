@@ -45,15 +45,21 @@ fn limits(groups: &str) -> Vec<PathBuf> {
     let file = |line: &str| {
         let mut parts = line.splitn(3, ':').skip(1);
         let (controllers, group) = (parts.next()?, parts.next()?);
-        let (root, name) = match controllers {
-            "" => ("/sys/fs/cgroup", "memory.max"),
+        let (root, names): (_, &[&str]) = match controllers {
+            // Above `memory.high`, the kernel slows the process down until it seems dead.
+            "" => ("/sys/fs/cgroup", &["memory.max", "memory.high"]),
             _ if controllers.split(',').any(|one| one == "memory") => {
-                ("/sys/fs/cgroup/memory", "memory.limit_in_bytes")
+                ("/sys/fs/cgroup/memory", &["memory.limit_in_bytes"])
             }
             _ => return None,
         };
-        let within = |group: &Path| Path::new(root).join(group.strip_prefix("/").unwrap_or(group)).join(name);
-        Some(Path::new(group).ancestors().map(within).collect::<Vec<_>>())
+        let within = move |group: &Path| Path::new(root).join(group.strip_prefix("/").unwrap_or(group));
+        Some(
+            Path::new(group)
+                .ancestors()
+                .flat_map(|group| names.iter().map(move |name| within(group).join(name)))
+                .collect::<Vec<_>>(),
+        )
     };
     groups.lines().filter_map(file).flatten().collect()
 }
@@ -69,8 +75,11 @@ mod tests {
             files("0::/system.slice/chronik.service\n"),
             [
                 "/sys/fs/cgroup/system.slice/chronik.service/memory.max",
+                "/sys/fs/cgroup/system.slice/chronik.service/memory.high",
                 "/sys/fs/cgroup/system.slice/memory.max",
-                "/sys/fs/cgroup/memory.max"
+                "/sys/fs/cgroup/system.slice/memory.high",
+                "/sys/fs/cgroup/memory.max",
+                "/sys/fs/cgroup/memory.high"
             ]
         );
         assert_eq!(

@@ -15,6 +15,8 @@ const MIB: usize = 1 << 20;
 pub struct Resources {
     /// Memory, in bytes.
     pub memory: usize,
+    /// Memory including pages that are never touched: `ulimit -v` or `-d`.
+    pub address_space: usize,
     /// Open files and sockets.
     pub descriptors: usize,
 }
@@ -22,7 +24,7 @@ pub struct Resources {
 impl Default for Resources {
     /// A machine on which no limit is lowered.
     fn default() -> Self {
-        Self { memory: 8192 * MIB, descriptors: 1 << 16 }
+        Self { memory: 8192 * MIB, address_space: usize::MAX, descriptors: 1 << 16 }
     }
 }
 
@@ -34,29 +36,22 @@ impl Resources {
             warn!(%error, "cannot raise the soft limit of open files");
         }
         let size = |limit: u64| usize::try_from(limit).unwrap_or(usize::MAX);
-        let rlimits = [Resource::As, Resource::Data].into_iter().filter_map(|kind| getrlimit(kind).current);
+        let address_space =
+            [Resource::As, Resource::Data].into_iter().filter_map(|kind| getrlimit(kind).current).min();
         let usual = Self::default();
-        let resources = Self {
-            memory: rlimits.chain(machine::memory_total()).min().map_or(usual.memory, size),
+        Self {
+            memory: address_space.into_iter().chain(machine::memory_total()).min().map_or(usual.memory, size),
+            address_space: address_space.map_or(usual.address_space, size),
             descriptors: getrlimit(Resource::Nofile).current.map_or(usual.descriptors, size),
-        };
-        let connections = resources.kafka_limits().max_connections;
-        if connections < Limits::default().max_connections {
-            warn!(
-                open_files = resources.descriptors,
-                connections,
-                "the limit of open files allows only this many client connections; raise it with ulimit -Hn or LimitNOFILE"
-            );
         }
-        resources
     }
 
     /// The limits of the Kafka listeners. Clients get half of the descriptors; the other half is reserved for the
     /// WAL, the other nodes, the admin API and the object store.
-    pub(crate) fn kafka_limits(self) -> Limits {
+    pub(crate) fn kafka_limits(self, max_connections: usize) -> Limits {
         let usual = Limits::default();
         Limits {
-            max_connections: usual.max_connections.min(self.descriptors / 2),
+            max_connections: max_connections.min(self.descriptors / 2),
             request_budget: usual.request_budget.min(self.memory / 8),
             response_budget: usual.response_budget.min(self.memory / 8),
             ..usual
@@ -88,6 +83,11 @@ impl Resources {
         self.memory / 16
     }
 
+    /// Bytes for the sequence numbers of idempotent producers, in all replicas.
+    pub(crate) fn producer_state(self) -> usize {
+        self.memory / 16
+    }
+
     /// Bytes for transactional ids and their transactions.
     pub(crate) fn transactions(self) -> usize {
         (self.memory / 16).min(512 * MIB)
@@ -105,8 +105,8 @@ mod tests {
 
     #[test]
     fn clients_leave_a_small_node_memory_and_descriptors() {
-        let small = Resources { memory: 1024 * MIB, descriptors: 1024 };
-        let Limits { max_connections, request_budget, response_budget, .. } = small.kafka_limits();
+        let small = Resources { memory: 1024 * MIB, descriptors: 1024, ..Resources::default() };
+        let Limits { max_connections, request_budget, response_budget, .. } = small.kafka_limits(10_000);
         assert_eq!(max_connections, 512);
         let state = small.group_members() + small.committed_offsets() + small.transactions();
         // Decoded requests may take half of the request budget again, and fetch sessions a quarter.
@@ -114,8 +114,9 @@ mod tests {
         assert!(all < small.memory * 6 / 10, "{all}");
         let wal = (small.wal_queue() + small.wal_cache() + small.wal_lag_cache()) as usize;
         assert!(all + wal < small.memory * 9 / 10, "{wal}");
+        assert!(all + wal + small.producer_state() < small.memory * 95 / 100);
 
-        let (large, usual) = (Resources::default().kafka_limits(), Limits::default());
+        let (large, usual) = (Resources::default().kafka_limits(10_000), Limits::default());
         assert_eq!(format!("{large:?}"), format!("{usual:?}"));
     }
 }

@@ -94,6 +94,7 @@ impl Placement {
         }
         let target = |image: &MetadataImage| image.partition(group).map(|(_, _, p)| brokers_of(p.target()));
         let wanted = target(&expected);
+        drop(expected);
         let shown = |image: &MetadataImage| target(image).is_none_or(|now| Some(now) == wanted);
         self.context.metadata.wait_for(Instant::now() + timeout, shown).await;
         Ok(())

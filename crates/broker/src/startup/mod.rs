@@ -179,6 +179,8 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         Partitions::new(config.node_id, groups.clone()),
         Caller::new(peers, liveness.clone(), handlers.clone()),
     );
+    partitions.producer_memory().set_limit(host.resources.producer_state());
+    groups.limit_address_space(host.resources.address_space / 2);
     handlers.serve_relayed(&caller, host.runtimes.serving());
     let Host { runtimes, new_id, keeps_state_files, store, dialer, resources, .. } = host;
     let live_config = LiveConfig::new(config.clone(), metadata.clone(), groups.clone());
@@ -256,14 +258,21 @@ async fn serve_clients(
     listeners: Vec<(KafkaListener, Option<Arc<Tls>>)>,
     serving: &Handle,
 ) -> Result<(), StartError> {
-    let server = chronik_kafka::Server::new(
-        Arc::new(node.clone()),
-        chronik_kafka::Limits {
-            max_reauth: node.context.config.connections_max_reauth,
-            ..node.context.resources.kafka_limits()
-        },
-        node.ports.traffic.clone(),
-    );
+    let (config, resources) = (&node.context.config, node.context.resources);
+    let connections = config.get(&settings::MAX_CONNECTIONS);
+    let limits = chronik_kafka::Limits {
+        max_reauth: config.connections_max_reauth,
+        max_connections_per_ip: Some(config.get(&settings::MAX_CONNECTIONS_PER_IP)).filter(|max| *max > 0),
+        ..resources.kafka_limits(connections)
+    };
+    if limits.max_connections < connections {
+        warn!(
+            open_files = resources.descriptors,
+            connections = limits.max_connections,
+            "the limit of open files allows only this many client connections; raise it with ulimit -Hn or LimitNOFILE"
+        );
+    }
+    let server = chronik_kafka::Server::new(Arc::new(node.clone()), limits, node.ports.traffic.clone());
     let mut open = Vec::new();
     for (listener, tls) in listeners {
         let is_legible =

@@ -93,6 +93,7 @@ impl StatusService {
                 own.impairment.is_some() || !own.bulk_cuts.is_empty() || !own.control_cuts.is_empty()
             }),
             findings: self.finding_labels(),
+            limits: self.limit_usage(true),
             tasks: self.task_metrics(),
             panics: Some(chronik_util::panics::so_far().map_or(0, |panics| panics.count)),
             overdue_batches: Some(self.records.batches_older_than(views::OVERDUE) as u64),

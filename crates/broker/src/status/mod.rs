@@ -11,6 +11,7 @@
 
 mod call;
 mod health_history;
+mod limits;
 mod load_history;
 mod metrics;
 mod notices;
@@ -339,6 +340,7 @@ impl StatusService {
             expiring: lags.map(|lags| expiring(&lags)).unwrap_or_default(),
             held_back: self.transactions.held_back(),
             unsupported_requests: self.ports.recent_unsupported_requests(),
+            limits: self.limit_reports(),
             rejects_offsets: (self.consumer_groups.coordinator.offsets_rejected_ago())
                 .is_some_and(|ago| ago < chronik_status::views::UNSUPPORTED_REPORTED),
             ..of_groups

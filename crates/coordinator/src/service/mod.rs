@@ -20,6 +20,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
+use chronik_util::limits::{self, Usage};
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::{Request, StrBytes};
 use parking_lot::Mutex;
@@ -128,6 +129,14 @@ impl<S: OffsetStore> Coordinator<S> {
     /// How long ago a commit was last rejected because the node's offsets take all the memory that they may.
     pub fn offsets_rejected_ago(&self) -> Option<std::time::Duration> {
         self.memory.last_rejection.lock().map(|at| at.elapsed())
+    }
+
+    /// The usage of the memory for members and offsets.
+    pub fn limit_usage(&self) -> [Usage; 2] {
+        [
+            self.memory.members.usage(limits::GROUP_MEMBER_BYTES),
+            self.memory.offsets.usage(limits::OFFSET_BYTES),
+        ]
     }
 
     /// Reacts to a possible change of the leader of a partition of `__consumer_offsets`: its groups are loaded, or

@@ -26,6 +26,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_log::{NewMarker, Outcome, ProducerEpoch};
+use chronik_util::limits::{self, Usage};
 use chronik_util::now_ms;
 use kafka_protocol::ResponseError;
 use parking_lot::Mutex;
@@ -208,6 +209,11 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
 
     fn check_budget(&self, bytes: usize) -> Result<(), ResponseError> {
         if self.budget.admits(bytes) { Ok(()) } else { Err(ResponseError::CoordinatorNotAvailable) }
+    }
+
+    /// The usage of the memory for transactional ids.
+    pub fn limit_usage(&self) -> Usage {
+        self.budget.usage(limits::TRANSACTION_BYTES)
     }
 
     fn shard_of(&self, id: &str) -> Result<Arc<Shard<C>>, ResponseError> {

@@ -9,6 +9,7 @@ use std::{
 };
 
 use chronik_acl::{Operation, ResourceType};
+use chronik_util::concurrently;
 use chronik_util::now_ms;
 use futures::{StreamExt, future::ready, stream};
 use kafka_protocol::{
@@ -202,31 +203,42 @@ pub(super) fn write_markers<B: Backend>(
     let may = rights.could_cluster(Operation::Alter) || rights.may_cluster(Operation::ClusterAction);
     let (node, by) = (Arc::clone(&session.node), session.identity.clone());
     later(envelope, async move {
-        let mut response = WriteTxnMarkersResponse::default();
-        for marker in request.markers {
+        let mut aborts = Vec::new();
+        for marker in &request.markers {
             let producer = ProducerIdentity { id: marker.producer_id.0, epoch: marker.producer_epoch };
-            let mut result = WritableTxnMarkerResult::default().with_producer_id(marker.producer_id);
-            for topic in marker.topics {
-                let (found, mut partitions) = (node.topic(&topic.name), Vec::new());
-                for index in topic.partition_indexes {
-                    let error = match found.as_ref().filter(|found| found.partition(index).is_some()) {
-                        _ if !may => Some(ResponseError::ClusterAuthorizationFailed),
-                        None => Some(ResponseError::UnknownTopicOrPartition),
-                        Some(_) if marker.transaction_result => Some(ResponseError::InvalidRequest),
-                        Some(found) => node
-                            .abort_transaction(by.clone(), (found.name.clone(), index), producer)
-                            .await
-                            .err(),
-                    };
-                    let partition = WritableTxnMarkerPartitionResult::default().with_partition_index(index);
-                    partitions.push(partition.with_error_code(code(error)));
-                }
-                result.topics.push(
-                    WritableTxnMarkerTopicResult::default().with_name(topic.name).with_partitions(partitions),
-                );
+            for topic in &marker.topics {
+                let found = node.topic(&topic.name);
+                aborts.extend(topic.partition_indexes.iter().map(|index| {
+                    match found.as_ref().filter(|found| found.partition(*index).is_some()) {
+                        _ if !may => Err(ResponseError::ClusterAuthorizationFailed),
+                        None => Err(ResponseError::UnknownTopicOrPartition),
+                        Some(_) if marker.transaction_result => Err(ResponseError::InvalidRequest),
+                        Some(found) => Ok((Arc::clone(found), *index, producer)),
+                    }
+                }));
             }
-            response.markers.push(result);
         }
-        response
+        let (node, by) = (&node, &by);
+        let results = concurrently(aborts, |abort| async move {
+            let (topic, index, producer) = abort?;
+            node.abort_transaction(by.clone(), (topic.name.clone(), index), producer).await
+        });
+        let mut codes = results.await.into_iter().map(|result| code(result.err()));
+        let markers = request.markers.into_iter().map(|marker| {
+            let topics = marker.topics.into_iter().map(|topic| {
+                let partitions = topic.partition_indexes.into_iter().zip(&mut codes).map(|(index, code)| {
+                    WritableTxnMarkerPartitionResult::default()
+                        .with_partition_index(index)
+                        .with_error_code(code)
+                });
+                WritableTxnMarkerTopicResult::default()
+                    .with_name(topic.name)
+                    .with_partitions(partitions.collect())
+            });
+            WritableTxnMarkerResult::default()
+                .with_producer_id(marker.producer_id)
+                .with_topics(topics.collect())
+        });
+        WriteTxnMarkersResponse::default().with_markers(markers.collect())
     })
 }

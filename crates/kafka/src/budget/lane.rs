@@ -19,7 +19,7 @@ pub(super) struct Lane {
     /// Memory that frames reserve step by step, as their bytes arrive.
     pub(super) steps: BudgetPool,
     /// Memory for one whole frame, used when no more steps are left.
-    whole: BudgetPool,
+    pub(super) whole: BudgetPool,
 }
 
 impl Lane {
@@ -54,6 +54,11 @@ impl Reservation {
     /// Bytes of the frame that may be in memory.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
+    }
+
+    /// Whether frames of this size wait for memory.
+    pub(crate) fn is_contended(&self) -> bool {
+        self.lane.steps.is_exhausted()
     }
 
     /// Waits to reserve the next step, or the whole frame.

@@ -5,9 +5,12 @@
 //! pools have a reserve that no single address can take ([`pool`]). A request that waits for a pool holds
 //! only shares of pools that come earlier in [`Budget`], so that waiting always ends; for waiting within a
 //! lane, see [`Reservation::grow`].
+//!
+//! Must never: let a response of up to [`SMALL`] bytes wait, or let fetches take the memory of other responses.
 
 mod lane;
 mod pool;
+mod usage;
 
 use std::{
     collections::HashMap,
@@ -16,6 +19,7 @@ use std::{
     thread::available_parallelism,
 };
 
+use chronik_util::limits::LastRejection;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -47,14 +51,23 @@ pub struct Budget {
     threads: BudgetPool,
     /// Threads that serve large requests.
     large_request_threads: BudgetPool,
+    /// Responses without records.
     responses: BudgetPool,
+    /// Records. A fetch takes what is free, and does not wait for it.
+    records: BudgetPool,
+    /// The first batch of a fetch that got too little of `records`.
+    first_batches: BudgetPool,
     /// Memory of fetch sessions. No request waits for it.
     sessions: BudgetPool,
     /// What the requests of one connection may hold together.
     connection_bytes: usize,
+    connections: usize,
     /// Connections that one address may have.
     address_connections: usize,
     addresses: Mutex<HashMap<IpAddr, Weak<Address>>>,
+    request_shortage: LastRejection,
+    response_shortage: LastRejection,
+    session_shortage: LastRejection,
 }
 
 /// What the connections of one address may take of the reserves.
@@ -65,6 +78,8 @@ struct Address {
     searches: Allowance,
     queries: Allowance,
     responses: Allowance,
+    records: Allowance,
+    first_batches: Allowance,
     sessions: Allowance,
     connections: Arc<Semaphore>,
 }
@@ -83,12 +98,23 @@ impl Budget {
             queries: BudgetPool::new(QUERIES),
             threads: BudgetPool::without_reserve(half_the_cores.max(2)),
             large_request_threads: BudgetPool::without_reserve(half_the_cores),
-            responses: BudgetPool::new(responses),
+            responses: BudgetPool::new(responses / 8),
+            records: BudgetPool::new(responses / 8 * 5),
+            first_batches: BudgetPool::new(responses / 4),
+            connections,
             sessions: BudgetPool::new(requests / 4),
             connection_bytes: requests / 8,
             address_connections: (connections - connections / 4).min(Semaphore::MAX_PERMITS),
             addresses: Mutex::default(),
+            request_shortage: LastRejection::default(),
+            response_shortage: LastRejection::default(),
+            session_shortage: LastRejection::default(),
         }
+    }
+
+    /// Sets the connections that one address may have, instead of three quarters of all.
+    pub(crate) fn with_address_connections(self, connections: Option<usize>) -> Self {
+        Self { address_connections: connections.unwrap_or(self.address_connections), ..self }
     }
 
     /// Opens the account of a new connection from this address. Returns `None` if the address has too many
@@ -117,6 +143,8 @@ impl Budget {
             searches: self.searches.allowance(),
             queries: self.queries.allowance(),
             responses: self.responses.allowance(),
+            records: self.records.allowance(),
+            first_batches: self.first_batches.allowance(),
             sessions: self.sessions.allowance(),
             connections: Arc::new(Semaphore::new(self.address_connections)),
         });
@@ -136,7 +164,7 @@ impl Budget {
 
     #[cfg(test)]
     pub(crate) fn responses_left(&self) -> usize {
-        self.responses.left()
+        self.responses.left() + self.records.left() + self.first_batches.left()
     }
 }
 
@@ -220,17 +248,39 @@ impl Account {
 
     /// Waits for budget for a response of this many bytes.
     pub(crate) async fn response(&self, bytes: usize) -> Share {
-        self.budget.responses.take(bytes, &self.address.responses).await
+        let bytes = if bytes > SMALL { bytes } else { 0 };
+        let share = self.budget.responses.take(bytes, &self.address.responses);
+        usage::report_delay(&self.budget.response_shortage, share).await
+    }
+
+    /// Waits for budget for a batch that [`Self::partial_response`] has not covered.
+    pub(crate) async fn first_batch(&self, bytes: usize) -> Share {
+        let share = self.budget.first_batches.take(bytes, &self.address.first_batches);
+        usage::report_delay(&self.budget.response_shortage, share).await
+    }
+
+    /// Whether large responses wait for memory.
+    pub(crate) fn do_responses_wait(&self) -> bool {
+        self.budget.responses.is_exhausted() || self.budget.first_batches.is_exhausted()
+    }
+
+    /// See [`Reservation::grow`].
+    pub(crate) async fn grow(&self, reservation: &mut Reservation) {
+        usage::report_delay(&self.budget.request_shortage, reservation.grow()).await;
     }
 
     /// Takes up to `wanted` bytes for a fetch session without waiting, possibly none.
     pub(crate) fn session_memory(&self, wanted: usize) -> Share {
-        self.budget.sessions.take_some(wanted, &self.address.sessions)
+        let share = self.budget.sessions.take_some(wanted, &self.address.sessions);
+        if share.amount() < wanted {
+            self.budget.session_shortage.record();
+        }
+        share
     }
 
     /// Takes up to `wanted` bytes for a response without waiting, possibly none.
     pub(crate) fn partial_response(&self, wanted: usize) -> Share {
-        self.budget.responses.take_some(wanted, &self.address.responses)
+        self.budget.records.take_some(wanted, &self.address.records)
     }
 }
 

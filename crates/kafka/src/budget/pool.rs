@@ -22,6 +22,8 @@ pub(crate) struct BudgetPool {
     reserve: Arc<Semaphore>,
     /// What one address may hold of the reserve.
     allowance: usize,
+    /// The size of both parts.
+    pub(crate) capacity: usize,
 }
 
 /// What is left of an address's allowance in one pool.
@@ -48,9 +50,10 @@ impl BudgetPool {
 
     fn with_reserve(amount: usize, reserve: usize) -> Self {
         let size = (amount - reserve).clamp(1, i32::MAX as usize);
+        let capacity = size + reserve;
         let allowance = reserve.div_ceil(ALLOWANCES);
         let [common, reserve] = [size, reserve].map(|amount| Arc::new(Semaphore::new(amount)));
-        Self { common, size, reserve, allowance }
+        Self { common, size, reserve, allowance, capacity }
     }
 
     /// Creates the allowance of one address.
@@ -95,7 +98,11 @@ impl BudgetPool {
         Share { common, reserved }
     }
 
-    #[cfg(test)]
+    /// Whether a client that has used its allowance would wait. Waiting clients take what becomes free at once.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.common.available_permits() == 0
+    }
+
     pub(crate) fn left(&self) -> usize {
         self.common.available_permits() + self.reserve.available_permits()
     }

@@ -114,7 +114,7 @@ async fn a_connection_that_closes_in_the_middle_of_a_frame_is_forgotten() {
         soon(connection.stream.shutdown()).await.unwrap();
         assert!(connection.is_closed().await);
     }
-    until(|| running.server.open_connections() == 1).await;
+    until(|| running.server.open_connections() == 0).await;
 }
 
 /// Returns a frame that announces this length, but has only these bytes.
@@ -195,7 +195,7 @@ async fn a_frame_that_stops_arriving_gives_its_budget_back_also_after_unread_res
     // The response is larger than the socket buffers, so part of it stays in the server.
     running.node.append(batch(&vec![7; 32 << 20]));
     until(|| running.server.budget().frames_left() == whole).await;
-    until(|| running.server.open_connections() == 1).await;
+    until(|| running.server.open_connections() == 0).await;
 }
 
 #[tokio::test]

@@ -102,7 +102,7 @@ async fn a_large_request_that_cannot_be_decoded_closes_the_connection() {
 
 #[tokio::test]
 async fn an_unread_response_counts_against_the_budget_whatever_its_api() {
-    let budget = 64 << 20;
+    let budget = 512 << 20;
     let running = Running::with(Fake::new(), Limits { response_budget: budget, ..Limits::default() }).await;
     let mut connection = running.connect().await;
     let request = find_coordinator(4).with_coordinator_keys(vec![s(&"k".repeat(30_000)); 1_000]);

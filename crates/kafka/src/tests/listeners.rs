@@ -139,7 +139,7 @@ async fn a_client_that_is_gone_is_noticed_over_tls_too() {
     waiting.send(16, &fetch(16).with_max_wait_ms(i32::MAX)).await;
     until(|| running.node.waiting() == 1).await;
     drop(waiting);
-    until(|| running.node.waiting() == 0 && running.server.open_connections() == 1).await;
+    until(|| running.node.waiting() == 0 && running.server.open_connections() == 0).await;
 }
 
 #[tokio::test]
@@ -162,11 +162,11 @@ async fn a_client_on_the_wrong_side_is_sent_away() {
     plain.send(3, &api_versions(3)).await;
     // An alert, and the end.
     let _ = soon(plain.stream.read_to_end(&mut Vec::new())).await;
-    until(|| secure.server.open_connections() == 1).await;
+    until(|| secure.server.open_connections() == 0).await;
 
     let open = Running::new().await;
     let mut connection = open.connect().await;
     soon(connection.stream.flush()).await.unwrap();
     assert!(soon(authority.connect(connection.stream)).await.is_err());
-    until(|| open.server.open_connections() == 1).await;
+    until(|| open.server.open_connections() == 0).await;
 }

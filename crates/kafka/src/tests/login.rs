@@ -117,7 +117,7 @@ async fn an_unauthenticated_client_gets_nothing_else() {
     large.send_bytes(&100_000_i32.to_be_bytes()).await;
     assert!(large.is_closed().await);
     assert!(running.node.produced().is_empty());
-    until(|| running.server.open_connections() == 1).await;
+    until(|| running.server.open_connections() == 0).await;
 }
 
 #[tokio::test(start_paused = true)]

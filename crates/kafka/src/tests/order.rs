@@ -107,7 +107,7 @@ async fn a_waiting_fetch_ends_with_its_connection() {
         } else {
             drop(connection);
         }
-        until(|| running.node.waiting() == 0 && running.server.open_connections() == 1).await;
+        until(|| running.node.waiting() == 0 && running.server.open_connections() == 0).await;
     }
 }
 
@@ -135,7 +135,7 @@ async fn stopping_completes_running_requests_and_ends_every_connection() {
     let mut connection = running.connect().await;
     let mut idle = running.connect().await;
     let fetching = connection.send(16, &fetch(16).with_max_wait_ms(FOREVER)).await;
-    until(|| running.node.waiting() == 1 && running.server.open_connections() == 3).await;
+    until(|| running.node.waiting() == 1 && running.server.open_connections() == 2).await;
     running.shutdown.cancel();
     connection.receive::<FetchRequest>(16, fetching).await;
     assert!(connection.is_closed().await);

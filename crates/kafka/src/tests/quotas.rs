@@ -142,7 +142,7 @@ async fn a_client_that_disconnects_is_served_what_has_arrived_and_holds_nothing(
     let last = produce_of(9, &[(0, batch(b"last"))]).with_acks(0);
     connection.send(9, &last).await;
     drop(connection);
-    until(|| running.server.open_connections() == 1).await;
+    until(|| running.server.open_connections() == 0).await;
     assert_eq!(running.node.produced().len(), 2);
 }
 

@@ -73,7 +73,7 @@ async fn a_client_that_is_gone_is_not_waited_for_though_more_of_what_it_sent_is_
     until(|| running.node.waiting() == 1).await;
     assert!(running.node.produced().is_empty());
     drop(leaving);
-    until(|| running.server.open_connections() == 1 && left(&running) == whole).await;
+    until(|| running.server.open_connections() == 0 && left(&running) == whole).await;
     assert_eq!((running.node.waiting(), running.node.produced().len()), (0, 1));
 }
 

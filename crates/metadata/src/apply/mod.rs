@@ -27,6 +27,7 @@ use super::level::{Level, REPAIR_LEVEL};
 
 pub use acls::{MAX_ACLS, check_acl};
 pub use quotas::MAX_QUOTAS;
+pub(crate) use topics::MAX_PARTITIONS;
 
 /// Most producer ids in one range.
 const MAX_PRODUCER_ID_RANGE: u32 = 1_000_000;

@@ -20,7 +20,7 @@ use crate::topic_name::{CLUSTER_HISTORY, is_internal};
 /// Most partitions of one topic.
 const MAX_PARTITIONS_PER_TOPIC: usize = 10_000;
 /// Most partitions of the cluster: each is a Raft group on several brokers.
-const MAX_PARTITIONS: usize = 200_000;
+pub(crate) const MAX_PARTITIONS: usize = 200_000;
 
 impl MetadataImage {
     /// Whether only an internal topic can have this name. Earlier commands keep their effect when they are replayed.

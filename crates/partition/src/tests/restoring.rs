@@ -6,9 +6,9 @@ use super::*;
 async fn batches_keep_their_offsets_and_what_is_missing_between_takes_up_its_own() {
     let node = Node::start().await;
     let (first, second) = (batch(3), batch(2));
-    assert_eq!(node.partition.restore(node.term(), 100, vec![first.clone()]).await, Ok(103));
+    assert_eq!(node.partition.restore(node.term(), 100, vec![vec![first.clone()]]).await, Ok(103));
     assert_eq!(
-        node.partition.restore(node.term(), 5_000_000_000, vec![second.clone()]).await,
+        node.partition.restore(node.term(), 5_000_000_000, vec![vec![second.clone()]]).await,
         Ok(5_000_000_002)
     );
     assert_eq!(node.partition.propose_log_start(101).await, Ok(101));
@@ -26,8 +26,8 @@ async fn batches_keep_their_offsets_and_what_is_missing_between_takes_up_its_own
 async fn what_the_log_has_already_is_not_appended_again() {
     let node = Node::start().await;
     node.append(&batch(4)).await.unwrap();
-    assert_eq!(node.partition.restore(node.term(), 0, vec![batch(2)]).await, Ok(4));
-    assert_eq!(node.partition.restore(node.term(), 3, vec![batch(2)]).await, Ok(4));
+    assert_eq!(node.partition.restore(node.term(), 0, vec![vec![batch(2)]]).await, Ok(4));
+    assert_eq!(node.partition.restore(node.term(), 3, vec![vec![batch(2)]]).await, Ok(4));
     assert_eq!(node.partition.skip_to(node.term(), 2).await, Ok(4));
     assert_eq!(node.partition.bounds(), (0, 4));
 }
@@ -35,7 +35,7 @@ async fn what_the_log_has_already_is_not_appended_again() {
 #[tokio::test]
 async fn a_producer_that_has_the_id_of_a_restored_one_is_no_duplicate_of_it() {
     let node = Node::start().await;
-    assert_eq!(node.partition.restore(node.term(), 10, vec![sequenced(9, 0, 0, 1)]).await, Ok(11));
+    assert_eq!(node.partition.restore(node.term(), 10, vec![vec![sequenced(9, 0, 0, 1)]]).await, Ok(11));
     assert_eq!(node.append(&sequenced(9, 0, 0, 1)).await, Ok(10), "it is taken for one");
     node.partition.forget_producers(node.term()).await.unwrap();
     assert_eq!(node.append(&sequenced(9, 0, 0, 1)).await, Ok(11));
@@ -45,7 +45,7 @@ async fn a_producer_that_has_the_id_of_a_restored_one_is_no_duplicate_of_it() {
 #[tokio::test]
 async fn a_transaction_whose_end_is_not_in_the_archive_is_aborted() {
     let node = Node::start().await;
-    assert_eq!(node.partition.restore(node.term(), 0, vec![transactional(9, 4, 0)]).await, Ok(1));
+    assert_eq!(node.partition.restore(node.term(), 0, vec![vec![transactional(9, 4, 0)]]).await, Ok(1));
     node.partition.forget_producers(node.term()).await.unwrap();
     let read = node.partition.read_records(0, 1000, true, crate::Isolation::ReadCommitted).await.unwrap();
     assert_eq!((read.last_stable_offset, read.aborted.len()), (2, 1));
@@ -55,8 +55,8 @@ async fn a_transaction_whose_end_is_not_in_the_archive_is_aborted() {
 #[tokio::test]
 async fn a_transaction_whose_end_may_be_in_a_gap_does_not_end_with_the_next_one() {
     let node = Node::start().await;
-    assert_eq!(node.partition.restore(node.term(), 0, vec![transactional(9, 0, 0)]).await, Ok(1));
-    assert_eq!(node.partition.restore(node.term(), 10, vec![transactional(9, 1, 0)]).await, Ok(11));
+    assert_eq!(node.partition.restore(node.term(), 0, vec![vec![transactional(9, 0, 0)]]).await, Ok(1));
+    assert_eq!(node.partition.restore(node.term(), 10, vec![vec![transactional(9, 1, 0)]]).await, Ok(11));
     assert_eq!(node.partition.last_stable_offset(), 10);
 }
 
@@ -68,13 +68,13 @@ async fn a_gap_with_fewer_offsets_than_open_transactions_commits_none_of_them() 
     };
     let node = Node::start().await;
     let open = [7, 8, 9].map(|id| transactional(id, 0, 0)).into();
-    assert_eq!(node.partition.restore(node.term(), 0, open).await, Ok(3));
+    assert_eq!(node.partition.restore(node.term(), 0, vec![open]).await, Ok(3));
     // Offset 3 had the abort marker of producer 8.
     assert_eq!(node.partition.skip_to(node.term(), 4).await, Ok(4));
 
     let node = node.restart().await;
     let later = vec![transactional(8, 0, 1), commit(8), transactional(8, 0, 2), commit(8), commit(7)];
-    assert_eq!(node.partition.restore(node.term(), 4, later).await, Ok(9));
+    assert_eq!(node.partition.restore(node.term(), 4, vec![later]).await, Ok(9));
     node.partition.abort_undecided(node.term()).await.unwrap();
     let read = node.partition.read_records(0, 10_000, true, crate::Isolation::ReadCommitted).await.unwrap();
     assert_eq!(read.last_stable_offset, 10);

@@ -17,6 +17,7 @@ use super::clients::about_clients;
 use super::differences::about_differences;
 use super::groups::about_groups;
 use super::leader_racks::about_leader_racks;
+use super::limits::about_limits;
 use super::links::about_links;
 use super::partitions::name;
 use super::progress::about_progress;
@@ -61,6 +62,7 @@ pub fn health(
     about_groups(&mut findings, snapshot);
     about_transactions(&mut findings, snapshot);
     about_clients(&mut findings, snapshot);
+    about_limits(&mut findings, snapshot);
     about_links(&mut findings, snapshot);
     if let Some(operation) = running.filter(|op| !op.blocked_on.is_empty()) {
         let objects = operation.blocked_on.iter().map(|b| b.object.clone()).collect();
@@ -119,6 +121,8 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "long_transactions",
         "unsupported_requests",
         "offset_memory_full",
+        "limit_near",
+        "limit_reached",
         "stuck_groups",
         "inactive_groups",
         "share_window_blocked",

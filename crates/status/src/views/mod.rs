@@ -8,6 +8,7 @@ mod differences;
 mod groups;
 mod health;
 mod leader_racks;
+mod limits;
 mod links;
 mod nodes;
 mod partitions;

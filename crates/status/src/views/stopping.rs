@@ -17,6 +17,7 @@ use chronik_metadata::{
     BrokerId, CONSUMER_OFFSETS, GroupId, METADATA_GROUP, OperationKind, Partition, TRANSACTION_STATE, Topic,
     brokers_of,
 };
+use chronik_util::majority;
 
 /// A replica that lags by at most this many bytes counts as caught up, because that much may be in flight.
 const IN_FLIGHT_BYTES: u64 = 4 << 20;
@@ -91,7 +92,7 @@ impl Rest<'_> {
         if leader.is_none() {
             let message = "no metadata leader: this node's state may be stale";
             findings.add("no_metadata_leader", Severity::Critical, what, |_| message.into(), "node list");
-        } else if voters.iter().any(|b| self.stops(*b)) && left < majority(&voters) {
+        } else if voters.iter().any(|b| self.stops(*b)) && left < majority(voters.len()) {
             let message = format!(
                 "the metadata would have no leader: {left} of its {} voters would be up and in sync",
                 voters.len()
@@ -138,7 +139,7 @@ impl Rest<'_> {
 
     fn left(self, topic: &Topic, partition: &Partition) -> Left {
         let replicas = brokers_of(&partition.replicas);
-        let needed = majority(&replicas);
+        let needed = majority(replicas.len());
         if !self.snapshot.leaderships.contains_key(&partition.group) {
             return Left::NoLeader;
         }
@@ -174,7 +175,7 @@ impl Rest<'_> {
     /// Whether a partition or the metadata group cannot do without the nodes even when everything is well.
     fn is_missed_for_good(self) -> bool {
         let voters: Vec<BrokerId> = self.snapshot.metadata_voters.iter().copied().collect();
-        self.others(&voters).count() < majority(&voters)
+        self.others(&voters).count() < majority(voters.len())
             || each(self.snapshot).any(|(topic, _, p)| self.remedy(topic, p).is_some())
     }
 
@@ -264,7 +265,7 @@ impl Rest<'_> {
         let partitions = each(self.snapshot).map(|(_, _, partition)| brokers_of(&partition.replicas));
         let mut needed = BTreeSet::new();
         for members in std::iter::once(metadata).chain(partitions) {
-            if self.up(&members).count() <= majority(&members) {
+            if self.up(&members).count() <= majority(members.len()) {
                 needed.extend(self.up(&members));
             }
         }
@@ -289,10 +290,6 @@ impl Rest<'_> {
         let ids: Vec<String> = self.nodes.iter().map(ToString::to_string).collect();
         format!("node can-stop {} --wait", ids.join(" "))
     }
-}
-
-fn majority(members: &[BrokerId]) -> usize {
-    members.len() / 2 + 1
 }
 
 #[cfg(test)]

@@ -40,6 +40,8 @@ const AT_ONCE: usize = 3;
 const ENTRY_BYTES: usize = 1 << 20;
 /// The same in offsets, which an entry counts in 32 bits. A linked topic can have gaps of any size.
 const ENTRY_OFFSETS: i64 = 1 << 30;
+/// The most entries of a partition that are in flight.
+const RUN_ENTRIES: usize = 16;
 /// How long the metadata may take to note that a partition is complete.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -247,7 +249,7 @@ impl Archive {
                 return Err(RestoreError::Over);
             }
             self.context.check_disk_space(partition.id()).map_err(RestoreError::DiskSpaceLevel)?;
-            let (mut entry, is_linked) = (Entry::default(), image.is_linked(partition.id()));
+            let (mut run, is_linked) = (Run::default(), image.is_linked(partition.id()));
             let first = partition.bounds().1;
             for (header, batch) in found.batches().into_iter().filter(|(header, _)| header.base_offset < end)
             {
@@ -258,15 +260,13 @@ impl Archive {
                         .await?;
                     continue;
                 }
-                if entry.is_full() || entry.end != header.base_offset {
-                    std::mem::take(&mut entry).append_to(partition, *term, is_linked).await?;
-                    (entry.first, entry.end) = (header.base_offset, header.base_offset);
+                if run.is_full() || run.end != header.base_offset {
+                    std::mem::take(&mut run).append_to(partition, *term, is_linked).await?;
+                    (run.first, run.end) = (header.base_offset, header.base_offset);
                 }
-                entry.end += header.offsets().map_or(0, i64::from);
-                entry.bytes += batch.len();
-                entry.batches.push(batch);
+                run.push(batch, header.offsets().map_or(0, i64::from));
             }
-            entry.append_to(partition, *term, is_linked).await?;
+            run.append_to(partition, *term, is_linked).await?;
             at = found.offsets.end;
         }
         Ok(partition.bounds().1)
@@ -335,18 +335,31 @@ impl Archive {
     }
 }
 
-/// Successive batches that become one entry of the log.
+/// Successive batches whose entries are proposed together.
 #[derive(Default)]
-struct Entry {
-    batches: Vec<Bytes>,
+struct Run {
+    entries: Vec<Vec<Bytes>>,
+    /// The size of the last entry.
     bytes: usize,
     first: i64,
     end: i64,
 }
 
-impl Entry {
+impl Run {
     fn is_full(&self) -> bool {
-        self.bytes >= ENTRY_BYTES || self.end - self.first >= ENTRY_OFFSETS
+        (self.entries.len() >= RUN_ENTRIES && self.bytes >= ENTRY_BYTES)
+            || self.end - self.first >= ENTRY_OFFSETS
+    }
+
+    fn push(&mut self, batch: Bytes, offsets: i64) {
+        self.end += offsets;
+        if let Some(last) = self.entries.last_mut().filter(|_| self.bytes < ENTRY_BYTES) {
+            self.bytes += batch.len();
+            last.push(batch);
+        } else {
+            self.bytes = batch.len();
+            self.entries.push(vec![batch]);
+        }
     }
 
     async fn append_to(
@@ -356,13 +369,14 @@ impl Entry {
         is_linked: bool,
     ) -> Result<(), RestoreError> {
         // A link takes the leader epoch of the log's last batch for the source's, which the archive lacks.
-        if let Some(last) = self.batches.last_mut().filter(|_| is_linked)
-            && let Ok(prefix) =
+        for last in self.entries.iter_mut().filter_map(|batches| batches.last_mut()).filter(|_| is_linked) {
+            if let Ok(prefix) =
                 BatchHeader::parse(last).and_then(|it| patched_prefix(last, it.base_offset, -1))
-        {
-            *last = [&prefix[..], &last[prefix.len()..]].concat().into();
+            {
+                *last = [&prefix[..], &last[prefix.len()..]].concat().into();
+            }
         }
-        if self.batches.is_empty() || partition.restore(term, self.first, self.batches).await? == self.end {
+        if self.entries.is_empty() || partition.restore(term, self.first, self.entries).await? == self.end {
             Ok(())
         } else {
             Err(RestoreError::Taken(self.first))

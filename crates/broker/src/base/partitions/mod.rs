@@ -170,6 +170,10 @@ impl Partitions {
         &self.shared.commits
     }
 
+    pub(crate) fn producer_memory(&self) -> &chronik_partition::ProducerMemory {
+        &self.shared.producer_memory
+    }
+
     /// The partitions, led or not, whose share state or leader may have changed.
     pub fn share_changes(&self) -> &ChangedPartitions {
         &self.shared.share_changes

@@ -120,30 +120,33 @@ impl ConsumerGroups {
         by: &Identity,
         request: DeleteGroupsRequest,
     ) -> DeleteGroupsResponse {
-        let mut response = DeleteGroupsResponse::default();
         let absent = self.coordinator.are_absent(&request.groups_names).await;
-        for (id, is_absent) in request.groups_names.into_iter().zip(absent) {
-            let mut note = self.audit.note(by, "group.delete", format!("group {}", id.as_str()), false);
-            if is_absent {
-                let error = ResponseError::GroupIdNotFound;
-                self.audit.end(note, Some(error));
-                let result = DeletableGroupResult::default().with_group_id(id);
-                response.results.push(result.with_error_code(error.code()));
-                continue;
-            }
-            let report = self.coordinator.report_one(&id).await;
-            let is_share_group = matches!(report, Ok(Some(report)) if report.is_share_group);
-            if !is_share_group {
-                let before = self.before_deletion(&id, None).await;
-                self.note_deletion(&mut note, &id, before, None);
-            }
-            let one = DeleteGroupsRequest::default().with_groups_names(vec![id]);
-            let deleted = self.coordinator.delete_groups(one).await.results;
-            let error = deleted.first().and_then(|result| ResponseError::try_from_code(result.error_code));
-            self.audit.end(note, if is_share_group { error.map(share::audited_error) } else { error });
-            response.results.extend(deleted);
-        }
-        response
+        let groups = request.groups_names.into_iter().zip(absent).collect();
+        let results = chronik_util::concurrently(
+            groups,
+            |(id, is_absent): (kafka_protocol::messages::GroupId, _)| async move {
+                let mut note = self.audit.note(by, "group.delete", format!("group {}", id.as_str()), false);
+                let mut error = Some(ResponseError::GroupIdNotFound);
+                let mut is_share_group = false;
+                if !is_absent {
+                    is_share_group =
+                        matches!(self.coordinator.report_one(&id).await, Ok(Some(it)) if it.is_share_group);
+                    if !is_share_group {
+                        let before = self.before_deletion(&id, None).await;
+                        self.note_deletion(&mut note, &id, before, None);
+                    }
+                    let one = DeleteGroupsRequest::default().with_groups_names(vec![id.clone()]);
+                    let deleted = self.coordinator.delete_groups(one).await.results;
+                    error =
+                        deleted.first().and_then(|result| ResponseError::try_from_code(result.error_code));
+                }
+                self.audit.end(note, if is_share_group { error.map(share::audited_error) } else { error });
+                DeletableGroupResult::default()
+                    .with_group_id(id)
+                    .with_error_code(error.map_or(0, |it| it.code()))
+            },
+        );
+        DeleteGroupsResponse::default().with_results(results.await)
     }
 
     /// `OffsetDelete`, for a Kafka client.

@@ -52,14 +52,20 @@ impl ConsumerGroups {
         let raft_groups: Vec<GroupId> = selected.iter().map(|s| s.group).collect();
         let (bounds, _unknown) = self.confirmed_bounds(&raft_groups, Timeouts::DEFAULT).await.split();
         let mut changes = Vec::with_capacity(selected.len());
-        for one in selected {
+        let (image, bounds) = (&image, &bounds);
+        let found = chronik_util::concurrently(selected, |one| async move {
+            let found = match to {
+                ResetTo::TimestampMs(time) if bounds.contains_key(&one.group) => {
+                    self.offset_at(image, &one, time).await
+                }
+                _ => Ok(None),
+            };
+            (one, found)
+        });
+        for (one, found) in found.await {
             let name = format!("{}-{}", one.topic, one.partition);
             let known = *bounds.get(&one.group).ok_or_else(|| leaderless(&name))?;
-            let found = match to {
-                ResetTo::TimestampMs(time) => self.offset_at(&image, &one, time).await?,
-                _ => None,
-            };
-            let Some(Destination { offset, out_of_range }) = destination(to, one.committed, known, found)
+            let Some(Destination { offset, out_of_range }) = destination(to, one.committed, known, found?)
             else {
                 let detail = format!("group '{group}' has no committed offset for {name} to shift");
                 return Err(conflict(

@@ -86,6 +86,7 @@ pub(crate) fn start_tasks(history: &Arc<History>) {
     tasks.spawn("cluster events", history, watching::watch_the_cluster);
     tasks.spawn("history", history, record);
     tasks.spawn("repair events", history, record_automation);
+    tasks.spawn("purge events", history, record_early_purges);
 }
 
 /// Writes the recorder's entries to the topic. What is left at a stop is written after the next start.
@@ -102,6 +103,29 @@ async fn record(history: Arc<History>, task: Task) {
         if !task.record(result.map_err(|error| format!("cannot write the cluster history: {error}"))) {
             sleep(PAUSE).await;
         }
+    }
+}
+
+/// On the metadata leader, records the deleted topics that later deletions have displaced.
+async fn record_early_purges(history: Arc<History>, task: Task) {
+    let History { context, recorder, .. } = &*history;
+    let (mut changes, mut image) = (context.metadata.changes(), context.metadata.image());
+    task.succeed();
+    while changes.changed().await.is_ok() {
+        let earlier = std::mem::replace(&mut image, context.metadata.image());
+        let is_leader = || context.metadata.leader() == Some(context.id());
+        for Topic { name, .. } in image.displaced_since(&earlier).into_iter().filter(|_| is_leader()) {
+            let limit = chronik_util::limits::DELETED_PARTITIONS.name;
+            recorder.record(Entry::Event(Event {
+                id: recorder.ids().next(),
+                at_ms: now_ms(),
+                kind: EventKind::Other,
+                object: format!("topic {name}"),
+                message: format!("topic {name} can no longer be undeleted: the limit {limit} is reached"),
+                ..Event::default()
+            }));
+        }
+        task.succeed();
     }
 }
 

@@ -452,7 +452,7 @@ fn is_out_of_order(outcome: &ProduceOutcome) -> bool {
 fn append_failure(e: AppendError) -> Failure {
     let error = match e {
         AppendError::NotLeader => ResponseError::NotLeaderOrFollower,
-        AppendError::Overloaded => ResponseError::RequestTimedOut,
+        AppendError::Overloaded | AppendError::TooManyProducers => ResponseError::RequestTimedOut,
         // After this error clients look for another leader, and send the batch again.
         AppendError::Unavailable | AppendError::DiskFull => ResponseError::KafkaStorageError,
         AppendError::OutOfOrderSequence { .. } => ResponseError::OutOfOrderSequenceNumber,

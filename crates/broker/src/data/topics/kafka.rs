@@ -80,12 +80,10 @@ impl Topics {
         by: &Identity,
         names: Vec<String>,
     ) -> Vec<Result<(), ResponseError>> {
-        let mut results = Vec::with_capacity(names.len());
-        for name in names {
+        let create = |name: String| async move {
             if self.context.metadata.was_deleted_lately(&name) {
                 self.log_rejected_creation(by, &name);
-                results.push(Err(ResponseError::UnknownTopicOrPartition));
-                continue;
+                return Err(ResponseError::UnknownTopicOrPartition);
             }
             let object = format!("topic {name}");
             let new = NewTopic { name, ..NewTopic::default() };
@@ -93,14 +91,14 @@ impl Topics {
             let created =
                 async { self.create_with_id(id, new, false, METADATA_TIMEOUT).await.map_err(failure) };
             let result = self.audit.audited(by, "topic.create", object, false, created).await;
-            results.push(match result {
+            match result {
                 Ok(_) => Ok(()),
                 // Another request has created the topic first.
                 Err(e) if e.error == ResponseError::TopicAlreadyExists => Ok(()),
                 Err(e) => Err(e.error),
-            });
-        }
-        results
+            }
+        };
+        chronik_util::concurrently(names, create).await
     }
 
     fn log_rejected_creation(&self, by: &Identity, topic: &str) {

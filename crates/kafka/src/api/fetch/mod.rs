@@ -33,7 +33,7 @@ use self::{
 use super::{
     super::{
         backend::{Backend, ReadOutcome, ReadRequest, Watch},
-        budget::{Account, ELEMENT_BYTES, Held, Share},
+        budget::{Account, ELEMENT_BYTES, Held, SMALL, Share},
         clients::{UsageRecorder, Use},
         connection_stats::ConnectionStats,
         record_bytes::RecordApi,
@@ -55,6 +55,8 @@ const TOPIC_IDS: i16 = 13;
 /// By default clients give up a request after 30 seconds (Java) or a minute (librdkafka), so hardly any
 /// requests more. This is also how long a Fetch waits for a client whose machine has disappeared.
 pub(super) const MAX_WAIT: Duration = Duration::from_secs(30);
+/// How long a fetch waits for the memory of its first batch.
+const MEMORY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a Fetch waits for records from the object store at least, like Kafka's `remote.fetch.max.wait.ms`.
 pub(super) const REMOTE_FETCH_WAIT: Duration = Duration::from_millis(500);
@@ -219,6 +221,10 @@ impl<B: Backend> Fetch<B> {
             again.dedup();
             share = self.read(again).await;
         }
+        if self.record_bytes() > share.amount().max(SMALL) {
+            drop(share);
+            share = Box::pin(self.budget_first_batch()).await;
+        }
         self.confirm_unknown().await;
         let FetchState { id, selection, watch, .. } = &mut self.state;
         for partition in selection.due_partitions() {
@@ -291,6 +297,25 @@ impl<B: Backend> Fetch<B> {
         share
     }
 
+    fn record_bytes(&self) -> usize {
+        self.state.selection.due_partitions().map(|partition| partition.outcome.size()).sum()
+    }
+
+    /// Counts a batch that was read beyond the budget. If that has to wait, the batch is freed meanwhile. The response
+    /// has no records if the wait is too long.
+    async fn budget_first_batch(&mut self) -> Share {
+        let (account, bytes) = (Arc::clone(&self.account), self.record_bytes());
+        let mut waiting = std::pin::pin!(tokio::task::unconstrained(account.first_batch(bytes)));
+        if let Some(share) = (&mut waiting).now_or_never() {
+            return share;
+        }
+        let again = self.let_go();
+        let waiting = self.shutdown.run_until_cancelled(tokio::time::timeout(MEMORY_TIMEOUT, waiting));
+        let Some(Ok(share)) = waiting.await else { return Share::default() };
+        let ordinary = self.read(again).await;
+        if ordinary.amount() >= self.record_bytes() { ordinary } else { share }
+    }
+
     /// Replaces the errors about unknown partitions that current metadata does not confirm: see
     /// [`unknown_topics`](super::unknown_topics).
     async fn confirm_unknown(&mut self) {
@@ -324,8 +349,7 @@ impl<B: Backend> Fetch<B> {
             || selection.due_partitions().any(Partition::needs_action)
     }
 
-    /// Frees the records that were read, because they are too few for a response. Returns the indexes of their
-    /// partitions, which have to be read again.
+    /// Frees the records that were read. Returns the indexes of their partitions, which have to be read again.
     fn let_go(&mut self) -> Vec<usize> {
         let selection = &mut self.state.selection;
         let has_records = |index: &usize| {
