@@ -14,7 +14,7 @@ use openraft::{ChangeMembers, EmptyNode};
 use tokio::time::Instant;
 
 use super::group::Group;
-use crate::core::Lag;
+use crate::core::{Lag, View};
 use crate::storage::log::purge;
 use crate::storage::machine::StateMachine;
 use crate::timing::LATENCIES_PER_ELECTION;
@@ -113,7 +113,9 @@ impl Group {
                 return true;
             }
             let offered = Instant::now();
-            while offered.elapsed() < self.election_timeout + self.latency(*target) * LATENCIES_PER_ELECTION {
+            while offered.elapsed()
+                < self.election_timeout + self.transfer_latency(*target) * LATENCIES_PER_ELECTION
+            {
                 if self.elected() != Some(term) {
                     return true;
                 }
@@ -126,10 +128,18 @@ impl Group {
         self.elected() != Some(term)
     }
 
+    /// The latency that a transfer tolerates. Proposals do not wait long for a target that is slower than the others.
+    fn transfer_latency(&self, target: RaftNodeId) -> Duration {
+        let others =
+            self.voters().into_iter().filter(|voter| *voter != self.me() && self.is_reachable(*voter));
+        let quickest = others.map(|voter| self.latency(voter)).min().unwrap_or_default();
+        self.latency(target).min(quickest.max(self.election_timeout / 4))
+    }
+
     /// Returns those of the voters that would have the whole log soon after the last proposal. Waits a little for
     /// the first of them, and longer for any.
     async fn keeping_up(&self, voters: Vec<RaftNodeId>) -> Vec<RaftNodeId> {
-        let max_lag = |voter| self.election_timeout / 2 + self.latency(voter) * 2;
+        let max_lag = |voter| self.election_timeout / 2 + self.transfer_latency(voter) * 2;
         let (began, mut lags, mut ready) = (Instant::now(), vec![Lag::default(); voters.len()], Vec::new());
         while let Some((first, replication)) = voters.first().zip(self.replication()) {
             for (voter, lag) in voters.iter().zip(&mut lags) {

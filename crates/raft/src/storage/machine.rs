@@ -30,8 +30,8 @@ use super::reader::LogReader;
 use super::responders::Responders;
 use crate::codec::{decode_checkpoint, decode_state, encode_state, id_from_wal, id_from_wire, invalid};
 use crate::types::{
-    Command, Entry, EntryPayload, LogId, RaftNodeId, Reply, Snapshot, SnapshotMeta, StoredMembership,
-    TypeConfig, term_of,
+    Command, Entry, EntryPayload, LogId, METADATA_GROUP, RaftNodeId, Reply, Snapshot, SnapshotMeta,
+    StoredMembership, TypeConfig, term_of,
 };
 use crate::wire;
 use chronik_wal::GroupLog;
@@ -351,6 +351,10 @@ impl RaftStateMachine<TypeConfig> for Machine {
             let reply = self.apply_one(entry.log_id, &entry.payload);
             if let Some(responder) = responder {
                 responder.send(reply);
+            }
+            if self.log.id() == METADATA_GROUP {
+                // A command can take milliseconds, and one request proposes hundreds.
+                tokio::task::yield_now().await;
             }
         }
         self.dirty.raise();

@@ -7,7 +7,7 @@
 //!
 //! So openraft gets placeholders for the entries that had been applied when it started. A message with
 //! placeholders goes out without entries, and asks whether the follower has the last of them (the consistency
-//! check, section 5.3 of the Raft paper). Once a follower says that it does not, the search is made with real
+//! check, section 5.3 of the Raft paper). Once a follower says that it does not, the search reads real
 //! entries. The search halves the distance with each round trip, so it takes about 12 of them if the log has a million
 //! entries. A leader that resumes its term knows how far its followers are, and asks for that entry first.
 //!

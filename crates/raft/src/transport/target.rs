@@ -55,6 +55,10 @@ impl FrameSender {
         }
     }
 
+    pub fn take_is_receiving(&self) -> bool {
+        matches!(self, Self::Direct(writer) if writer.take_is_receiving())
+    }
+
     pub async fn wait<T>(&mut self, next: impl Future<Output = T>) -> io::Result<Option<T>> {
         match self {
             Self::Direct(writer) => writer.wait(next).await,

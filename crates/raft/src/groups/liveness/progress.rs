@@ -25,6 +25,9 @@ use crate::transport::{Class, Peers, wire};
 use crate::types::{METADATA_GROUP, RaftNodeId};
 use chronik_wal::DiskSpaceLevel;
 
+/// A longer wait for a disk extends no timeout further.
+const MAX_FLUSH_LATENCY: Duration = Duration::from_secs(5);
+
 /// The driver's knowledge of which nodes can commit.
 pub(super) struct ProgressState {
     monitor: Mutex<Monitor>,
@@ -117,7 +120,7 @@ impl Liveness {
         let conditions = self.inner.progress.conditions.load();
         let wait = |node| conditions.of(node).map_or(Duration::ZERO, |it| it.flush_wait);
         let flush = wait(broker).max(wait(self.me())).saturating_sub(self.inner.timing.heartbeat);
-        flush + self.inner.contacts.lock().delay(broker)
+        flush.min(MAX_FLUSH_LATENCY) + self.inner.contacts.lock().delay(broker)
     }
 
     /// Whether the broker should be given leaderships: it is not impaired, and its `wal` port is not cut off.

@@ -13,6 +13,7 @@ use std::collections::VecDeque;
 use std::io::{self, IoSlice};
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes};
@@ -52,6 +53,8 @@ struct Feedback {
     window: Mutex<Window>,
     /// The receipt that is due.
     receipt: Mutex<Option<u32>>,
+    /// See [`Writer::take_is_receiving`].
+    is_receiving: AtomicBool,
     changed: Notify,
 }
 
@@ -196,6 +199,7 @@ impl Reader {
                 && reported.get_or_insert_with(Instant::now).elapsed() >= PROGRESS_INTERVAL
             {
                 reported = Some(Instant::now());
+                self.feedback.is_receiving.store(true, Relaxed);
                 self.feedback.add_to_receipt(0);
             }
             if silent_ticks == MAX_SILENT_TICKS {
@@ -237,6 +241,11 @@ impl Writer {
 
     pub fn is_window_open(&self) -> bool {
         self.feedback.window.lock().is_open()
+    }
+
+    /// Whether the reader has made progress within a long frame since the last call.
+    pub fn take_is_receiving(&self) -> bool {
+        self.feedback.is_receiving.swap(false, Relaxed)
     }
 
     /// Waits for `next`. Cancels it and returns `None` after writing a receipt or a keepalive, and when the window

@@ -209,6 +209,7 @@ async fn an_older_build_gets_neither_pieces_nor_receipts() {
         }
     };
     assert_eq!(tokio::join!(trickle, frames.next()).1.unwrap().unwrap(), sent);
+    assert!(writer.take_is_receiving(), "a slow response shows that the peer is alive");
     assert_eq!(writer.write(Lane::Large, Some(sent)).await.unwrap(), (bytes.len(), true));
     let mut received = vec![0; bytes.len()];
     far.read_exact(&mut received).await.unwrap();

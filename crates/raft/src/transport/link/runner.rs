@@ -114,6 +114,9 @@ impl Runner {
             while let Ok(command) = queue.try_recv() {
                 self.execute(command, &mut lanes);
             }
+            if sender.take_is_receiving() {
+                self.shared.lock().has_responded = true;
+            }
             if lanes.next_paced().is_some() {
                 self.shared.lock().was_busy = true;
             }
