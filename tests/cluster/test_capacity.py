@@ -270,7 +270,7 @@ def test_api_keys():
     with running() as node:
         with pytest.raises(Refused, match="1000 API keys"):
             for number in range(1_001):
-                node.post("/admin/v1/keys", name=f"key-{number}", role="viewer")
+                node.post("/admin/v1/keys", name=f"key-{number}", role="read")
         wait_for_finding(node, "api_keys")
 
 

@@ -20,6 +20,8 @@ TUNSETIFF, IFF_TUN_NO_PI = 0x400454CA, 0x1001
 MTU = 9000
 # A packet that would wait longer is dropped.
 QUEUE_SECONDS = 0.25
+# Linux's default. BBR nearly stops a connection for 200 ms every ten seconds, which can exceed 1% of the time.
+CONGESTION_CONTROL = os.environ.get("CHRONIK_CONGESTION_CONTROL", "cubic")
 
 
 def ip(*arguments: object) -> None:
@@ -38,7 +40,7 @@ def between(hosts: dict[str, str], bytes_per_second: float, round_trip: float) -
             ip("link", "set", request[:16].rstrip(b"\0").decode(), "netns", namespace, "name", "slow")
             ip("-n", namespace, "link", "set", "slow", "mtu", MTU, "txqueuelen", 10_000, "up")
             for other in hosts.keys() - {address}:
-                ip("-n", namespace, "route", "add", other, "dev", "slow", "src", address)
+                ip("-n", namespace, "route", "add", other, "dev", "slow", "src", address, "congctl", CONGESTION_CONTROL)
         arguments = [bytes_per_second, round_trip, *itertools.chain(*devices.items())]
         command = [sys.executable, __file__, *map(str, arguments)]
         with subprocess.Popen(command, pass_fds=list(devices.values()), stdin=subprocess.PIPE):

@@ -111,7 +111,8 @@ fn quota(image: &MetadataImage, object: &str) -> BTreeMap<String, String> {
     }
     let is_it = |entity: &chronik_quota::Entity| {
         let parts = entity.parts().map(|(kind, name)| (kind.name().to_owned(), name.map(str::to_owned)));
-        quota_entity_text(&parts.collect()) == object
+        entity.parts().all(|(_, name)| name.is_none_or(|name| object.contains(name)))
+            && quota_entity_text(&parts.collect()) == object
     };
     let found = image.quotas().iter().find(|(entity, _)| is_it(entity));
     let limits = found.into_iter().flat_map(|(_, limits)| limits);

@@ -76,26 +76,28 @@ impl Placement {
             let (_, _, partition) = image.partition(group).ok_or_else(unknown)?;
             reassigning(partition, change.replicas.as_deref(), any_factor).map(Some)
         };
-        let image = self.context.metadata.image();
-        let (_, _, partition) = image.partition(group).ok_or_else(unknown)?;
-        destructive::report(change.replicas.as_ref().and_then(|to| redundancy::of_move(partition, to.len())));
+        let target = |image: &MetadataImage| image.partition(group).map(|(_, _, p)| brokers_of(p.target()));
+        // The items of a request must not each keep another version of the topic while they wait.
+        let (was_moving, wanted) = {
+            let image = self.context.metadata.image();
+            let (_, _, partition) = image.partition(group).ok_or_else(unknown)?;
+            destructive::report(
+                change.replicas.as_ref().and_then(|to| redundancy::of_move(partition, to.len())),
+            );
+            let mut expected = (*image).clone();
+            let applied = plan(&image).ok().flatten().and_then(|command| expected.apply(command).ok());
+            (partition.moving.is_some(), applied.and_then(|_| target(&expected)))
+        };
         // This node may not know the newest state of the partition yet, so the outcome of the command decides.
         let outcome = self.context.metadata.propose_planned(timeout, plan, failure).await?;
-        let nothing = Outcome::MovesCancelled { groups: Vec::new() };
-        if outcome == Some(nothing) && partition.moving.is_none() {
+        if outcome == Some(Outcome::MovesCancelled { groups: Vec::new() }) && !was_moving {
             let what = "no reassignment of this partition is in progress";
             return Err(Failure::new(ResponseError::NoReassignmentInProgress, what));
         }
         // The client is likely to ask this node next, so wait until this node knows the change.
-        let mut expected = (*image).clone();
-        let Ok(Some(command)) = plan(&image) else { return Ok(()) };
-        if expected.apply(command).is_err() {
-            return Ok(());
-        }
-        let target = |image: &MetadataImage| image.partition(group).map(|(_, _, p)| brokers_of(p.target()));
-        let wanted = target(&expected);
-        drop(expected);
-        let shown = |image: &MetadataImage| target(image).is_none_or(|now| Some(now) == wanted);
+        let shown = |image: &MetadataImage| {
+            target(image).zip(wanted.as_ref()).is_none_or(|(now, wanted)| now == *wanted)
+        };
         self.context.metadata.wait_for(Instant::now() + timeout, shown).await;
         Ok(())
     }

@@ -87,6 +87,8 @@ impl Topics {
             sources,
             &mut changes,
         )?;
+        // The items of a request would each keep another version of all settings.
+        drop(image);
         let command = Command::AlterGroupConfig { group: group.clone(), changes };
         let outcome = self.carry_out(command, validate_only, METADATA_TIMEOUT).await.map_err(failure)?;
         let Outcome::GroupConfigAltered { values } = outcome else { return Err(failure(another_outcome())) };

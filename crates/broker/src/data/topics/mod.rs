@@ -129,8 +129,8 @@ impl Topics {
         let usual = usual_partitions(&new.name, node.num_partitions, node.offsets_topic_partitions);
         check_creation(&new, usual)?;
         self.check_remote_storage(new.config.get(REMOTE_STORAGE_ENABLE))?;
-        let image = self.context.metadata.image();
-        if let Some(followed) = image.following().filter(|_| !is_internal(&new.name)) {
+        if let Some(followed) = self.context.metadata.image().following().filter(|_| !is_internal(&new.name))
+        {
             let reason = format!("this cluster is the standby of {followed}: create the topic there");
             return Err(MetadataError::InvalidRequest { reason }.into());
         }

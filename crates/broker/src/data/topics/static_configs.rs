@@ -86,6 +86,7 @@ pub(super) fn static_configs(
         ("log.dirs", config.data_dir.display().to_string(), ConfigKind::String),
         ("log.retention.check.interval.ms", upkeep.retention_check_interval.as_millis().to_string(), Long),
         ("log.retention.hours", hours.to_string(), Int),
+        ("max.connections", config.get(&settings::MAX_CONNECTIONS).to_string(), Int),
         ("node.id", id.to_string(), Int),
         ("num.partitions", config.num_partitions.to_string(), Int),
         ("offset.metadata.max.bytes", config.get(&settings::OFFSET_METADATA_MAX_BYTES).to_string(), Int),
