@@ -27,10 +27,10 @@ class FaultyNode(hosts.HostedNode):
 
 
 @contextlib.contextmanager
-def cluster(settings: dict[str, Any] | None = None, threads: int = THREADS) -> Iterator[Any]:
-    """Yields three running nodes. Each has a small disk in memory, on which a flush takes no time."""
+def cluster(settings: dict[str, Any] | None = None, threads: int = THREADS, count: int = 3) -> Iterator[Any]:
+    """Yields running nodes. Each has a small disk in memory, on which a flush takes no time."""
     with hosts.Network() as network, contextlib.ExitStack() as cleanup:
-        nodes = Cluster(3, lambda *place: FaultyNode(network, *place), merged(SMALL_FILES, settings), threads=threads)
+        nodes = Cluster(count, lambda *place: FaultyNode(network, *place), merged(SMALL_FILES, settings), threads=threads)
         cleanup.callback(shutil.rmtree, nodes.directory, ignore_errors=True)
         source = pathlib.Path(__file__).with_name("flush_delay.c")
         hosts.run("cc", "-shared", "-fPIC", "-o", nodes.directory / "flush_delay.so", source, "-ldl")

@@ -7,6 +7,7 @@ import time
 import urllib.error
 
 import cluster as clusters
+import faults
 import kafka
 import messages
 import pytest
@@ -425,3 +426,23 @@ def test_only_changes_after_the_upgrade_can_be_undone_also_after_a_crash():
         single.start()
         ctl(node, f"undo {last(single, 'topic orders')['id']} --yes")
         wait_setting(AdminClient({"bootstrap.servers": single.bootstrap}), "topic", "orders", "retention.ms", str(HOUR_MS), True)
+
+
+@pytest.mark.root
+@pytest.mark.kills
+def test_the_audit_log_is_complete_while_a_slow_disk_delays_the_elections_after_a_crash():
+    with faults.cluster(clusters.UNHURRIED, count=1) as cluster:
+        (node,) = cluster.nodes
+        for change in ("create orders --partitions 1", "alter orders --set retention.ms=1h"):
+            ctl(node, f"topic {change}")
+            until(lambda: not (node.data / "unrecorded.jsonl").read_text(), "only the history topic has the entry")
+        newest = last(cluster, "topic orders")["id"]
+        node.kill()
+
+        def first_response():
+            with contextlib.suppress(OSError):
+                return last(cluster, "topic orders")
+
+        with faults.slow_disks(node, millis=100):
+            node.start()
+            assert until(first_response, "the node answers", pause=0.005)["id"] == newest
