@@ -122,31 +122,35 @@ impl ConsumerGroups {
     ) -> DeleteGroupsResponse {
         let absent = self.coordinator.are_absent(&request.groups_names).await;
         let groups = request.groups_names.into_iter().zip(absent).collect();
-        let results = chronik_util::concurrently(
-            groups,
-            |(id, is_absent): (kafka_protocol::messages::GroupId, _)| async move {
-                let mut note = self.audit.note(by, "group.delete", format!("group {}", id.as_str()), false);
-                let mut error = Some(ResponseError::GroupIdNotFound);
-                let mut is_share_group = false;
-                if !is_absent {
-                    is_share_group =
-                        matches!(self.coordinator.report_one(&id).await, Ok(Some(it)) if it.is_share_group);
-                    if !is_share_group {
-                        let before = self.before_deletion(&id, None).await;
-                        self.note_deletion(&mut note, &id, before, None);
-                    }
-                    let one = DeleteGroupsRequest::default().with_groups_names(vec![id.clone()]);
-                    let deleted = self.coordinator.delete_groups(one).await.results;
-                    error =
-                        deleted.first().and_then(|result| ResponseError::try_from_code(result.error_code));
-                }
-                self.audit.end(note, if is_share_group { error.map(share::audited_error) } else { error });
-                DeletableGroupResult::default()
-                    .with_group_id(id)
-                    .with_error_code(error.map_or(0, |it| it.code()))
-            },
-        );
+        let results =
+            chronik_util::concurrently(groups, |(id, is_absent)| self.delete_and_audit(by, id, is_absent));
         DeleteGroupsResponse::default().with_results(results.await)
+    }
+
+    async fn delete_and_audit(
+        &self,
+        by: &Identity,
+        id: kafka_protocol::messages::GroupId,
+        is_absent: bool,
+    ) -> DeletableGroupResult {
+        let mut note = self.audit.note(by, "group.delete", format!("group {}", id.as_str()), false);
+        let result = DeletableGroupResult::default().with_group_id(id.clone());
+        if is_absent {
+            let error = ResponseError::GroupIdNotFound;
+            self.audit.end(note, Some(error));
+            return result.with_error_code(error.code());
+        }
+        let report = self.coordinator.report_one(&id).await;
+        let is_share_group = matches!(report, Ok(Some(report)) if report.is_share_group);
+        if !is_share_group {
+            let before = self.before_deletion(&id, None).await;
+            self.note_deletion(&mut note, &id, before, None);
+        }
+        let one = DeleteGroupsRequest::default().with_groups_names(vec![id]);
+        let result = self.coordinator.delete_groups(one).await.results.pop().unwrap_or(result);
+        let error = ResponseError::try_from_code(result.error_code);
+        self.audit.end(note, if is_share_group { error.map(share::audited_error) } else { error });
+        result
     }
 
     /// `OffsetDelete`, for a Kafka client.
