@@ -101,12 +101,13 @@ fn backlog(check: &mut Check) -> Result<String, String> {
 /// Node 3 is in the ISR, but receives everything seconds late.
 fn lagging_target(check: &mut Check) -> Result<String, String> {
     check.create("transferred", &[1, 2, 3])?;
-    check.change(Change::Reassign(&[3, 1, 2]), &["transferred"])?;
     let slow = LinkSpeed { bytes_per_second: 100_000, ..check.resources.link };
     check.cluster.network.set_link_speed((1, 3), LinkSpeed { queue: STEP, ..slow });
     check.fill("transferred", 1_000_000)?;
     let writes = check.start_writer("transferred", 100, WRITE_INTERVAL);
     let epoch = check.partition("transferred")?.leader_epoch;
+    // From here on, the controller can start the transfer by itself.
+    check.change(Change::Reassign(&[3, 1, 2]), &["transferred"])?;
     check.change(Change::Elect, &["transferred"])?;
     let elections = check.partition("transferred")?.leader_epoch - epoch;
     let rejected = writes.lock().iter().filter(|write| write.is_err()).count();
