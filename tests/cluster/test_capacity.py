@@ -42,8 +42,12 @@ def status(node, field):
 
 
 def wait_for_finding(node, limit, code="limit_reached"):
-    findings = lambda: node.admin("/admin/v1/health", timeout=30)["findings"]
-    names_limit = lambda: any(it["code"] == code and f"limit {limit} " in it["message"] for it in findings())
+    def findings():
+        return node.admin("/admin/v1/health", timeout=30)["findings"]
+
+    def names_limit():
+        return any(it["code"] == code and f"limit {limit} " in it["message"] for it in findings())
+
     until(names_limit, lambda: f"health reports {code} for {limit}: {findings()}", pause=0.2)
 
 
@@ -169,7 +173,10 @@ def test_group_member_bytes():
 
         wait_for_coordinator(first, 0)
         numbers = itertools.count()
-        joins = lambda: list(pool.map(join, itertools.islice(numbers, 10)))
+
+        def joins():
+            return list(pool.map(join, itertools.islice(numbers, 10)))
+
         until(lambda: joins() == [COORDINATOR_NOT_AVAILABLE] * 10, "further members are rejected", 120)
         wait_for_finding(node, "group_member_bytes")
 
@@ -192,7 +199,9 @@ def test_producer_state_bytes():
     with running() as node, wire.Connection(node.address, 60) as connection:
         create(node, NewTopic("wide", 400, 1))
         until(lambda: all(it.leader == node.id for it in connection.metadata("wide").partitions.values()), "all are led")
-        batch_of = lambda producer, sequence=0: wire.record_batch([b"x"], producer=(producer, 0, sequence))
+
+        def batch_of(producer, sequence=0):
+            return wire.record_batch([b"x"], producer=(producer, 0, sequence))
 
         def write_everywhere(producer):
             batch = batch_of(producer)
@@ -268,9 +277,10 @@ def test_ten_thousand(limit, add):
 @pytest.mark.slow
 def test_api_keys():
     with running() as node:
+        for number in range(1_000):
+            node.post("/admin/v1/keys", name=f"key-{number}", role="read")
         with pytest.raises(Refused, match="1000 API keys"):
-            for number in range(1_001):
-                node.post("/admin/v1/keys", name=f"key-{number}", role="read")
+            node.post("/admin/v1/keys", name="further", role="read")
         wait_for_finding(node, "api_keys")
 
 

@@ -76,7 +76,9 @@ def p99(latencies):
 
 
 def wait_healthy(cluster):
-    report = lambda: cluster.nodes[-1].ctl("health")
+    def report():
+        return cluster.nodes[-1].ctl("health")
+
     until(lambda: report().returncode == 0, lambda: f"the cluster is healthy: {report().stdout}", 30, pause=0.5)
 
 
@@ -91,7 +93,10 @@ def test_a_copy_and_large_records_hardly_delay_small_writes(millis):
             for topic, replicas in {"small": [1, 2, 3], "large": [1, 2, 3], "copied": [1]}.items():
                 create(cluster, topic, replicas)
             write(cluster, "copied", MB // 10, count=2500)
-            epochs = lambda: [cluster.partitions(topic)[0].epoch for topic in ("small", "large", "copied")]
+
+            def epochs():
+                return [cluster.partitions(topic)[0].epoch for topic in ("small", "large", "copied")]
+
             before = epochs()
             with small_writes(cluster) as usual:
                 until(lambda: len(usual) >= 300, "there are enough samples")
@@ -143,7 +148,10 @@ def test_every_partition_gets_a_leader_and_accepts_a_write(overload):
         with overload(*cluster.nodes):
             lost.kill()
             began = time.monotonic()
-            leaders = lambda: {partition.leader for partition in cluster.partitions("orders").values()}
+
+            def leaders():
+                return {partition.leader for partition in cluster.partitions("orders").values()}
+
             until(lambda: leaders() == {2, 3}, "every partition has a leader", 120, pause=0.5)
             elected = time.monotonic() - began
             producer, errors = Producer({"bootstrap.servers": cluster.bootstrap, "log_level": 2}), []
