@@ -31,8 +31,8 @@ const NARROW_GAP: Marker = Marker {
 };
 
 impl LivePartition {
-    /// Appends entries of whole batches, of which the first begins at `first`. If the log ends before that, the offsets between are left without
-    /// records. Returns the end of the log once a quorum has it.
+    /// Appends entries of whole batches, of which the first begins at `first`. If the log ends before that, the
+    /// offsets between are left without records. Returns the end of the log once a quorum has it.
     ///
     /// Nothing is appended where the log has these offsets already.
     pub async fn restore(

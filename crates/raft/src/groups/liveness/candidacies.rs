@@ -112,7 +112,8 @@ impl Liveness {
             .map(|voter| self.latency(voter.broker()))
             .collect();
         latencies.sort_unstable();
-        let latency = latencies.into_iter().take(voters.len() / 2 + 1).next_back().unwrap_or_default();
+        let latency =
+            latencies.into_iter().take(chronik_util::majority(voters.len())).next_back().unwrap_or_default();
         let term = group.log().state().vote.map_or(0, |vote| vote.term);
         if self.inner.elections.lock().must_wait(id, rank.unwrap_or(0), term, latency, now) {
             return false;

@@ -25,7 +25,7 @@ const MIN_PERIOD: Duration = Duration::from_millis(250);
 const START_PERIODS: u32 = 4;
 /// Once in this many periods, the queue is drained to measure the round trip.
 const PERIODS_PER_DRAIN: u32 = 16;
-/// After a pause of this length, the round trip is measured anew.
+/// After a pause of this length, the round trip is measured again.
 const IDLE_TIME: Duration = Duration::from_millis(250);
 const MIN_PIECE_BYTES: usize = 8 << 10;
 const MAX_PIECE_BYTES: usize = 2 << 20;
