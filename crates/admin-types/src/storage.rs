@@ -16,6 +16,10 @@ pub struct StorageReport {
     /// How much of it is still needed.
     #[serde(deserialize_with = "decimal::deserialize")]
     pub live_bytes: u64,
+    /// How much of that waits to be sorted by partition. The newest file does not count. Absent if sorting is off or has
+    /// not started.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unsorted_bytes: Option<u64>,
     /// The files, oldest first.
     pub files: Vec<StorageFile>,
 }

@@ -61,9 +61,9 @@ pub use dry_run::{DryRun, Proposal};
 pub use forward::Neighbours;
 pub use keys::{FirstKey, KeyStore, StoredKey, key_with_secret};
 pub use metrics::{
-    ArchiveMetrics, FAMILIES, Family, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, Kind, LinkMetrics,
-    MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, TaskMetrics,
-    WalMetrics, render_metrics,
+    ArchiveMetrics, DiskActivity, FAMILIES, Family, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, Kind,
+    LinkMetrics, MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics,
+    TaskMetrics, WalMetrics, render_metrics,
 };
 pub use probes::{Probe, READY, Readiness};
 pub use quotas::QuotaStore;

@@ -1,7 +1,6 @@
 //! How full the nodes' disks are. Unlike a [report](super::reports), this costs nothing per partition.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::Duration;
 
 use chronik_metadata::{BrokerId, METADATA_GROUP, MetadataImage};
@@ -47,10 +46,10 @@ impl DiskUsage {
 }
 
 /// Measures this node's disk. `None` if the file system fails or stalls.
-pub async fn local(groups: &Groups, wal_dir: &Path, image: &MetadataImage) -> Option<DiskUsage> {
-    let (wal, dir, deleted) = (groups.wal().clone(), wal_dir.to_owned(), image.kept_groups().clone());
+pub async fn local(groups: &Groups, image: &MetadataImage) -> Option<DiskUsage> {
+    let (wal, deleted) = (groups.wal().clone(), image.kept_groups().clone());
     let measure = move || {
-        let (used, capacity) = wal.disk_usage(&dir).ok()?;
+        let (used, capacity) = wal.disk_usage().ok()?;
         let stats = wal.stats();
         let mut immovable = if deleted.is_empty() { vec![METADATA_GROUP] } else { wal.groups() };
         immovable.retain(|group| *group == METADATA_GROUP || deleted.contains(group));

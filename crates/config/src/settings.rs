@@ -229,6 +229,19 @@ declare! {
     /// Size of a write-ahead log file, in bytes; at most 1/32 of the disk. Space for 3.5 files is kept free.
     WAL_FILE_SIZE: u64 = ("cluster.storage.wal_segment_size", "CHRONIK_WAL_SEGMENT_SIZE", integer(1 << 20, 4 << 30, 256 << 20));
 
+    /// The directory of the records that have left the WAL files, if it is not `segments` in `wal_dir`. See storage.md.
+    SEGMENT_DIR: Option<String> = ("cluster.storage.segment_dir", "CHRONIK_SEGMENT_DIR", Values::Text);
+
+    /// How long records wait in a full WAL file before they are sorted by partition, in ms; 0 for never.
+    SORT_AFTER: Option<Duration> = ("sort_after_ms", "CHRONIK_SORT_AFTER_MS", integer(0, DAY_MS, 120_000), live);
+
+    /// The bytes per second that the disk sustains. Background work uses what the WAL's flushes leave of three
+    /// quarters of them. See storage.md.
+    DISK_BYTES_PER_SECOND: u64 = ("disk_bytes_per_second", "CHRONIK_DISK_BYTES_PER_SECOND", integer(1 << 20, i64::MAX, 125_000_000), live);
+
+    /// The requests per second that the disk sustains. Half of them are reserved for the WAL's flushes.
+    DISK_REQUESTS_PER_SECOND: u64 = ("disk_requests_per_second", "CHRONIK_DISK_REQUESTS_PER_SECOND", integer(50, i64::MAX, 3000), live);
+
     /// Age at which records are deleted, for topics without an override, in ms.
     LOG_RETENTION_MS: Option<u64> = ("log_retention_ms", "CHRONIK_LOG_RETENTION_MS", Values::RetentionLimit(7 * DAY_MS));
 
@@ -279,7 +292,7 @@ declare! {
     /// How often all replicas of a partition are read in full and compared, in ms; 0 for never.
     SCRUB_INTERVAL: Option<Duration> = ("scrub_interval_ms", "CHRONIK_SCRUB_INTERVAL_MS", integer(0, 366 * DAY_MS, 7 * DAY_MS), live);
 
-    /// Bytes per second that a leader scrubs at most. Each replica reads as much from its disk.
+    /// Bytes per second that a leader scrubs at most. Each replica reads at most as much from its disk for it.
     SCRUB_RATE: u64 = ("scrub_rate", "CHRONIK_SCRUB_RATE", integer(64 << 10, i64::MAX, 4 << 20), live);
 
     /// How long `chronikctl topic undelete` can restore a deleted topic, or the most recently deleted records

@@ -64,8 +64,11 @@ pub const FIRST_LEVEL: Level = 1;
 /// 17: each topic is spread over the brokers by itself, an assignment at creation pins its partitions, and a rebalance
 /// of leaders keeps the pins. The controller corrects placements, and an initial voter that has never registered can be
 /// removed ([`Command::RemoveInitialVoter`]).
-pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 17 };
+/// 18: nodes sort old records by partition, into segments of format version 5.
+pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 18 };
 
+/// The level from which nodes write segments that older versions cannot read.
+pub const SORTING_LEVEL: Level = 18;
 /// The level from which assignments at creation are pins, and the controller corrects all other placements.
 pub const PLACEMENT_LEVEL: Level = 17;
 /// The level from which every node reports its agreed time, and only leaders expire producers.

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::{AppendError, LivePartition, ReadError};
 use chronik_log::{BatchHeader, Chunk, Cleaning, Control, LastOffsets, RecordFilter, Retention, batches};
-use chronik_wal::{GroupLog, Wal, WalError};
+use chronik_wal::{Activity, GroupLog, Wal, WalError};
 
 /// The maximum number of keys in memory, about 100 MB. With more keys, cleaning takes several passes.
 const MAX_KEYS: usize = 7 << 18;
@@ -273,7 +273,7 @@ impl LivePartition {
         let mut next = run_blocking(log, find).await?.unwrap_or(u64::MAX).min(log.sealed_next());
         while reached < below && last.len() < MAX_KEYS && is_sealed(log, next) {
             let began = Instant::now();
-            let read = move |log: &GroupLog| {
+            let read = move |log: &GroupLog| -> Result<_, WalError> {
                 for entry in log.examine(next..u64::MAX, PIECE)? {
                     let end = entry.base + u64::from(entry.count);
                     if entry.count > 0 {
@@ -286,8 +286,9 @@ impl LivePartition {
                 }
                 Ok((last, next, reached))
             };
-            (last, next, reached) = run_blocking(log, read).await?;
-            tokio::time::sleep(began.elapsed()).await;
+            let (read, cost) = run_blocking(log, |log| Ok(log.metered(Activity::Compaction, read))).await?;
+            (last, next, reached) = read?;
+            tokio::time::sleep(began.elapsed().max(cost.pause)).await;
         }
         Ok((last, reached.min(below), next))
     }

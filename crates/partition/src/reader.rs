@@ -16,7 +16,7 @@ use super::LivePartition;
 use chronik_log::batch::PREFIX_LEN;
 use chronik_log::epochs::leader_epoch;
 use chronik_log::{Aborted, batches, patched_prefix};
-use chronik_wal::{Body, Entry, GroupLog, WalError};
+use chronik_wal::{Activity, Body, Entry, GroupLog, WalError};
 
 /// How far a consumer reads (`isolation.level`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -308,9 +308,9 @@ async fn read_entries(
     max_bytes: usize,
 ) -> Result<Vec<Entry>, WalError> {
     let max_bytes = max_bytes.clamp(1, MAX_READ);
-    let read_log = match reader {
-        Reader::Consumer => GroupLog::consume,
-        Reader::Node => GroupLog::read,
+    let (read_log, activity): (fn(&GroupLog, Range<u64>, usize) -> _, _) = match reader {
+        Reader::Consumer => (GroupLog::consume, Activity::Replay),
+        Reader::Node => (GroupLog::read, Activity::Internal),
     };
     let indexes = |first: u64, last: u64| first..(last + 1).min(first + MAX_ENTRIES);
     if let (Some(first), Some(last)) = (log.locate_hot(from), log.locate_hot(upto - 1)) {
@@ -320,21 +320,28 @@ async fn read_entries(
     let log = log.clone();
     let (sender, mut receiver) = oneshot::channel();
     let read = move || {
-        let ends = log.locate(from).and_then(|first| Ok(first.zip(log.locate(upto - 1)?)));
-        let Ok(Some((first, last))) = ends else { return drop(sender.send(ends.map(|_| Vec::new()))) };
-        let entries = read_log(&log, indexes(first, last), max_bytes);
-        let count = entries.as_ref().map_or(0, Vec::len) as u64;
+        let mut rest = None;
+        let read = log.metered(activity, |log| {
+            let Some((first, last)) = log.locate(from)?.zip(log.locate(upto - 1)?) else {
+                return Ok(Vec::new());
+            };
+            let entries = read_log(log, indexes(first, last), max_bytes)?;
+            rest = entries.last().map(|entry| indexes(entry.id.index + 1, last));
+            Ok(entries)
+        });
         // The disk loads the next entries while these are on their way to the reader.
-        if sender.send(entries).is_ok() && count > 0 {
-            log.read_ahead(indexes(first + count, last), max_bytes);
+        if let (Ok(()), Some(rest)) = (sender.send(read), rest) {
+            log.metered(activity, |log| log.read_ahead(rest, max_bytes));
         }
     };
-    let entries = tokio::select! {
+    let read = tokio::select! {
         biased;
         _ = blocking::run(read) => receiver.try_recv().ok(),
-        entries = &mut receiver => entries.ok(),
+        read = &mut receiver => read.ok(),
     };
-    entries.unwrap_or(Ok(Vec::new()))
+    let Some((entries, cost)) = read else { return Ok(Vec::new()) };
+    blocking::pause(cost.pause).await;
+    entries
 }
 
 pub(super) fn slice(

@@ -222,6 +222,7 @@ fn configuration(id: MachineId, formation: Formation, initial_voters: Option<Mac
     });
     let environment = environment.or("CHRONIK_ERASE_WITHIN_MS", ERASE_WITHIN.as_millis().to_string());
     let environment = environment.or("CHRONIK_FEATURE_LEVEL_AFTER_MS", "20000");
+    let environment = environment.or("CHRONIK_SORT_AFTER_MS", "5000");
     // A run that checks automatic repair switches it on.
     let environment = environment.or("CHRONIK_AUTO_REPAIR", "false");
     let mut config = load(&Flags::default(), &environment).expect("the settings are consistent");

@@ -66,6 +66,7 @@ fn cases() -> Vec<Case> {
     let names = [
         "wal/MANIFEST",
         "wal/TAIL",
+        "wal/SUMMARIES",
         "identity.json",
         "directory.json",
         "peers.json",

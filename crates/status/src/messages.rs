@@ -60,6 +60,12 @@ pub struct NodeReport {
     /// Size of the WAL's files, in bytes.
     #[prost(uint64, tag = "6")]
     pub wal_bytes: u64,
+    /// The bytes that wait to be sorted by partition.
+    #[prost(uint64, tag = "130")]
+    pub unsorted_bytes: u64,
+    /// For how many milliseconds sorting has been due without catching up.
+    #[prost(uint64, tag = "131")]
+    pub sorting_overdue_ms: u64,
     /// Free bytes of the file system that the WAL is on.
     #[prost(uint64, optional, tag = "7")]
     pub disk_free: Option<u64>,

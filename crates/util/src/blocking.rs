@@ -23,6 +23,13 @@ fn spawn(work: Box<dyn FnOnce() + Send>) {
     tokio::task::spawn_blocking(work);
 }
 
+/// Sleeps after such work. Unlike a timer, a pause of zero does not last until the next millisecond.
+pub async fn pause(time: Duration) {
+    if !time.is_zero() {
+        tokio::time::sleep(time).await;
+    }
+}
+
 /// Like [`run`]. Also returns the CPU time that `work` took, which is zero in a simulation.
 pub async fn compute<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<(T, Duration)> {
     let counted = move || {

@@ -4,6 +4,7 @@
 //! lately lagged behind the window, the entry then moves to the *lag cache*. It is copied for that, because it may be
 //! a small part of its buffers. A part of the space that lagging consumers leave holds entries of the groups that this
 //! node leads, for consumers that are yet to come. A follower without consumers takes no memory there.
+//! Entries of *pinned* groups move to a third queue, and stay there at any age.
 //!
 //! Must never: admit an entry that was read from the disk. A replay of old entries would displace the new ones.
 
@@ -26,6 +27,7 @@ pub struct Cache {
     lag: Fifo,
     /// The entries that are in the lag cache only because this node leads their groups.
     led: Fifo,
+    pinned: Fifo,
 }
 
 #[derive(Default)]
@@ -50,7 +52,7 @@ impl Cache {
 
     /// The size that the limits apply to. It includes entries that their groups have dropped before their turn.
     pub fn bytes(&self) -> u64 {
-        self.window.bytes + self.lag.bytes + self.led.bytes
+        self.window.bytes + self.lag.bytes + self.led.bytes + self.pinned.bytes
     }
 
     /// Drops the oldest entries from memory until the others are within the limits.
@@ -61,24 +63,30 @@ impl Cache {
         {
             let mut log = oldest.group.lock();
             let lags = log.lagged_at.is_some_and(is_recent);
-            if lags || (log.led_at.is_some_and(is_recent) && options.leader_cache_bytes > 0) {
+            let is_pinned = log.is_pinned;
+            if is_pinned || lags || (log.led_at.is_some_and(is_recent) && options.leader_cache_bytes > 0) {
                 let bytes = log.move_to_lag_cache(oldest.upto).max(ENTRY_OVERHEAD);
                 drop(log);
-                let fifo = if lags { &mut self.lag } else { &mut self.led };
+                let fifo = match () {
+                    () if is_pinned => &mut self.pinned,
+                    () if lags => &mut self.lag,
+                    () => &mut self.led,
+                };
                 fifo.push(Append { bytes, added: now, ..oldest });
             } else {
                 log.evict(oldest.upto);
             }
         }
-        self.lag.evict(options.lag_cache_bytes, now);
-        self.led.evict(options.leader_cache_bytes.min(options.lag_cache_bytes - self.lag.bytes), now);
+        self.pinned.evict(options.cache_bytes, |_| true);
+        self.lag.evict(options.lag_cache_bytes, is_recent);
+        self.led.evict(options.leader_cache_bytes.min(options.lag_cache_bytes - self.lag.bytes), is_recent);
     }
 }
 
 impl Fifo {
-    fn evict(&mut self, limit: u64, now: Instant) {
+    fn evict(&mut self, limit: u64, may_stay: impl Fn(Instant) -> bool) {
         while let Some(added) = self.appends.front().map(|oldest| oldest.added)
-            && (self.bytes > limit || now.duration_since(added) >= MAX_LAG)
+            && (self.bytes > limit || !may_stay(added))
             && let Some(oldest) = self.pop()
         {
             oldest.group.lock().evict(oldest.upto);

@@ -14,6 +14,8 @@ use super::frame::{ALIGN, HEADER_LEN};
 pub const BLOCK: usize = if cfg!(test) { 3 } else { 2048 };
 /// Length of a slot in a footer.
 pub const SLOT: usize = 13;
+/// The bit in a slot's length that marks a short header. No body is that long.
+const SHORT: u32 = 1 << 31;
 
 /// The digest of the slots of one extent.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,7 +75,9 @@ impl Digest {
             }
             out.put_u32_le(*crc);
             put_varint(out, size.bodies);
-            put_varint(out, size.frames - size.bodies - (self.slots_of(number).len() * HEADER_LEN) as u64);
+            // The padding if all headers are full, and otherwise the headers too, which are more than any padding.
+            let (overhead, slots) = (size.frames - size.bodies, self.slots_of(number).len() as u64);
+            put_varint(out, overhead.checked_sub(slots * HEADER_LEN as u64).unwrap_or(overhead));
         }
     }
 
@@ -85,12 +89,13 @@ impl Digest {
         let mut digest = Self { at, count, begin, end: base.checked_add(records)?, blocks: SmallVec::new() };
         for number in 0..count.div_ceil(BLOCK) {
             let base = if number > 0 { cursor.varint()?.try_into().ok()? } else { 0 };
-            let (crc, bodies, padding) = (cursor.u32()?, cursor.varint()?, cursor.varint()?);
+            let (crc, bodies, overhead) = (cursor.u32()?, cursor.varint()?, cursor.varint()?);
             let slots = digest.slots_of(number).len() as u64;
-            if bodies > slots * u64::from(u32::MAX) || padding >= slots * ALIGN {
+            if bodies > slots * u64::from(u32::MAX) || overhead >= slots * HEADER_LEN as u64 {
                 return None;
             }
-            let size = Size { bodies, frames: bodies + padding + slots * HEADER_LEN as u64 };
+            let headers = if overhead < slots * ALIGN { slots * HEADER_LEN as u64 } else { 0 };
+            let size = Size { bodies, frames: bodies + overhead + headers };
             digest.blocks.push(Block { base, crc, size });
         }
         let ascends = digest.blocks.is_sorted_by_key(|block| block.base);
@@ -161,7 +166,7 @@ pub fn encode(slots: &[Slot], out: &mut BytesMut) {
     for slot in slots {
         out.put_u32_le(slot.offset);
         out.put_u32_le(slot.base);
-        out.put_u32_le(slot.len);
+        out.put_u32_le(slot.len | if slot.is_short { SHORT } else { 0 });
         out.put_u8(slot.kind);
     }
 }
@@ -170,7 +175,8 @@ pub fn encode(slots: &[Slot], out: &mut BytesMut) {
 pub fn decode(encoded: &[u8]) -> impl Iterator<Item = Slot> {
     encoded.as_chunks::<SLOT>().0.iter().map(|slot| {
         let number = |at: usize| u32::from_le_bytes(std::array::from_fn(|i| slot[at + i]));
-        Slot { offset: number(0), base: number(4), len: number(8), kind: slot[12] }
+        let (len, is_short) = (number(8) & !SHORT, number(8) & SHORT != 0);
+        Slot { offset: number(0), base: number(4), len, kind: slot[12], is_short }
     })
 }
 
@@ -178,9 +184,9 @@ pub fn decode(encoded: &[u8]) -> impl Iterator<Item = Slot> {
 mod tests {
     use super::*;
 
-    /// Slots of one record each, with bodies of 0, 1, 2, … bytes.
+    /// Slots of one record each, with bodies of 0, 1, 2, … bytes. From the second block on, some have short headers.
     fn slots(count: u32) -> Vec<Slot> {
-        (0..count).map(|n| Slot { offset: 512 + 9 * n, base: n, len: n, kind: 1 }).collect()
+        (0..count).map(|n| Slot { offset: 512 + 9 * n, base: n, len: n, kind: 1, is_short: n >= 5 }).collect()
     }
 
     fn digest(slots: &[Slot], end: u64) -> Option<Digest> {
@@ -203,6 +209,13 @@ mod tests {
                 assert_eq!(sum, Size::of(&slots[start..end]), "{start}..{end}");
             }
         }
+    }
+
+    #[test]
+    fn a_digest_survives_the_round_trip_with_full_and_short_headers() {
+        let (digest, mut packed) = (digest(&slots(3 * BLOCK as u32 + 1), 100).unwrap(), Vec::new());
+        digest.pack(50, &mut packed);
+        assert_eq!(Digest::unpack(50, &mut Cursor::new(&packed)), Some(digest));
     }
 
     #[test]

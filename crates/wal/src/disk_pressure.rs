@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
 
 use parking_lot::Mutex;
 
-use super::disk::Disk;
+use super::disk::{Disk, DiskSpace};
 
 /// The size of the reserve, in WAL files.
 const RESERVED_FILES: u64 = 3;
@@ -107,10 +107,9 @@ impl Gauge {
         }
     }
 
-    /// Returns the bytes in use on the disk of `dir`, and those at which the level is about to be low.
-    pub fn usage(&self, disk: &dyn Disk, dir: &Path) -> io::Result<(u64, u64)> {
-        let space = disk.space(dir)?;
-        Ok((space.total.saturating_sub(space.free), space.total.saturating_sub(self.limits.low)))
+    /// Returns the bytes in use, and those at which the level is about to be low.
+    pub fn usage(&self, space: DiskSpace) -> (u64, u64) {
+        (space.total.saturating_sub(space.free), space.total.saturating_sub(self.limits.low))
     }
 
     /// Sets the usage above which the disk [is filling](Self::is_filling).
@@ -119,9 +118,9 @@ impl Gauge {
     }
 
     /// Whether space is worth more copying than usual, although the level may not be low yet.
-    pub fn is_filling(&self, disk: &dyn Disk, dir: &Path) -> bool {
-        let percent = u64::from(self.eager_percent.load(Relaxed));
-        percent < 100 && self.usage(disk, dir).is_ok_and(|(used, capacity)| used > capacity / 100 * percent)
+    pub fn is_filling(&self, space: DiskSpace) -> bool {
+        let (percent, (used, capacity)) = (u64::from(self.eager_percent.load(Relaxed)), self.usage(space));
+        percent < 100 && used > capacity / 100 * percent
     }
 
     /// Whether the next file is allocated.

@@ -7,8 +7,9 @@
 //! Must never: report an erasure as complete while one of its files exists.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
-use super::policy::{FileUse, Reclamation};
+use super::policy::{FileUse, Limits, Reclamation};
 use super::reclaim::{ASIDE, UNREADABLE};
 use super::segment::Segment;
 use super::usage::Usage;
@@ -37,12 +38,10 @@ impl Erasure {
     }
 
     /// Like [`policy::horizon`](super::policy::horizon), for the files of this erasure.
-    pub(super) fn horizon(self, files: &[FileUse], mut budget: u64) -> Option<u64> {
-        let affordable = files.iter().take(FILES_AT_ONCE).map_while(|file| {
-            budget = budget.checked_sub(file.live)?;
-            (file.settled && file.seq <= self.last_file).then_some(file.seq)
-        });
-        affordable.last()
+    pub(super) fn horizon(self, files: &[FileUse], limits: Limits) -> Option<u64> {
+        limits.last_of(
+            files.iter().take(FILES_AT_ONCE).take_while(|file| file.settled && file.seq <= self.last_file),
+        )
     }
 
     /// Whether the segment has to be deleted or rewritten.
@@ -61,8 +60,8 @@ impl Wal {
     /// Describes an erasure of the bytes that are durably dead now, in all segments and in the WAL files up to
     /// and including `last_file`.
     pub fn erasure(&self, last_file: u64) -> Erasure {
-        let segments = &self.inner.shared.segments;
-        let last_segment = segments.read().last_key_value().map_or(0, |(number, _)| *number);
+        // This includes the segments that are being written: their entries may have been purged since they were read.
+        let last_segment = self.inner.shared.next_segment.load(Relaxed) - 1;
         Erasure { last_file: last_file.min(self.tail_file()), last_segment }
     }
 
@@ -98,9 +97,8 @@ impl Wal {
     /// disk.
     pub fn has_files_set_aside(&self) -> bool {
         let shared = &self.inner.shared;
-        let tail = shared.file(self.tail_file());
-        let Some(dir) = tail.as_ref().and_then(|file| file.path.parent()) else { return true };
-        [ASIDE, UNREADABLE].iter().any(|name| match shared.options.disk.list(&dir.join(name)) {
+        let dirs = [shared.dir.join(ASIDE), shared.dir.join(UNREADABLE), shared.segment_dir.join(UNREADABLE)];
+        dirs.iter().any(|dir| match shared.options.disk.list(dir) {
             Ok(names) => !names.is_empty(),
             Err(error) => error.kind() != std::io::ErrorKind::NotFound,
         })

@@ -24,9 +24,17 @@ pub enum WalError {
         /// The directory.
         dir: PathBuf,
     },
+    /// The directory of the segments does not belong to this WAL.
+    #[error("the segment directory {dir} cannot be used: {what}")]
+    SegmentDir {
+        /// The directory.
+        dir: PathBuf,
+        /// The cause and the remedy.
+        what: String,
+    },
     /// A file of another format version.
     #[error(
-        "WAL file {path} has format version {version}, this program reads versions 3 and 4; use the program that wrote it"
+        "WAL file {path} has format version {version}, this program reads versions 3 to 5; use the program that wrote it"
     )]
     Version {
         /// The file.

@@ -10,7 +10,7 @@ use smallvec::{SmallVec, smallvec};
 
 use super::codec::{Cursor, put_varint};
 use super::digest::{BLOCK, Digest};
-use super::frame::{ALIGN, frame_len};
+use super::frame::{ALIGN, entry_len};
 use super::{EntryHeader, LogId};
 
 /// An entry in an extent.
@@ -24,6 +24,8 @@ pub struct Slot {
     pub len: u32,
     /// The caller's tag of the entry.
     pub kind: u8,
+    /// Whether the frame has a short header.
+    pub is_short: bool,
 }
 
 /// Consecutive entries written by one leader in one term.
@@ -99,7 +101,7 @@ impl std::iter::Sum for Size {
 
 impl Slot {
     fn size(&self) -> Size {
-        Size { bodies: u64::from(self.len), frames: frame_len(self.len as usize) }
+        Size { bodies: u64::from(self.len), frames: entry_len(self.len, self.is_short) }
     }
 }
 
@@ -112,18 +114,26 @@ pub struct Located {
     pub offset: u64,
     /// The entry without its body.
     pub header: EntryHeader,
+    /// Whether its frame has a short header.
+    pub is_short: bool,
 }
 
 impl Located {
     /// Where its frame ends.
     pub fn end(&self) -> u64 {
-        self.offset + frame_len(self.header.body_len as usize)
+        self.offset + entry_len(self.header.body_len, self.is_short)
     }
 
     /// Its slot in an extent with this base.
     pub fn slot(&self, base: u64) -> Slot {
         let EntryHeader { base: own, kind, body_len: len, .. } = self.header;
-        Slot { offset: (self.offset / ALIGN) as u32, base: own.wrapping_sub(base) as u32, len, kind }
+        Slot {
+            offset: (self.offset / ALIGN) as u32,
+            base: own.wrapping_sub(base) as u32,
+            len,
+            kind,
+            is_short: self.is_short,
+        }
     }
 }
 
@@ -230,7 +240,12 @@ impl Extent {
         let base = self.base + u64::from(slot.base);
         let (id, count) = (self.id(index)?, (after - base) as u32);
         let header = EntryHeader { id, kind: slot.kind, base, count, body_len: slot.len };
-        Some(Located { file: self.file, offset: u64::from(slot.offset) * ALIGN, header })
+        Some(Located {
+            file: self.file,
+            offset: u64::from(slot.offset) * ALIGN,
+            header,
+            is_short: slot.is_short,
+        })
     }
 
     /// The index of the last entry whose base is at most `offset`, which must not be less than the first base. `None`
@@ -271,6 +286,14 @@ impl Extent {
     /// last.
     pub fn live_size(&self, range: &Range<u64>) -> Size {
         self.size_of(range).unwrap_or(self.size)
+    }
+
+    /// The size of all entries that were written, including those that are purged or truncated by now.
+    pub fn written_size(&self) -> Size {
+        match &self.slots {
+            Slots::InMemory(slots, _) => Size::of(slots),
+            Slots::InFooter(digest) => digest.size(),
+        }
     }
 
     /// Sets the size of the live entries, which are those in `range`.

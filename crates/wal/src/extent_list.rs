@@ -193,7 +193,7 @@ mod tests {
         for index in entries {
             let id = LogId { term: term(index), leader: 3, index };
             let header = EntryHeader { id, kind: 1, base: 16 * index, count: 16, body_len: 16_003 };
-            extent.push(&Located { file, offset: 1 << 20, header });
+            extent.push(&Located { file, offset: 1 << 20, header, is_short: false });
         }
         extent
     }

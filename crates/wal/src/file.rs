@@ -5,7 +5,7 @@
 //!
 //! ```text
 //!  0  magic     8 bytes "CHRONWAL"
-//!  8  version   u32     4 (3 is read as well)
+//!  8  version   u32     4, or 5 in a segment that may have short headers (3 is read as well)
 //! 12  reserved  u32     zero
 //! 16  sequence  u64     the number in the file's name (of a segment: the last one)
 //! 24  salt      16 bytes, random: seeds the checksums of all frames of the file
@@ -28,7 +28,10 @@ pub const PAGE: u64 = 4096;
 /// readers that know only doubles can tell them apart, too.)
 pub const FIRST_SEGMENT: u64 = 1 << 52;
 const MAGIC: &[u8; 8] = b"CHRONWAL";
-const VERSION: u32 = 4;
+/// The version of files in which all frames have full headers.
+pub const VERSION: u32 = 4;
+/// The version of segments in which frames may have short headers.
+pub const SHORT_HEADERS_VERSION: u32 = 5;
 /// The oldest version that is read. It has no gaps before marks.
 const OLDEST_VERSION: u32 = 3;
 const COPY_AT: usize = 2048;
@@ -99,31 +102,43 @@ impl WalFile {
         let file = disk.open(path, Access::Create)?;
         let blocks = file.size()?;
         let file = Self::new(disk, path, seq, seed_of(&salt), blocks, Handle::Open(file));
-        let created = file.prepare(size, &salt).and_then(|()| file.with(|file| file.sync_all()));
+        let created =
+            file.prepare(VERSION, size.max(PAGE), &salt).and_then(|()| file.with(|file| file.sync_all()));
         if created.is_err() && blocks == 0 {
             disk.remove_file(path)?;
         }
         created.map(|()| file)
     }
 
-    /// Begins a file at `path`, replacing what is there. Nothing is synced yet.
-    pub fn begin(disk: &Arc<dyn Disk>, path: &Path, seq: u64, size: u64, salt: [u8; 16]) -> io::Result<Self> {
+    /// Begins a segment at `path`, replacing what is there. Nothing is synced yet.
+    pub fn begin(
+        disk: &Arc<dyn Disk>,
+        path: &Path,
+        seq: u64,
+        version: u32,
+        salt: [u8; 16],
+    ) -> io::Result<Self> {
         let file = Handle::Open(disk.open(path, Access::Replace)?);
         let file = Self::new(disk, path, seq, seed_of(&salt), 0, file);
-        file.prepare(size, &salt)?;
+        file.prepare(version, 0, &salt)?;
         Ok(file)
     }
 
     /// Allocates `size` bytes and writes the header page.
-    fn prepare(&self, size: u64, salt: &[u8; 16]) -> io::Result<()> {
-        self.reserve(size.max(PAGE))?;
-        self.write_all(&mut [IoSlice::new(&header_page(VERSION, self.seq, salt))], 0)
+    fn prepare(&self, version: u32, size: u64, salt: &[u8; 16]) -> io::Result<()> {
+        self.reserve(size)?;
+        self.write_all(&mut [IoSlice::new(&header_page(version, self.seq, salt))], 0)
     }
 
     fn new(disk: &Arc<dyn Disk>, path: &Path, seq: u64, seed: u32, len: u64, handle: Handle) -> Self {
         let (disk, path) = (disk.clone(), path.to_path_buf());
         let (len, unreadable_end) = (AtomicU64::new(len), AtomicU64::new(0));
         Self { seq, path, seed, len, unreadable_end, disk, handle }
+    }
+
+    /// A file whose seed and length are known without reading it.
+    pub fn listed(disk: &Arc<dyn Disk>, path: &Path, seq: u64, seed: u32, len: u64) -> Self {
+        Self::new(disk, path, seq, seed, len, Handle::OnDemand)
     }
 
     /// A file of which no frame can be verified.
@@ -173,7 +188,7 @@ impl WalFile {
         let Some((version, salt)) = first.or(second) else {
             return Ok(Opened::Unreadable);
         };
-        if !(OLDEST_VERSION..=VERSION).contains(&version) {
+        if !(OLDEST_VERSION..=SHORT_HEADERS_VERSION).contains(&version) {
             return Ok(Opened::OtherVersion(version));
         }
         let intact = got == page.len() && page == header_page(version, seq, &salt);
@@ -229,6 +244,13 @@ impl WalFile {
     /// Makes what was written durable.
     pub fn sync(&self) -> io::Result<()> {
         self.with(|file| file.sync_data())
+    }
+
+    /// Begins to write these bytes to the disk: see [`DiskFile::start_writeback`].
+    pub fn start_writeback(&self, bytes: Range<u64>) {
+        if let Handle::Open(file) = &self.handle {
+            file.start_writeback(bytes.start, bytes.end - bytes.start);
+        }
     }
 
     /// The end of what was written at or after `from`: see [`DiskFile::written_end`].
@@ -312,7 +334,8 @@ pub fn is_blank(disk: &dyn Disk, path: &Path) -> io::Result<bool> {
     }
 }
 
-fn seed_of(salt: &[u8; 16]) -> u32 {
+/// The seed of the checksums in a file with this salt.
+pub fn seed_of(salt: &[u8; 16]) -> u32 {
     crc32c::crc32c(salt)
 }
 
@@ -395,7 +418,7 @@ mod tests {
             |version| file.write_all(&mut [IoSlice::new(&header_page(version, 1, &[7; 16]))], 0).unwrap();
         write(OLDEST_VERSION);
         assert!(matches!(open(&path, 1), Opened::Intact(_)));
-        write(VERSION + 1);
+        write(SHORT_HEADERS_VERSION + 1);
         assert!(matches!(open(&path, 1), Opened::OtherVersion(_)));
     }
 

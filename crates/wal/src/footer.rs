@@ -49,24 +49,12 @@ impl FooterBuilder {
     pub fn add(&mut self, group: GroupId, extent: &Extent) -> Option<Digest> {
         let slots = extent.kept()?;
         let out = &mut self.out;
-        let start = out.len();
-        out.put_u64_le(group);
-        out.put_u64_le(extent.first);
-        out.put_u64_le(extent.base);
-        out.put_u64_le(extent.end());
-        out.put_u32_le(extent.runs().len() as u32);
-        for run in extent.runs() {
-            out.put_u64_le(run.first);
-            out.put_u64_le(run.term);
-            out.put_u64_le(run.leader);
-        }
-        let head = start..out.len();
+        put_head(group, extent, out);
         out.put_u32_le(slots.len() as u32);
         let at = out.len();
         digest::encode(slots, out);
         let digest = Digest::of(&out[at..], self.at + at as u64, extent.base, extent.end())?;
-        self.summary.put_slice(&out[head]);
-        digest.pack(extent.base, &mut self.summary);
+        put_summary(group, extent, &digest, &mut self.summary);
         Some(digest)
     }
 
@@ -79,6 +67,23 @@ impl FooterBuilder {
     /// The finished body.
     pub fn finish(self) -> Body {
         self.out.freeze().into()
+    }
+}
+
+/// Writes an extent as a summary has it.
+pub fn put_summary(group: GroupId, extent: &Extent, digest: &Digest, out: &mut impl BufMut) {
+    put_head(group, extent, out);
+    digest.pack(extent.base, out);
+}
+
+/// Writes the fields that both forms have.
+fn put_head(group: GroupId, extent: &Extent, out: &mut impl BufMut) {
+    for number in [group, extent.first, extent.base, extent.end()] {
+        out.put_u64_le(number);
+    }
+    out.put_u32_le(extent.runs().len() as u32);
+    for number in extent.runs().iter().flat_map(|run| [run.first, run.term, run.leader]) {
+        out.put_u64_le(number);
     }
 }
 
@@ -132,7 +137,7 @@ mod tests {
         for (index, term, base, count) in [(10, 1, 100, 4), (11, 2, 104, 6)] {
             let id = LogId { term, leader: 2, index };
             let header = EntryHeader { id, kind: term as u8, base, count, body_len: 9 };
-            extent.push(&Located { file: 4, offset: 4096 + 80 * index, header });
+            extent.push(&Located { file: 4, offset: 4096 + 80 * index, header, is_short: false });
         }
         extent
     }

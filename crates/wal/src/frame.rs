@@ -23,11 +23,27 @@
 //! that appends can compute the body's checksum before the position of the frame is known. The header's
 //! checksum also covers a random salt of the file and the offset: bytes left over from another file, or a
 //! frame hidden in a client's record, never pass for a frame.
+//!
+//! In a segment of format version 5, a small entry that continues the one before it has a *short* header:
+//!
+//! ```text
+//!  0  CRC      u32   the header CRC that a full header would have here, which covers the body CRC
+//!  4  fields   u32   body length (bits 0 to 11), records (12 to 23), kind (24 to 31)
+//!  8  body, zero padding to 8 bytes
+//! ```
+//!
+//! A read knows the other fields from the index, and a scan from the entry before.
 
 use super::Body;
 
 /// Length of a frame's header in bytes.
 pub const HEADER_LEN: usize = 64;
+
+/// Length of a short header in bytes.
+pub const SHORT_HEADER_LEN: usize = 8;
+
+/// A short header has this many bits for the length of the body, and as many for the number of records.
+const SHORT_BITS: u32 = 12;
 
 /// Frames begin at multiples of this.
 pub const ALIGN: u64 = 8;
@@ -130,6 +146,8 @@ pub struct Header {
     pub index: u64,
     /// The base.
     pub base: u64,
+    /// Whether the frame has a short header.
+    pub is_short: bool,
 }
 
 impl Header {
@@ -147,6 +165,7 @@ impl Header {
             leader: 0,
             index: 0,
             base: 0,
+            is_short: false,
         }
     }
 
@@ -157,7 +176,7 @@ impl Header {
 
     /// Length of the whole frame in the file.
     pub fn frame_len(&self) -> u64 {
-        frame_len(self.len as usize)
+        entry_len(self.len, self.is_short)
     }
 
     /// The end of the frame before this one, which begins at `offset`.
@@ -210,7 +229,38 @@ impl Header {
             leader: u64_at(bytes, 40),
             index: u64_at(bytes, 48),
             base: u64_at(bytes, 56),
+            is_short: false,
         })
+    }
+
+    /// Whether this entry can have a short header if it follows the entry `previous`.
+    pub fn can_be_short_after(&self, previous: &Self) -> bool {
+        let implied = previous.successor();
+        implied.is_some_and(|it| {
+            (it.term, it.leader, it.index, it.base) == (self.term, self.leader, self.index, self.base)
+        }) && (self.len | self.count) >> SHORT_BITS == 0
+    }
+
+    /// The bytes of the short header in a file with `seed`, at `offset`.
+    pub fn encode_short(&self, seed: u32, offset: u64) -> [u8; SHORT_HEADER_LEN] {
+        let crc = u32_at(&Self { batch_start: offset, ..*self }.encode(seed, offset), 0);
+        let fields = self.len | self.count << SHORT_BITS | u32::from(self.kind) << (2 * SHORT_BITS);
+        (u64::from(fields) << 32 | u64::from(crc)).to_le_bytes()
+    }
+
+    /// The header that `bytes` stand for if they are a short header after the entry `previous`. It is unverified and
+    /// lacks the body's checksum: the caller computes that, and compares `bytes` with [`Self::encode_short`].
+    pub fn decode_short(bytes: [u8; SHORT_HEADER_LEN], previous: &Self, offset: u64) -> Option<Self> {
+        let (fields, mask) = ((u64::from_le_bytes(bytes) >> 32) as u32, (1 << SHORT_BITS) - 1);
+        let (len, count, kind) =
+            (fields & mask, fields >> SHORT_BITS & mask, (fields >> (2 * SHORT_BITS)) as u8);
+        Some(Self { len, count, kind, batch_start: offset, is_short: true, ..previous.successor()? })
+    }
+
+    /// The header of an entry that continues this one. `None` if this is no entry.
+    fn successor(&self) -> Option<Self> {
+        let (index, base) = (self.index.checked_add(1)?, self.base.checked_add(self.count.into())?);
+        (self.frame == FrameType::Entry).then_some(Self { index, base, ..*self })
     }
 }
 
@@ -230,6 +280,16 @@ fn u64_at(bytes: &[u8; HEADER_LEN], at: usize) -> u64 {
 /// Length of a frame with a body of `body_len` bytes.
 pub fn frame_len(body_len: usize) -> u64 {
     (HEADER_LEN as u64 + body_len as u64).next_multiple_of(ALIGN)
+}
+
+/// Length of a full or a short header.
+pub fn header_len(is_short: bool) -> usize {
+    if is_short { SHORT_HEADER_LEN } else { HEADER_LEN }
+}
+
+/// Length of a frame with a body of `body_len` bytes, and a full or a short header.
+pub fn entry_len(body_len: u32, is_short: bool) -> u64 {
+    header_len(is_short) as u64 + u64::from(body_len).next_multiple_of(ALIGN)
 }
 
 /// The zero bytes after a body of `body_len` bytes.
@@ -263,6 +323,7 @@ mod tests {
             leader: 3,
             index: u64::MAX,
             base: 5,
+            is_short: false,
         }
     }
 
@@ -276,6 +337,29 @@ mod tests {
         let bytes = header().encode(9, 4160);
         assert_eq!(Header::decode(&bytes, 8, 4160), None);
         assert_eq!(Header::decode(&bytes, 9, 4168), None);
+    }
+
+    #[test]
+    fn a_short_header_is_implied_by_the_entry_before_and_bound_to_all_its_fields() {
+        let previous = Header { frame: FrameType::Entry, index: 9, ..header() };
+        let next =
+            Header { index: 10, base: 104, len: 4095, count: 4095, kind: 255, is_short: true, ..previous };
+        assert!(next.can_be_short_after(&previous));
+        let bytes = next.encode_short(9, 4096);
+        assert_eq!(Header::decode_short(bytes, &previous, 4096), Some(next));
+        for other in [
+            Header { term: 7, ..next },
+            Header { leader: 7, ..next },
+            Header { index: 7, ..next },
+            Header { base: 7, ..next },
+            Header { len: 4096, ..next },
+            Header { count: 4096, ..next },
+        ] {
+            assert!(!other.can_be_short_after(&previous));
+            assert_ne!(other.encode_short(9, 4096), bytes);
+        }
+        assert_ne!(Header { body_crc: 8, ..next }.encode_short(9, 4096), bytes);
+        assert!(next.encode_short(8, 4096) != bytes && next.encode_short(9, 4104) != bytes);
     }
 
     #[test]

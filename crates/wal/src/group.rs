@@ -124,11 +124,11 @@ impl Durable {
 
 /// The index's view of an entry's frame. `None` if its numbers would overflow.
 pub fn located(header: &Header, file: u64, offset: u64) -> Option<Located> {
-    let &Header { term, leader, index, base, count, kind, len, .. } = header;
+    let &Header { term, leader, index, base, count, kind, len, is_short, .. } = header;
     base.checked_add(u64::from(count))?;
     let id = LogId { term, leader, index };
     let header = EntryHeader { id, kind, base, count, body_len: len };
-    (index < u64::MAX).then_some(Located { file, offset, header })
+    (index < u64::MAX).then_some(Located { file, offset, header, is_short })
 }
 
 /// A group in memory.
@@ -156,6 +156,8 @@ pub struct Log {
     pub lagged_at: Option<Instant>,
     /// When this node last proposed an entry as the leader.
     pub led_at: Option<Instant>,
+    /// Whether the entries stay in memory regardless of readers and of their age.
+    pub is_pinned: bool,
     /// The number of truncations. Entries that were written for an older version may have been truncated
     /// since.
     pub version: u64,
@@ -183,6 +185,7 @@ impl Group {
             lag_cache_next: 0,
             lagged_at: None,
             led_at: None,
+            is_pinned: false,
             version: 0,
             removed: false,
         };

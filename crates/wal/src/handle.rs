@@ -83,6 +83,12 @@ impl GroupLog {
         self.group.lock().led_at = Some(self.shared.options.clock.now());
     }
 
+    /// Keeps the group's new entries in memory regardless of their age, because the whole log is read when this node
+    /// becomes its leader. All such groups share a limit of [`Options::cache_bytes`](super::Options::cache_bytes).
+    pub fn pin(&self) {
+        self.group.lock().is_pinned = true;
+    }
+
     /// Wakes the writer to flush what all groups have appended without waking it.
     pub fn wake_writer(&self) {
         self.shared.queue.wake();

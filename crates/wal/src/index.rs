@@ -210,6 +210,7 @@ mod tests {
         Located {
             file,
             offset: 4096 + index * 72,
+            is_short: false,
             header: EntryHeader {
                 id: LogId { term, leader: term, index },
                 kind: 1,

@@ -6,17 +6,16 @@
 //! never skip corruption silently, and never make a caller wait for the disk, except for a read of old
 //! entries. It does not interpret votes, leadership or bodies.
 //!
-//! # On disk (format version 4)
+//! # On disk (format versions 4 and 5)
 //!
 //! The WAL files are `0000000000000001.wal`, `0000000000000002.wal`, … Each has a header page (`file.rs`), a checkpoint
 //! of all groups (`checkpoint.rs`), frames in the order of the requests (`frame.rs`), and, once the file is sealed, a
 //! footer (`footer.rs`) and a trailer. `*.wal.new` is the next file: it is allocated before it is needed, and stays on
 //! disk while the WAL is closed. A lock on `LOCK` keeps a second process out.
 //!
-//! A segment, `segments/<group>-<first index>-<number>.seg`, holds entries of one group. They outlived the
-//! other entries of their WAL file, and were copied so that the file could be deleted (`policy.rs` says
-//! when). A segment has the same header page, with its own number in place of the sequence number, then the
-//! group's application state from before the entries, if that is known, the entries in the same frames, and
+//! A segment, `segments/<group>-<first index>-<number>.seg`, holds entries of one group. They were sorted, or
+//! outlived the other entries of their WAL file (`policy.rs` says when). A segment has the same header page, with its own number in place of the sequence number, then the
+//! group's application state from before the entries, if that is known, the entries (small ones with short headers), and
 //! the same footer and trailer. It is written once and never changed; `*.seg.new` is a segment that was not
 //! finished. Segments say only where entries are. Which entries are live follows from the WAL files alone.
 //!
@@ -38,11 +37,12 @@
 //! older entries are in the footers, from which `slots.rs` reads them.
 //!
 //! `recover/` describes how start-up reads this, `scan.rs` how a torn tail is distinguished from
-//! corruption, and `reclaim.rs` what is on disk at each step of a relocation.
+//! corruption, and `reclaim/` what is on disk at each step of a relocation.
 
 mod appender;
 mod audit;
 mod batch;
+mod budget;
 mod cache;
 mod checkpoint;
 mod codec;
@@ -93,6 +93,7 @@ mod threads;
 mod trigger;
 mod types;
 mod usage;
+mod volumes;
 mod writer;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -101,12 +102,13 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 
+pub use budget::{Activity, Cost, DiskSpeed};
 pub use disk_pressure::DiskSpaceLevel;
 pub use erasure::Erasure;
 pub use error::WalError;
@@ -114,24 +116,28 @@ pub use handle::{GroupLog, MAX_BODY};
 pub use manifest::Position;
 pub use options::{Clock, OnFatal, Options, Threads};
 pub use queue::{Done, FlushProgress};
+pub use reclaim::sorting::{SortBacklog, Sorting};
 pub use recover::{Corruption, TornTail};
 pub use space::{FileKind, FileSpace, Space};
 pub use stats::{FSYNC_BUCKETS_US, Stats};
 pub use types::{Body, CheckpointSource, Entry, EntryHeader, GroupId, GroupState, LogId, Vote};
 
+use budget::Budget;
 use corrupt_entries::CorruptEntries;
 use disk::{Disk, DiskLock};
 use disk_pressure::{Gauge, is_out_of_space};
-use file::WalFile;
+use file::{FIRST_SEGMENT, WalFile};
 use group::{Durable, Group};
 use queue::Queue;
 use read_ahead::ReadAhead;
 use reclaim::Reclaimer;
+use reclaim::sorting::SortState;
 use segment::Segment;
 use slots::SlotCache;
 use stats::Counters;
 use threads::Inner;
 use trigger::Trigger;
+use volumes::SegmentDir;
 use writer::Writer;
 
 /// What start-up found.
@@ -152,9 +158,13 @@ pub struct Recovered {
 struct Shared {
     options: Options,
     dir: PathBuf,
+    segment_dir: PathBuf,
+    /// Whether that directory is on another volume.
+    has_segment_volume: bool,
     queue: Queue,
     counters: Counters,
     gauge: Gauge,
+    budget: Budget,
     /// The groups as callers see them, with changes that are not durable yet.
     groups: RwLock<HashMap<GroupId, Arc<Group>>>,
     /// The groups that exist according to what is durable. Only the writer changes this map.
@@ -163,6 +173,11 @@ struct Shared {
     /// in `segments`.
     files: RwLock<BTreeMap<u64, Arc<WalFile>>>,
     segments: RwLock<BTreeMap<u64, Arc<Segment>>>,
+    /// The number of the segment to come.
+    next_segment: AtomicU64,
+    /// Whether new segments may have short headers.
+    uses_short_headers: AtomicBool,
+    sorting: Mutex<SortState>,
     /// The end of the last flush.
     position: Mutex<Position>,
     /// The same of the earlier WAL files, including some deleted ones, by sequence number.
@@ -192,6 +207,11 @@ impl Shared {
 
     fn is_congested(&self) -> bool {
         self.counters.queued_bytes.load(Relaxed) > self.options.queue_bytes
+    }
+
+    /// Sequence number of the file that is being written.
+    fn tail_file(&self) -> u64 {
+        self.files.read().last_key_value().map_or(0, |(seq, _)| *seq)
     }
 
     /// The file with this number, WAL file or segment.
@@ -273,7 +293,9 @@ impl Wal {
         options.file_size = disk_pressure::file_size(&*disk, dir, options.file_size);
         let size = options.clamped_file_size();
         let lock = lock(&*disk, dir)?;
-        let image = recover::recover(&disk, dir)?;
+        let SegmentDir { path: segment_dir, is_separate, lock: segment_lock } =
+            SegmentDir::open(&options, dir)?;
+        let image = recover::recover(&disk, dir, &segment_dir)?;
         if image.has_lost_writes {
             manifest::loss::record(&*disk, dir)?;
         }
@@ -314,8 +336,18 @@ impl Wal {
             slots: SlotCache::new(options.index_bytes),
             read_ahead: ReadAhead::new(options.clock.clone()),
             queue: Queue::new(options.clock.clone()),
+            budget: Budget::new(options.clock.clone()),
             options,
             dir: dir.to_path_buf(),
+            segment_dir,
+            has_segment_volume: is_separate,
+            next_segment: image
+                .segments
+                .last_key_value()
+                .map_or(FIRST_SEGMENT, |(newest, _)| newest + 1)
+                .into(),
+            uses_short_headers: false.into(),
+            sorting: Mutex::default(),
             position: Mutex::default(),
             sealed: Mutex::new(image.ends),
             faulty_files: Mutex::default(),
@@ -333,12 +365,12 @@ impl Wal {
             corrupt_entries: CorruptEntries::default(),
         });
         let writer = Writer::start(shared.clone(), next).map_err(WalError::io("begin a file in", dir))?;
-        let reclaimer = Reclaimer::new(shared.clone());
+        let reclaimer = Reclaimer::new(shared.clone(), image.summaries);
         for file in &image.unreadable {
             reclaimer.set_aside_unreadable(file);
         }
         shared.reclaim.want();
-        let inner = Inner::start(shared, writer, reclaimer, lock);
+        let inner = Inner::start(shared, writer, reclaimer, Box::new((lock, segment_lock)));
         let inner = inner.map_err(WalError::io("start the threads of", dir))?;
         Ok((Self { inner: Arc::new(inner) }, recovered))
     }
@@ -401,7 +433,7 @@ impl Wal {
 
     /// Sequence number of the file that is being written.
     pub fn tail_file(&self) -> u64 {
-        self.inner.shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq)
+        self.inner.shared.tail_file()
     }
 
     /// Returns the application states of `groups` that are stored at the head of `file`: the states that the groups had
@@ -499,10 +531,10 @@ impl Wal {
         self.inner.shared.gauge.room()
     }
 
-    /// Returns the bytes in use on the disk of `dir`, the WAL's directory, and the disk's capacity: its size
-    /// without the space that must be free for [`DiskSpaceLevel::Ample`].
-    pub fn disk_usage(&self, dir: &Path) -> std::io::Result<(u64, u64)> {
-        self.inner.shared.gauge.usage(&*self.inner.shared.options.disk, dir)
+    /// Returns the bytes in use on the WAL's [volumes](Self::disk_space), and their capacity: their size without the
+    /// space that must be free for [`DiskSpaceLevel::Ample`].
+    pub fn disk_usage(&self) -> io::Result<(u64, u64)> {
+        self.disk_space().map(|space| self.inner.shared.gauge.usage(space))
     }
 
     /// Frees dead bytes as on a low disk while more than this percentage of the capacity is in use; 100 for never.

@@ -13,7 +13,7 @@ use super::file::WalFile;
 use super::group::{Log, Lookup};
 use super::handle::GroupLog;
 use super::read::{Failed, Planned, Reading, fetch, prefetch};
-use super::segment::is_sealed;
+use super::segment::{is_sealed, is_segment};
 use super::slots::SlotReader;
 use super::{Entry, EntryHeader, LogId, WalError};
 
@@ -61,7 +61,7 @@ impl GroupLog {
     pub fn consume(&self, range: Range<u64>, max_bytes: usize) -> Result<Vec<Entry>, WalError> {
         let options = &self.shared.options;
         let is_recent = |file: u64| {
-            let tail = self.shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
+            let tail = self.shared.tail_file();
             let reach = options.lag_cache_bytes.div_ceil(options.clamped_file_size());
             (tail.saturating_sub(reach)..=tail).contains(&file)
         };
@@ -76,9 +76,10 @@ impl GroupLog {
     }
 
     /// Begins to load the entries that [`read`](Self::read) would return, and does not wait for them. May read
-    /// their positions from the disk. Errors are left to that read.
+    /// their positions from the disk. Errors are left to that read. Does nothing while the disk budget is overdrawn, so that
+    /// the read goes to the disk and pauses.
     pub fn read_ahead(&self, range: Range<u64>, max_bytes: usize) {
-        if !self.is_hot(range.start) {
+        if !self.is_hot(range.start) && !self.shared.budget.is_overdrawn() {
             prefetch(self.plan(range, max_bytes).unwrap_or_default(), &self.shared.read_ahead);
         }
     }
@@ -113,9 +114,14 @@ impl GroupLog {
         self.group.lock_usable().ok()?.on_disk(index).map(|extent| extent.file)
     }
 
+    /// Whether the entry at `index` is in a segment, where its neighbours are of the same group.
+    pub fn is_sorted(&self, index: u64) -> bool {
+        self.file_of(index).is_some_and(is_segment)
+    }
+
     /// Returns the index after the last entry that is in a sealed file: see [`Wal::rewrite`](super::Wal::rewrite).
     pub fn sealed_next(&self) -> u64 {
-        let tail = self.shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
+        let tail = self.shared.tail_file();
         let log = self.group.lock();
         let mut sealed = log.durable.index.newest_first().skip_while(|extent| !is_sealed(extent.file, tail));
         sealed.next().map_or(log.state.first_index(), |extent| extent.next())

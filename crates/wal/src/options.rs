@@ -2,6 +2,7 @@
 //! them.
 
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -27,8 +28,13 @@ pub struct Options {
     /// The number of bytes waiting for the disk at which callers should pause. At four times this number
     /// appends are rejected with [`WalError::Busy`](super::WalError::Busy).
     pub queue_bytes: u64,
-    /// The maximum number of bytes that are moved to segments in a second; 0: no limit.
-    pub relocation_bytes_per_second: u64,
+    /// The memory for the buffers of segments that are being written, in bytes. The positions of their entries take
+    /// about as much again.
+    pub relocation_bytes: u64,
+    /// How many segments that are being written may be open at once.
+    pub open_segments: usize,
+    /// The directory of the segments, if it is not `segments` in the WAL's directory. It may be on another disk.
+    pub segment_dir: Option<PathBuf>,
     /// How long the log must be without a request before the writer marks it as durable up to its end. The next request
     /// then begins on a fresh page.
     pub quiet: Duration,
@@ -66,8 +72,7 @@ pub trait Clock: Send + Sync {
     /// Returns the present time.
     fn now(&self) -> Instant;
 
-    /// Blocks the thread for `time`. The WAL sleeps while the disk is full, and to keep to
-    /// [`Options::relocation_bytes_per_second`].
+    /// Blocks the thread for `time`. The WAL sleeps while the disk is full, and to keep to the disk budget.
     fn sleep(&self, time: Duration);
 }
 
@@ -94,7 +99,9 @@ impl Default for Options {
             leader_cache_bytes: 0,
             index_bytes: 16 * MIB,
             queue_bytes: 256 * MIB,
-            relocation_bytes_per_second: 0,
+            relocation_bytes: 32 * MIB,
+            open_segments: 128,
+            segment_dir: None,
             quiet: Duration::from_secs(1),
             on_fatal: Arc::new(end_process),
             disk: Arc::new(LocalDisk),
@@ -117,6 +124,16 @@ impl Options {
     pub(super) fn clamped_file_size(&self) -> u64 {
         self.file_size.clamp(64 << 10, 4 << 30).next_multiple_of(4096)
     }
+
+    /// The size up to which a segment takes the entries of further files.
+    pub(super) fn segment_size(&self) -> u64 {
+        self.clamped_file_size() / 8
+    }
+
+    /// The number of entries whose positions one relocation holds in memory.
+    pub(super) fn relocated_entries(&self) -> u64 {
+        self.relocation_bytes / size_of::<super::extent::Slot>() as u64
+    }
 }
 
 impl fmt::Debug for Options {
@@ -128,7 +145,9 @@ impl fmt::Debug for Options {
             .field("leader_cache_bytes", &self.leader_cache_bytes)
             .field("index_bytes", &self.index_bytes)
             .field("queue_bytes", &self.queue_bytes)
-            .field("relocation_bytes_per_second", &self.relocation_bytes_per_second)
+            .field("relocation_bytes", &self.relocation_bytes)
+            .field("open_segments", &self.open_segments)
+            .field("segment_dir", &self.segment_dir)
             .field("quiet", &self.quiet)
             .field("disk", &self.disk)
             .field("threads", &self.threads)

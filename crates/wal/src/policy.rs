@@ -20,10 +20,12 @@
 //! Each segment costs a sync, and a file may have entries of thousands of groups. If several files are due, one
 //! relocation therefore takes entries from all of them. The more files are due, the less each costs.
 //!
-//! Four segments of about the same size are merged into one when the next segment of the group is written, up to a
-//! limit. So a group has a few segments for each fourfold growth of its data, and a byte is copied about once for each.
+//! Small neighbouring segments of a group are merged eight at a time, and medium ones once they fill a segment. So a
+//! sorted byte is copied once more, and a byte of a slow group once for each eightfold growth before that.
 //! Segments have dead bytes as well, when their first entries are purged: if all segments together have more dead bytes
 //! than live ones, the segment with the most dead bytes is rewritten.
+
+use std::ops::Range;
 
 /// A sealed WAL file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,6 +38,8 @@ pub struct FileUse {
     pub live: u64,
     /// The number of groups with live frames in it.
     pub groups: u64,
+    /// The number of live entries in it.
+    pub entries: u64,
     /// Whether all live entries in it are committed.
     pub settled: bool,
 }
@@ -47,7 +51,7 @@ pub struct SegmentUse {
     pub number: u64,
     /// Its length.
     pub bytes: u64,
-    /// Length of the frames in it that are live.
+    /// Length of the frames in it that are live, and of their share of the footer.
     pub live: u64,
     /// Whether the live frames may be moved.
     pub movable: bool,
@@ -62,11 +66,36 @@ pub enum Reclamation {
     Rewrite(u64),
 }
 
-/// The number of segments of about the same size that are merged into one.
-const FAN_IN: usize = 4;
+/// The most that one relocation moves.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// Bytes, which need free space.
+    pub bytes: u64,
+    /// Entries, whose positions need memory. The first file may have more.
+    pub entries: u64,
+}
+
+impl Limits {
+    /// The last of the first of these files that are within the limits together.
+    pub fn last_of<'a>(self, files: impl Iterator<Item = &'a FileUse>) -> Option<u64> {
+        let (mut bytes, mut entries) = (0, 0);
+        let within = files.enumerate().take_while(|(number, file)| {
+            (bytes, entries) = (bytes + file.cost(), entries + file.entries);
+            bytes <= self.bytes && (entries <= self.entries || *number == 0)
+        });
+        within.last().map(|(_, file)| file.seq)
+    }
+}
+
+/// The number of small segments of about the same size that are merged into one.
+const FAN_IN: usize = 8;
+/// A segment is small below this size, at which its requests and its head cost little.
+const SMALL_SEGMENT: u64 = 512 << 10;
+/// Entries of a group lie in a long run if they cover this many bytes, whose transfer costs more than a request.
+const LONG_RUN: u64 = 64 << 10;
 
 /// What a segment takes besides its frames: header page, footer, trailer.
-const SEGMENT_COST: u64 = 4096 + 256;
+pub const SEGMENT_COST: u64 = 4096 + 256;
 
 impl FileUse {
     /// The space that the live entries would take in segments.
@@ -104,14 +133,26 @@ pub fn plan_when_low(files: &[FileUse], segments: &[SegmentUse]) -> Option<Recla
         .or_else(|| worst.map(|segment| Reclamation::Rewrite(segment.number)))
 }
 
-/// Returns the newest file whose entries may move together with those of the oldest. The files up to it are due,
-/// and have at most `budget` live bytes, all of them committed.
-pub fn horizon(files: &[FileUse], mut budget: u64) -> Option<u64> {
-    let affordable = due(files).map_while(|file| {
-        budget = budget.checked_sub(file.live)?;
-        file.settled.then_some(file.seq)
-    });
-    affordable.last()
+/// Returns the newest file whose entries may move together with those of the oldest. The files up to it are due and
+/// within the limits, and all their entries are committed.
+pub fn horizon(files: &[FileUse], limits: Limits) -> Option<u64> {
+    limits.last_of(due(files).take_while(|file| file.settled))
+}
+
+/// Whether so many `entries`, which take `bytes` of a WAL file, lie in short runs. If the groups write in random
+/// order, a run has 1 / (1 − share) entries on average.
+pub fn is_scattered(entries: u64, bytes: u64, file_bytes: u64) -> bool {
+    let others = file_bytes.saturating_sub(bytes);
+    u128::from(bytes) * u128::from(file_bytes)
+        < u128::from(LONG_RUN.min(file_bytes / 8)) * u128::from(entries) * u128::from(others)
+}
+
+/// Whether the WAL files are worth emptying because sorting has left `duplicated` bytes in them that segments have
+/// too. They are not if `expiring` bytes of the oldest file, which will soon be dead anyway, would have to move.
+pub fn has_many_duplicates(files: &[FileUse], duplicated: u64, expiring: u64) -> bool {
+    let (dead, bytes): (u64, u64) =
+        (files.iter().map(FileUse::dead).sum(), files.iter().map(|it| it.bytes).sum());
+    duplicated.min(dead) > bytes / 4 && files.first().is_some_and(|oldest| expiring <= oldest.live / 4)
 }
 
 /// The oldest files that are to be emptied, one after the other.
@@ -136,28 +177,34 @@ fn rewrite(segments: &[SegmentUse], slack: u64) -> Option<u64> {
     (dead > alive + slack).then_some(worst.number)
 }
 
-/// Returns how many of a group's newest segments are merged into a new one with `new` live bytes. `sizes` are the live
-/// bytes of the group's segments, in order. Merging never makes a segment larger than `limit`.
-pub fn absorbed(sizes: &[u64], new: u64, limit: u64) -> usize {
-    let (mut total, mut taken) = (new, 0);
-    loop {
-        let mut grown = total;
-        let similar = sizes[..sizes.len() - taken].iter().rev().take_while(|size| {
-            let fits = tier(**size) <= tier(total) && grown.saturating_add(**size) <= limit;
-            grown += if fits { **size } else { 0 };
-            fits
+/// Returns which of a group's neighbouring segments, with these live bytes, are merged next. The result is never larger
+/// than `limit`.
+pub fn merge(sizes: &[u64], limit: u64) -> Option<Range<usize>> {
+    let filled = rows(sizes, limit / 4).find_map(|row| {
+        let mut total = 0;
+        let too_many = sizes[row.clone()].iter().position(|size| {
+            total += size;
+            total > limit
         });
-        let similar = similar.count();
-        if similar < FAN_IN - 1 {
-            return taken;
-        }
-        (total, taken) = (grown, taken + similar);
-    }
+        too_many.map(|count| row.start..row.start + count)
+    });
+    // The sizes of one tier differ by less than a factor of FAN_IN. Smaller neighbours are merged with them.
+    let small = SMALL_SEGMENT.min(limit / 4);
+    let tiers = [(0, small / 64), (small / 64, small / 8), (small / 8, small)];
+    filled.or_else(|| {
+        tiers.into_iter().find_map(|(least, bound)| {
+            rows(sizes, bound)
+                .find(|row| sizes[row.clone()].iter().filter(|size| **size >= least).count() >= FAN_IN)
+        })
+    })
 }
 
-/// Sizes of one tier differ by less than a factor of [`FAN_IN`].
-fn tier(size: u64) -> u32 {
-    size.max(1).ilog(FAN_IN as u64)
+/// The positions of the neighbours whose sizes are all below `bound`.
+fn rows(sizes: &[u64], bound: u64) -> impl Iterator<Item = Range<usize>> {
+    sizes.split(move |size| *size >= bound).scan(0, |start, row| {
+        *start += row.len() + 1;
+        Some(*start - row.len() - 1..*start - 1)
+    })
 }
 
 #[cfg(test)]
@@ -168,7 +215,7 @@ mod tests {
     const MIB: u64 = 1 << 20;
 
     fn file(seq: u64, live: u64) -> FileUse {
-        FileUse { seq, bytes: MIB, live, groups: 1, settled: true }
+        FileUse { seq, bytes: MIB, live, groups: 1, entries: 10, settled: true }
     }
 
     #[test]
@@ -197,12 +244,33 @@ mod tests {
     #[test]
     fn the_horizon_ends_before_a_file_that_is_not_due_not_committed_or_over_the_budget() {
         let mut files = [file(1, 10), file(2, 10), file(3, 10), file(4, MIB), file(5, 10)];
+        let up_to = |files: &[FileUse], bytes, entries| horizon(files, Limits { bytes, entries });
+        let cost = files[0].cost();
         assert_eq!(
-            [9, 10, 29, u64::MAX].map(|budget| horizon(&files, budget)),
+            [cost - 1, cost, 3 * cost - 1, u64::MAX].map(|bytes| up_to(&files, bytes, u64::MAX)),
             [None, Some(1), Some(2), Some(3)]
         );
+        assert_eq!([0, 19, 20].map(|entries| up_to(&files, u64::MAX, entries)), [Some(1), Some(1), Some(2)]);
         files[1].settled = false;
-        assert_eq!(horizon(&files, u64::MAX), Some(1));
+        assert_eq!(up_to(&files, u64::MAX, u64::MAX), Some(1));
+    }
+
+    #[test]
+    fn entries_are_scattered_unless_they_are_large_or_fill_most_of_their_file() {
+        let is_scattered = |entry: u64, percent: u64| {
+            let bytes = 256 * MIB * percent / 100;
+            is_scattered(bytes / entry, bytes, 256 * MIB)
+        };
+        assert!(is_scattered(240, 1) && is_scattered(240, 99) && is_scattered(16 << 10, 50));
+        assert!(!is_scattered(64 << 10, 1) && !is_scattered(16 << 10, 80) && !is_scattered(240, 100));
+    }
+
+    #[test]
+    fn long_runs_move_only_to_free_many_duplicates_and_not_if_they_expire_soon() {
+        let files = [file(1, MIB * 6 / 10), file(2, MIB * 6 / 10)];
+        assert!(has_many_duplicates(&files, MIB, 0));
+        assert!(!has_many_duplicates(&files, MIB / 4, 0) && !has_many_duplicates(&files, MIB, MIB / 2));
+        assert!(!has_many_duplicates(&[file(1, MIB * 8 / 10)], MIB, 0));
     }
 
     #[test]
@@ -239,19 +307,24 @@ mod tests {
     }
 
     #[test]
-    fn four_segments_of_about_the_same_size_become_one() {
-        assert_eq!(absorbed(&[9, 9], 9, 1000), 0);
-        assert_eq!(absorbed(&[9, 9, 9], 9, 1000), 3);
-        assert_eq!(absorbed(&[900, 5, 15, 9], 9, 1000), 3);
-        assert_eq!(absorbed(&[20, 9, 9], 9, 1000), 0, "one is much larger");
-        assert_eq!(absorbed(&[2, 1, 3], 9, 1000), 3, "much smaller ones count");
+    fn eight_small_segments_of_about_the_same_size_become_one() {
+        let merged = |parts: &[&[u64]]| merge(&parts.concat(), 32 * MIB);
+        assert_eq!(merged(&[&[9; 7]]), None);
+        assert_eq!(merged(&[&[MIB], &[9; 8], &[MIB, 9]]), Some(1..9));
+        assert_eq!(merged(&[&[100_000], &[9; 7]]), None, "one is much larger");
+        assert_eq!(
+            merged(&[&[100_000; 4], &[9], &[100_000; 4]]),
+            Some(0..9),
+            "a much smaller one comes along"
+        );
     }
 
     #[test]
-    fn merging_goes_on_while_the_result_finds_its_like() {
-        assert_eq!(absorbed(&[40, 50, 40, 9, 9, 9], 9, 1000), 6);
-        assert_eq!(absorbed(&[40, 50, 40, 9, 9, 9], 9, 100), 3, "up to the limit");
-        assert_eq!(absorbed(&[9, 9, 9], 9, 30), 0);
+    fn medium_segments_are_merged_once_they_fill_a_segment_and_large_ones_never() {
+        let merged = |parts: &[&[u64]]| merge(&parts.concat(), 32 * MIB);
+        assert_eq!(merged(&[&[MIB; 32]]), None);
+        assert_eq!(merged(&[&[8 * MIB], &[MIB; 40]]), Some(1..33));
+        assert_eq!(merged(&[&[8 * MIB; 40]]), None);
     }
 
     proptest! {
@@ -277,20 +350,22 @@ mod tests {
         }
 
         #[test]
-        fn a_group_has_few_segments_and_its_bytes_are_copied_few_times(
-            sizes in prop::collection::vec(1..5000u64, 1..200),
+        fn most_bytes_of_a_group_are_in_large_segments_and_are_copied_few_times(
+            exponents in prop::collection::vec(6..22u32, 1..600),
         ) {
-            let total: u64 = sizes.iter().sum();
-            let (mut segments, mut copied): (Vec<u64>, u64) = (Vec::new(), 0);
-            for new in sizes {
-                let kept = segments.len() - absorbed(&segments, new, u64::MAX);
-                let merged = segments.split_off(kept).iter().sum::<u64>() + new;
-                copied += merged;
-                segments.push(merged);
+            let (mut segments, mut total, mut copied): (Vec<u64>, u64, u64) = (Vec::new(), 0, 0);
+            for new in exponents.into_iter().map(|exponent| 1 << exponent) {
+                total += new;
+                segments.push(new);
+                while let Some(range) = merge(&segments, 32 * MIB) {
+                    let merged = segments[range.clone()].iter().sum();
+                    prop_assert!(range.len() > 1 && merged <= 32 * MIB);
+                    copied += merged;
+                    segments.splice(range, [merged]);
+                }
             }
-            let tiers = u64::from(tier(total)) + 1;
-            prop_assert!(segments.len() as u64 <= 3 * tiers, "{segments:?}");
-            prop_assert!(copied <= 4 * total * tiers, "{copied} for {total}");
+            prop_assert!(segments.iter().filter(|size| **size < 8 * MIB).sum::<u64>() <= 32 * MIB, "{segments:?}");
+            prop_assert!(copied <= 4 * total, "{copied} for {total}");
         }
     }
 }

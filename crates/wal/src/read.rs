@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::disk::is_unreadable;
 use super::extent::Located;
 use super::file::WalFile;
-use super::frame::{FrameType, HEADER_LEN, Header};
+use super::frame::{FrameType, Header, header_len};
 use super::read_ahead::ReadAhead;
 use super::{Entry, EntryHeader, GroupId, LogId, WalError};
 
@@ -20,21 +20,38 @@ const MAX_GAP: u64 = 8 << 10;
 const MAX_SPAN: u64 = 1 << 20;
 
 impl Located {
-    /// Whether `header` is that of this entry of `group`.
-    pub fn is_expected(&self, header: &Header, group: GroupId) -> bool {
-        let meant = self.header;
-        let LogId { term, leader, index } = meant.id;
-        header.frame == FrameType::Entry
-            && (header.group, header.term, header.leader, header.index) == (group, term, leader, index)
-            && (header.base, header.count, header.kind, header.len)
-                == (meant.base, meant.count, meant.kind, meant.body_len)
+    /// The offset of its body.
+    pub fn body_offset(&self) -> u64 {
+        self.offset + header_len(self.is_short) as u64
+    }
+
+    /// Whether `frame` begins with the header of this entry of `group`, in a file with `seed`, for a body with this
+    /// checksum.
+    pub fn has_header(&self, frame: &[u8], group: GroupId, seed: u32, body_crc: u32) -> bool {
+        let expected = Header { body_crc, ..self.frame_header(group) };
+        if self.is_short {
+            return frame.starts_with(&expected.encode_short(seed, self.offset));
+        }
+        let found = frame.first_chunk().and_then(|bytes| Header::decode(bytes, seed, self.offset));
+        found.is_some_and(|found| Header { batch_start: 0, ..found } == expected)
     }
 
     /// The header of its frame, without the body's checksum.
     pub fn frame_header(&self, group: GroupId) -> Header {
         let EntryHeader { id, kind, base, count, body_len: len } = self.header;
         let LogId { term, leader, index } = id;
-        Header { len, kind, count, term, leader, index, base, ..Header::new(FrameType::Entry, group) }
+        let is_short = self.is_short;
+        Header {
+            len,
+            kind,
+            count,
+            term,
+            leader,
+            index,
+            base,
+            is_short,
+            ..Header::new(FrameType::Entry, group)
+        }
     }
 
     /// Returns the error that says that the entry is corrupt in `file`.
@@ -199,23 +216,28 @@ fn read_run(
     for located in run {
         let start = (located.offset - first.offset) as usize;
         let end = (located.end() - first.offset) as usize;
-        out.push(verify(file, group, located, &bytes.slice(start..end)).ok_or_else(|| corrupt(located))?);
+        out.push(verify(file, group, located, &bytes, start..end).ok_or_else(|| corrupt(located))?);
     }
     Ok(())
 }
 
-/// The entry in `frame`, if it is intact and the one that is meant.
-fn verify(file: &WalFile, group: GroupId, located: &Located, frame: &Bytes) -> Option<Entry> {
-    let header = Header::decode(frame.first_chunk()?, file.seed, located.offset)?;
-    let meant = located.header;
-    let intact =
-        located.is_expected(&header, group) && crc32c::crc32c(&frame[HEADER_LEN..]) == header.body_crc;
-    let body = || frame.slice(HEADER_LEN..HEADER_LEN + header.len as usize).into();
-    intact.then(|| Entry {
-        id: meant.id,
-        kind: meant.kind,
-        count: meant.count,
-        base: meant.base,
-        body: body(),
+/// The entry whose frame is at `frame` in `bytes`, if it is intact and the one that is meant.
+fn verify(
+    file: &WalFile,
+    group: GroupId,
+    located: &Located,
+    bytes: &Bytes,
+    frame: Range<usize>,
+) -> Option<Entry> {
+    let EntryHeader { id, kind, base, count, body_len } = located.header;
+    let body = frame.start + header_len(located.is_short);
+    let body_crc = crc32c::crc32c(bytes.get(body..frame.end)?);
+    let is_intact = located.has_header(&bytes[frame], group, file.seed, body_crc);
+    is_intact.then(|| Entry {
+        id,
+        kind,
+        count,
+        base,
+        body: bytes.slice(body..body + body_len as usize).into(),
     })
 }

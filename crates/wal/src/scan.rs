@@ -18,7 +18,8 @@ use std::io;
 
 use super::file::{PAGE, WalFile};
 use super::footer::Form;
-use super::frame::{ALIGN, FrameType, HEADER_LEN, Header};
+use super::frame::{ALIGN, FrameType, HEADER_LEN, Header, SHORT_HEADER_LEN};
+use super::segment::is_segment;
 
 /// The next item that the scanner finds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,6 +73,8 @@ pub struct Scanner<'a> {
     window_at: u64,
     /// The latest flush start in the headers that searches after corrupt bytes have found so far.
     proof: u64,
+    /// In a segment, the last intact frame, which implies most of a short header.
+    previous: Option<Header>,
 }
 
 const WINDOW: usize = 256 << 10;
@@ -79,11 +82,42 @@ const WINDOW: usize = 256 << 10;
 impl<'a> Scanner<'a> {
     /// Begins at the first frame of `file`.
     pub fn new(file: &'a WalFile) -> Self {
-        Self { file, len: file.len(), at: PAGE, window: Vec::new(), window_at: 0, proof: 0 }
+        Self { file, len: file.len(), at: PAGE, window: Vec::new(), window_at: 0, proof: 0, previous: None }
     }
 
     /// Returns what comes next. After an `End`, always the same `End`.
     pub fn next(&mut self) -> io::Result<ScanItem> {
+        let item = match self.short_frame()? {
+            Some(header) => {
+                let offset = self.at;
+                self.at += header.frame_len();
+                ScanItem::Frame { offset, header }
+            }
+            None => self.full_frame()?,
+        };
+        self.previous = match item {
+            ScanItem::Frame { header, .. } if is_segment(self.file.seq) => Some(header),
+            _ => None,
+        };
+        Ok(item)
+    }
+
+    /// The header of the next frame, if that is intact and has a short header.
+    fn short_frame(&mut self) -> io::Result<Option<Header>> {
+        let (Some(previous), offset, seed) = (self.previous, self.at, self.file.seed) else {
+            return Ok(None);
+        };
+        let bytes = self.bytes(offset, SHORT_HEADER_LEN)?.first_chunk();
+        let Some(header) = bytes.and_then(|bytes| Header::decode_short(*bytes, &previous, offset)) else {
+            return Ok(None);
+        };
+        let len = header.frame_len() as usize;
+        let Some(frame) = self.bytes(offset, len)?.get(..len) else { return Ok(None) };
+        let header = Header { body_crc: crc32c::crc32c(&frame[SHORT_HEADER_LEN..]), ..header };
+        Ok(frame.starts_with(&header.encode_short(seed, offset)).then_some(header))
+    }
+
+    fn full_frame(&mut self) -> io::Result<ScanItem> {
         let end = self.at;
         let (offset, header) = match self.header_at(end)? {
             None => self.mark_after(end)?.map_or((end, None), |(offset, mark)| (offset, Some(mark))),

@@ -11,6 +11,7 @@ use super::footer::FooterBuilder;
 use super::frame::{FrameType, Header};
 use super::group::Group;
 use super::index::LogIndex;
+use super::segment::is_segment;
 
 /// Seals a WAL file whose frames end at `end`, in a flush that began at `flush_start`. Meanwhile no entries of the file
 /// may be added to the groups' indexes.
@@ -64,12 +65,14 @@ fn close(file: &WalFile, flush_start: u64, end: u64, footer: FooterBuilder, orig
     }
     batch.add(trailer, Body::empty());
     batch.write(file)?;
-    file.sync()?;
     if file.len() > batch.end() {
+        // A crash discards an unfinished segment, whatever reached the disk first.
+        if !is_segment(file.seq) {
+            file.sync()?;
+        }
         file.cut(batch.end())?;
-        file.sync()?;
     }
-    Ok(())
+    file.sync()
 }
 
 /// The error if slots are not in memory: a footer without them would lose entries.

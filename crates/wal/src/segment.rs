@@ -146,7 +146,12 @@ mod tests {
         for at in entries {
             let id = LogId { term, leader: 1, index: at };
             let header = EntryHeader { id, kind: 0, base: at, count: 1, body_len: 0 };
-            index.push(&Located { file: FIRST_SEGMENT + number, offset: 4096 + 64 * at, header });
+            index.push(&Located {
+                file: FIRST_SEGMENT + number,
+                offset: 4096 + 64 * at,
+                header,
+                is_short: false,
+            });
         }
         index
     }

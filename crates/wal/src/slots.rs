@@ -249,7 +249,7 @@ impl<'a> SlotReader<'a> {
             // The scan may have found an older entry at this index.
             let entry = entry.filter(|entry| Some(entry.header.id) == self.extent.id(index));
             let slot = entry.map(|entry| (entry.slot(base), entry.header.count));
-            let lost = (Slot { offset: LOST, base: after, len: 0, kind: 0 }, 0);
+            let lost = (Slot { offset: LOST, base: after, len: 0, kind: 0, is_short: false }, 0);
             let (slot, count) = slot.filter(|(slot, _)| slot.base >= after).unwrap_or(lost);
             after = slot.base.saturating_add(count);
             slot

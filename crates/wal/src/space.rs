@@ -1,8 +1,7 @@
 //! The use of the disk: how many live bytes each group has in each file.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap};
-use std::ops::RangeInclusive;
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -64,6 +63,10 @@ pub struct Holders {
     pub has_uncommitted: bool,
     /// Length of the live frames of all groups.
     pub live: u64,
+    /// Length of the frames in the same extents that are not live any more.
+    pub dead: u64,
+    /// The number of live entries.
+    pub entries: u64,
     /// Offset of the first entry; `None` if no group has one.
     pub begin: Option<u64>,
     /// See [`FileSpace::pinned_by`].
@@ -119,27 +122,16 @@ pub fn holders(shared: &Shared) -> HashMap<u64, Holders> {
             let of_file = holders.entry(extent.file).or_default();
             of_file.begin = Some(of_file.begin.unwrap_or(u64::MAX).min(extent.begin()));
             of_file.has_uncommitted |= is_movable && extent.next() > committed;
-            live += extent.live_size(&entries).frames;
+            let size = extent.live_size(&entries).frames;
+            of_file.dead += extent.written_size().frames.saturating_sub(size);
+            of_file.entries += extent.next() - extent.clamp(&entries).start;
+            live += size;
             if extents.peek().is_none_or(|next| next.file != extent.file) {
                 of_file.add_group(group.id, std::mem::take(&mut live), is_movable);
             }
         }
     }
     holders
-}
-
-/// Returns the groups that have entries in `files` and are not quarantined, each under the oldest of its files.
-pub fn movable_groups(shared: &Shared, files: &RangeInclusive<u64>) -> BTreeMap<u64, Vec<GroupId>> {
-    let mut groups = BTreeMap::<_, Vec<_>>::new();
-    for group in shared.live_groups() {
-        let durable = &group.lock().durable;
-        let oldest =
-            durable.index.extents().map(|extent| extent.file).filter(|file| files.contains(file)).min();
-        if let Some(file) = oldest.filter(|_| !durable.quarantined) {
-            groups.entry(file).or_default().push(group.id);
-        }
-    }
-    groups
 }
 
 impl Space {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::file::{PAGE, WalFile};
 use super::group::Group;
-use super::policy::{FileUse, SegmentUse};
+use super::policy::{FileUse, SEGMENT_COST, SegmentUse};
 use super::segment::Segment;
 use super::space::{self, Holders};
 use super::{GroupId, Shared};
@@ -14,6 +14,8 @@ use super::{GroupId, Shared};
 pub struct Usage {
     /// The sealed WAL files, oldest first.
     pub files: Vec<Arc<WalFile>>,
+    /// The number of the WAL file after them.
+    pub tail: u64,
     /// The segments, oldest first.
     pub segments: Vec<Arc<Segment>>,
     holders: HashMap<u64, Holders>,
@@ -26,13 +28,13 @@ impl Usage {
     pub fn take(shared: &Shared) -> Self {
         // List the files first: a sealed file can lose live entries, but never gains any.
         let mut files: Vec<_> = shared.files.read().values().cloned().collect();
-        files.pop();
+        let tail = files.pop().map_or(0, |file| file.seq);
         let segments = shared.segments.read().values().cloned().collect();
         let quarantined = |group: &Arc<Group>| group.lock().durable.quarantined;
         let quarantined =
             shared.live_groups().into_iter().filter(quarantined).map(|group| group.id).collect();
         space::count_live(shared);
-        Self { files, segments, holders: space::holders(shared), quarantined }
+        Self { files, tail, segments, holders: space::holders(shared), quarantined }
     }
 
     /// The files, as the policy sees them.
@@ -44,6 +46,7 @@ impl Usage {
                 bytes: file.len(),
                 live: holders.movable_bytes,
                 groups: holders.movable_groups,
+                entries: holders.entries,
                 settled: !holders.has_uncommitted,
             }
         };
@@ -57,14 +60,24 @@ impl Usage {
             let holders = self.holders_of(number);
             // The state at its head is rewritten with the entries.
             let head = holders.begin.unwrap_or(0).saturating_sub(PAGE);
-            SegmentUse {
-                number,
-                bytes: segment.file.len().saturating_sub(head),
-                live: holders.live,
-                movable: holders.movable_groups > 0 && segment.is_readable(),
-            }
+            let bytes = segment.file.len().saturating_sub(head);
+            // Slots and summaries can be larger than their entries, so a rewrite frees only the dead entries' share.
+            let frames = u128::from(holders.live + holders.dead).max(1);
+            let live =
+                (u128::from(bytes.saturating_sub(SEGMENT_COST)) * u128::from(holders.live) / frames) as u64;
+            SegmentUse { number, bytes, live, movable: holders.movable_groups > 0 && segment.is_readable() }
         };
         self.segments.iter().map(describe).collect()
+    }
+
+    /// The length of the segments whose entries may also be in a WAL file.
+    pub fn duplicated_bytes(&self) -> u64 {
+        let oldest = self.files.first().map_or(self.tail, |file| file.seq);
+        self.segments
+            .iter()
+            .filter(|segment| segment.origin >= oldest)
+            .map(|segment| segment.file.len())
+            .sum()
     }
 
     /// The groups with live entries in `file`.

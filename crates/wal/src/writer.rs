@@ -262,6 +262,7 @@ impl Writer {
         self.flushed = clock.now();
         self.shared.queue.note_flush(self.flushed.duration_since(self.requested), self.batch.len());
         counters.fsync(self.flushed.duration_since(begun));
+        self.shared.budget.note_flush(self.batch.len(), self.flushed.duration_since(begun));
         counters.flushes.fetch_add(1, Relaxed);
         counters.frames.fetch_add(self.batch.count() as u64, Relaxed);
         counters.bytes.fetch_add(self.batch.len(), Relaxed);

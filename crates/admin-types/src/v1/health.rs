@@ -64,7 +64,7 @@ pub struct Finding {
     /// `share_window_blocked`, `dead_letters_failing`, `dead_letters_uncovered`, `share_records_discarded`,
     /// `certificate_unusable`, `stuck_groups`, `inactive_groups`, `node_starting`, `node_not_reporting`,
     /// `task_failing`, `node_panicked`, `rack_tolerance_reduced`, `no_fault_tolerance`, `too_few_racks`,
-    /// `voter_unregistered`.
+    /// `voter_unregistered`, `sorting_lags`.
     pub code: String,
     /// The severity.
     pub severity: Severity,

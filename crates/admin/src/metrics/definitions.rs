@@ -135,11 +135,17 @@ families! {
     WAL_FLUSHES: Counter "chronik_wal_flushes_total" [], "Flushes of the WAL to disk";
     WAL_FRAMES: Counter "chronik_wal_frames_total" [], "Frames written to the WAL";
     WAL_WRITTEN: Counter "chronik_wal_written_bytes_total" [], "Bytes written to the WAL";
-    WAL_DISK: Gauge "chronik_wal_disk_bytes" [], "Size of the WAL's files in bytes, preallocated space included";
-    WAL_RELOCATED: Counter "chronik_wal_relocated_bytes_total" [], "Bytes of live data copied out of mostly obsolete WAL files";
+    WAL_DISK: Gauge "chronik_wal_disk_bytes" [], "Size of the WAL's files and segments in bytes, preallocated space included";
+    WAL_UNSORTED: Gauge "chronik_wal_unsorted_bytes" [], "Bytes in full WAL files that wait to be sorted by partition";
+    WAL_RELOCATED: Counter "chronik_wal_relocated_bytes_total" [], "Bytes written to segments by sorting, reclaiming, compaction and erasure";
     WAL_CACHE: Gauge "chronik_wal_cache_bytes" [], "Bytes that count towards the limits of the cache of recent records";
     WAL_FSYNC: Histogram "chronik_wal_fsync_seconds" [], "Duration of WAL flushes to disk, in seconds";
     DISK_FREE: Gauge "chronik_disk_free_bytes" [], "Bytes available to this node on the WAL's file system";
+    DISK_BYTES: Counter "chronik_disk_background_bytes_total" ["activity"],
+        "Bytes that work other than the WAL's flushes has read from the disk or written to it";
+    DISK_REQUESTS: Counter "chronik_disk_background_requests_total" ["activity"], "Estimated disk requests of that work";
+    DISK_PAUSE: Counter "chronik_disk_background_pause_ms_total" ["activity"],
+        "Milliseconds of pauses that the disk budget has demanded of that work";
     RECORDS_REFUSED: Gauge "chronik_records_refused" [],
         "1 while this node rejects records because its disk is nearly full, otherwise 0";
     DISK_TOTAL: Gauge "chronik_disk_total_bytes" [], "Size of the WAL's file system in bytes";

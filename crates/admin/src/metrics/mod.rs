@@ -16,6 +16,7 @@ mod snapshot;
 pub use definitions::{FAMILIES, Family, Kind};
 pub use rendering::{metrics_text, render_metrics};
 pub use snapshot::{
-    ArchiveMetrics, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, LinkMetrics, MetricsSnapshot,
-    PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, TaskMetrics, WalMetrics,
+    ArchiveMetrics, DiskActivity, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, LinkMetrics,
+    MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, TaskMetrics,
+    WalMetrics,
 };

@@ -31,7 +31,11 @@ pub struct MetricsSnapshot {
     pub wal: Option<WalMetrics>,
     /// Size of the WAL's files now, preallocated space included.
     pub wal_disk_bytes: Option<u64>,
-    /// Bytes copied out of mostly dead files, since this node started.
+    /// Bytes that wait to be sorted by partition.
+    pub wal_unsorted_bytes: Option<u64>,
+    /// The disk traffic beside the flushes.
+    pub disk_activities: Vec<DiskActivity>,
+    /// Bytes written to segments, since this node started.
     pub wal_relocated_bytes: Option<u64>,
     /// Size of the cache of recent records now.
     pub wal_cache_bytes: Option<u64>,
@@ -270,6 +274,19 @@ pub struct LinkMetrics {
     pub written_partitions: u64,
     /// Bytes of batches that were fetched.
     pub fetched_bytes: u64,
+}
+
+/// What one kind of work has taken from the disk since this node started.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DiskActivity {
+    /// The name of the work.
+    pub name: &'static str,
+    /// Its requests.
+    pub requests: u64,
+    /// Their bytes.
+    pub bytes: u64,
+    /// The pauses that the disk budget has demanded for them.
+    pub pause: Duration,
 }
 
 /// The outcomes of a background task.

@@ -187,7 +187,13 @@ impl AdminBackend for FakeNode {
             live_bytes: 9,
             pinned_by: vec![],
         };
-        let report = StorageReport { node_id: 1, disk_bytes: 1 << 60, live_bytes: 9, files: vec![file] };
+        let report = StorageReport {
+            node_id: 1,
+            disk_bytes: 1 << 60,
+            live_bytes: 9,
+            unsorted_bytes: None,
+            files: vec![file],
+        };
         Box::pin(std::future::ready(Ok(report)))
     }
 }

@@ -73,6 +73,11 @@ impl Resources {
         (self.memory / 8) as u64
     }
 
+    /// Bytes for the buffers of the segments that are being written.
+    pub(crate) fn wal_relocation(self) -> u64 {
+        (self.memory / 128).clamp(4 * MIB, 32 * MIB) as u64
+    }
+
     /// Bytes for the members of consumer groups.
     pub(crate) fn group_members(self) -> usize {
         (self.memory / 16).min(256 * MIB)

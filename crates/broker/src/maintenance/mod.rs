@@ -6,6 +6,7 @@
 //! - [`unvalidated`]: checking the age of records whose batch header may be wrong, before either of these removes them;
 //! - [`repair`]: replacing corrupt replicas; [`verification`]: making sure that another replica has what the
 //!   corrupt one has lost; [`scrub`]: finding corruption and differences before a client reads them;
+//! - [`sorting`]: making old records cheap to read;
 //! - [`producers`]: expiring idle producers;
 //! - [`loads`]: measuring how busy partitions are;
 //! - [`handover`]: handing leadership over before the node stops.
@@ -19,6 +20,7 @@ mod purge;
 mod repair;
 mod retention;
 mod scrub;
+mod sorting;
 mod state_file;
 mod undelete_expiry;
 mod unvalidated;
@@ -105,6 +107,7 @@ impl Maintenance {
         tasks.spawn("undelete expiry", self, undelete_expiry::run);
         tasks.spawn("producer expiry", self, producers::run);
         tasks.spawn("log purge", self, purge::run);
+        tasks.spawn("sorting", self, sorting::run);
         tasks.spawn("scrub", self, scrub::run);
         let wal = self.context.groups.wal();
         tasks.every("disk reclaim", RECLAIM_CHECK_INTERVAL, wal, async |wal| wal.retry_failed_reclaim());

@@ -22,7 +22,7 @@ use chronik_cluster::calls::{JsonCall, Method};
 use chronik_cluster::view::{raft_id, replica};
 use chronik_metadata::{BrokerId, Replica};
 use chronik_raft::{GroupId, RaftNodeId};
-use chronik_wal::{GroupLog, WalError};
+use chronik_wal::{Activity, GroupLog, WalError};
 
 /// How many bytes are read at once.
 const PIECE: usize = 4 << 20;
@@ -96,8 +96,10 @@ async fn is_sound(log: &GroupLog, entries: Range<u64>) -> Result<bool, String> {
     }
     while next < end {
         let (log, began) = (log.clone(), Instant::now());
-        let read = blocking::run(move || log.examine(next..end, PIECE)).await;
-        match read.unwrap_or(Err(WalError::Closed)) {
+        let read =
+            blocking::run(move || log.metered(Activity::Replication, |log| log.examine(next..end, PIECE)));
+        let (read, cost) = read.await.ok_or_else(|| WalError::Closed.to_string())?;
+        match read {
             // The rest has not reached the disk yet.
             Ok(entries) if entries.is_empty() => break,
             Ok(entries) => next += entries.len() as u64,
@@ -105,7 +107,7 @@ async fn is_sound(log: &GroupLog, entries: Range<u64>) -> Result<bool, String> {
             Err(WalError::Corrupt { .. }) => return Ok(false),
             Err(e) => return Err(e.to_string()),
         }
-        tokio::time::sleep(began.elapsed()).await;
+        tokio::time::sleep(began.elapsed().max(cost.pause)).await;
     }
     Ok(true)
 }

@@ -62,8 +62,8 @@ impl Placement {
 
     /// Responds to the controller's request for the usage of this node's disk.
     pub(crate) async fn report_disk_usage(self: Arc<Self>, _: DiskUsageRequest) -> Result<DiskUsage, String> {
-        let Context { groups, config, metadata, .. } = &*self.context;
-        let usage = disk_usage::local(groups, &config.wal_dir, &metadata.image()).await;
+        let Context { groups, metadata, .. } = &*self.context;
+        let usage = disk_usage::local(groups, &metadata.image()).await;
         usage.ok_or_else(|| "the disk's usage cannot be measured".to_owned())
     }
 }

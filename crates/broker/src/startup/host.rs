@@ -74,6 +74,8 @@ impl Host {
                 queue_bytes: resources.wal_queue(),
                 cache_bytes: resources.wal_cache(),
                 lag_cache_bytes: resources.wal_lag_cache(),
+                relocation_bytes: resources.wal_relocation(),
+                open_segments: resources.descriptors / 4,
                 ..Options::default()
             },
             rest,

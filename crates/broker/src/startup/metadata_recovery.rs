@@ -39,7 +39,7 @@ use chronik_raft::transport::hello::{self, HelloError, InitialVoter, PeerStatus}
 use chronik_raft::transport::{Dialer, Peers};
 use chronik_raft::{Groups, METADATA_GROUP, RaftNodeId, Runtimes};
 use chronik_wal::disk::LocalDisk;
-use chronik_wal::{LogId, Options, Wal, WalError};
+use chronik_wal::{LogId, Options, WalError};
 
 /// How long Raft may take to start, and to bootstrap the group again.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -91,7 +91,7 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
     let identity = data_dir.identity(config.node_id)?.ok_or_else(no_metadata)?;
     check_user(&config.data_dir.join("identity.json"))?;
     let dialer = Dialer::new(open_node_tls(config)?);
-    let (wal, recovered) = Wal::open(&config.wal_dir, Options::with_file_size(config.wal_file_size))?;
+    let (wal, recovered) = super::storage::open_wal(config, Options::default())?;
     let last = wal.group(METADATA_GROUP).state().last.ok_or_else(no_metadata)?;
     let runtimes = Runtimes::start(config.thread_count()).map_err(StartError::Metadata)?;
     let timing = timing(config);

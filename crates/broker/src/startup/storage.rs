@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::{Host, StartError};
 use chronik_cluster::identity::{DataDir, Identity};
 use chronik_raft::{GroupId, METADATA_GROUP};
-use chronik_wal::{Options, Wal};
+use chronik_wal::{Options, Recovered, Wal, WalError};
 
 /// What is on this node's disk.
 pub(super) struct Storage {
@@ -35,12 +35,7 @@ impl Storage {
         }
         let data_dir = DataDir::new(disk.clone(), &config.data_dir);
         let known = data_dir.identity(config.node_id)?;
-        let options = Options {
-            file_size: config.wal_file_size,
-            leader_cache_bytes: config.get(&settings::LEADER_CACHE_BYTES),
-            ..host.wal.clone()
-        };
-        let (wal, recovered) = Wal::open(&config.wal_dir, options)?;
+        let (wal, recovered) = open_wal(config, host.wal.clone())?;
         for damage in &recovered.corruptions {
             let consequence =
                 if damage.groups.is_empty() { "" } else { "; this node does not serve the affected groups" };
@@ -72,6 +67,17 @@ impl Storage {
             directory_id,
         })
     }
+}
+
+/// Opens the configured WAL. `options` has what the configuration does not decide.
+pub(super) fn open_wal(config: &NodeConfig, options: Options) -> Result<(Wal, Recovered), WalError> {
+    let options = Options {
+        file_size: config.wal_file_size,
+        leader_cache_bytes: config.get(&settings::LEADER_CACHE_BYTES),
+        segment_dir: config.get(&settings::SEGMENT_DIR).map(Into::into),
+        ..options
+    };
+    Wal::open(&config.wal_dir, options)
 }
 
 /// Does the work of a WAL without threads of its own on the current runtime, until the handle is dropped. After its work it rests

@@ -37,13 +37,13 @@ pub(super) async fn measure(status: Arc<StatusService>, task: Task) {
 impl StatusService {
     fn read_counters(&self) -> Reading {
         let usage = machine::usage();
-        let disk = rustix::fs::statvfs(&self.context.config.wal_dir).ok();
+        let disk = self.context.groups.wal().disk_space().ok();
         Reading {
             uptime_ms: self.uptime_ms(Instant::now()),
             now_ms: now_ms(),
             cpu_us: usage.map(|usage| usage.cpu_us),
             memory: usage.map(|usage| usage.memory),
-            disk_free: disk.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize)),
+            disk_free: disk.map(|disk| disk.free),
             bytes_in: self.context.partitions.appended_bytes(),
             bytes_out: self.ports.traffic.records_bytes(),
             latencies: self.latencies(),

@@ -13,8 +13,8 @@ use super::StatusService;
 use crate::base::machine;
 use crate::coordinators::groups::TopicLag;
 use chronik_admin::{
-    FollowerLag, FsyncTimes, GroupMetrics, MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc,
-    ProcessMetrics, WalMetrics,
+    DiskActivity, FollowerLag, FsyncTimes, GroupMetrics, MetricsSnapshot, PartitionCounts, PartitionMetrics,
+    PeerRpc, ProcessMetrics, WalMetrics,
 };
 use chronik_cluster::now_ms;
 use chronik_coordinator::GroupReport;
@@ -23,6 +23,7 @@ use chronik_partition::LivePartition;
 use chronik_raft::{GroupId, METADATA_GROUP};
 use chronik_status::{ClusterSnapshot, views};
 use chronik_wal::FSYNC_BUCKETS_US;
+use chronik_wal::{Activity, Cost};
 
 /// The most partitions, and the most committed offsets, that have metrics. The help texts of the metrics that count the omitted
 /// ones name this number too.
@@ -52,7 +53,7 @@ impl StatusService {
         let led: Vec<GroupId> = groups.iter().filter(|g| g.leads().is_some()).map(|g| g.id()).collect();
         let commits = self.context.partitions.commits().snapshot();
         let wal = self.context.groups.wal().stats();
-        let disk = rustix::fs::statvfs(&self.context.config.wal_dir).ok();
+        let disk = self.context.groups.wal().disk_space().ok();
         let (partitions, omitted) = self.partition_metrics(&image);
         let cluster = self.local_cluster_snapshot();
         let tolerance = views::fault_tolerance(&cluster);
@@ -68,7 +69,9 @@ impl StatusService {
             snapshot_size_bytes: self.context.groups.get(METADATA_GROUP).and_then(|g| g.snapshot_bytes()),
             rpc: self.rpc_metrics(),
             wal: Some(WalMetrics { flushes: wal.flushes, frames: wal.frames, bytes: wal.bytes }),
-            wal_disk_bytes: Some(wal.disk_bytes),
+            wal_disk_bytes: Some(wal.disk_bytes + wal.segment_bytes),
+            wal_unsorted_bytes: self.context.groups.wal().sort_backlog().map(|backlog| backlog.bytes),
+            disk_activities: self.context.groups.wal().disk_costs().map(disk_activity).collect(),
             wal_relocated_bytes: Some(wal.relocated_bytes),
             wal_cache_bytes: Some(wal.cache_bytes),
             wal_fsync: Some(FsyncTimes {
@@ -85,9 +88,9 @@ impl StatusService {
             held_back: Some(self.transactions.held_back().len() as u64),
             scrub_read_bytes: Some(self.scrub_states.read_bytes()),
             uncompacted_bytes: Some(led.iter().filter_map(|id| self.uncompacted_bytes(*id)).sum()),
-            disk_free_bytes: disk.as_ref().map(|d| d.f_bavail.saturating_mul(d.f_frsize)),
+            disk_free_bytes: disk.map(|disk| disk.free),
             records_refused: Some(!self.context.has_room()),
-            disk_total_bytes: disk.as_ref().map(|d| d.f_blocks.saturating_mul(d.f_frsize)),
+            disk_total_bytes: disk.map(|disk| disk.total),
             appended_bytes: Some(self.context.partitions.appended_bytes()),
             is_impaired: self.context.liveness.conditions().get(&self.context.id()).map(|own| {
                 own.impairment.is_some() || !own.bulk_cuts.is_empty() || !own.control_cuts.is_empty()
@@ -239,4 +242,8 @@ fn process_metrics() -> Option<ProcessMetrics> {
         cores: machine::cores(),
         memory_total_bytes: machine::memory_total(),
     })
+}
+
+fn disk_activity((activity, Cost { traffic, pause }): (Activity, Cost)) -> DiskActivity {
+    DiskActivity { name: activity.name(), requests: traffic.requests, bytes: traffic.bytes, pause }
 }

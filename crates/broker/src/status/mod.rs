@@ -299,8 +299,9 @@ impl StatusService {
 
     fn report_now(&self, request: &NodeReportRequest, lags: Option<TopicLags>) -> NodeReport {
         let wal = self.context.groups.wal().stats();
-        let disk = rustix::fs::statvfs(&self.context.config.wal_dir).ok();
-        let usage = machine::usage();
+        let disk = self.context.groups.wal().disk_space().ok();
+        let (usage, backlog) =
+            (machine::usage(), self.context.groups.wal().sort_backlog().unwrap_or_default());
         let latencies = self.latencies_of_last_minute();
         let mut of_groups = NodeReport::default();
         if !request.without_groups {
@@ -312,9 +313,11 @@ impl StatusService {
             uptime_ms: self.uptime_ms(Instant::now()),
             memory: usage.map(|u| u.memory),
             cpu_us: usage.map(|u| u.cpu_us),
-            wal_bytes: wal.disk_bytes,
-            disk_free: disk.as_ref().map(|d| d.f_bavail.saturating_mul(d.f_frsize)),
-            disk_total: disk.as_ref().map(|d| d.f_blocks.saturating_mul(d.f_frsize)),
+            wal_bytes: wal.disk_bytes + wal.segment_bytes,
+            unsorted_bytes: backlog.bytes,
+            sorting_overdue_ms: backlog.overdue.as_millis() as u64,
+            disk_free: disk.map(|disk| disk.free),
+            disk_total: disk.map(|disk| disk.total),
             bytes_out: Some(self.ports.traffic.records_bytes()),
             produce_p50_us: latencies.produce_p50,
             produce_p99_us: latencies.produce_p99,

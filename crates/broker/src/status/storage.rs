@@ -26,24 +26,27 @@ impl StatusService {
                 node_id,
                 disk_bytes: space.disk_bytes,
                 live_bytes: space.live_bytes,
+                unsorted_bytes: self.context.groups.wal().sort_backlog().map(|backlog| backlog.bytes),
                 files: space.files.iter().map(|file| storage_file(&image, file)).collect(),
             },
-            None => StorageReport { node_id, disk_bytes: 0, live_bytes: 0, files: Vec::new() },
+            None => StorageReport {
+                node_id,
+                disk_bytes: 0,
+                live_bytes: 0,
+                unsorted_bytes: None,
+                files: Vec::new(),
+            },
         }
     }
 
     /// The disk space that this node's replicas take.
     pub(crate) async fn log_dir(&self) -> LogDir {
         let path = self.context.config.data_dir.clone();
-        let volume = blocking::run({
-            let path = path.clone();
-            move || rustix::fs::statvfs(&path).ok()
-        });
-        let bytes = |blocks: u64, of: u64| i64::try_from(blocks.saturating_mul(of)).unwrap_or(i64::MAX);
-        let (total_bytes, usable_bytes) = volume
-            .await
-            .flatten()
-            .map_or((-1, -1), |v| (bytes(v.f_blocks, v.f_frsize), bytes(v.f_bavail, v.f_frsize)));
+        let wal = self.context.groups.wal().clone();
+        let space = blocking::run(move || wal.disk_space().ok()).await.flatten();
+        let signed = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
+        let (total_bytes, usable_bytes) =
+            space.map_or((-1, -1), |space| (signed(space.total), signed(space.free)));
         let (image, partitions) = (self.context.metadata.image(), self.context.partitions.all());
         let held = move |p: &Arc<chronik_partition::LivePartition>| {
             let topic = image.topic_by_id(&p.topic())?;

@@ -23,7 +23,7 @@ use super::log::to_io;
 use super::placeholders::Placeholders;
 use crate::codec::{entry_from_wal, vote_of};
 use crate::types::{Entry, TypeConfig, Vote};
-use chronik_wal::{GroupLog, WalError};
+use chronik_wal::{Activity, GroupLog, WalError};
 
 /// The most bytes of entries that are read for a follower at a time. More would take memory and delay the other groups
 /// on the stream.
@@ -60,7 +60,10 @@ impl LogReader {
             return self.log.read(range, max_bytes);
         }
         let log = self.log.clone();
-        blocking::run(move || log.read(range, max_bytes)).await.unwrap_or(Err(WalError::Closed))
+        let read = move || log.metered(Activity::Replication, |log| log.read(range, max_bytes));
+        let (entries, cost) = blocking::run(read).await.ok_or(WalError::Closed)?;
+        blocking::pause(cost.pause).await;
+        entries
     }
 
     /// Reads the first entries of the range, as many as one message to a follower takes.

@@ -5,6 +5,9 @@ use chronik_admin_types::v1::Severity;
 use super::health::Findings;
 use crate::ClusterSnapshot;
 
+/// Sorting lags if it has not caught up for this many minutes.
+const SORTING_LAG_MINUTES: u64 = 30;
+
 pub(super) fn about_tasks(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let reports = || snapshot.reports.iter().map(|(node, known)| (node, &known.node));
     let failing = reports().filter(|(_, report)| !report.failing_tasks.is_empty());
@@ -14,6 +17,19 @@ pub(super) fn about_tasks(findings: &mut Findings, snapshot: &ClusterSnapshot) {
         failing.map(|(node, report)| format!("node {node}: {}", report.failing_tasks.join("; "))).collect(),
         |n| format!("{n} with a background task that has been failing for more than a minute"),
         "node list",
+    );
+    let lagging = reports().filter(|(_, report)| report.sorting_overdue_ms >= SORTING_LAG_MINUTES * 60_000);
+    findings.add(
+        "sorting_lags",
+        Severity::Warning,
+        lagging.map(|(node, report)| format!("node {node}: {} MiB", report.unsorted_bytes.div_ceil(1 << 20))).collect(),
+        |n| {
+            format!(
+                "{n} with records that have waited over {SORTING_LAG_MINUTES} minutes to be sorted, and are slow to \
+                 replay; the disk lacks speed or space, or disk_bytes_per_second is below its speed"
+            )
+        },
+        "config list",
     );
     let panics = reports().filter_map(|(node, report)| Some((node, report.recent_panic.as_ref()?)));
     findings.add(

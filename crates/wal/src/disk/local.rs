@@ -6,11 +6,12 @@ use std::num::NonZeroU64;
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{self, Path};
 
+use nix::sys::resource::{UsageWho, getrusage};
 use rustix::buffer::spare_capacity;
 use rustix::fs::{Advice, FallocateFlags, FlockOperation, Mode, OFlags, SeekFrom};
 use rustix::io::{Errno, ReadWriteFlags};
 
-use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata};
+use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata, ThreadReads};
 
 /// The file system of this machine.
 #[derive(Clone, Copy, Debug, Default)]
@@ -78,7 +79,17 @@ impl Disk for LocalDisk {
     fn space(&self, dir: &Path) -> io::Result<DiskSpace> {
         let disk = rustix::fs::statvfs(dir)?;
         let bytes = |blocks: u64| blocks.saturating_mul(disk.f_frsize);
-        Ok(DiskSpace { free: bytes(disk.f_bavail), total: bytes(disk.f_blocks) })
+        Ok(DiskSpace {
+            free: bytes(disk.f_bavail),
+            total: bytes(disk.f_blocks),
+            volume: fs::metadata(dir)?.dev(),
+        })
+    }
+
+    /// The kernel counts the sectors that it requests for a thread, including its read-ahead.
+    fn thread_reads(&self) -> ThreadReads {
+        let sectors = getrusage(UsageWho::RUSAGE_THREAD).map_or(0, |usage| usage.block_reads());
+        ThreadReads { bytes: 512 * sectors.unsigned_abs(), ..ThreadReads::counted() }
     }
 }
 
@@ -102,11 +113,13 @@ impl DiskFile for LocalFile {
     }
 
     fn read_at(&self, buf: &mut [u8], offset: u64) -> io::Result<usize> {
+        ThreadReads::count_read(buf.len());
         self.0.read_at(buf, offset)
     }
 
     /// The buffer is not cleared first.
     fn read_vec_at(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
+        ThreadReads::count_read(len);
         let mut buf = Vec::with_capacity(len);
         while buf.len() < len {
             let at = offset + buf.len() as u64;
@@ -169,8 +182,16 @@ impl DiskFile for LocalFile {
 
     fn prefetch(&self, offset: u64, len: u64) {
         if let Some(len) = NonZeroU64::new(len) {
+            ThreadReads::count_prefetch();
             // It is only advice. The read that follows reports what is wrong.
             let _ = rustix::fs::fadvise(&self.0, offset, Some(len), Advice::WillNeed);
+        }
+    }
+
+    fn start_writeback(&self, offset: u64, len: u64) {
+        if let Some(len) = NonZeroU64::new(len) {
+            // Linux begins to write the dirty pages that it is advised to drop. The sync reports any error.
+            let _ = rustix::fs::fadvise(&self.0, offset, Some(len), Advice::DontNeed);
         }
     }
 
@@ -256,10 +277,7 @@ mod tests {
 
     #[test]
     fn a_read_of_prefetched_bytes_takes_no_others_from_the_disk() {
-        let from_disk = || -> u64 {
-            let counters = fs::read_to_string("/proc/thread-self/io").unwrap();
-            counters.lines().find_map(|line| line.strip_prefix("read_bytes: ")).unwrap().parse().unwrap()
-        };
+        let from_disk = || LocalDisk.thread_reads().bytes;
         let dir = tempfile::tempdir().unwrap();
         let file = LocalDisk.open(&dir.path().join("file"), Access::Create).unwrap();
         file.write_all_at(&mut [IoSlice::new(&vec![7; 1000 * PAGE as usize])], 0).unwrap();

@@ -10,7 +10,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 
 use super::content::Content;
-use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata, unreadable};
+use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata, ThreadReads, unreadable};
 use crate::file::PAGE;
 
 /// A disk in memory. Clones are the same disk.
@@ -324,7 +324,12 @@ impl Disk for MemoryDisk {
     }
 
     fn space(&self, _: &Path) -> io::Result<DiskSpace> {
-        Ok(DiskSpace { free: self.free_space().unwrap_or(u64::MAX), total: u64::MAX })
+        Ok(DiskSpace { free: self.free_space().unwrap_or(u64::MAX), total: u64::MAX, volume: 0 })
+    }
+
+    /// There is no cache, so every read counts.
+    fn thread_reads(&self) -> ThreadReads {
+        ThreadReads::counted()
     }
 }
 
@@ -355,7 +360,11 @@ impl DiskFile for MemoryFile {
     }
 
     fn read_at(&self, buf: &mut [u8], offset: u64) -> io::Result<usize> {
-        self.content.lock().read(buf, offset).ok_or_else(unreadable)
+        self.content
+            .lock()
+            .read(buf, offset)
+            .inspect(|len| ThreadReads::count_read(*len))
+            .ok_or_else(unreadable)
     }
 
     fn write_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<usize> {

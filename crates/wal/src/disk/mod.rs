@@ -6,6 +6,7 @@
 mod content;
 mod local;
 mod memory;
+mod traffic;
 
 use std::fmt;
 use std::io::{self, IoSlice};
@@ -15,6 +16,7 @@ use rustix::io::Errno;
 
 pub use local::LocalDisk;
 pub use memory::MemoryDisk;
+pub use traffic::{ThreadReads, Traffic};
 
 /// The disk on which a node has its files.
 pub trait Disk: fmt::Debug + Send + Sync {
@@ -53,6 +55,9 @@ pub trait Disk: fmt::Debug + Send + Sync {
 
     /// How large the disk is that `dir` is on, and how much of it is free.
     fn space(&self, dir: &Path) -> io::Result<DiskSpace>;
+
+    /// What the calling thread has read so far.
+    fn thread_reads(&self) -> ThreadReads;
 
     /// Reads a small file whole; `None` if it does not exist.
     fn read_file(&self, path: &Path) -> io::Result<Option<Vec<u8>>> {
@@ -153,6 +158,9 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     /// Begins to load exactly these bytes into the cache. Reading them then causes no read-ahead.
     fn prefetch(&self, _offset: u64, _len: u64) {}
 
+    /// Begins to write these bytes to the disk, so that a later sync has less to do. They need not stay in the cache.
+    fn start_writeback(&self, _offset: u64, _len: u64) {}
+
     /// Writes all of the slices from `offset` on. Returns the offset after them.
     fn write_all_at(&self, mut slices: &mut [IoSlice<'_>], mut offset: u64) -> io::Result<u64> {
         // Skip empty slices at the beginning: `write_at` returns 0 for them, which would be taken for an error.
@@ -201,6 +209,8 @@ pub struct DiskSpace {
     pub free: u64,
     /// Its size in bytes.
     pub total: u64,
+    /// Distinguishes it from the machine's other disks.
+    pub volume: u64,
 }
 
 /// A lock of [`Disk::lock`]: it is held until this is dropped.

@@ -6,6 +6,7 @@
 //! | File | Content | Written |
 //! |---|---|---|
 //! | `MANIFEST` | A [`Record`] for each sealed file and each segment | By the reclaimer, which appends the changes |
+//! | `SUMMARIES` | The positions of each segment's entries ([`summaries`]) | By the reclaimer, which appends new segments |
 //! | `TAIL` | The end of the last flush, and whether the WAL was closed ([`tail`]) | By the writer, in place |
 //! | `LOST_WRITES` | Nothing. It exists while a loss is not dealt with ([`loss`]) | When the loss is found |
 //!
@@ -17,6 +18,7 @@
 
 pub mod loss;
 mod record;
+pub mod summaries;
 pub mod tail;
 
 use std::collections::BTreeMap;

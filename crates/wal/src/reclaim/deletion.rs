@@ -8,7 +8,7 @@ use super::{ASIDE, Reclaimer, Step, UNREADABLE, shrink};
 use crate::WalError;
 use crate::disk::Access;
 use crate::file::WalFile;
-use crate::segment::Segment;
+use crate::segment::{Segment, is_segment};
 use crate::usage::Usage;
 
 impl Reclaimer {
@@ -92,7 +92,9 @@ impl Reclaimer {
         self.shared.slots.forget(file.seq);
         if file.is_unreadable_in_part() {
             let why = "the disk could not read all of it; delete it if you do not intend to recover its data";
-            self.set_aside(&file.path, &self.dir.join(UNREADABLE), why)
+            let is_elsewhere = self.shared.has_segment_volume && is_segment(file.seq);
+            let volume = if is_elsewhere { &self.directory } else { &self.dir };
+            self.set_aside(&file.path, &volume.join(UNREADABLE), why)
         } else if is_suspect {
             self.set_aside(&file.path, &self.aside(), "it may contain entries of quarantined groups")
         } else {

@@ -8,7 +8,7 @@ use crate::group::Durable;
 use crate::manifest::tail::{self, Recorded};
 use crate::manifest::{self, Position, Record, SegmentRecord};
 use crate::scan::read_trailer;
-use crate::segment::{self, Name, is_segment};
+use crate::segment::{Name, is_segment};
 use crate::{GroupId, WalError};
 
 /// The report on a listed file that does not exist. It is dropped if no group needs the file.
@@ -33,7 +33,7 @@ impl Recovery<'_> {
                 Record::Segment(listed)
                     if self.image.segments.get(&listed.number).is_none_or(|it| it.name != listed.name()) =>
                 {
-                    missing.push(segment::directory(self.dir).join(listed.name().file_name()));
+                    missing.push(self.segment_dir.join(listed.name().file_name()));
                     self.damaged_segments.push(listed.clone());
                 }
                 _ => {}

@@ -4,8 +4,8 @@
 //!    ([`pages`](crate::pages)): all later reads return what the disk holds.
 //! 1. Every file's header page is read. The newest file whose checkpoint is complete is the **start**: state
 //!    comes from that checkpoint and from the frames after it, nothing else is scanned.
-//! 2. Segments and older files contribute only the positions of their entries: from their footers, or from a scan if a
-//!    footer is missing or corrupt. The live entry at an index is the last one written there. What is in
+//! 2. Segments and older files contribute only the positions of their entries: from the manifest's summaries or their
+//!    footers, or from a scan if a footer is missing or corrupt. The live entry at an index is the last one written there. What is in
 //!    segments was written earlier than what is left of the WAL files, or is a copy of it. The copy counts in
 //!    the end, because it may have a smaller body.
 //! 3. The checkpoint says which of these entries are live. If one of them is in no file, its group is
@@ -31,9 +31,11 @@ use crate::contents::{Contents, in_footer};
 use crate::disk::Disk;
 use crate::extent::Extent;
 use crate::file::{Opened, PAGE, WalFile, file_name, is_blank, parse_name};
+use crate::footer::{self, Form};
 use crate::group::Durable;
 use crate::head::{self, Head, head_of};
 use crate::index::LogIndex;
+use crate::manifest::summaries::Summaries;
 use crate::manifest::{Listing, Position, SegmentRecord};
 use crate::pages::settle;
 use crate::read::Failed;
@@ -95,6 +97,8 @@ pub struct Image {
     pub has_lost_writes: bool,
     /// Whether the manifest does not say where the newest file should end.
     pub is_end_unverified: bool,
+    /// The summaries of the segments, with those that are yet to be written.
+    pub summaries: Summaries,
 }
 
 impl Image {
@@ -115,13 +119,23 @@ impl Image {
     }
 }
 
-/// Reads the directory.
-pub fn recover(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Image, WalError> {
-    let image = Image { next_seq: 1, ..Image::default() };
+/// Reads the directory, and that of its segments.
+pub fn recover(disk: &Arc<dyn Disk>, dir: &Path, segment_dir: &Path) -> Result<Image, WalError> {
+    let image = Image { next_seq: 1, summaries: Summaries::read(&**disk, dir), ..Image::default() };
     let listing = Listing::read(&**disk, dir)?;
     let (segments, damaged_segments, lost, suspect_ranges, unexplained) = Default::default();
-    let mut recovery =
-        Recovery { disk, dir, image, listing, damaged_segments, segments, lost, suspect_ranges, unexplained };
+    let mut recovery = Recovery {
+        disk,
+        dir,
+        segment_dir,
+        image,
+        listing,
+        damaged_segments,
+        segments,
+        lost,
+        suspect_ranges,
+        unexplained,
+    };
     recovery.load_segments()?;
     recovery.open_files()?;
     if recovery.image.next_seq > 1 {
@@ -139,6 +153,7 @@ pub fn recover(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Image, WalError> {
 pub struct Recovery<'a> {
     disk: &'a Arc<dyn Disk>,
     dir: &'a Path,
+    segment_dir: &'a Path,
     /// What has been found so far.
     pub image: Image,
     listing: Listing,
@@ -158,9 +173,12 @@ pub struct Recovery<'a> {
 impl Recovery<'_> {
     /// Opens the segments and indexes their entries.
     fn load_segments(&mut self) -> Result<(), WalError> {
-        let directory = segment::directory(self.dir);
-        for (number, name) in list_segments(&**self.disk, &directory)? {
-            let (segment, layer) = self.load_segment(directory.join(name.file_name()), name)?;
+        for (number, name) in list_segments(&**self.disk, self.segment_dir)? {
+            let path = self.segment_dir.join(name.file_name());
+            let (segment, layer) = match self.summarised_segment(&path, name) {
+                Some(loaded) => loaded,
+                None => self.load_segment(path, name)?,
+            };
             self.segments.entry(name.group).or_default().push((layer, segment.origin));
             self.image.segments.insert(number, Arc::new(segment));
         }
@@ -169,6 +187,23 @@ impl Recovery<'_> {
                 segment::layered(layers.iter().map(|(layer, _)| layer.clone()).collect());
         }
         Ok(())
+    }
+
+    /// Returns a segment without opening it, if the manifest describes it. Reads verify its slots and entries.
+    fn summarised_segment(&self, path: &Path, name: segment::Name) -> Option<(Segment, LogIndex)> {
+        let SegmentRecord { seed, len, entries, origin, is_rewritten, .. } =
+            self.listed_segment(name, None)?;
+        let summary = self.image.summaries.of(name.number, seed)?;
+        self.disk.metadata(path).ok().filter(|found| found.size == len)?;
+        let mut index = LogIndex::default();
+        let at = len.checked_sub(summary.len() as u64)?;
+        for (_, extent) in footer::decode(&summary, at, name.number, Form::Summary)? {
+            index.extend(extent);
+        }
+        let file = Arc::new(WalFile::listed(self.disk, path, name.number, seed, len));
+        let segment =
+            Segment { name, file, origin, next: entries.end, is_rewritten, is_missing: false.into() };
+        (index.range() == Some(entries)).then_some((segment, index))
     }
 
     fn load_segment(&mut self, path: PathBuf, name: segment::Name) -> Result<(Segment, LogIndex), WalError> {
@@ -208,6 +243,8 @@ impl Recovery<'_> {
         let (next, is_rewritten, origin) = (record.entries.end, record.is_rewritten, origin.unwrap_or(0));
         if self.image.corruptions.len() > reports {
             self.damaged_segments.push(record);
+        } else {
+            self.image.summaries.add(name.group, &file, &index);
         }
         Ok((Segment { name, file, origin, next, is_rewritten, is_missing: false.into() }, index))
     }

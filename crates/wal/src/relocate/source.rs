@@ -2,21 +2,20 @@
 //!
 //! Must never: return a body for a new checksum without verifying it against the old one.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 
 use super::BUFFER;
 use crate::extent::Located;
 use crate::file::WalFile;
-use crate::frame::{HEADER_LEN, Header};
-use crate::slots::SlotReader;
+use crate::frame::{HEADER_LEN, header_len};
 use crate::{GroupId, WalError};
-
-/// Two entries are read at once if at most this many bytes lie between them.
-const MAX_GAP: u64 = 4096;
 
 /// A file of which parts are read, from front to back.
 pub struct Source<'a> {
-    file: &'a WalFile,
+    /// The file.
+    pub file: &'a WalFile,
     window: Vec<u8>,
     window_at: u64,
 }
@@ -43,16 +42,14 @@ impl<'a> Source<'a> {
 
     /// Reads the entry, and compares it with its checksum.
     pub fn check(&mut self, group: GroupId, entry: &Located) -> Result<Checked, WalError> {
-        let seed = self.file.seed;
-        let header = self.bytes(entry.offset, HEADER_LEN)?.first_chunk();
-        let header = header.and_then(|bytes| Header::decode(bytes, seed, entry.offset));
+        let (mut header, found) = ([0; HEADER_LEN], self.bytes(entry.offset, header_len(entry.is_short))?);
+        header[..found.len()].copy_from_slice(found);
         let mut body_crc = 0;
         self.body(entry, |part| {
             body_crc = crc32c::crc32c_append(body_crc, part);
             Ok(())
         })?;
-        let sound =
-            header.is_some_and(|header| entry.is_expected(&header, group) && header.body_crc == body_crc);
+        let sound = entry.has_header(&header, group, self.file.seed, body_crc);
         Ok(if sound { Checked::Sound { body_crc } } else { Checked::Corrupt { body_crc } })
     }
 
@@ -63,7 +60,7 @@ impl<'a> Source<'a> {
         entry: &Located,
         mut show: impl FnMut(&[u8]) -> Result<(), WalError>,
     ) -> Result<(), WalError> {
-        let (mut from, end) = (entry.offset + HEADER_LEN as u64, entry.end());
+        let (mut from, end) = (entry.body_offset(), entry.end());
         while from < end {
             let len = (end - from).min(BUFFER as u64) as usize;
             let part = self.bytes(from, len)?;
@@ -105,22 +102,15 @@ impl<'a> Source<'a> {
         Ok(self.window.get(start..end).unwrap_or_default())
     }
 
-    /// Reads `entry` into the window, unless it is longer than a buffer, and with it the close entries after
-    /// it that `slots` has in memory.
-    pub fn ahead(&mut self, slots: &SlotReader<'_>, entry: &Located) -> Result<(), WalError> {
-        let (start, mut end) = (entry.offset, entry.end());
-        if self.holds(start, end - start) || end - start > BUFFER as u64 {
-            return Ok(());
-        }
-        let following = (entry.header.id.index + 1..).map_while(|index| slots.get_cached(index));
-        for next in following {
-            let close = (end..=end + MAX_GAP).contains(&next.offset);
-            if !close || next.end() - start > BUFFER as u64 {
-                break;
-            }
-            end = next.end();
-        }
-        self.fill(start, (end - start) as usize)
+    /// Begins to load the first buffer of these bytes.
+    pub fn prefetch(&self, bytes: Range<u64>) {
+        self.file.prefetch(bytes.start..bytes.end.min(bytes.start + BUFFER as u64));
+    }
+
+    /// Reads these bytes into the window, unless they are longer than a buffer.
+    pub fn load(&mut self, bytes: Range<u64>) -> Result<(), WalError> {
+        let len = bytes.end - bytes.start;
+        if len > BUFFER as u64 { Ok(()) } else { self.fill(bytes.start, len as usize) }
     }
 
     fn holds(&self, offset: u64, len: u64) -> bool {

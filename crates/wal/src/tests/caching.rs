@@ -90,3 +90,24 @@ fn a_leader_keeps_entries_for_new_consumers_until_lagging_ones_need_the_space() 
     write(&wal, &[1, 2], 20);
     assert_eq!(cached(&wal), [2, 18]);
 }
+
+#[test]
+fn a_pinned_log_stays_in_memory_at_any_age_up_to_its_limit() {
+    let clock = std::sync::Arc::new(super::manual_steps::Stopped(std::time::Instant::now().into()));
+    let dir = scratch();
+    let wal = crate::Wal::open(dir.path(), crate::Options { clock: clock.clone(), ..tiny() }).unwrap().0;
+    let [pinned, other, busy] = [1, 2, 3].map(|group| wal.group(group));
+    pinned.pin();
+    let write = |rounds| {
+        for _ in 0..rounds {
+            fill(&pinned, 1, 1);
+            fill(&other, 1, 1);
+            super::relocation::write(&busy, 6000);
+            crate::Clock::sleep(&*clock, std::time::Duration::from_hours(1));
+        }
+    };
+    write(20);
+    assert!(pinned.is_hot(0) && !other.is_hot(10));
+    write(40);
+    assert!(!pinned.is_hot(0) && pinned.is_hot(40));
+}

@@ -117,7 +117,7 @@ fn holds_live_bytes(dir: &TempDir, path: &Path, offset: u64, clean: bool) -> boo
     if clean {
         drop(open_sound(copy.path()));
     }
-    let image = crate::recover::recover(&local(), copy.path()).unwrap();
+    let image = crate::recover::recover(&local(), copy.path(), &copy.path().join("segments")).unwrap();
     let name = path.file_name().and_then(|name| name.to_str()).unwrap();
     let number = segment::Name::parse(name).map(|name| name.number).or(parse_name(name)).unwrap();
     image.groups.iter().any(|(id, group)| {
@@ -153,7 +153,7 @@ fn three_entries() -> TempDir {
 }
 
 fn frame_of(dir: &Path, group: GroupId, index: u64) -> (std::path::PathBuf, u64) {
-    let image = crate::recover::recover(&local(), dir).unwrap();
+    let image = crate::recover::recover(&local(), dir, &dir.join("segments")).unwrap();
     let located = place_of(group, &image.groups[&group].index, index, |number| image.file(number).cloned());
     (dir.join(file_name(located.file)), located.offset)
 }

@@ -172,6 +172,11 @@ impl Machine {
                 self.purge(group, (entries.len() - 1 - kept) as u64, false);
             }
             Op::Reclaim => while self.step() {},
+            Op::Sort => {
+                self.wal.end_file(self.wal.tail_file());
+                self.step();
+                request_sorting(&self.wal);
+            }
             Op::Restart => {
                 if self.wal.close().is_ok() {
                     self.acknowledged.store(self.states.len() - 1, Relaxed);

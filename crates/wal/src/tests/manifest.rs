@@ -158,11 +158,14 @@ fn no_damage_to_a_segment_brings_back_the_bodies_that_it_replaced() {
     let expected = contents(&wal.group(1));
     drop(wal);
     let len = fs::metadata(&segments(dir.path())[0]).unwrap().len();
-    let check = |has_manifest: bool, damage: &dyn Fn(&Path)| {
+    let check = |has_summaries: bool, has_manifest: bool, damage: &dyn Fn(&Path)| {
         let dir = copy_of(dir.path());
         damage(&segments(dir.path())[0]);
         if !has_manifest {
             fs::remove_file(dir.path().join(manifest::FILE)).unwrap();
+        }
+        if !has_summaries {
+            fs::remove_file(dir.path().join(manifest::summaries::FILE)).unwrap();
         }
         let (wal, _) = open(dir.path());
         assert!(!wal.group(2).is_quarantined());
@@ -171,15 +174,24 @@ fn no_damage_to_a_segment_brings_back_the_bodies_that_it_replaced() {
         }
         wal.group(1).is_quarantined()
     };
-    for has_manifest in [true, false] {
+    for (has_summaries, has_manifest) in [(true, true), (false, true), (true, false)] {
         for offset in (4096..len).step_by(40) {
-            check(has_manifest, &|file| flip(file, offset, 0));
-            check(has_manifest, &|file| raw(file).set_len(offset).unwrap());
+            check(has_summaries, has_manifest, &|file| flip(file, offset, 0));
+            check(has_summaries, has_manifest, &|file| raw(file).set_len(offset).unwrap());
         }
-        assert!(check(has_manifest, &|file| raw(file).write_all_at(&[0; 4096], 0).unwrap()));
+        let is_lost =
+            check(has_summaries, has_manifest, &|file| raw(file).write_all_at(&[0; 4096], 0).unwrap());
+        assert_eq!(
+            is_lost,
+            !(has_summaries && has_manifest),
+            "together they have all that the header page had"
+        );
     }
-    assert!(!check(true, &|file| flip(file, len - 20, 0)), "the manifest has all that the trailer had");
-    assert!(check(true, &|file| fs::remove_file(file).unwrap()));
+    assert!(
+        !check(false, true, &|file| flip(file, len - 20, 0)),
+        "the manifest has all that the trailer had"
+    );
+    assert!(check(true, true, &|file| fs::remove_file(file).unwrap()));
 }
 
 /// Does the WAL's work until the condition holds.

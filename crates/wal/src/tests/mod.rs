@@ -18,5 +18,7 @@ mod relocation;
 mod revived;
 mod rewriting;
 mod segments;
+mod sorting;
 mod summaries;
 mod support;
+mod volumes;

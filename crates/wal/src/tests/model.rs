@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::support::*;
-use crate::frame::frame_len;
+use crate::frame::entry_len;
 use crate::{Entry, EntryHeader, FileKind, GroupId, GroupState, LogId, Options, Threads, Vote, Wal};
 
 /// A request. Numbers are taken modulo what makes sense in the model's state.
@@ -51,6 +51,8 @@ pub enum Op {
         group: GroupId,
     },
     Reclaim,
+    /// Begins a new file and requests sorting, which happens when space is next freed.
+    Sort,
     Restart,
     Kill,
     /// Kills the process after this many steps of the reclaimer.
@@ -63,6 +65,8 @@ pub enum Op {
 pub fn change() -> impl Strategy<Value = Op> {
     prop_oneof![
         8 => (0..3u64, 1..6u64, 0..4u32, 0..6000usize, any::<bool>())
+            .prop_map(|(group, entries, count, size, new_term)| Op::Append { group, entries, count, size, new_term }),
+        6 => (0..3u64, 1..12u64, 0..4u32, 0..300usize, prop::bool::weighted(0.2))
             .prop_map(|(group, entries, count, size, new_term)| Op::Append { group, entries, count, size, new_term }),
         2 => (0..3u64, any::<u64>()).prop_map(|(group, keep)| Op::Truncate { group, keep }),
         2 => (0..3u64, 1..9u64).prop_map(|(group, term)| Op::Vote { group, term }),
@@ -80,6 +84,7 @@ pub fn any_op() -> impl Strategy<Value = Op> {
         3 => (0..4u64, 0..4usize).prop_map(|(group, kept)| Op::Churn { group, kept }),
         3 => (0..4u64).prop_map(|group| Op::Shrink { group }),
         3 => Just(Op::Reclaim),
+        4 => Just(Op::Sort),
         3 => (0..12usize).prop_map(|steps| Op::KillInReclaim { steps }),
         1 => Just(Op::Restart),
         1 => Just(Op::Kill),
@@ -210,8 +215,9 @@ fn assert_little_space(wal: &Wal, model: &Model) {
     let file = tiny().file_size;
     let segments = space.files.iter().filter(|file| file.kind == FileKind::Segment).count() as u64;
     assert!(space.disk_bytes <= 2 * space.live_bytes + segments * 8192 + 4 * file, "{space:#?}");
-    let kept = model.groups.values().flat_map(|(_, entries)| entries);
-    assert_eq!(space.live_bytes, kept.map(|entry| frame_len(entry.body.len())).sum::<u64>());
+    let kept = || model.groups.values().flat_map(|(_, entries)| entries).map(|entry| entry.body.len() as u32);
+    let [short, full] = [true, false].map(|is_short| kept().map(|len| entry_len(len, is_short)).sum::<u64>());
+    assert!((short..=full).contains(&space.live_bytes) && (segments > 0 || space.live_bytes == full));
 }
 
 fn run(ops: Vec<Op>, in_background: bool) {
@@ -287,6 +293,10 @@ fn run(ops: Vec<Op>, in_background: bool) {
                 }
             }
             Op::Reclaim => wal.reclaim().unwrap(),
+            Op::Sort => {
+                seal(&wal);
+                request_sorting(&wal);
+            }
             Op::Restart => {
                 drop(wal);
                 wal = open_with(dir.path(), &options);

@@ -14,7 +14,7 @@ use crate::file::file_name;
 use crate::read::{Reading, fetch};
 use crate::reclaim::Step;
 use crate::segment::is_segment;
-use crate::{CheckpointSource, FileKind, GroupId, GroupLog, Options, Threads, Wal, WalError};
+use crate::{CheckpointSource, DiskSpeed, FileKind, GroupId, GroupLog, Options, Threads, Wal, WalError};
 
 /// Appends one entry of `size` bytes and commits it.
 pub fn write(log: &GroupLog, size: usize) {
@@ -425,13 +425,14 @@ fn a_slow_relocation_does_not_hold_up_the_end() {
     let (sender, receiver) = mpsc::channel();
     let watch = move |step| sender.send(step).unwrap();
     let watch_reclaim: Option<Arc<dyn Fn(Step) + Send + Sync>> = Some(Arc::new(watch));
-    // At a byte a second, the second segment would take a quarter of an hour.
-    let slow = Options { relocation_bytes_per_second: 1, watch_reclaim, ..tiny() };
-    let (wal, _) = Wal::open(dir.path(), slow).unwrap();
-    for group in [1, 2] {
-        (0..5).for_each(|_| write(&wal.group(group), 100));
+    let (wal, _) = Wal::open(dir.path(), Options { watch_reclaim, ..tiny() }).unwrap();
+    for group in 1..=15 {
+        (0..8).for_each(|_| write(&wal.group(group), 100));
     }
-    churn(&wal.group(9), 2);
+    seal(&wal);
+    // Each segment takes the longest pause.
+    wal.set_disk_speed(DiskSpeed { bytes: u64::MAX, requests: 1 });
+    request_sorting(&wal);
     assert_eq!(receiver.recv().unwrap(), Step::Copied);
     let before = everything(&wal);
     drop(wal);

@@ -10,14 +10,22 @@ use tempfile::TempDir;
 use super::corruption::flip;
 use super::relocation::{churn, files_in, purge_all_but, write};
 use super::support::*;
+use crate::manifest::summaries;
 use crate::reclaim::Step;
 use crate::segment::is_segment;
-use crate::{GroupId, Options, Threads, Wal, WalError};
+use crate::{Activity, GroupId, Options, Threads, Wal, WalError};
 
-/// A group in segments only, with the WAL closed: its content and the directory.
+/// Groups in segments only, which the next start has to open. The WAL is closed. Returns its directory and its content.
 fn in_segments() -> (TempDir, BTreeMap<GroupId, Content>) {
+    let (dir, content) = in_summarised_segments();
+    fs::remove_file(dir.path().join(summaries::FILE)).unwrap();
+    (dir, content)
+}
+
+fn in_summarised_segments() -> (TempDir, BTreeMap<GroupId, Content>) {
     let dir = scratch();
     let wal = open_sound(dir.path());
+    wal.use_short_headers();
     for group in [1, 2] {
         (0..5).for_each(|_| write(&wal.group(group), 100));
     }
@@ -88,7 +96,15 @@ fn a_segment_without_footer_and_with_a_corrupt_entry_quarantines_its_group() {
 
 #[test]
 fn every_flipped_bit_of_a_segment_is_noticed_or_irrelevant_and_never_served() {
-    let (dir, content) = in_segments();
+    flip_every_bit(in_segments());
+}
+
+#[test]
+fn no_flipped_bit_is_served_from_a_segment_that_start_up_has_not_opened() {
+    flip_every_bit(in_summarised_segments());
+}
+
+fn flip_every_bit((dir, content): (TempDir, BTreeMap<GroupId, Content>)) {
     let path = segments(dir.path())[0].clone();
     let len = fs::metadata(&path).unwrap().len();
     for offset in (0..64).chain((64..4096).step_by(509)).chain((4096..len).step_by(3)) {
@@ -177,7 +193,7 @@ fn a_crash_after_any_step_of_a_relocation_loses_nothing() {
     let crashes = Crashes::default();
     let (wal, _) = Wal::open(dir.path(), watched(dir.path(), &crashes)).unwrap();
     let mut steps = Vec::new();
-    for round in 0..6u64 {
+    for round in 0..9u64 {
         for group in 1..4 {
             (0..group).for_each(|_| write(&wal.group(group), 50));
         }
@@ -186,7 +202,15 @@ fn a_crash_after_any_step_of_a_relocation_loses_nothing() {
             durably(|done| wal.group(3).remove(done));
             write(&wal.group(3), 10);
         }
+        if round == 5 {
+            // These keep the files from being emptied, so that sorting has work.
+            (0..22).for_each(|_| write(&wal.group(4), 9000));
+            (0..9).for_each(|_| write(&wal.group(2), 50));
+        }
         churn(&wal.group(9), 2);
+        if round >= 5 {
+            request_sorting(&wal);
+        }
         let before = copy_of(dir.path());
         wal.reclaim().unwrap();
         let expected = everything(&wal);
@@ -220,6 +244,7 @@ fn a_crash_after_any_step_of_a_relocation_loses_nothing() {
     ] {
         assert!(steps.contains(&step), "{step:?} never came");
     }
+    assert!(wal.disk_costs().any(|(activity, cost)| activity == Activity::Sorting && cost.traffic.bytes > 0));
 }
 
 /// Returns copies of the directory `after`. Each of them lacks one change since `before`: a file that was deleted is

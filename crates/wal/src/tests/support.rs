@@ -16,7 +16,9 @@ use crate::frame::{FrameType, HEADER_LEN, Header};
 use crate::index::LogIndex;
 use crate::scan::{ScanItem, Scanner};
 use crate::slots::SlotReader;
-use crate::{Body, Done, Entry, GroupId, GroupLog, GroupState, LogId, Options, Recovered, Threads, Wal};
+use crate::{
+    Body, Done, Entry, GroupId, GroupLog, GroupState, LogId, Options, Recovered, Sorting, Threads, Wal,
+};
 
 /// How often a property is tried: `PROPTEST_CASES` if set, else `cases`.
 pub fn cases(cases: u32) -> ProptestConfig {
@@ -44,6 +46,8 @@ pub fn tiny() -> Options {
         lag_cache_bytes: 32 << 10,
         leader_cache_bytes: 16 << 10,
         index_bytes: 100,
+        relocation_bytes: 16 << 10,
+        open_segments: 2,
         quiet: Duration::MAX,
         ..Options::default()
     }
@@ -98,6 +102,21 @@ pub fn append(log: &GroupLog, entries: Vec<Entry>) {
 pub fn fill(log: &GroupLog, term: u64, count: u64) {
     let first = log.state().next_index();
     append(log, (first..first + count).map(|index| entry(term, index, 1, &index.to_le_bytes())).collect());
+}
+
+/// Begins a new file, and waits for it.
+pub fn seal(wal: &Wal) {
+    let tail = wal.tail_file();
+    wal.inner.shared.queue.end_file(tail);
+    while wal.tail_file() == tail {
+        std::thread::yield_now();
+    }
+}
+
+/// Requests that all scattered entries are sorted at once, into segments with short headers.
+pub fn request_sorting(wal: &Wal) {
+    wal.use_short_headers();
+    wal.sort(Some(Sorting { after: Duration::ZERO, expires_soon: Arc::new(|_| false) }));
 }
 
 /// Everything that a group holds.

@@ -20,7 +20,10 @@ use uuid::Uuid;
 use crate::base::failures::Failures;
 use crate::base::lost_logs::{LostLogs, lost_owner};
 use chronik_cluster::view::raft_id;
-use chronik_metadata::{AGREED_TIME_LEVEL, BrokerId, MetadataImage, Replica, Topic, brokers_of};
+use chronik_metadata::{
+    AGREED_TIME_LEVEL, BrokerId, CONSUMER_OFFSETS, MetadataImage, Replica, TRANSACTION_STATE, Topic,
+    brokers_of,
+};
 use chronik_partition::{ChangedPartitions, LivePartition, NodeWide, PartitionMachine, RemoteLogReader};
 use chronik_raft::{Group, GroupId, GroupSpec, Groups, RaftNodeId};
 use worklist::{Worklist, Worklists};
@@ -354,6 +357,10 @@ impl Partitions {
         match self.groups.start(GroupSpec { id: group, me, founders, predecessor, preference, app }).await {
             Ok(raft) => {
                 raft.set_read_replicas(read_replicas(assigned));
+                if [CONSUMER_OFFSETS, TRANSACTION_STATE].contains(&&*topic.name) {
+                    // A coordinator that takes over reads the whole log.
+                    raft.log().pin();
+                }
                 partition.attach(raft);
                 self.failures.write().runs(group);
                 self.running.write().insert(group, partition);

@@ -280,11 +280,10 @@ fn restart(cause: &StartError) -> ExitCode {
 /// Returns the exit code of a node that was started on the data directory of a removed node.
 fn exit_as_removed(config: &NodeConfig) -> ExitCode {
     if config.get(&settings::REJOIN_AFTER_REMOVAL) {
-        match rejoin::request(
-            &config.data_dir,
-            &config.wal_dir,
-            config.get(&settings::INSTANCE_ID).as_deref(),
-        ) {
+        let segment_dir = config.get(&settings::SEGMENT_DIR).map(PathBuf::from);
+        let outside = segment_dir.as_ref().filter(|dir| !dir.starts_with(&config.data_dir));
+        let instance = config.get(&settings::INSTANCE_ID);
+        match rejoin::request(&config.data_dir, outside.unwrap_or(&config.wal_dir), instance.as_deref()) {
             Ok(true) => {
                 warn!(
                     "rejoin_after_removal is set: the next start sets the data aside and joins as a new node"

@@ -28,7 +28,10 @@ pub fn record_instance(data_dir: &Path, instance: &str) -> io::Result<()> {
 /// it will.
 pub fn request(data_dir: &Path, wal_dir: &Path, instance: Option<&str>) -> io::Result<bool> {
     if !wal_dir.starts_with(data_dir) {
-        return Err(io::Error::other("the WAL is outside data_dir; empty both directories"));
+        return Err(io::Error::other(format!(
+            "{} is outside data_dir; empty both directories",
+            wal_dir.display()
+        )));
     }
     match fs::read_to_string(data_dir.join(INSTANCE_FILE)) {
         Ok(removed) if Some(&*removed) == instance => Ok(false),

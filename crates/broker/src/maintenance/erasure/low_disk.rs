@@ -39,10 +39,10 @@ pub(super) async fn free_space(context: Arc<Context>) -> Result<(), ProposalErro
 
 /// The topics to give up, each with the time of its deletion. Reads the disk.
 fn due(context: &Context) -> BTreeMap<Uuid, i64> {
-    let Ok(disk) = rustix::fs::statvfs(&context.config.wal_dir) else { return BTreeMap::new() };
-    let one_percent = disk.f_blocks.saturating_mul(disk.f_frsize) / 100;
+    let Ok(disk) = context.groups.wal().disk_space() else { return BTreeMap::new() };
+    let one_percent = disk.total / 100;
     let wanted = one_percent * u64::from(context.config.health.disk_low_percent);
-    let shortfall = wanted.saturating_sub(disk.f_bavail.saturating_mul(disk.f_frsize));
+    let shortfall = wanted.saturating_sub(disk.free);
     if shortfall == 0 {
         return BTreeMap::new();
     }

@@ -6,6 +6,7 @@
 //!
 //! 1. Each leader takes its groups in turn, the one that has waited longest first, each of them once per interval. It goes through
 //!    the entries that were committed when the turn began, a [`PIECE`] at a time, and pauses after each: see `scrub_rate`.
+//!    Each replica delays its response for the bytes that its disk has read, which are many more for unsorted records.
 //! 2. It asks the nodes of all replicas for one checksum of these entries, read from the disk ([`reading`]). What one of them has
 //!    purged is left out. A node that does not answer, or is older than this call, is not compared, and the group is scrubbed
 //!    again soon. Compacted entries differ in their bytes, so replicas that have completed the same cleaning compare the offsets
@@ -37,6 +38,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 use tracing::error;
 
 use super::Maintenance;
@@ -50,7 +52,7 @@ use chronik_common::config::settings;
 use chronik_metadata::{Replica, brokers_of};
 use chronik_partition::CleanRange;
 use chronik_raft::{Group, GroupId};
-use chronik_wal::{EntryHeader, GroupLog, WalError};
+use chronik_wal::{Activity, EntryHeader, GroupLog, WalError};
 
 pub(crate) use state::ScrubStates;
 use state::{Divergence, ScrubState};
@@ -58,6 +60,8 @@ use verdict::{ChecksumResponse, Copies, Verdict, judge};
 
 /// How many bytes of entries are compared at a time.
 const PIECE: usize = 1 << 20;
+/// The least that an unsorted entry costs to read.
+const PAGE: u64 = 4096;
 /// The shortest pause between two comparisons: there may be thousands of small partitions. With very many it is longer.
 const LEAST_PAUSE: Duration = Duration::from_millis(20);
 /// How often a leader looks for groups that are due, unless the interval is shorter.
@@ -168,7 +172,10 @@ impl Maintenance {
             if group.leads().is_none() {
                 return;
             }
-            let piece = headers(group.log(), next..end).await.unwrap_or_default();
+            let (rate, began) = (self.context.live_config.get().get(&settings::SCRUB_RATE), Instant::now());
+            let upto =
+                if group.log().is_sorted(next) { end } else { end.min(next.saturating_add(rate / PAGE)) };
+            let piece = headers(group.log(), next..upto).await.unwrap_or_default();
             let Some(last) = piece.last() else {
                 of_all = false;
                 break;
@@ -182,9 +189,9 @@ impl Maintenance {
                     break;
                 }
             }
-            let rate = self.context.live_config.get().get(&settings::SCRUB_RATE);
-            tokio::time::sleep(pause_after(&piece, rate).max(self.context.partitions.pace(LEAST_PAUSE)))
-                .await;
+            let bytes = piece.iter().map(|entry| u64::from(entry.body_len)).sum();
+            let pause = time_for(bytes, rate).saturating_sub(began.elapsed());
+            tokio::time::sleep(pause.max(self.context.partitions.pace(LEAST_PAUSE))).await;
             next = next.max(first());
         }
         let (before, tried_at_ms) = (self.scrub_states.of(group.id()), now_ms());
@@ -295,16 +302,19 @@ impl Maintenance {
         let log = group.log().clone();
         let clean = clean.filter(|clean| self.clean_range(group.id()) == Some(*clean));
         let clean_from = clean.map(|clean| clean.from as u64);
-        let (response, bytes) =
-            blocking::run(move || reading::read(&log, entries, cleaned_below as u64, clean_from)).await?;
+        let read = move |log: &GroupLog| reading::read(log, entries, cleaned_below as u64, clean_from);
+        let ((response, bytes), cost) = blocking::run(move || log.metered(Activity::Scrub, read)).await?;
         self.scrub_states.count_read(bytes);
-        Some(match response {
+        let response = match response {
             // A later cleaning has begun meanwhile.
             ChecksumResponse::Cleaned { sum, .. } if self.clean_range(group.id()) != clean => {
                 ChecksumResponse::Sum(sum)
             }
             response => response,
-        })
+        };
+        let rate = self.context.live_config.get().get(&settings::SCRUB_RATE);
+        blocking::pause(time_for(cost.traffic.bytes, rate).max(cost.pause).min(TIMEOUT / 3)).await;
+        Some(response)
     }
 
     fn clean_range(&self, group: GroupId) -> Option<CleanRange> {
@@ -340,11 +350,12 @@ impl Maintenance {
 /// The first of these entries, as many as are compared at a time.
 async fn headers(log: &GroupLog, entries: Range<u64>) -> Result<Vec<EntryHeader>, WalError> {
     let log = log.clone();
-    blocking::run(move || log.headers(entries, PIECE)).await.unwrap_or(Err(WalError::Closed))
+    blocking::run(move || log.metered(Activity::Scrub, |log| log.headers(entries, PIECE)).0)
+        .await
+        .unwrap_or(Err(WalError::Closed))
 }
 
-/// How long it takes to compare these entries at `rate` bytes per second.
-fn pause_after(entries: &[EntryHeader], rate: u64) -> Duration {
-    let bytes: u64 = entries.iter().map(|entry| u64::from(entry.body_len)).sum();
+/// How long so many bytes take at `rate` bytes per second.
+fn time_for(bytes: u64, rate: u64) -> Duration {
     Duration::from_micros(bytes * 1_000_000 / rate.max(1))
 }

@@ -57,6 +57,7 @@ async fn a_redirect_is_not_followed() {
 #[tokio::test]
 async fn each_question_has_its_route() {
     let report = StorageReport {
+        unsorted_bytes: None,
         node_id: 2,
         disk_bytes: u64::MAX,
         live_bytes: 9,

@@ -1,0 +1,60 @@
+//! Has the WAL sort old records by partition, and passes it the settings of its disk budget.
+//!
+//! Must never: enable the segment format of [`SORTING_LEVEL`] while this node could still be downgraded.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_cluster::now_ms;
+use chronik_common::config::settings::{DISK_BYTES_PER_SECOND, DISK_REQUESTS_PER_SECOND, SORT_AFTER};
+use chronik_log::Retention;
+use chronik_metadata::{SORTING_LEVEL, retention_bytes, retention_ms};
+
+use chronik_raft::GroupId;
+use chronik_wal::{DiskSpeed, Sorting};
+
+use super::Maintenance;
+use crate::base::context::Context;
+use crate::base::tasks::Task;
+
+/// How often the WAL is reminded. That costs nothing unless a file was sealed or sorting is due.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Records that leave the disk within this many milliseconds are not worth sorting.
+const SOON_MS: u64 = 60 * 60 * 1000;
+
+pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
+    let (context, wal) = (&maintenance.context, maintenance.context.groups.wal());
+    // The WAL may keep a request for a while, and the context owns the WAL.
+    let weak = Arc::downgrade(context);
+    let expires_soon =
+        Arc::new(move |group| weak.upgrade().is_none_or(|context| expires_soon(&context, group)));
+    loop {
+        let config = context.live_config.get();
+        let (bytes, requests) = (config.get(&DISK_BYTES_PER_SECOND), config.get(&DISK_REQUESTS_PER_SECOND));
+        wal.set_disk_speed(DiskSpeed { bytes, requests });
+        if context.metadata.image().level() >= SORTING_LEVEL {
+            wal.use_short_headers();
+            wal.sort(
+                config.get(&SORT_AFTER).map(|after| Sorting { after, expires_soon: expires_soon.clone() }),
+            );
+        }
+        task.succeed();
+        tokio::time::sleep(CHECK_INTERVAL).await;
+    }
+}
+
+/// Whether the records that a group has now will soon leave this disk. That holds for the metadata log, and for a
+/// deleted topic.
+fn expires_soon(context: &Context, group: GroupId) -> bool {
+    let (image, defaults) = (context.metadata.image(), context.topic_defaults());
+    let Some((topic, ..)) = image.partition(group) else { return true };
+    let whole = || Retention { ms: retention_ms(topic, &defaults), bytes: retention_bytes(topic, &defaults) };
+    let Retention { ms, bytes } = context.local_retention(topic).unwrap_or_else(whole);
+    // A limit in bytes expires records soon if it has left none that are older.
+    let turns_over = context.partitions.get(group).filter(|_| bytes.is_some()).is_some_and(|partition| {
+        let start = partition.local_log_start_offset();
+        start > 0
+            && partition.expired_from(start, Retention { ms: Some(SOON_MS), bytes: None }, now_ms()) == start
+    });
+    turns_over || ms.is_some_and(|ms| ms <= SOON_MS)
+}

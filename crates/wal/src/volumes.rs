@@ -1,0 +1,113 @@
+//! The segments may be on another volume than the WAL files, so that replays and sorting do not delay flushes.
+//!
+//! Both directories then have a file `WAL_ID` with the same random content. The WAL does not open without that match:
+//! it would take a volume that is not mounted for the loss of all segments, and delete another node's segments as dead.
+//!
+//! Must never: move or delete segments to resolve a mismatch.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::disk::{Disk, DiskLock, DiskSpace};
+use super::segment::{self, Name};
+use super::{Options, Shared, Wal, WalError, lock};
+
+const ID_FILE: &str = "WAL_ID";
+
+/// Where the segments are.
+pub struct SegmentDir {
+    /// The directory. The default one is created with the first segment.
+    pub path: PathBuf,
+    /// Whether it is on another volume than the WAL files.
+    pub is_separate: bool,
+    /// The lock of a configured directory.
+    pub lock: Option<DiskLock>,
+}
+
+impl SegmentDir {
+    /// Checks that the configured directory belongs to the WAL in `dir`, and claims it if it belongs to none.
+    pub fn open(options: &Options, dir: &Path) -> Result<Self, WalError> {
+        let (disk, default) = (&*options.disk, segment::directory(dir));
+        let path = options.segment_dir.clone().unwrap_or_else(|| default.clone());
+        let mismatch = |what: String| WalError::SegmentDir { dir: path.clone(), what };
+        let (own_file, found_file) = (dir.join(ID_FILE), path.join(ID_FILE));
+        let read = |file: &Path| disk.read_file(file).map_err(WalError::io("read", file));
+        let own = read(&own_file)?;
+        if own.is_some() && own != read(&found_file)? {
+            return Err(mismatch(format!(
+                "its {ID_FILE} is missing or differs from {own}. Mount its volume, or move all files of the previous \
+                 directory there. If that volume is lost, delete {own}: the replicas that lack segments are then rebuilt",
+                own = own_file.display()
+            )));
+        }
+        let mut held = None;
+        if path != default {
+            if path == dir {
+                return Err(mismatch("it is the WAL's own directory. Name another one".into()));
+            }
+            if has_segments(disk, &default)? {
+                return Err(mismatch(format!(
+                    "{} still has segments. Move all its files there",
+                    default.display()
+                )));
+            }
+            disk.create_dir(&path).map_err(WalError::io("create", &path))?;
+            held = Some(lock(disk, &path)?);
+            if own.is_none() {
+                if read(&found_file)?.is_some() && has_segments(disk, &path)? {
+                    return Err(mismatch(format!(
+                        "it has the segments of another WAL than {}. Correct either path, or empty the directory",
+                        dir.display()
+                    )));
+                }
+                let id = format!("{:032x}\n", u128::from_le_bytes((options.salt)()));
+                for file in [&found_file, &own_file] {
+                    disk.replace_file(file, id.as_bytes()).map_err(WalError::io("write", file))?;
+                }
+            }
+        }
+        let volume = |dir: &Path| disk.space(dir).ok().map(|space| space.volume);
+        let is_separate = volume(&path).zip(volume(dir)).is_some_and(|(one, other)| one != other);
+        Ok(Self { path, is_separate, lock: held })
+    }
+}
+
+fn has_segments(disk: &dyn Disk, dir: &Path) -> Result<bool, WalError> {
+    match disk.list(dir) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+        names => Ok(names.map_err(WalError::io("list", dir))?.iter().any(|name| Name::parse(name).is_some())),
+    }
+}
+
+impl Shared {
+    /// See [`Wal::disk_space`].
+    pub(super) fn disk_space(&self) -> io::Result<DiskSpace> {
+        let mut space = self.options.disk.space(&self.dir)?;
+        if self.has_segment_volume {
+            let DiskSpace { free, total, .. } = self.options.disk.space(&self.segment_dir)?;
+            (space.free, space.total) = (space.free.saturating_add(free), space.total.saturating_add(total));
+        }
+        Ok(space)
+    }
+
+    /// The free bytes on the volume of the segments; 0 if that is unknown.
+    pub(super) fn free_for_segments(&self) -> u64 {
+        let dir = if self.has_segment_volume { &self.segment_dir } else { &self.dir };
+        self.options.disk.space(dir).map_or(0, |space| space.free)
+    }
+
+    /// Whether the WAL files must give way to segments, because they have a volume of their own that is half full.
+    pub(super) fn needs_offloading(&self) -> bool {
+        let is_half_full = |space: DiskSpace| {
+            space.free < space.total / 2 || self.gauge.room() != super::DiskSpaceLevel::Ample
+        };
+        self.has_segment_volume && self.options.disk.space(&self.dir).is_ok_and(is_half_full)
+    }
+}
+
+impl Wal {
+    /// Returns the size and the free space of the volumes of the WAL files and the segments together.
+    pub fn disk_space(&self) -> io::Result<DiskSpace> {
+        self.inner.shared.disk_space()
+    }
+}
