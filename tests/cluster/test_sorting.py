@@ -33,7 +33,7 @@ def disk_bytes(node, activity):
 
 def append(cluster, topic, partition, batches):
     """Appends each batch as a log entry of its own."""
-    with wire.Connection(cluster.node(cluster.leader(topic, partition)).address, timeout=60) as connection:
+    with wire.Connection(cluster.leader(topic, partition).address, timeout=60) as connection:
         for batch in batches:
             until(lambda batch=batch: connection.produce(topic, partition, batch, timeout_ms=50_000).error == 0, "a batch is taken")
 
@@ -163,7 +163,7 @@ def test_a_new_coordinator_has_the_commits_in_memory(topic):
             for offset in range(1, 51):
                 consumer.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
             checker.filled(cluster, topic, 1, 48 * MIB)
-            old = cluster.node(cluster.leader("__consumer_offsets"))
+            old = cluster.leader("__consumer_offsets")
             for node in cluster.others(old):
                 evict(node)
             old.kill()

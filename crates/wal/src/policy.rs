@@ -21,7 +21,7 @@
 //! relocation therefore takes entries from all of them. The more files are due, the less each costs.
 //!
 //! Small neighbouring segments of a group are merged eight at a time, and medium ones once they fill a segment. So a
-//! sorted byte is copied once more, and a byte of a slow group once for each eightfold growth before that.
+//! sorted byte is copied once more, or up to three times if its group is slow.
 //! Segments have dead bytes as well, when their first entries are purged: if all segments together have more dead bytes
 //! than live ones, the segment with the most dead bytes is rewritten.
 
@@ -178,8 +178,10 @@ fn rewrite(segments: &[SegmentUse], slack: u64) -> Option<u64> {
 }
 
 /// Returns which of a group's neighbouring segments, with these live bytes, are merged next. The result is never larger
-/// than `limit`.
+/// than `limit`. Nor is it more than a quarter of a large log, because expired entries stay until their whole
+/// segment has expired.
 pub fn merge(sizes: &[u64], limit: u64) -> Option<Range<usize>> {
+    let limit = limit.min((sizes.iter().sum::<u64>() / 4).max(2 * SMALL_SEGMENT));
     let filled = rows(sizes, limit / 4).find_map(|row| {
         let mut total = 0;
         let too_many = sizes[row.clone()].iter().position(|size| {
@@ -308,7 +310,7 @@ mod tests {
 
     #[test]
     fn eight_small_segments_of_about_the_same_size_become_one() {
-        let merged = |parts: &[&[u64]]| merge(&parts.concat(), 32 * MIB);
+        let merged = |parts: &[&[u64]]| merge(&[&parts.concat()[..], &[128 * MIB]].concat(), 32 * MIB);
         assert_eq!(merged(&[&[9; 7]]), None);
         assert_eq!(merged(&[&[MIB], &[9; 8], &[MIB, 9]]), Some(1..9));
         assert_eq!(merged(&[&[100_000], &[9; 7]]), None, "one is much larger");
@@ -322,9 +324,10 @@ mod tests {
     #[test]
     fn medium_segments_are_merged_once_they_fill_a_segment_and_large_ones_never() {
         let merged = |parts: &[&[u64]]| merge(&parts.concat(), 32 * MIB);
-        assert_eq!(merged(&[&[MIB; 32]]), None);
-        assert_eq!(merged(&[&[8 * MIB], &[MIB; 40]]), Some(1..33));
+        assert_eq!(merged(&[&[128 * MIB], &[MIB; 32]]), None);
+        assert_eq!(merged(&[&[128 * MIB], &[MIB; 40]]), Some(1..33));
         assert_eq!(merged(&[&[8 * MIB; 40]]), None);
+        assert_eq!(merged(&[&[MIB; 40]]), Some(0..10), "a quarter of the log");
     }
 
     proptest! {
@@ -350,11 +353,12 @@ mod tests {
         }
 
         #[test]
-        fn most_bytes_of_a_group_are_in_large_segments_and_are_copied_few_times(
-            exponents in prop::collection::vec(6..22u32, 1..600),
+        fn a_group_has_few_segments_and_its_bytes_are_copied_few_times(
+            least in (13..22u32).prop_map(|exponent| 1_u64 << exponent),
+            percentages in prop::collection::vec(100..200u64, 1..600),
         ) {
             let (mut segments, mut total, mut copied): (Vec<u64>, u64, u64) = (Vec::new(), 0, 0);
-            for new in exponents.into_iter().map(|exponent| 1 << exponent) {
+            for new in percentages.into_iter().map(|percent| least * percent / 100) {
                 total += new;
                 segments.push(new);
                 while let Some(range) = merge(&segments, 32 * MIB) {
@@ -364,7 +368,7 @@ mod tests {
                     segments.splice(range, [merged]);
                 }
             }
-            prop_assert!(segments.iter().filter(|size| **size < 8 * MIB).sum::<u64>() <= 32 * MIB, "{segments:?}");
+            prop_assert!(segments.len() as u64 <= 100 + total / (4 * MIB), "{segments:?}");
             prop_assert!(copied <= 4 * total, "{copied} for {total}");
         }
     }

@@ -10,7 +10,7 @@ use chronik_common::config::settings::{DISK_BYTES_PER_SECOND, DISK_REQUESTS_PER_
 use chronik_log::Retention;
 use chronik_metadata::{SORTING_LEVEL, retention_bytes, retention_ms};
 
-use chronik_raft::GroupId;
+use chronik_raft::{GroupId, METADATA_GROUP};
 use chronik_wal::{DiskSpeed, Sorting};
 
 use super::Maintenance;
@@ -47,7 +47,9 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
 /// deleted topic.
 fn expires_soon(context: &Context, group: GroupId) -> bool {
     let (image, defaults) = (context.metadata.image(), context.topic_defaults());
-    let Some((topic, ..)) = image.partition(group) else { return true };
+    let Some((topic, ..)) = image.partition(group) else {
+        return group == METADATA_GROUP || image.kept_groups().contains(&group);
+    };
     let whole = || Retention { ms: retention_ms(topic, &defaults), bytes: retention_bytes(topic, &defaults) };
     let Retention { ms, bytes } = context.local_retention(topic).unwrap_or_else(whole);
     // A limit in bytes expires records soon if it has left none that are older.

@@ -21,7 +21,7 @@ pub(super) fn about_tasks(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let lagging = reports().filter(|(_, report)| report.sorting_overdue_ms >= SORTING_LAG_MINUTES * 60_000);
     findings.add(
         "sorting_lags",
-        Severity::Warning,
+        Severity::Info,
         lagging.map(|(node, report)| format!("node {node}: {} MiB", report.unsorted_bytes.div_ceil(1 << 20))).collect(),
         |n| {
             format!(

@@ -403,8 +403,8 @@ fn a_failing_task_and_a_panic_degrade_the_cluster() {
 }
 
 #[test]
-fn sorting_degrades_the_cluster_only_after_half_an_hour_of_lag() {
-    for (minutes, expected) in [(29, "Healthy"), (30, "Degraded; sorting_lags node 2: 3072 MiB")] {
+fn sorting_is_reported_after_half_an_hour_of_lag() {
+    for (minutes, expected) in [(29, "Healthy"), (30, "Healthy; sorting_lags node 2: 3072 MiB")] {
         let mut snapshot = cluster_snapshot();
         change_node_report(&mut snapshot, 2, |report| {
             (report.unsorted_bytes, report.sorting_overdue_ms) = (3 << 30, minutes * 60_000);

@@ -24,6 +24,9 @@ const MIN_ENTRIES: u64 = if cfg!(test) { 8 } else { 64 };
 /// A round takes at most the bytes of this many WAL files, and begins as soon as so many wait.
 const FILES_PER_ROUND: u64 = 4;
 
+/// The time until a round that has failed, or found no free space, is repeated.
+const RETRY_BACKOFF: Duration = Duration::from_secs(30);
+
 /// What is sorted, and when.
 #[derive(Clone)]
 pub struct Sorting {
@@ -52,6 +55,8 @@ pub struct SortState {
     backlog_bytes: u64,
     /// When the work that the last survey has found is due; `None` if it has found none.
     due_at: Option<Instant>,
+    /// When the last round began, unless it has moved entries.
+    failed_at: Option<Instant>,
 }
 
 impl Wal {
@@ -61,11 +66,13 @@ impl Wal {
         let shared = &self.inner.shared;
         let (tail, now) = (shared.tail_file(), shared.options.clock.now());
         let mut state = shared.sorting.lock();
-        let is_due = state.due_at.is_some_and(|at| at <= now) && shared.budget.has_spare_load();
-        if request.is_none() {
-            *state = SortState::default();
-        } else if is_due || state.surveyed_tail != tail {
-            state.request = request;
+        let Some(request) = request else { return *state = SortState::default() };
+        state.due_at = state.due_at.map(|at| at.min(now + request.after));
+        let is_due = state.due_at.is_some_and(|at| at <= now)
+            && state.failed_at.is_none_or(|at| at + RETRY_BACKOFF <= now)
+            && shared.budget.has_spare_load();
+        if is_due || state.surveyed_tail != tail {
+            state.request = Some(request);
             shared.reclaim.want();
         }
     }
@@ -182,6 +189,7 @@ impl Reclaimer {
         if state.due_at.is_none_or(|at| at > now) || !shared.budget.has_spare_load() {
             return Ok(false);
         }
+        state.failed_at = Some(now);
         drop(state);
 
         let selections = match last {
@@ -206,6 +214,7 @@ impl Reclaimer {
             return Ok(false);
         }
         let mut state = shared.sorting.lock();
+        state.failed_at = None;
         // Sorting may have been switched off meanwhile.
         if state.due_at.is_some() {
             if is_last_round && shared.budget.has_spare_load() {

@@ -38,6 +38,8 @@ use super::{EntryHeader, Options, Shared, WalError};
 
 /// The most bytes that are read or written at once.
 const BUFFER: usize = 1 << 20;
+/// The average buffer of a segment that is written in several steps, at least.
+const LEAST_SHARE: u64 = 16 << 10;
 
 /// Returns the new body of an entry that has this one; `None` if it stays as it is.
 pub type Rewrite<'a> = dyn FnMut(&EntryHeader, &Bytes) -> Option<Bytes> + 'a;
@@ -62,14 +64,16 @@ impl Job {
     }
 }
 
-/// Divides the jobs into passes. Those of one pass either fit into the buffers together, or can all have an open file.
+/// Divides the jobs into passes. Those of one pass either fit into the buffers together, or can all have an open file
+/// and a share of the buffers that is worth a request.
 pub fn passes(mut jobs: Vec<Job>, options: &Options) -> Vec<Vec<Job>> {
     jobs.sort_by_cached_key(|job| Reverse(job.bytes()));
+    let max_open = options.open_segments.min((options.relocation_bytes / LEAST_SHARE).max(2) as usize);
     let (mut passes, mut bytes): (Vec<Vec<Job>>, u64) = (Vec::new(), 0);
     for job in jobs {
         bytes += job.bytes();
         match passes.last_mut() {
-            Some(pass) if pass.len() < options.open_segments || bytes <= options.relocation_bytes => {
+            Some(pass) if pass.len() < max_open || bytes <= options.relocation_bytes => {
                 pass.push(job);
             }
             _ => {
