@@ -13,7 +13,7 @@ import signal
 import subprocess
 import sys
 
-from chronikbench import machine, memory, published, results, settings, table
+from chronikbench import cgroups, disks, machine, published, results, settings, table
 from chronikbench.paths import BENCH, REPOSITORY
 from chronikbench.runner import Bench
 from chronikbench.scenarios import ALL, OF_THE_PAGE, SCENARIOS, floor
@@ -64,12 +64,29 @@ def parse(arguments):
         "--set", type=setting, action="append", default=[], metavar="SETTING=NUMBER", help="another size or duration: size_bytes=3e9"
     )
     parser.add_argument(
-        "--cgroup", type=pathlib.Path, metavar="DIR", help="limit each node to node_memory_bytes (3 GiB), in a new cgroup under this one"
+        "--cgroup", type=resolved, metavar="DIR", help="limit each node to node_memory_bytes (3 GiB), in a new cgroup under this one"
+    )
+    parser.add_argument(
+        "--cloud-disk",
+        dest="disk_cgroup",
+        type=resolved,
+        nargs="?",
+        const=disks.V1_ROOT,
+        metavar="DIR",
+        help="limit each node to disk_requests_per_second (3,000) and disk_bytes_per_second (125 MB), in a new cgroup under this"
+        f" one ({disks.V1_ROOT})",
     )
     options = parser.parse_args(arguments)
     if "node_memory_bytes" in dict(options.set) and not options.cgroup:
         parser.error("node_memory_bytes needs --cgroup")
+    for name in ("disk_requests_per_second", "disk_bytes_per_second"):
+        if name in dict(options.set) and not options.disk_cgroup:
+            parser.error(f"{name} needs --cloud-disk")
     return options
+
+
+def resolved(text):
+    return pathlib.Path(text).resolve()
 
 
 def setting(text):
@@ -118,20 +135,22 @@ def interrupt(_number, _frame):
 def measure(options):
     chosen = settings.FULL if options.full else settings.PAGE if options.page else settings.SHORT
     chosen = dataclasses.replace(chosen, **dict(options.set))
-    if options.cgroup:
-        try:
-            memory.ControlGroup(options.cgroup, chosen.node_memory_bytes).close()
-        except Failed as refused:
-            say(f"--cgroup: {refused}")
-            return 2
+    data_directory = options.data_dir.absolute()
+    data_directory.mkdir(parents=True, exist_ok=True)
+    try:
+        options.cloud_disk = cloud_disk(chosen, options.disk_cgroup, data_directory)
+        memory_limit = options.cgroup and cgroups.MemoryLimit(options.cgroup, chosen.node_memory_bytes)
+        cgroups.ControlGroups(filter(None, (memory_limit, options.cloud_disk))).close()
+        disk_limit = {"disk_limit": options.cloud_disk.verify(data_directory)} if options.cloud_disk else {}
+    except Failed as refused:
+        say(f"cannot limit the nodes: {refused}")
+        return 2
     scenarios = options.only or (OF_THE_PAGE if options.page else ALL)
     rounds = options.rounds or chosen.rounds
     systems = options.systems or list(chosen.systems)
     stamp = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%d-%H%M%S")
     output = (options.out or BENCH / "results" / f"{stamp}.jsonl").absolute()
     output.parent.mkdir(parents=True, exist_ok=True)
-    data_directory = options.data_dir.absolute()
-    data_directory.mkdir(parents=True, exist_ok=True)
     options.server = the_server(options.server, data_directory / f"chronik-server-{stamp}")
 
     busy_cores = machine.busy_cores()
@@ -145,6 +164,7 @@ def measure(options):
         settings=dataclasses.asdict(chosen),
         systems={name: SYSTEMS[name].told for name in systems},
         memory=describe_memory(chosen, options),
+        **disk_limit,
         is_cold=options.cold,
         busy_cores=busy_cores,
         load_before=COLD if options.cold else (WARM_FOR_PAGE if scenarios[-1] == "page" else WARM).format(chosen.warm_seconds),
@@ -162,6 +182,12 @@ def measure(options):
     print(table.render(*results.load(output)), end="")
     say(f"Results: {output} (bench/run --report prints the table again)")
     return ended
+
+
+def cloud_disk(chosen, parent, data_directory):
+    if parent is None:
+        return None
+    return disks.CloudDisk(parent, disks.device_of(data_directory), chosen.disk_requests_per_second, chosen.disk_bytes_per_second)
 
 
 def describe_memory(chosen, options):

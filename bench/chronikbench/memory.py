@@ -1,13 +1,9 @@
-"""Equal memory for all systems: a limit for each node, and a page cache that is full before a load begins."""
+"""Equal memory for all systems: a page cache that is full before a load begins."""
 
 import os
 import pathlib
 import tempfile
 
-from waiting import Failed
-
-# Of cgroup v2 and v1.
-LIMIT_FILES = ("memory.max", "memory.limit_in_bytes")
 CHUNK = 1 << 20
 
 
@@ -20,28 +16,6 @@ def field_bytes(path: str, name: str) -> int:
 def anonymous_bytes(pid: int) -> int:
     """Resident memory without the pages of the program, which come and go with the page cache."""
     return field_bytes(f"/proc/{pid}/status", "RssAnon")
-
-
-class ControlGroup:
-    """A new cgroup for one node. Its limit includes the node's share of the page cache."""
-
-    def __init__(self, parent: pathlib.Path, limit: int) -> None:
-        try:
-            self.path = pathlib.Path(tempfile.mkdtemp(prefix="chronik-bench-", dir=parent))
-        except OSError as error:
-            raise Failed(f"cannot create a cgroup in {parent}: {error.strerror}; pass one that you own") from error
-        files = [self.path / name for name in LIMIT_FILES if (self.path / name).exists()]
-        if not files:
-            self.close()
-            raise Failed(f"{parent} has no memory controller for its children; add +memory to its cgroup.subtree_control")
-        files[0].write_text(str(limit))
-
-    def wrap(self, command: list[object]) -> list[object]:
-        """The process joins before the program starts, because a node sizes its caches by the limit."""
-        return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', self.path / "cgroup.procs", *command]
-
-    def close(self) -> None:
-        self.path.rmdir()
 
 
 class PageCacheFiller:

@@ -89,7 +89,7 @@ def main():
     parser.add_argument("--case", metavar="TEXT", default="", help="of these, only the cases whose name contains this")
     parser.add_argument("--data-dir", type=pathlib.Path, default=BENCH / "data", metavar="DIR", help="where the nodes keep their data")
     parser.add_argument("--server", type=pathlib.Path, metavar="PATH", help="this chronik-server, instead of CHRONIK_SERVER or a fresh build")
-    parser.set_defaults(cgroup=None)
+    parser.set_defaults(cgroup=None, cloud_disk=None)
     options = parser.parse_args()
     allow_many_files()
     directory = options.data_dir.absolute()

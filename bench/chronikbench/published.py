@@ -63,7 +63,7 @@ def block(header, values):
     columns = [*systems, *(f"{name} ÷ kafka" for name in layouts)]
     lines = [table.row(["", *columns]), table.row(["---", *["---:"] * len(columns)])]
     lines += [row(what, rows[key], systems, layouts) for key, what in ROWS.items()]
-    notes = share_of_disk(rows, layouts) + ([header["memory"]] if "memory" in header else [])
+    notes = share_of_disk(rows, layouts) + [header[limit] for limit in ("memory", "disk_limit") if limit in header]
     return "\n".join([*lines, "", *notes, source(header, values)]) + "\n"
 
 

@@ -29,6 +29,7 @@ class Metric:
     higher_is_better: bool = False
     goals: tuple = ()
     most: float | None = None  # a goal for the value itself
+    only_chronik: bool = False  # other systems have no value
 
 
 @dataclasses.dataclass(frozen=True)

@@ -6,7 +6,7 @@ import pathlib
 import time
 import traceback
 
-from chronikbench import memory, process, results
+from chronikbench import cgroups, memory, process, results
 from chronikbench.systems import SYSTEMS
 from chronikbench.warm import WarmClusters
 
@@ -26,7 +26,8 @@ class Run:
     def configure(self, cluster):
         cluster.retention_check_ms = self.retention_check_ms
         if self.bench.options.cgroup:
-            cluster.memory_limit = (self.bench.options.cgroup.absolute(), self.settings.node_memory_bytes)
+            cluster.memory_limit = cgroups.MemoryLimit(self.bench.options.cgroup, self.settings.node_memory_bytes)
+        cluster.cloud_disk = self.bench.options.cloud_disk
         return cluster
 
     def fill_page_cache(self):
@@ -116,6 +117,8 @@ class Bench:
         took = time.monotonic() - began
         self.say(f"round {number}  {case.scenario}, {case.name}  {system}  {took:.0f} s")
         for metric in case.metrics:
+            if metric.only_chronik and not system.startswith("chronik"):
+                continue
             value = measured.get(metric.name)
             why = None if value is not None else error or "the case did not measure it"
             line = results.value_line(number, case, metric, system, value=value, error=why)

@@ -51,10 +51,23 @@ class Settings:
 
     node_memory_bytes: int = 3072 * MIB  # applies with --cgroup
     page_cache_bytes: int = 0  # the most free memory that is filled before a load
+    disk_requests_per_second: int = 3000  # both apply with --cloud-disk; 0 for no limit
+    disk_bytes_per_second: int = 125_000_000
 
     read_bytes: int = 400_000_000
     new_consumer_bytes: int = 300_000_000
     busy_topic_rate: int = 10_000  # records per second
+
+    replay_bytes: int = 3_000_000_000
+
+    aged_partitions: int = 200
+    aged_batches: int = 1000  # of each partition
+    aged_wal_file_bytes: int = 16 * MIB
+    aged_restart_entries: int = 500_000
+    aged_limit: float = 600  # seconds for sorting, for retention, and for each read
+    estate_partitions: int = 1000
+    estate_rounds: int = 3000  # batches of each busy partition
+    estate_scrub_rate: int = 4 * MIB
 
     size_bytes: int = 30_000_000_000
     size_settle_seconds: float = 20  # until the partitions have quiesced and freed their memory
@@ -131,6 +144,9 @@ FULL = Settings(
     failover_partitions=30,
     failover_kills=3,
     floor_seconds=5,
+    aged_batches=10_000,
+    aged_wal_file_bytes=256 * MIB,
+    estate_rounds=30_000,
 )
 
 PAGE = dataclasses.replace(

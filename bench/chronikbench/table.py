@@ -17,7 +17,7 @@ def render(header, values, remarks):
     lines += [f"command: `{header.get('command')}`  ", ""]
     lines += [f"{name}: {told}  " for name, told in header.get("systems", {}).items()]
     lines += [f"before cases with load: {header['load_before']}  "] if "load_before" in header else []
-    lines += [f"{header['memory']}  "] if "memory" in header else []
+    lines += [f"{header[limit]}  " for limit in ("memory", "disk_limit") if limit in header]
     lines += ["", "Cells: min / median / max over the rounds; ratios are taken within each round.", ""]
     lines += table(header, values, failures)
     if failures:
@@ -30,14 +30,20 @@ def render(header, values, remarks):
 def table(header, values, failures):
     present = {value["system"] for value in values}
     systems = [name for name in ("machine", *header.get("systems", {})) if name in present]
-    others = [name for name in systems if name not in ("machine", SUBJECT)] if SUBJECT in systems else []
-    columns = ["scenario", "case", "metric", "unit", *systems, *(f"{SUBJECT} ÷ {other}" for other in others)]
+    subject = subject_of(systems)
+    others = [name for name in systems if name not in ("machine", subject)] if subject in systems else []
+    columns = ["scenario", "case", "metric", "unit", *systems, *(f"{subject} ÷ {other}" for other in others)]
     judged = any(value["metric"].goals or value["metric"].most is not None for value in values)
     columns += ["goal"] if judged else []
     lines = [row(columns), row(["---"] * 4 + ["---:"] * (len(columns) - 4))]
     for rounds in in_rows(values):
         lines.append(row(cells(rounds, systems, others, failures, judged)))
     return lines
+
+
+def subject_of(systems):
+    """The system that is compared with the others: `chronik`, or else its first variant."""
+    return SUBJECT if SUBJECT in systems else next((name for name in systems if name.startswith(SUBJECT)), SUBJECT)
 
 
 def row(texts):
@@ -56,11 +62,10 @@ def cells(rounds, systems, others, failures, judged):
     metric = rounds[0]["metric"]
     texts = [rounds[0]["scenario"], rounds[0]["case"], metric.name, metric.unit]
     texts += [cell([value for value in rounds if value["system"] == name], failures) for name in systems]
-    ratio_lists = {other: ratios(rounds, other) for other in others}
+    ratio_lists = {other: ratios(rounds, other, subject_of(systems)) for other in others}
     texts += [spread(ratio_lists[other]) for other in others]
     if judged:
-        subject = SUBJECT if SUBJECT in systems else next((name for name in systems if name.startswith(SUBJECT)), SUBJECT)
-        texts.append(verdicts(metric, rounds, ratio_lists, subject))
+        texts.append(verdicts(metric, rounds, ratio_lists, subject_of(systems)))
     return texts
 
 

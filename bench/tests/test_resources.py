@@ -1,14 +1,12 @@
-"""Trends, CPU time by thread, memory limits, and settings from the command line."""
+"""Trends, CPU time by thread, the page cache filler, and settings from the command line."""
 
 import os
-import subprocess
 from types import SimpleNamespace
 
 import pytest
 from chronikbench import cli, memory, threads, trends
 from chronikbench.scenarios import soak
 from chronikbench.threads import Thread
-from waiting import Failed
 
 
 @pytest.mark.parametrize(
@@ -38,21 +36,6 @@ def test_threads_of_one_name_count_separately():
     after = {"1": Thread("worker", 6), "3": Thread("worker", 4), "4": Thread("idle", 0.02)}
     assert threads.describe(threads.between(before, after), 2) == "worker 2.00, worker 0.50, others 0.01"
     assert threads.of_process(os.getpid())[str(os.getpid())].cpu_seconds > 0
-
-
-@pytest.mark.parametrize("name", memory.LIMIT_FILES)
-def test_a_process_joins_its_cgroup_before_the_program_starts(tmp_path, monkeypatch, name):
-    (tmp_path / name).touch()
-    monkeypatch.setattr(memory.tempfile, "mkdtemp", lambda **_: tmp_path)
-    command = memory.ControlGroup(tmp_path, 123).wrap(["cat", tmp_path / "cgroup.procs", tmp_path / name])
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-        assert process.stdout.read() == f"{process.pid}\n123"
-
-
-def test_a_directory_without_the_memory_controller_is_rejected(tmp_path):
-    with pytest.raises(Failed, match="no memory controller"):
-        memory.ControlGroup(tmp_path, 123)
-    assert not list(tmp_path.iterdir())
 
 
 def test_the_filler_adds_new_pages_and_takes_no_disk_space(tmp_path):

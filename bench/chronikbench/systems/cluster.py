@@ -4,7 +4,7 @@ import contextlib
 import os
 import subprocess
 
-from chronikbench import calls, memory, threads
+from chronikbench import calls, cgroups, disks, threads
 
 import server
 import wire
@@ -24,7 +24,8 @@ class Cluster(server.Cluster):
     name = told = ""
     has_jit = False
     retention_check_setting, retention_check_ms = "", None
-    memory_limit = None  # the parent cgroup, and the bytes for each node
+    memory_limit = cloud_disk = None  # of each node
+    certificate = None  # for clients to trust, if `bootstrap` needs TLS
 
     def __init__(self, data_directory, options):
         data_directory.mkdir(parents=True, exist_ok=True)
@@ -36,8 +37,8 @@ class Cluster(server.Cluster):
         node = super().make_node(node_id, node_class)
         if self.retention_check_ms:
             node.settings = node.settings | {self.retention_check_setting: self.retention_check_ms}
-        if self.memory_limit:
-            group, command = memory.ControlGroup(*self.memory_limit), node.command
+        if limits := [limit for limit in (self.memory_limit, self.cloud_disk) if limit]:
+            group, command = cgroups.ControlGroups(limits), node.command
             self.control_groups.append(group)
             node.command = lambda: group.wrap(command())
         return node
@@ -91,6 +92,12 @@ class Cluster(server.Cluster):
     def usage_of_each(self):
         return [node.usage() for node in self.nodes]
 
+    def read_requests(self):
+        """The disk read requests of all nodes so far; without a cloud disk, those of the whole device."""
+        if self.cloud_disk:
+            return sum(map(self.cloud_disk.read_requests, self.control_groups))
+        return disks.device_read_requests(self.directory)
+
     def threads_of_each(self):
         return [threads.of_process(node.process.pid) for node in self.nodes]
 
@@ -99,10 +106,11 @@ class Cluster(server.Cluster):
         """Around what is measured of the nodes."""
         yield
 
-    def forget_cached_files(self, *others):
+    def forget_cached_files(self, *others, sync=True):
         """Drops the pages of all files of the nodes, and of other directories, from the page cache. Needs no privilege; pages that are mapped
         stay, so what was really read from the disk is counted too."""
-        sync_disk(self.directory)
+        if sync:
+            sync_disk(self.directory)
         for directory in (*(node.data for node in self.nodes), *others):
             for path in directory.rglob("*"):
                 try:
