@@ -71,14 +71,18 @@ def run(cluster: Any, topic: str, options: dict[str, Any], seconds: float) -> Do
         return generator.result(seconds)
 
 
+def command(cluster: Any, topic: str, options: dict[str, Any]) -> list[str]:
+    target = {"bootstrap": cluster.bootstrap, "topic": topic} | ({"ca-file": cluster.certificate} if cluster.certificate else {})
+    return [*TIED, str(PROGRAM), *(f"-{name}={value}" for name, value in (target | options).items())]
+
+
 class Generator:
     """A load generator that runs in the background, at most until the end of the `with` block."""
 
     def __init__(self, cluster: Any, topic: str, options: dict[str, Any]) -> None:
-        flags = [f"-{name}={value}" for name, value in ({"bootstrap": cluster.bootstrap, "topic": topic} | options).items()]
         self.name = f"the load generator of {topic}"
         self.process = subprocess.Popen(
-            [*TIED, PROGRAM, *flags], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
+            command(cluster, topic, options), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
         )
 
     def __enter__(self) -> Self:

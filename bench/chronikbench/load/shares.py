@@ -14,7 +14,6 @@ from typing import Any
 import wire
 from chronikbench.load import franz
 from primitives import string
-from server import TIED
 from waiting import Failed
 
 INCREMENTAL_ALTER_CONFIGS, GROUP_RESOURCE = 44, 32
@@ -66,15 +65,13 @@ def joined(
 ) -> Iterator[Consumers]:
     """New groups that each accept `records`. With `failover_seconds`, they consume slowly for that time instead."""
     options = {
-        "bootstrap": cluster.bootstrap,
-        "topic": topic,
         "share-groups": ",".join(new_group(cluster) for _ in range(groups)),
         "members": members,
         "consume": records * groups,
         "failover": failover_seconds > 0,
         "duration": f"{failover_seconds or LIMIT_SECONDS}s",
     }
-    command = [*TIED, str(franz.PROGRAM), *(f"-{name}={value}" for name, value in options.items())]
+    command = franz.command(cluster, topic, options)
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
         try:
             time.sleep(JOIN_SECONDS)

@@ -8,7 +8,6 @@ from chronikbench.load import franz
 from chronikbench.results import Case, Metric
 from chronikbench.scenarios import page, topics
 
-OLD_BYTES = 3_000_000_000
 LOAD = franz.Load(10, rate=1000)
 RATE = Metric("replay", "MB/s", higher_is_better=True)
 P50_FACTOR, P99_FACTOR = (Metric(f"{name} during the replay ÷ before", "", most=1.5) for name in ("p50", "p99"))
@@ -18,7 +17,7 @@ def replay(run: Any) -> dict[str, float]:
     with run.cluster() as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
         for topic in ("old", "new"):
             topics.make(run, cluster, topic, LOAD.partitions, for_latency=True)
-        records = franz.fill(cluster, "old", franz.Load(LOAD.partitions), OLD_BYTES).records
+        records = franz.fill(cluster, "old", franz.Load(LOAD.partitions), run.settings.replay_bytes).records
         cluster.forget_cached_files()
 
         def produce() -> franz.Done:

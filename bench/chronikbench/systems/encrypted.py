@@ -4,7 +4,7 @@ Whatever only asks how a node is goes to its plain listener."""
 
 import subprocess
 
-from chronikbench.systems.chronik import Chronik
+from chronikbench.systems.chronik import Chronik, ThreadedNode
 from chronikbench.systems.kafka import Kafka
 
 from server import free_ports
@@ -46,6 +46,12 @@ class ChronikTls(Encrypted, Chronik):
             "node_tls": files | {"ca_file": str(self.certificate)},
             "listeners": [{"name": "secured", "bind": node.at("secured"), "tls": files}],
         }
+
+
+class ChronikThreadsTls(ChronikTls):
+    name = "chronik-threads-tls"
+    told = "as chronik-tls, with threads = 4"
+    node_class = ThreadedNode
 
 
 class KafkaTls(Encrypted, Kafka):

@@ -3,6 +3,8 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"encoding/json"
 	"flag"
@@ -27,6 +29,7 @@ const (
 
 var (
 	bootstrap  = flag.String("bootstrap", "", "brokers, separated by commas")
+	caFile     = flag.String("ca-file", "", "connect with TLS, and trust the certificates in this PEM file")
 	topic      = flag.String("topic", "", "the topic")
 	consumed   = flag.Int("consume", 0, "read this many records from the beginning instead of producing")
 	producers  = flag.Int("producers", 1, "clients, each with its own connections")
@@ -42,6 +45,7 @@ var (
 	transactionRecords = flag.Int("transaction-records", 0, "records per transaction of one producer; every tenth aborts")
 	windows            = flag.Int("windows", 1, "parts of the measurement, each with its own p99")
 	consumers          = flag.Int("consumers", 1, "clients that each read -consume records, or the members of -group")
+	onlyPartition      = flag.Int("partition", -1, "with -consume and without -group: read only this partition")
 	consumerGroup      = flag.String("group", "", "with -consume: read in this group for -duration")
 	lifetime           = flag.Duration("lifetime", time.Minute, "the mean time until a member is replaced; the first one stays")
 )
@@ -82,9 +86,22 @@ func check(err error) {
 }
 
 func connect(options ...kgo.Opt) *kgo.Client {
+	if *caFile != "" {
+		options = append(options, kgo.DialTLSConfig(&tls.Config{RootCAs: trustedCertificates()}))
+	}
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(*bootstrap, ",")...))...)
 	check(err)
 	return client
+}
+
+func trustedCertificates() *x509.CertPool {
+	text, err := os.ReadFile(*caFile)
+	check(err)
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(text) {
+		check(fmt.Errorf("%s has no certificate in PEM format", *caFile))
+	}
+	return pool
 }
 
 // What one client has counted. franz-go calls the callbacks of one client one at a time.
@@ -214,13 +231,20 @@ func consume() result {
 		if *consumerGroup != "" {
 			t.churn(start.Add(*duration), index == 0)
 		} else {
-			client := connect(kgo.ConsumeTopics(*topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+			client := connect(consumedPartitions(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 			defer client.Close()
 			t.consume(client, start.Add(*warmUp))
 		}
 		t.measured, ends[index] = t.records, time.Since(start)
 	}
 	return runClients(*consumers, run, func() time.Duration { return slices.Max(ends) })
+}
+
+func consumedPartitions() kgo.Opt {
+	if *onlyPartition < 0 {
+		return kgo.ConsumeTopics(*topic)
+	}
+	return kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{*topic: {int32(*onlyPartition): kgo.NewOffset().AtStart()}})
 }
 
 func (t *tally) consume(client *kgo.Client, from time.Time) {
