@@ -113,14 +113,19 @@ class Moving(Failed):
     """A partition has no leader, or another one than a node said: ask again, as clients do."""
 
 
-def end_offsets(cluster, topic, seconds=30):
+def start_offsets(cluster, topic):
+    """The sum of the log start offsets of a topic's partitions."""
+    return end_offsets(cluster, topic, which=wire.EARLIEST)
+
+
+def end_offsets(cluster, topic, seconds=30, which=wire.LATEST):
     """The sum of the end offsets of a topic's partitions, when each has a leader that says so."""
     moving = None
 
     def told():
         nonlocal moving
         try:
-            return (_end_offsets_now(cluster, topic),)
+            return (_end_offsets_now(cluster, topic, which),)
         except Moving as error:
             moving = error
 
@@ -128,19 +133,19 @@ def end_offsets(cluster, topic, seconds=30):
     return total
 
 
-def _end_offsets_now(cluster, topic):
+def _end_offsets_now(cluster, topic, which):
     by_leader = {}
     for index, partition in metadata(cluster.nodes[0], topic).partitions.items():
         by_leader.setdefault(partition.leader, []).append(index)
     if -1 in by_leader:
         raise Moving(f"{topic}-{by_leader[-1][0]} has a leader")
     addresses = {node.id: node.address for node in cluster.nodes}
-    return sum(_end_offsets_at(addresses[leader], topic, indexes) for leader, indexes in by_leader.items())
+    return sum(_end_offsets_at(addresses[leader], topic, indexes, which) for leader, indexes in by_leader.items())
 
 
-def _end_offsets_at(address, topic, indexes):
+def _end_offsets_at(address, topic, indexes, which):
     body = struct.pack(">ib", -1, 0) + struct.pack(">i", 1) + wire.string(topic) + struct.pack(">i", len(indexes))
-    body += b"".join(struct.pack(">iiq", index, -1, wire.LATEST) for index in indexes)
+    body += b"".join(struct.pack(">iiq", index, -1, which) for index in indexes)
     with wire.Connection(address, timeout=30) as connection:
         answer = connection.call(wire.LIST_OFFSETS, 4, body)
         answer.i32()

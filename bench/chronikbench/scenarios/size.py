@@ -34,15 +34,33 @@ def restarted(run: Any) -> dict[str, float]:
     def restart(cluster: Any) -> None:
         cluster.nodes[0].kill()
         cluster.forget_cached_files()
-        began = time.monotonic()
-        cluster.start()
-        until(lambda: is_serving(cluster), "every partition reports its end offset", LIMIT_SECONDS, 0.005)
-        seconds.append(time.monotonic() - began)
+        seconds.append(seconds_to_start(cluster))
 
     values = fill(run, restart)
     run.remark(f"{run.label}, {run.system}: seconds of each restart: {', '.join(f'{one:.2f}' for one in seconds)}")
     early, late = statistics.median(seconds[: STEPS // 3]), statistics.median(seconds[-(STEPS // 3) :])
     return values | {EARLY.name: early, LATE.name: late, RATIO.name: late / early}
+
+
+def seconds_to_start(cluster: Any) -> float:
+    began = time.monotonic()
+    cluster.start()
+    until(lambda: is_serving(cluster), "every partition reports its end offset", LIMIT_SECONDS, 0.005)
+    return time.monotonic() - began
+
+
+def start_single_node(cluster: Any, partitions: int, settings: dict[str, Any]) -> Any:
+    """Starts only the first node of a prepared cluster, and creates TOPIC on it."""
+    (node,) = cluster.nodes = cluster.nodes[:1]
+    node.settings = node.settings | settings
+    node.write_config(cluster.nodes)
+    cluster.start()
+    cluster.wait_ready()
+    code, message = calls.try_create_topic(node.address, TOPIC, partitions, 1, settings={"min.insync.replicas": 1})
+    if code:
+        raise Failed(f"cannot create the topic: error {code}, {message}")
+    until(lambda: is_serving(cluster), "every partition has a leader", LIMIT_SECONDS)
+    return node
 
 
 def is_serving(cluster: Any) -> bool:
@@ -58,16 +76,8 @@ def fill(run: Any, after_step: Callable[[Any], None]) -> dict[str, float]:
     machine.require_space(run.bench.data_directory, 1.1 * run.settings.size_bytes)
     records, terabytes, megabytes = 0, [], []
     with run.unstarted_cluster() as cluster:
-        (node,) = cluster.nodes = cluster.nodes[:1]
         # The variation of this cache would hide the slope.
-        node.settings = node.settings | {"leader_cache_bytes": 0}
-        node.write_config(cluster.nodes)
-        cluster.start()
-        cluster.wait_ready()
-        code, message = calls.try_create_topic(node.address, TOPIC, LOAD.partitions, 1, settings={"min.insync.replicas": 1})
-        if code:
-            raise Failed(f"cannot create the topic: error {code}, {message}")
-        until(lambda: is_serving(cluster), "every partition has a leader", LIMIT_SECONDS)
+        node = start_single_node(cluster, LOAD.partitions, {"leader_cache_bytes": 0})
         for _ in range(STEPS):
             records += franz.fill(cluster, TOPIC, LOAD, run.settings.size_bytes // STEPS).records
             after_step(cluster)

@@ -13,6 +13,7 @@ from chronikbench import calls, machine, memory, trends
 from chronikbench.load import franz
 from chronikbench.results import Case, Metric
 from chronikbench.scenarios.archive import at_leader
+from chronikbench.systems.chronik import Chronik
 
 PARTITIONS, TOPICS, MEMBERS = 3, 5, 4
 REPLAYED_SECONDS = 5  # of the tiered topic's oldest records, after each sample
@@ -96,7 +97,7 @@ def sample(node: Any) -> dict[str, float]:
 
 def explanation(node: Any) -> dict[str, float]:
     """What explains changes of memory and p99. It is recorded, but not judged."""
-    metrics = dict(line.rsplit(" ", 1) for line in node.admin("/metrics", timeout=60).splitlines())
+    metrics = Chronik.metrics(node)
     quick_flushes = float(metrics['chronik_wal_fsync_seconds_bucket{le="0.1024"}'])
     return {
         "record cache": float(metrics["chronik_wal_cache_bytes"]) / 1e6,

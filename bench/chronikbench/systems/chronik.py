@@ -22,6 +22,12 @@ class Chronik(Cluster):
         node.settings = node.settings | {"undelete_within_ms": 0}
         return node
 
+    @staticmethod
+    def metrics(node):
+        """The node's samples, by name with labels."""
+        lines = [line for line in node.admin("/metrics", timeout=60).splitlines() if line and not line.startswith("#")]
+        return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines)}
+
 
 class ThreadedNode(Node):
     threads = 4
