@@ -13,6 +13,7 @@ from waiting import Failed, until
 CREATE_TOPICS = 19
 DELETE_TOPICS = 20
 UNKNOWN_TOPIC_OR_PARTITION = 3
+LEADER_NOT_AVAILABLE = 5
 TOPIC_ALREADY_EXISTS = 36
 # What talking to a node that starts, dies or does not know yet may raise.
 UNANSWERED = (OSError, wire.KafkaError, ValueError, struct.error)
@@ -158,7 +159,7 @@ def _end_offsets_at(address, topic, indexes, which):
                 answer.i64(),
                 answer.i32(),
             )
-            if error == wire.NOT_LEADER_OR_FOLLOWER:
+            if error in (wire.NOT_LEADER_OR_FOLLOWER, LEADER_NOT_AVAILABLE):
                 raise Moving(f"the leader of {topic}-{index} tells its end offset")
             if error:
                 raise Failed(f"the end offset of {topic}-{index}: Kafka error {error}")

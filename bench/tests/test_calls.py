@@ -54,6 +54,11 @@ def test_a_leader_that_moves_is_asked_for_again(leaders):
     calls.verify_arrived(CLUSTER, "t", 10)
 
 
+def test_a_new_leader_that_is_not_ready_is_asked_again(leaders):
+    leaders((1, 2), (2, 2), answers=((calls.LEADER_NOT_AVAILABLE, -1), (0, 5)))
+    calls.verify_arrived(CLUSTER, "t", 10)
+
+
 def test_missing_records_fail_the_run(leaders):
     leaders((2, 2))
     with pytest.raises(Failed, match="11 records were acknowledged.*sum up to 10"):
