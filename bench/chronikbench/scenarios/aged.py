@@ -21,7 +21,7 @@ UNSORTED, RELOCATED = "chronik_wal_unsorted_bytes", "chronik_wal_relocated_bytes
 SCRUBBED, COMMITS = "chronik_scrub_read_bytes_total", "chronik_raft_commits_total"
 # Idle nodes still write metadata and checkpoints.
 REST_SECONDS, REST_BYTES = 4, 512 << 10
-EVICTION_INTERVAL = 1
+EVICTION_INTERVAL, CONNECTING_SECONDS = 1, 2
 DAY_MS, SHORT_RETENTION_MS = 86_400_000, 20_000
 # Of the estate: the share of its partitions, their record size, and the rounds between two batches.
 ACTIVITIES = {"busy": (0.02, 1000, 1), "medium": (0.18, 300, 5), "quiet": (0.8, 100, 25)}
@@ -36,7 +36,7 @@ SEARCH = Metric("search by time: disk requests", "")
 SEARCH_BYTES = Metric("search by time: read from the disk", "kB")
 OF_STORING = (SPACE, WRITTEN, SORTED, REST)
 
-P99 = Metric("produce p99 before", "ms")
+OF_NORMAL = (Metric("produce p99 before the replay", "ms"), Metric("produce p99 after the replay", "ms"))
 SCRUB_PER_BYTE = Metric("scrub: disk bytes per scrubbed byte", "B/B", only_chronik=True)
 
 RESTART = Metric("start until all partitions respond", "s", most=2)
@@ -55,7 +55,7 @@ def of_reading(name: str) -> tuple[Metric, ...]:
 def of_disturbance(name: str, only_chronik: bool = False) -> tuple[Metric, ...]:
     return (
         Metric(f"{name}: produce p99", "ms", only_chronik=only_chronik),
-        Metric(f"{name}: produce p99 ÷ before", "", most=2, only_chronik=only_chronik),
+        Metric(f"{name}: produce p99 ÷ normal", "", most=2, only_chronik=only_chronik),
         Metric(f"{name}: disk reads per node", "MB/s", only_chronik=only_chronik),
         Metric(f"{name}: disk read requests per node", "1/s", only_chronik=only_chronik),
     )
@@ -224,16 +224,19 @@ def estate(run: Any) -> dict[str, float]:
         calls.create_topic(cluster, LIVE_TOPIC, replay.LOAD.partitions)
         franz.produce(cluster, LIVE_TOPIC, replay.LOAD, run.settings.latency_warmup_seconds)
         floor.wait_for_steady_disk(run)
-        before, _ = produce_beside(run, cluster, pause)
-
-        def compared(metrics: Sequence[Metric], p99: float, reads: Reads) -> dict[str, float]:
-            node_seconds = reads.seconds * len(cluster.nodes)
-            return named(metrics, p99, p99 / before, reads.bytes / 1e6 / node_seconds, reads.requests / node_seconds)
 
         def read_topic() -> None:
             franz.run(cluster, replayed.name, {"consume": replayed.batches(rounds)}, run.settings.aged_limit)
 
-        values |= {P99.name: before} | compared(OF_REPLAY, *produce_beside(run, cluster, read_topic))
+        (before, _), replaying, (after, _) = (produce_beside(run, cluster, step) for step in (pause, read_topic, pause))
+        # A stall of the machine during one measurement must not make the factors look good.
+        normal = min(before, after)
+
+        def compared(metrics: Sequence[Metric], p99: float, reads: Reads) -> dict[str, float]:
+            node_seconds = reads.seconds * len(cluster.nodes)
+            return named(metrics, p99, p99 / normal, reads.bytes / 1e6 / node_seconds, reads.requests / node_seconds)
+
+        values |= named(OF_NORMAL, before, after) | compared(OF_REPLAY, *replaying)
         if isinstance(cluster, Chronik):
             start_scrub(run, cluster)
             scrubbed = total(cluster, SCRUBBED)
@@ -253,7 +256,7 @@ def produce_beside(run: Any, cluster: Any, step: Callable[[], None]) -> tuple[fl
     cluster.forget_cached_files()
     with concurrent.futures.ThreadPoolExecutor(1) as pool, counting_reads(cluster) as reads:
         seconds = run.settings.latency_seconds
-        producing = pool.submit(franz.produce, cluster, LIVE_TOPIC, replay.LOAD, seconds, page.CONNECTING_SECONDS)
+        producing = pool.submit(franz.produce, cluster, LIVE_TOPIC, replay.LOAD, seconds, CONNECTING_SECONDS)
         while not producing.done():
             step()
             # A sync would delay the flushes that are measured.
@@ -294,7 +297,7 @@ OF_RESTART = (RESTART, RESTART_CPU, RESTART_BYTES, RESTART_REQUESTS)
 OF_ONE_PARTITION = (*OF_READ, SEARCH, SEARCH_BYTES, *OF_STORING)
 OF_ESTATE = (
     *(metric for metrics in OF_ESTATE_READS.values() for metric in metrics),
-    *(SEARCH, SEARCH_BYTES, *OF_STORING, P99, *OF_REPLAY, *OF_SCRUB, SCRUB_PER_BYTE),
+    *(SEARCH, SEARCH_BYTES, *OF_STORING, *OF_NORMAL, *OF_REPLAY, *OF_SCRUB, SCRUB_PER_BYTE),
 )
 CASES = [
     Case("aged", "one partition, 100 B records", OF_ONE_PARTITION, functools.partial(one_partition, 100)),
