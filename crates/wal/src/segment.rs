@@ -4,6 +4,7 @@
 //! A segment is complete from the moment it has its final name, and never changes. It says nothing about the
 //! group's state: which of its entries are live follows from the WAL files alone.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -101,19 +102,18 @@ impl Name {
 /// counts. If the newer one begins within an older one, the rest of the older one is dropped: it was copied
 /// to the newer one, or was discarded.
 pub fn layered(segments: Vec<LogIndex>) -> LogIndex {
-    let mut layers: Vec<LogIndex> = Vec::with_capacity(segments.len());
+    // The layers by their first index. No two of them overlap.
+    let mut layers = BTreeMap::<u64, LogIndex>::new();
     for newer in segments {
         let Some(range) = newer.range() else { continue };
-        for older in &mut layers {
-            if older.range().is_some_and(|older| older.start < range.end && range.start < older.end) {
-                older.truncate(range.start);
-            }
+        layers.extract_if(range.clone(), |_, _| true).for_each(drop);
+        if let Some((_, before)) = layers.range_mut(..range.start).next_back() {
+            before.truncate(range.start);
         }
-        layers.push(newer);
+        layers.insert(range.start, newer);
     }
-    layers.sort_by_key(|layer| layer.range().map(|range| range.start));
     let mut all = LogIndex::default();
-    layers.into_iter().flat_map(LogIndex::into_extents).for_each(|extent| all.extend(extent));
+    layers.into_values().flat_map(LogIndex::into_extents).for_each(|extent| all.extend(extent));
     all
 }
 

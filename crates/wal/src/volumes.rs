@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use super::disk::{Disk, DiskLock, DiskSpace};
 use super::segment::{self, Name};
-use super::{Options, Shared, Wal, WalError, lock};
+use super::{DiskSpaceLevel, Options, Shared, Wal, WalError, lock};
 
 const ID_FILE: &str = "WAL_ID";
 
@@ -98,9 +98,8 @@ impl Shared {
 
     /// Whether the WAL files must give way to segments, because they have a volume of their own that is half full.
     pub(super) fn needs_offloading(&self) -> bool {
-        let is_half_full = |space: DiskSpace| {
-            space.free < space.total / 2 || self.gauge.room() != super::DiskSpaceLevel::Ample
-        };
+        let is_half_full =
+            |space: DiskSpace| space.free < space.total / 2 || self.gauge.room() != DiskSpaceLevel::Ample;
         self.has_segment_volume && self.options.disk.space(&self.dir).is_ok_and(is_half_full)
     }
 }

@@ -117,7 +117,7 @@ mod tests {
         // Decoded requests may take half of the request budget again, and fetch sessions a quarter.
         let all = request_budget * 7 / 4 + response_budget + state + small.waiting_batches();
         assert!(all < small.memory * 6 / 10, "{all}");
-        let wal = (small.wal_queue() + small.wal_cache() + small.wal_lag_cache()) as usize;
+        let wal = (small.wal_queue() + 2 * small.wal_cache() + small.wal_lag_cache()) as usize;
         assert!(all + wal < small.memory * 9 / 10, "{wal}");
         assert!(all + wal + small.producer_state() < small.memory * 95 / 100);
 

@@ -88,7 +88,7 @@ impl Wal {
             .then(|| SortBacklog { bytes: state.backlog_bytes, overdue: overdue.unwrap_or_default() })
     }
 
-    /// Gives small entries short headers in all segments from now on. Versions before 2.5 cannot open the WAL then.
+    /// Gives small entries short headers in all segments from now on. Version 2.4 cannot open the WAL then.
     pub fn use_short_headers(&self) {
         self.inner.shared.uses_short_headers.store(true, Relaxed);
     }
@@ -112,33 +112,38 @@ impl Survey {
         for group in shared.live_groups() {
             let log = group.lock();
             let live = log.durable.state.first_index()..u64::MAX;
-            let sealed =
-                log.durable.index.extents().filter(|extent| survey.scattered.contains_key(&extent.file));
-            let describe = |extent: &Extent| {
-                let entries = extent.next() - extent.clamp(&live).start;
-                (
-                    extent.file,
-                    extent.live_size(&live).frames,
-                    if survey.includes(extent) { entries } else { 0 },
-                )
-            };
-            let extents: Vec<_> =
-                sealed.filter(|_| !log.durable.quarantined).map(|it| describe(&it)).collect();
-            drop(log);
-            let Some(&(oldest, bytes, _)) = extents.first() else { continue };
-            if (request.expires_soon)(group.id) {
-                survey.expiring += if oldest == files[0].seq { bytes } else { 0 };
-            } else if extents.iter().map(|(.., entries)| entries).sum::<u64>() >= MIN_ENTRIES {
-                for (file, bytes, entries) in extents.into_iter().filter(|(.., entries)| *entries > 0) {
-                    survey.scattered.entry(file).and_modify(|file| {
-                        (file.live, file.groups, file.entries) =
-                            (file.live + bytes, file.groups + 1, file.entries + entries);
-                    });
+            let extents = log.durable.index.extents().filter(|_| !log.durable.quarantined);
+            let (mut in_oldest, mut scattered) = (0, Vec::new());
+            for extent in extents {
+                let bytes = extent.live_size(&live).frames;
+                if files.first().is_some_and(|oldest| oldest.seq == extent.file) {
+                    in_oldest += bytes;
                 }
-                survey.groups.push(group);
+                if survey.includes(&extent) {
+                    scattered.push((extent.file, bytes, extent.next() - extent.clamp(&live).start));
+                }
+            }
+            drop(log);
+            let has_enough = scattered.iter().map(|(.., entries)| entries).sum::<u64>() >= MIN_ENTRIES;
+            if (has_enough || in_oldest > 0) && (request.expires_soon)(group.id) {
+                survey.expiring += in_oldest;
+            } else if has_enough {
+                survey.add(group, scattered);
             }
         }
         survey
+    }
+
+    /// Adds a group with the file, the bytes and the number of entries of each of its scattered extents.
+    fn add(&mut self, group: Arc<Group>, extents: Vec<(u64, u64, u64)>) {
+        for (file, bytes, entries) in extents {
+            self.scattered.entry(file).and_modify(|file| {
+                file.live += bytes;
+                file.groups += 1;
+                file.entries += entries;
+            });
+        }
+        self.groups.push(group);
     }
 
     /// Whether the extent is in a sealed WAL file, and scattered there.
@@ -199,17 +204,15 @@ impl Reclaimer {
             }
             Some(last) => {
                 let wanted = |extent: &Extent| extent.file <= last && survey.includes(extent);
-                survey
-                    .groups
-                    .iter()
-                    .flat_map(|group| Selection::all(group, shared.options.segment_size(), wanted))
-                    .collect()
+                let select = |group| Selection::all(group, shared.options.segment_size(), wanted);
+                survey.groups.iter().flat_map(select).collect()
             }
             None if has_duplicates => {
                 limits.last_of(files.iter()).map(|last| self.select_up_to(last)).unwrap_or_default()
             }
             None => Vec::new(),
         };
+        tracing::debug!(segments = selections.len(), backlog_bytes, "WAL: sorting");
         if selections.is_empty() || !self.relocate(selections, Activity::Sorting, None)? {
             return Ok(false);
         }

@@ -391,10 +391,11 @@ impl Recovery<'_> {
         }
         // This goes by the files in which the entries were found, so it comes before segments take their place.
         let mut suspected = self.suspect_ranges.remaining(&self.image.groups);
+        let oldest = self.image.files.first_key_value().map_or(0, |(seq, _)| *seq);
         for (group, segments) in std::mem::take(&mut self.segments) {
             if let Some(group) = self.image.groups.get_mut(&group).filter(|group| !group.quarantined) {
                 // Newest first, so that no older segment overrides a newer one.
-                for (segment, origin) in segments.into_iter().rev() {
+                for (segment, origin) in segments.into_iter().rev().filter(|(_, origin)| *origin >= oldest) {
                     group.index.prefer(segment, origin, group.state.first_index());
                 }
             }

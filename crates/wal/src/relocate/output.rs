@@ -21,7 +21,7 @@ use crate::frame::{FrameType, Header, body_crc, frame_len, padding};
 use crate::group::Group;
 use crate::index::LogIndex;
 use crate::segment::{Name, is_segment};
-use crate::{Body, EntryHeader, Shared, WalError, sealing};
+use crate::{Body, DiskSpaceLevel, EntryHeader, Shared, WalError, sealing};
 
 /// The file is synced each time this many bytes have been written, so that the writer's own syncs never wait for a
 /// whole segment.
@@ -170,7 +170,7 @@ impl<'a> Output<'a> {
     /// Moves the buffered bytes to the disk at once. The kernel would write those of all segments in one burst.
     pub fn spill(&mut self) -> Result<(), WalError> {
         let file = self.file.take().map_or_else(|| self.create(), Ok)?;
-        if self.submitted == 0 {
+        if self.submitted == 0 && self.shared.gauge.room() == DiskSpaceLevel::Ample {
             // Segments that grow in turn would be fragmented. If the space is lacking, a write reports that.
             let _ = file.reserve(self.expected_len);
         }
