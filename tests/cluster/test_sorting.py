@@ -154,21 +154,33 @@ def test_the_scrub_of_unsorted_records_keeps_to_its_rate_on_the_disk(topic):
 
 
 def test_a_new_coordinator_has_the_commits_in_memory(topic):
-    small_caches = {"leader_cache_bytes": 0, "sort_after_ms": 0, "broker": {"offsets_topic_num_partitions": 1}}
-    with Cluster(3, settings=merged(SETTINGS, small_caches)) as cluster:
+    settings = {"leader_cache_bytes": 0, "sort_after_ms": 0, "auto_leader_rebalance": False}
+    with Cluster(3, settings=merged(SETTINGS, settings, {"broker": {"offsets_topic_num_partitions": 1}})) as cluster:
         checker.create(cluster, topic)
         with contextlib.closing(Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "billing"})) as consumer:
+
+            def takeover_cost(node):
+                evict(node)
+                before = disk_bytes(node, "internal")
+                done = node.ctl("partition", "transfer-leader", "__consumer_offsets-0", "--to", node.id)
+                assert done.returncode == 0, done.stderr
+                assert consumer.committed([TopicPartition(topic, 0)], 90)[0].offset == 50
+                return disk_bytes(node, "internal") - before
+
             consumer.committed([TopicPartition(topic, 0)], 60)
             cluster.wait_in_sync("__consumer_offsets")
             for offset in range(1, 51):
                 consumer.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
+            # These displace the commits from the cache of the newest records.
             checker.filled(cluster, topic, 1, 48 * MIB)
-            old = cluster.leader("__consumer_offsets")
-            for node in cluster.others(old):
-                evict(node)
-            old.kill()
-            assert consumer.committed([TopicPartition(topic, 0)], 90)[0].offset == 50
-        assert [disk_bytes(node, "internal") for node in cluster.others(old)] == [0, 0]
+            follower, restarted = cluster.others(cluster.leader("__consumer_offsets"))
+            assert takeover_cost(follower) == 0
+            restarted.stop()
+            restarted.start()
+            cluster.wait_ready()
+            cluster.wait_in_sync("__consumer_offsets")
+            if not takeover_cost(restarted):
+                pytest.skip("this file system does not count reads")
 
 
 @pytest.mark.root

@@ -292,7 +292,8 @@ declare! {
     /// How often all replicas of a partition are read in full and compared, in ms; 0 for never.
     SCRUB_INTERVAL: Option<Duration> = ("scrub_interval_ms", "CHRONIK_SCRUB_INTERVAL_MS", integer(0, 366 * DAY_MS, 7 * DAY_MS), live);
 
-    /// Bytes per second that a leader scrubs at most. Each replica reads at most as much from its disk for it.
+    /// Bytes per second that a leader scrubs at most. The limit applies to the bytes that each replica
+    /// reads from its disk, which are many more than those of unsorted small records.
     SCRUB_RATE: u64 = ("scrub_rate", "CHRONIK_SCRUB_RATE", integer(64 << 10, i64::MAX, 4 << 20), live);
 
     /// How long `chronikctl topic undelete` can restore a deleted topic, or the most recently deleted records
@@ -301,7 +302,8 @@ declare! {
     UNDELETE_WITHIN: Option<Duration> = ("undelete_within_ms", "CHRONIK_UNDELETE_WITHIN_MS", integer(0, 366 * DAY_MS, DAY_MS));
 
     /// The time within which the bytes of permanently deleted records leave this node's files, in ms; 0: only
-    /// when that frees much space. Records that are kept for more than 70% of this time are copied once.
+    /// when that frees much space. Records that are kept for more than 70% of this time are copied once, unless
+    /// they are sorted.
     ERASE_WITHIN: Option<Duration> = ("erase_within_ms", "CHRONIK_ERASE_WITHIN_MS", integer(0, 366 * DAY_MS, 12 * DAY_MS));
     /// Memory for the last minute's records of the partitions that this node leads, in bytes; at most an eighth
     /// of its memory is used. New consumers read older records from the disk.

@@ -140,15 +140,16 @@ families! {
     WAL_RELOCATED: Counter "chronik_wal_relocated_bytes_total" [], "Bytes written to segments by sorting, reclaiming, compaction and erasure";
     WAL_CACHE: Gauge "chronik_wal_cache_bytes" [], "Bytes that count towards the limits of the cache of recent records";
     WAL_FSYNC: Histogram "chronik_wal_fsync_seconds" [], "Duration of WAL flushes to disk, in seconds";
-    DISK_FREE: Gauge "chronik_disk_free_bytes" [], "Bytes available to this node on the WAL's file system";
+    DISK_FREE: Gauge "chronik_disk_free_bytes" [], "Bytes available to this node on the file systems of the WAL and its segments";
     DISK_BYTES: Counter "chronik_disk_background_bytes_total" ["activity"],
         "Bytes that work other than the WAL's flushes has read from the disk or written to it";
-    DISK_REQUESTS: Counter "chronik_disk_background_requests_total" ["activity"], "Estimated disk requests of that work";
+    DISK_REQUESTS: Counter "chronik_disk_background_requests_total" ["activity"],
+        "Estimated disk requests of work other than the WAL's flushes";
     DISK_PAUSE: Counter "chronik_disk_background_pause_ms_total" ["activity"],
-        "Milliseconds of pauses that the disk budget has demanded of that work";
+        "Milliseconds of pauses that the disk budget has demanded of an activity";
     RECORDS_REFUSED: Gauge "chronik_records_refused" [],
         "1 while this node rejects records because its disk is nearly full, otherwise 0";
-    DISK_TOTAL: Gauge "chronik_disk_total_bytes" [], "Size of the WAL's file system in bytes";
+    DISK_TOTAL: Gauge "chronik_disk_total_bytes" [], "Size of the file systems of the WAL and its segments in bytes";
     CERTIFICATE_EXPIRES: Gauge "chronik_admin_certificate_expiry_timestamp_seconds" [],
         "Earliest expiry time of this node's TLS certificates, in seconds since the Unix epoch; absent without TLS";
     ADMIN_REFUSED: Counter "chronik_admin_requests_refused_total" ["status"],

@@ -109,12 +109,8 @@ impl MetricsSnapshot {
         sheet.one(&table::WAL_FRAMES, wal.map(|wal| wal.frames))?;
         sheet.one(&table::WAL_WRITTEN, wal.map(|wal| wal.bytes))?;
         sheet.one(&table::WAL_DISK, self.wal_disk_bytes)?;
-        sheet.one(&table::WAL_RELOCATED, self.wal_relocated_bytes)?;
         sheet.one(&table::WAL_UNSORTED, self.wal_unsorted_bytes)?;
-        let activities = || self.disk_activities.iter().map(|it| ([it.name.to_owned()], it));
-        sheet.each(&table::DISK_BYTES, activities().map(|(name, it)| (name, it.bytes)))?;
-        sheet.each(&table::DISK_REQUESTS, activities().map(|(name, it)| (name, it.requests)))?;
-        sheet.each(&table::DISK_PAUSE, activities().map(|(name, it)| (name, it.pause.as_millis() as u64)))?;
+        sheet.one(&table::WAL_RELOCATED, self.wal_relocated_bytes)?;
         sheet.one(&table::WAL_CACHE, self.wal_cache_bytes)?;
         sheet.histograms(&table::WAL_FSYNC, self.wal_fsync.iter().map(|f| ([], f.into())))
     }
@@ -122,6 +118,10 @@ impl MetricsSnapshot {
     fn machine(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
         let process = self.process;
         sheet.one(&table::DISK_FREE, self.disk_free_bytes)?;
+        let activities = || self.disk_activities.iter().map(|it| ([it.name.to_owned()], it));
+        sheet.each(&table::DISK_BYTES, activities().map(|(name, it)| (name, it.bytes)))?;
+        sheet.each(&table::DISK_REQUESTS, activities().map(|(name, it)| (name, it.requests)))?;
+        sheet.each(&table::DISK_PAUSE, activities().map(|(name, it)| (name, it.pause.as_millis() as u64)))?;
         sheet.one(&table::RECORDS_REFUSED, self.records_refused.map(u64::from))?;
         sheet.one(&table::DISK_TOTAL, self.disk_total_bytes)?;
         let expires = self.certificate_expires.and_then(|at| u64::try_from(at).ok());
