@@ -12,7 +12,7 @@ import checker
 import pytest
 import wire
 from cluster import UNHURRIED, Cluster, Node, merged
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, TopicPartition
 from waiting import until
 
 MIB = 1 << 20
@@ -159,15 +159,19 @@ def test_a_new_coordinator_has_the_commits_in_memory(topic):
         checker.create(cluster, topic)
         with contextlib.closing(Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "billing"})) as consumer:
 
+            def committed():
+                with contextlib.suppress(KafkaException):
+                    return consumer.committed([TopicPartition(topic, 0)], 30)
+
             def takeover_cost(node):
                 evict(node)
                 before = disk_bytes(node, "internal")
                 done = node.ctl("partition", "transfer-leader", "__consumer_offsets-0", "--to", node.id)
                 assert done.returncode == 0, done.stderr
-                assert consumer.committed([TopicPartition(topic, 0)], 90)[0].offset == 50
+                assert until(committed, "the new coordinator responds")[0].offset == 50
                 return disk_bytes(node, "internal") - before
 
-            consumer.committed([TopicPartition(topic, 0)], 60)
+            until(committed, "the group has a coordinator")
             cluster.wait_in_sync("__consumer_offsets")
             for offset in range(1, 51):
                 consumer.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
