@@ -58,11 +58,13 @@ def test_a_running_cluster_is_switched_over(topic, tmp_path):
             assert "refused a connection to a port for nodes" in node.log_text()
 
 
+@pytest.mark.smoke
 def test_all_that_nodes_do_together_they_do_over_tls(topic, tmp_path):
     """Founding, joining, invitations, and what recovers the metadata."""
     authority = Authority(tmp_path / "tls")
     tls = {"node_tls": files(authority, "node")}
-    with clusters.Cluster(3, settings=tls) as cluster:
+    # With the default election timeout, five unoptimised nodes that share a seventh of a core keep losing their leaders.
+    with clusters.Cluster(3, settings=merged(clusters.UNHURRIED, tls)) as cluster:
         fourth = cluster.add_node()
         checker.create(cluster, topic, PARTITIONS, replication=3)
         cluster.wait_settled()
