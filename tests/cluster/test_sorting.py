@@ -35,7 +35,7 @@ def append(cluster, topic, partition, batches):
     """Appends each batch as a log entry of its own."""
     with wire.Connection(cluster.leader(topic, partition).address, timeout=60) as connection:
         for batch in batches:
-            until(lambda batch=batch: connection.produce(topic, partition, batch, timeout_ms=50_000).error == 0, "a batch is taken")
+            until(lambda batch=batch: connection.produce(topic, partition, batch, timeout_ms=50_000).error == 0, "it is taken")
 
 
 def trickle(cluster, topic):

@@ -9,7 +9,6 @@ use chronik_cluster::now_ms;
 use chronik_common::config::settings::{DISK_BYTES_PER_SECOND, DISK_REQUESTS_PER_SECOND, SORT_AFTER};
 use chronik_log::Retention;
 use chronik_metadata::{SORTING_LEVEL, retention_bytes, retention_ms};
-
 use chronik_raft::{GroupId, METADATA_GROUP};
 use chronik_wal::{DiskSpeed, Sorting};
 

@@ -57,6 +57,25 @@ impl Recovery<'_> {
         self.damaged_segments.iter().filter(is_reverted).map(|segment| segment.group).collect()
     }
 
+    /// Keeps the reports on missing segments whose entries are still in the WAL files from which they were sorted.
+    pub(super) fn report_replaceable_segments(&mut self) {
+        for segment in self.damaged_segments.iter().filter(|segment| !segment.is_rewritten) {
+            if self
+                .image
+                .groups
+                .get(&segment.group)
+                .is_some_and(|group| self.has_older_copies(group, segment))
+            {
+                let path = self.segment_dir.join(segment.name().file_name());
+                let report =
+                    self.image.corruptions.iter_mut().find(|it| it.file == path && it.what == MISSING);
+                if let Some(report) = report {
+                    report.what.push_str("; older files still have entries of it");
+                }
+            }
+        }
+    }
+
     /// Whether the log takes live entries of the segment from files that were written before it.
     fn has_older_copies(&self, group: &Durable, segment: &SegmentRecord) -> bool {
         let live = segment.entries.start.max(group.state.first_index())..segment.entries.end;

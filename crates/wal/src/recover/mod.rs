@@ -401,6 +401,7 @@ impl Recovery<'_> {
             }
         }
         suspected.extend(self.reverted_groups());
+        self.report_replaceable_segments();
         self.find_missing_entries(start, older_corruptions, &suspected)?;
         self.quarantine_all(start);
         self.forget_removed_groups();

@@ -108,6 +108,19 @@ fn long_runs_short_lived_and_few_entries_stay_where_they_are() {
 }
 
 #[test]
+fn a_missing_segment_is_reported_even_if_the_wal_files_still_have_its_entries() {
+    let node = Node::new(|_| {});
+    node.trickle(2, 20, |group| [BATCH, 70_000][group as usize]);
+    node.sort(Duration::ZERO, |_| false);
+    let (before, segment) = (everything(&node.wal), node.wal.space().files.pop().unwrap());
+    drop(node.wal);
+    node.disk.remove_file(&segment.path).unwrap();
+    let (wal, recovered) = Wal::open(Path::new(DIR), node.options).unwrap();
+    assert!(matches!(&recovered.corruptions[..], [it] if it.file == segment.path && it.groups.is_empty()));
+    assert_eq!((segment.group, everything(&wal)), (Some(0), before));
+}
+
+#[test]
 fn long_runs_follow_if_sorting_leaves_much_of_their_files_dead_unless_they_expire_soon() {
     for expire_soon in [false, true] {
         let node = Node::new(|_| {});
