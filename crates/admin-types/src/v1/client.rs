@@ -1,0 +1,149 @@
+//! The vital signs of Kafka clients, as the nodes measure them, and their diagnoses.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{Endpoint, HttpMethod};
+
+/// The recent clients of all nodes. The query is a [`ClientFilter`].
+pub const LIST_CLIENTS: Endpoint<(), ClientList, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/clients");
+
+/// Selects clients.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ClientFilter {
+    /// A whole client id, principal, user name or IP address.
+    pub name: Option<String>,
+    /// A substring of the client id.
+    pub client_id: Option<String>,
+    /// A substring of the principal.
+    pub principal: Option<String>,
+    /// A substring of the software's name and version.
+    pub software: Option<String>,
+    /// Only what this node has measured.
+    pub node: Option<i32>,
+    /// Only the clients that use this topic, or fail to. The byte rates are then those of the topic.
+    pub topic: Option<String>,
+    /// Narrows `topic` to one partition.
+    pub partition: Option<i32>,
+    /// The period to cover, in seconds.
+    pub window_secs: Option<u64>,
+    /// The most clients to return.
+    pub limit: Option<usize>,
+}
+
+/// `GET /admin/v1/clients`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct ClientList {
+    /// Those with a diagnosis first, then by traffic.
+    pub clients: Vec<ClientVitals>,
+    /// How many clients match, including those beyond the limit.
+    pub total: u64,
+    /// The period that the figures cover, in milliseconds.
+    pub window_ms: u64,
+    /// Nodes that did not respond, or whose version does not measure clients.
+    pub missing_nodes: Vec<i32>,
+    /// Nodes that have more clients than they can track or report, so that some are missing.
+    pub overflowed_nodes: Vec<i32>,
+    /// The checks that could not be made, such as `open transactions`.
+    pub unchecked: Vec<String>,
+}
+
+/// The connections that share a client id and a principal, during the period.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct ClientVitals {
+    /// Its `client.id`; empty if it has sent none. Long ones are cut.
+    pub client_id: String,
+    /// Such as `User:alice`; absent if it has not authenticated.
+    pub principal: Option<String>,
+    /// Some of its IP addresses.
+    pub hosts: Vec<String>,
+    /// The name and version of its library.
+    pub software: Option<String>,
+    /// The nodes that it has contacted.
+    pub nodes: Vec<i32>,
+    /// The groups that it is a member of, or commits offsets for.
+    pub groups: Vec<String>,
+    /// How many connections it has opened.
+    pub new_connections: u64,
+    /// Requests per second.
+    pub requests_per_sec: f64,
+    /// Bytes of accepted record batches per second.
+    pub produced_bytes_per_sec: f64,
+    /// Accepted records per second.
+    pub produced_records_per_sec: f64,
+    /// Bytes of fetched record batches per second.
+    pub fetched_bytes_per_sec: f64,
+    /// The mean size of its accepted batches, in bytes.
+    pub batch_bytes: Option<u64>,
+    /// How many errors it has received. The codes of an ordinary rebalance are no errors.
+    pub error_count: u64,
+    /// Its errors, the most frequent first.
+    pub errors: Vec<ClientError>,
+    /// How long quotas have delayed its connections, in milliseconds.
+    pub throttled_ms: u64,
+    /// Its failed attempts to authenticate.
+    pub failed_logins: u64,
+    /// Its operations that ACLs have denied.
+    pub denied_operations: u64,
+    /// Absent if it has not produced.
+    pub latency: Option<ProduceLatency>,
+    /// Its problems, the gravest first.
+    pub diagnoses: Vec<Diagnosis>,
+}
+
+/// The errors of one API with one code.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct ClientError {
+    /// Such as `Produce`; `Connection` if the node closed the connection.
+    pub api: String,
+    /// Kafka's error code.
+    pub code: i16,
+    /// Its name, such as `MESSAGE_TOO_LARGE`.
+    pub name: String,
+    /// The topic, group, transactional id or user; empty if the error has none.
+    pub resource: String,
+    /// How often it occurred.
+    pub count: u64,
+    /// The time since the last one, in milliseconds.
+    pub age_ms: u64,
+    /// The message of the last one; may be empty.
+    pub message: String,
+}
+
+/// The mean duration of a Produce request on the nodes and its parts, in milliseconds.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct ProduceLatency {
+    /// The sum of the parts.
+    pub total_ms: f64,
+    /// Delay by quotas.
+    pub quota_ms: f64,
+    /// Validation, forwarding, and the waits for the batching tick and for a thread.
+    pub queue_ms: f64,
+    /// The wait for the leader's own flush.
+    pub flush_ms: f64,
+    /// The further wait for the follower that completed the quorum.
+    pub follower_ms: f64,
+    /// The follower with the largest share of that wait.
+    pub follower: Option<i32>,
+}
+
+/// A problem of a client, and its remedy.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct Diagnosis {
+    /// A stable name, such as `record_too_large`.
+    pub code: String,
+    /// Whether the nodes are the cause, and not an application or a setting.
+    pub is_cluster_fault: bool,
+    /// The cause and its evidence.
+    pub cause: String,
+    /// What to do.
+    pub remedy: String,
+    /// The arguments of a `chronikctl` command that applies the remedy or shows more, quoted for a shell.
+    pub command: Option<String>,
+}
