@@ -45,6 +45,7 @@ TABLES = {
         "SINCE": (AGE, "<age>"),
         "TIME LAG": (AGE, "<age>"),
     },
+    "CLIENT": {"REQ/S": (r"\d+\.\d", "<n>")},
     "TOPIC": {"SIZE": (BYTES, "<bytes>")},  # of the dashboard
     "NODE": {"MATCH": (NUMBER, "<n>"), "LAST ACK": (rf"(?:\d+ ms|{AGE}) ago", "<age> ago")},
 }
@@ -53,6 +54,7 @@ NUMBERS = {heading for table in TABLES.values() for heading in table} - {"ROLE",
 # In lines and cells.
 TEXTS = [
     (TIME, "<time>"),
+    (rf"(?<=^Clients in the last ){AGE}", "<age>"),
     (r"(?<=Leader: Node )\d(?= \(elected)", "<n>"),
     (r"(?<=metadata led by node )\d", "<n>"),
     (rf"(?<=HEALTHY)  for {AGE}", ""),  # once that is known

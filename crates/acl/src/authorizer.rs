@@ -97,6 +97,18 @@ impl Authorizer {
         self.rules(who, resource_type, Names::One(name)).permit(operation)
     }
 
+    /// Whether a binding denies the operation, so that no further binding could allow it.
+    pub fn denies(
+        &self,
+        who: &Who<'_>,
+        operation: Operation,
+        resource_type: ResourceType,
+        name: &str,
+    ) -> bool {
+        let rules = self.rules(who, resource_type, Names::One(name));
+        !rules.and(Rules::of(Operation::All, Permission::Allow)).permit(operation)
+    }
+
     /// Whether there can be a resource of the type with which `who` may do `operation`: Kafka's
     /// `authorizeByResourceType`. It lets those write idempotently who may write to any topic (KIP-679).
     ///

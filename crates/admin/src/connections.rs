@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
-use axum::http::{Method, StatusCode, Uri};
+use axum::http::{Method, Uri};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
     ClientConnection, ClientMetrics, ConnectionWithMetrics, ConnectionsWithMetrics,
@@ -17,11 +17,11 @@ use chronik_kafka::telemetry::Figure;
 use serde::Deserialize;
 
 use super::api_error::ApiError;
+use super::filter;
 use super::forward::{Call, gather};
 use super::route::{Backend, LIMIT, Route};
 
 const DEFAULT_LIMIT: usize = 1000;
-const MAX_LIMIT: usize = 10_000;
 const PARAMETERS: &[(&str, &str)] = &[
     ("node", "only connections to this node"),
     ("listener", "only connections to the listener of this name"),
@@ -159,16 +159,7 @@ async fn list_connections(
     method: Method,
     uri: Uri,
 ) -> Result<Json<ConnectionsWithMetrics>, ApiError> {
-    let Query(filter) = filter.map_err(|rejection| {
-        let names: Vec<_> = PARAMETERS.iter().map(|(name, _)| *name).collect();
-        let hint = format!("the parameters are {}", names.join(", "));
-        ApiError::invalid_request(rejection.status(), rejection.body_text(), hint)
-    })?;
-    let limit = filter.limit.unwrap_or(DEFAULT_LIMIT);
-    if !(1..=MAX_LIMIT).contains(&limit) {
-        let hint = format!("use a limit from 1 to {MAX_LIMIT}");
-        return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, "the limit is out of range", hint));
-    }
+    let filter = filter::read(filter, PARAMETERS, |filter| filter.limit)?;
     if let Some(id) = filter.node.filter(|id| backend.members_alive().iter().all(|(member, _)| member != id))
     {
         let detail = format!("no member of the cluster has the id {id}");
@@ -184,7 +175,7 @@ async fn list_connections(
         connections.extend(of_node.connections);
     }
     connections.sort_by(|a, b| filter.sort.compare(a, b));
-    connections.truncate(limit);
+    connections.truncate(filter.limit.unwrap_or(DEFAULT_LIMIT));
     gathered.missing.retain(|node| filter.includes(*node));
     Ok(Json(ConnectionsWithMetrics { connections, total, missing_nodes: gathered.missing }))
 }

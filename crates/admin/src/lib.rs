@@ -20,9 +20,11 @@ mod bundle;
 mod caller;
 mod change_headers;
 mod changes;
+mod clients;
 mod config;
 mod connections;
 mod dry_run;
+mod filter;
 mod forward;
 mod idempotency;
 mod keys;
@@ -47,7 +49,7 @@ mod unauthenticated;
 mod users;
 mod v1;
 
-use chronik_admin_types::v1::{ConfigView, RackTraffic, TrafficFilter};
+use chronik_admin_types::v1::{ClientFilter, ClientList, ConfigView, RackTraffic, TrafficFilter};
 use chronik_admin_types::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, Problem, RebalanceRequest,
     RemoveNodeRequest, Status, StorageReport,
@@ -143,6 +145,8 @@ pub trait AdminBackend:
     fn config(&self) -> ConfigView;
     /// The open connections of Kafka clients to this node.
     fn connections(&self) -> Vec<std::sync::Arc<chronik_kafka::ConnectionStats>>;
+    /// The recent Kafka clients of all nodes. Problems: `unknown_node`, `unknown_topic` (404).
+    fn clients(&self, filter: ClientFilter) -> ResponseFuture<ClientList>;
     /// The traffic within and between racks. Problems: `unknown_node`, `unknown_topic` (404).
     fn traffic(&self, filter: TrafficFilter) -> ResponseFuture<RackTraffic>;
     /// The last lines of this node's log, oldest first, without secrets.

@@ -17,8 +17,8 @@ use super::records::{self, RecordRequests};
 use super::route::Route;
 use super::v1::Dashboards;
 use super::{
-    AdminBackend, acls, audit, bundle, changes, config, connections, keys, openapi, probes, quotas, settings,
-    stale_metadata, status, traffic, users, v1,
+    AdminBackend, acls, audit, bundle, changes, clients, config, connections, keys, openapi, probes, quotas,
+    settings, stale_metadata, status, traffic, users, v1,
 };
 
 /// All routes.
@@ -31,6 +31,7 @@ pub(super) fn routes() -> Vec<Route> {
         records::routes,
         connections::routes,
         traffic::routes,
+        clients::routes,
         config::routes,
         settings::routes,
         keys::routes,

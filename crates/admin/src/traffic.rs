@@ -3,13 +3,12 @@
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
-use axum::http::StatusCode;
 use chronik_admin_types::v1::{RackTraffic, TrafficFilter};
 
 use super::api_error::ApiError;
+use super::filter;
 use super::route::{Backend, LIMIT, Route};
 
-const MAX_LIMIT: usize = 10_000;
 const PARAMETERS: &[(&str, &str)] = &[
     ("node", "only the traffic of this node with its clients, and what it sends to other nodes"),
     ("topic", "only this topic"),
@@ -30,14 +29,6 @@ async fn traffic(
     State(backend): Backend,
     filter: Result<Query<TrafficFilter>, QueryRejection>,
 ) -> Result<Json<RackTraffic>, ApiError> {
-    let Query(filter) = filter.map_err(|rejection| {
-        let names: Vec<_> = PARAMETERS.iter().map(|(name, _)| *name).collect();
-        let hint = format!("the parameters are {}", names.join(", "));
-        ApiError::invalid_request(rejection.status(), rejection.body_text(), hint)
-    })?;
-    if filter.limit.is_some_and(|limit| !(1..=MAX_LIMIT).contains(&limit)) {
-        let hint = format!("use a limit from 1 to {MAX_LIMIT}");
-        return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, "the limit is out of range", hint));
-    }
+    let filter = filter::read(filter, PARAMETERS, |filter| filter.limit)?;
     Ok(Json(backend.traffic(filter).await?))
 }

@@ -25,6 +25,7 @@ use super::{
     backend::Backend,
     budget::{Account, Held},
     clients::RecordedTopics,
+    connection_stats::ConnectionStats,
     frame::{FrameError, FrameReader},
     listener::Limits,
     login::{self, AuthenticationFailed},
@@ -186,7 +187,7 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
                 started.ok().and_then(Result::err).map(Closed::from)
             }
             Some(response) = running.next(), if !running.is_empty() => {
-                gather(response, &mut running, &mut outbox)
+                gather(response, &mut running, &mut outbox, &socket.stats)
             }
             received = &mut receiving => {
                 let now = Instant::now();
@@ -275,11 +276,17 @@ fn gather(
     response: Response,
     running: &mut FuturesOrdered<BoxFuture<'static, Response>>,
     outbox: &mut Outbox,
+    stats: &ConnectionStats,
 ) -> Option<Closed> {
     let mut next = Some(response);
     while let Some(response) = next {
         match response {
-            Response::Frame { pieces, hold, .. } => outbox.push(pieces, hold),
+            Response::Frame { pieces, hold, errors, .. } => {
+                if !errors.entries().is_empty() {
+                    stats.activity().count_errors(&errors);
+                }
+                outbox.push(pieces, hold);
+            }
             Response::Nothing => {}
             Response::Close => {
                 // Earlier responses are still written, later ones are not.

@@ -16,8 +16,9 @@ use std::{
     time::Duration,
 };
 
+use chronik_vitals::{Activity, ClientKey, ClientTable, MAX_TEXT, prefix};
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -27,8 +28,8 @@ use super::{
     telemetry::{ClientReport, FiguresByClient, Instance},
 };
 
-/// The longest part of a client id or a principal that is kept, in bytes.
-const MAX_NAME: usize = 250;
+/// A connection that ends sooner counts as short.
+const SHORT_CONNECTION_MAX_AGE: Duration = Duration::from_secs(10);
 /// The longest part of a software's name or version that is kept, in bytes.
 const MAX_SOFTWARE: usize = 64;
 /// The most closed connections whose record bytes wait to be taken. Those of further ones are not counted.
@@ -50,6 +51,9 @@ pub struct ConnectionStats {
     sent: AtomicU64,
     rack: OnceLock<String>,
     records: Mutex<BytesByTopic>,
+    activity: Mutex<Activity>,
+    /// The number of requests and the age when the activity was last taken.
+    taken: Mutex<(u64, Duration)>,
     pub(crate) telemetry: Mutex<Instance>,
 }
 
@@ -69,6 +73,8 @@ impl ConnectionStats {
             sent: AtomicU64::new(0),
             rack: OnceLock::new(),
             records: Mutex::default(),
+            activity: Mutex::default(),
+            taken: Mutex::default(),
             telemetry: Mutex::default(),
         }
     }
@@ -144,7 +150,7 @@ impl ConnectionStats {
 
     pub(crate) fn set_rack(&self, rack: &str) {
         if !rack.is_empty() {
-            self.rack.get_or_init(|| prefix(rack, MAX_NAME));
+            self.rack.get_or_init(|| prefix(rack, MAX_TEXT).to_owned());
         }
     }
 
@@ -163,17 +169,46 @@ impl ConnectionStats {
         self.last_request_ms.store(now.saturating_duration_since(self.opened).as_millis() as u64, Relaxed);
     }
 
+    /// The activity that the node has not taken yet.
+    pub(crate) fn activity(&self) -> MutexGuard<'_, Activity> {
+        self.activity.lock()
+    }
+
+    /// Returns the activity since the last call, if there is any. Until the client has authenticated, only a failure counts.
+    fn take_activity(&self) -> Option<(ClientKey, Activity)> {
+        let (mut taken, mut activity) = (self.taken.lock(), self.activity());
+        if activity.counters.errors == 0 && (self.principal().is_none() || self.requests() == 0) {
+            return None;
+        }
+        let (earlier_requests, since) = std::mem::replace(&mut *taken, (self.requests(), self.age()));
+        activity.counters.requests = taken.0 - earlier_requests;
+        let mut activity = Some(std::mem::take(&mut *activity)).filter(|it| *it != Activity::default())?;
+        let (counters, elapsed_ms) =
+            (&mut activity.counters, taken.1.saturating_sub(since).as_millis() as u64);
+        counters.connections = u64::from(earlier_requests == 0);
+        counters.producing_ms = if counters.produces > 0 { elapsed_ms } else { 0 };
+        counters.committing_ms = if counters.commits > 0 { elapsed_ms } else { 0 };
+        activity.hosts.insert(self.peer.ip());
+        activity.software = self.software().map(|(name, version)| format!("{name} {version}"));
+        let client_id = self.client_id().unwrap_or_default().to_owned();
+        Some((ClientKey { client_id, principal: self.principal.get().cloned() }, activity))
+    }
+
+    pub(crate) fn set_client_id(&self, id: &str) {
+        if !id.is_empty() {
+            self.client_id.get_or_init(|| prefix(id, MAX_TEXT).to_owned());
+        }
+    }
+
     pub(crate) fn set_principal(&self, principal: &str) {
-        self.principal.get_or_init(|| prefix(principal, MAX_NAME));
+        self.principal.get_or_init(|| prefix(principal, MAX_TEXT).to_owned());
     }
 
     /// Counts a request, and notes what it says about the client if that is not known yet.
     pub(crate) fn record(&self, incoming: &Incoming, now: Instant) {
         self.count_request(now);
         let Incoming::Request(request) = incoming else { return };
-        if let Some(id) = request.client_id.as_deref().filter(|id| !id.is_empty()) {
-            self.client_id.get_or_init(|| prefix(id, MAX_NAME));
-        }
+        self.set_client_id(request.client_id.as_deref().unwrap_or_default());
         // A large request must not be decoded on the connection's thread.
         if incoming.api() == ApiKey::ApiVersions
             && request.envelope.version >= 3
@@ -182,13 +217,11 @@ impl ConnectionStats {
             && let Ok(versions) = request.decode::<ApiVersionsRequest>()
         {
             let (name, version) = (&versions.client_software_name, &versions.client_software_version);
-            self.software.get_or_init(|| (prefix(name, MAX_SOFTWARE), prefix(version, MAX_SOFTWARE)));
+            self.software.get_or_init(|| {
+                (prefix(name, MAX_SOFTWARE).to_owned(), prefix(version, MAX_SOFTWARE).to_owned())
+            });
         }
     }
-}
-
-fn prefix(text: &str, bytes: usize) -> String {
-    text.split_at(text.floor_char_boundary(bytes)).0.to_owned()
 }
 
 /// The open connections of a node.
@@ -197,6 +230,7 @@ pub(crate) struct ConnectionTable {
     next_id: AtomicU64,
     open: Mutex<HashMap<u64, Arc<ConnectionStats>>>,
     closed: Mutex<Vec<ClientBytes>>,
+    closed_activity: Mutex<ClientTable>,
 }
 
 impl ConnectionTable {
@@ -218,6 +252,18 @@ impl ConnectionTable {
         let mut all: Vec<_> = self.all().iter().filter_map(|stats| stats.take_record_bytes()).collect();
         all.extend(std::mem::take(&mut *self.closed.lock()));
         all
+    }
+
+    /// The oldest connections come first, so that new ones do not displace them from a full table.
+    pub(crate) fn take_activity(&self) -> ClientTable {
+        let (mut all, mut table) = (self.all(), ClientTable::default());
+        all.sort_unstable_by_key(|stats| stats.opened);
+        for (key, activity) in all.iter().filter_map(|stats| stats.take_activity()) {
+            table.add(key, activity);
+        }
+        let closed = std::mem::take(&mut *self.closed_activity.lock());
+        table.append(closed);
+        table
     }
 
     /// Merges what the clients have pushed. The oldest connections come first, so that new ones displace no series.
@@ -250,6 +296,11 @@ impl Deref for TableEntry<'_> {
 
 impl Drop for TableEntry<'_> {
     fn drop(&mut self) {
+        self.stats.activity().counters.short_connections =
+            u64::from(self.stats.age() < SHORT_CONNECTION_MAX_AGE);
+        if let Some((key, activity)) = self.stats.take_activity() {
+            self.table.closed_activity.lock().add(key, activity);
+        }
         let mut closed = self.table.closed.lock();
         if closed.len() < MAX_CLOSED {
             closed.extend(self.stats.take_record_bytes());

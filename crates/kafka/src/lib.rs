@@ -40,6 +40,7 @@ mod throttle;
 pub mod traffic;
 mod unsupported;
 pub(crate) mod versions;
+mod vitals;
 
 #[cfg(test)]
 mod tests;
@@ -56,3 +57,4 @@ pub use share_sessions::ShareSessions;
 pub use traffic::{Traffic, TrafficReport};
 pub use unsupported::{Unsupported, UnsupportedCount};
 pub use versions::served_versions;
+pub use vitals::Vitals;

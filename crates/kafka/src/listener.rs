@@ -253,6 +253,7 @@ impl<B: Backend> Server<B> {
             }
             Some(tls) => self.over_tls(listener, tls, &socket, accepted).await,
         };
+        crate::vitals::closed::count(&*self.node, &stats, &closed);
         match closed {
             Closed::ByClient | Closed::Idle | Closed::Shutdown => {}
             Closed::Malformed(Malformed::NotServed(request)) if request.is_plausible() => {
@@ -333,7 +334,7 @@ impl<B: Backend> Server<B> {
             (None, None) => ANONYMOUS.to_owned(),
         };
         let (node, stats) = (Arc::clone(&self.node), Arc::clone(&socket.stats));
-        let throttle = Throttle::new(Arc::clone(&self.meters), Arc::clone(&self.traffic));
+        let throttle = Throttle::new(Arc::clone(&self.meters), Arc::clone(&self.traffic), Arc::clone(&stats));
         let session = Arc::new(Session::new(node, stats, &user, peer, account, shutdown, throttle));
         socket.stats.set_principal(&session.identity.principal);
         loop {

@@ -53,8 +53,8 @@ const DELAY: Duration = Duration::from_millis(100);
 #[derive(Debug)]
 pub(crate) struct AuthenticationFailed {
     /// The user name that the client gave, if it got that far.
-    user: Option<String>,
-    why: String,
+    pub(crate) user: Option<String>,
+    pub(crate) why: String,
     /// Whether a later attempt may succeed. The connection is then closed without a response, so that the
     /// client retries: an authentication error would make it give up.
     is_passing: bool,

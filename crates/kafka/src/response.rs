@@ -1,9 +1,15 @@
 //! Encodes responses into frames.
 
 use bytes::{BufMut, Bytes, BytesMut};
+use chronik_vitals::Errors;
 use kafka_protocol::{messages::ApiKey, protocol::Encodable};
 
-use super::{budget::Share, request::Envelope, session::Turn};
+use super::{
+    budget::Share,
+    request::Envelope,
+    session::Turn,
+    vitals::errors::{ErrorCodes, ErrorCollector},
+};
 
 /// The outcome of a request on its connection.
 #[derive(Debug)]
@@ -16,6 +22,8 @@ pub(crate) enum Response {
         hold: Hold,
         /// Bytes of record batches in the frame for a consumer; 0 if they are for a replica.
         records: usize,
+        /// The errors in the frame, for the client's vital signs.
+        errors: Errors,
     },
     /// No response at all: Produce with acks=0.
     Nothing,
@@ -51,7 +59,7 @@ impl Hold {
 impl Response {
     /// Returns a response frame of these pieces, which include its length.
     pub(crate) fn of(pieces: Vec<Bytes>) -> Self {
-        Self::Frame { pieces, hold: Hold::default(), records: 0 }
+        Self::Frame { pieces, hold: Hold::default(), records: 0, errors: Errors::default() }
     }
 
     /// The size of the frame in bytes; 0 if there is none.
@@ -81,16 +89,23 @@ impl Response {
 
     /// Encodes a response. If it cannot be encoded in its version, the handler has a bug: the error is
     /// logged, and the connection is closed rather than the client misled.
-    pub(crate) fn encode<M: Encodable>(envelope: Envelope, response: &M) -> Self {
+    pub(crate) fn encode<M: Encodable + ErrorCodes>(envelope: Envelope, response: &M) -> Self {
         let size = response.compute_size(envelope.native_version()).unwrap_or(0);
         let mut frame = start_frame(envelope, size);
         if let Err(error) = encode_body(envelope, response, &mut frame) {
             tracing::error!(api = ?envelope.api(), version = envelope.version, %error, "response cannot be encoded");
             return Self::Close;
         }
-        match finish_frame(&mut frame, 0) {
-            Some(()) => Self::of(vec![frame.freeze()]),
-            None => Self::Close,
+        if finish_frame(&mut frame, 0).is_none() {
+            return Self::Close;
+        }
+        let mut collector = ErrorCollector::new(envelope.api());
+        response.collect_errors(&mut collector);
+        Self::Frame {
+            pieces: vec![frame.freeze()],
+            hold: Hold::default(),
+            records: 0,
+            errors: collector.errors,
         }
     }
 }

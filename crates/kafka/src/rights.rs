@@ -13,6 +13,7 @@ use kafka_protocol::error::ResponseError;
 use super::{
     audit_counter::{AuditCounter, AuditEvent},
     backend::{Backend, Failure, Identity},
+    connection_stats::ConnectionStats,
     session::Session,
 };
 
@@ -25,11 +26,13 @@ struct AclContext {
     authorizer: Arc<Authorizer>,
     identity: Identity,
     audit_counter: Arc<AuditCounter>,
+    stats: Arc<ConnectionStats>,
 }
 
 impl AclContext {
-    /// Counts a denial for the audit log.
+    /// Counts a denial for the audit log and the client's vital signs.
     fn reject(&self, operation: Operation, kind: ResourceType, name: &str) {
+        self.stats.activity().count_denial(operation, kind, name, self.stats.peer().ip());
         let action = operation.name().to_lowercase();
         let object = format!("{} {name}", kind.name().to_lowercase());
         self.audit_counter.note(AuditEvent {
@@ -50,7 +53,12 @@ impl Rights {
     pub(crate) fn of<B: Backend>(session: &Session<B>) -> Self {
         let judged = |authorizer| {
             let audit_counter = Arc::clone(session.node.audit_counter());
-            AclContext { authorizer, identity: session.identity.clone(), audit_counter }
+            AclContext {
+                authorizer,
+                identity: session.identity.clone(),
+                audit_counter,
+                stats: Arc::clone(&session.stats),
+            }
         };
         Self(session.node.authorizer().map(judged))
     }

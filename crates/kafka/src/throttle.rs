@@ -12,16 +12,17 @@ use chronik_quota::{Allowance, Client, Key, Meters, Quotas};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::traffic::Traffic;
+use super::{connection_stats::ConnectionStats, traffic::Traffic};
 
 /// The longest wait for CPU time, as in Kafka (`ClientRequestQuotaManager`).
 const LONGEST_FOR_TIME: Duration = Duration::from_secs(1);
 
 /// The quotas of one connection's client, and until when the connection is not read because of them.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Throttle {
     meters: Arc<Meters>,
     traffic: Arc<Traffic>,
+    stats: Arc<ConnectionStats>,
     until: Mutex<Option<Instant>>,
     known: Mutex<Option<CachedQuota>>,
 }
@@ -39,6 +40,7 @@ struct CachedQuota {
 #[derive(Debug, Clone)]
 pub(crate) struct Quota {
     throttle: Arc<Throttle>,
+    key: Key,
     /// `None`: the client is not limited.
     allowance: Option<Allowance>,
 }
@@ -46,8 +48,8 @@ pub(crate) struct Quota {
 impl Throttle {
     /// Creates the throttle of one connection. `meters` has what all clients of this node have used of their
     /// quotas.
-    pub(crate) fn new(meters: Arc<Meters>, traffic: Arc<Traffic>) -> Self {
-        Self { meters, traffic, ..Self::default() }
+    pub(crate) fn new(meters: Arc<Meters>, traffic: Arc<Traffic>, stats: Arc<ConnectionStats>) -> Self {
+        Self { meters, traffic, stats, until: Mutex::default(), known: Mutex::default() }
     }
 
     /// Returns until when the connection is not read, or `None` if it may be read.
@@ -57,13 +59,14 @@ impl Throttle {
         *until
     }
 
-    fn hold(&self, wait: Duration) {
+    fn hold(&self, key: Key, wait: Duration) {
         let now = Instant::now();
         let mut until = self.until.lock();
         let longer = (now + wait).saturating_duration_since(until.unwrap_or(now).max(now));
         if !longer.is_zero() {
             *until = Some(now + wait);
             self.traffic.throttled(longer);
+            self.stats.activity().count_throttle(key, longer);
         }
     }
 
@@ -73,7 +76,7 @@ impl Throttle {
         let allowance =
             known.as_ref().and_then(|known| known.allowances.get(&Key::RequestPercentage)?.clone());
         drop(known);
-        Quota { throttle: Arc::clone(self), allowance }.charge_time(spent);
+        Quota { throttle: Arc::clone(self), key: Key::RequestPercentage, allowance }.charge_time(spent);
     }
 
     /// Returns a client's quota for `key`. The quotas of a connection are looked up once, and again when the
@@ -86,7 +89,7 @@ impl Throttle {
         id: &str,
     ) -> Quota {
         let allowance = if quotas.is_empty() { None } else { self.allowance(key, quotas, principal(), id) };
-        Quota { throttle: Arc::clone(self), allowance }
+        Quota { throttle: Arc::clone(self), key, allowance }
     }
 
     fn allowance(&self, key: Key, quotas: Arc<Quotas>, principal: Arc<str>, id: &str) -> Option<Allowance> {
@@ -132,7 +135,7 @@ impl Quota {
     fn use_up(&self, amount: f64, longest: Duration) {
         if let Some(allowance) = &self.allowance {
             let wait = allowance.charge(amount, Instant::now().into_std());
-            self.throttle.hold(wait.min(longest));
+            self.throttle.hold(self.key, wait.min(longest));
         }
     }
 
@@ -156,7 +159,7 @@ impl Quota {
     pub(crate) fn is_used_up(&self) -> bool {
         let now = Instant::now().into_std();
         let wait = self.allowance.as_ref().map_or(Duration::ZERO, |allowance| allowance.wait(now));
-        self.throttle.hold(wait);
+        self.throttle.hold(self.key, wait);
         !wait.is_zero()
     }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 use chronik_util::limits::Usage;
 use chronik_util::{Latency, LatencyHistogram};
 use kafka_protocol::messages::ApiKey;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use super::budget::Budget;
@@ -18,6 +19,7 @@ use super::response::Response;
 use super::telemetry::FiguresByClient;
 use super::unsupported::{UnsupportedCount, UnsupportedRequests};
 use super::versions::SERVED;
+use super::vitals::Vitals;
 
 /// The position of each API in the table of served APIs, by API key.
 static PLACES: LazyLock<Vec<Option<usize>>> = LazyLock::new(|| {
@@ -39,6 +41,7 @@ pub struct Traffic {
     /// One histogram for each API, in the order of the table of served APIs.
     requests: Vec<LatencyHistogram>,
     pub(crate) unsupported: UnsupportedRequests,
+    vitals: Mutex<Vitals>,
 }
 
 impl Default for Traffic {
@@ -52,6 +55,7 @@ impl Default for Traffic {
             throttled_ms: AtomicU64::new(0),
             requests: SERVED.iter().map(|_| LatencyHistogram::default()).collect(),
             unsupported: UnsupportedRequests::default(),
+            vitals: Mutex::default(),
         }
     }
 }
@@ -112,6 +116,13 @@ impl Traffic {
     /// Returns the bytes of records since the last call, also of connections that have closed. Visits every connection.
     pub fn take_record_bytes(&self) -> Vec<ClientBytes> {
         self.open.take_record_bytes()
+    }
+
+    /// Brings the vital signs of the clients up to date, and returns them. Visits every connection.
+    pub fn update_vitals(&self) -> MutexGuard<'_, Vitals> {
+        let mut vitals = self.vitals.lock();
+        vitals.record(self.open.take_activity());
+        vitals
     }
 
     /// Counts a request of this many bytes that has just arrived.

@@ -56,6 +56,8 @@ pub struct AppendedAt {
     pub log_start_offset: i64,
     /// If the log had the batch already: the greatest timestamp that it was stored with, in ms since the epoch.
     pub original_timestamp: Option<i64>,
+    /// How long its entry waited for the commit.
+    pub commit_time: chronik_raft::CommitTime,
 }
 
 /// Why a batch was not appended, as far as this node knows.

@@ -14,6 +14,7 @@ use super::accumulator::{Item, Responder, reply};
 use super::{AppendError, AppendedAt, NewBatch};
 use chronik_log::transactions::MAX_OPEN;
 use chronik_log::{BatchSummary, InFlightBatches, NewMarker, Participant, PartitionState, Verdict};
+use chronik_raft::CommitTime;
 use chronik_wal::Body;
 
 /// The effects of the entries that are built but not applied yet.
@@ -176,7 +177,12 @@ impl<'a> ProposalBuilder<'a> {
                 let log_start_offset = state.log_start_offset();
                 reply(
                     responder,
-                    Ok(AppendedAt { base_offset, log_start_offset, original_timestamp: Some(timestamp) }),
+                    Ok(AppendedAt {
+                        base_offset,
+                        log_start_offset,
+                        original_timestamp: Some(timestamp),
+                        commit_time: CommitTime::default(),
+                    }),
                 );
             }
             Verdict::DuplicateInFlight { base_offset, timestamp } => {

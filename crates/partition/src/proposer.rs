@@ -196,7 +196,12 @@ impl<'a> Proposer<'a> {
                 partition.node.appended.fetch_add(bytes as u64, Ordering::Relaxed);
                 partition.count_traffic(bytes);
                 let log_start_offset = partition.bounds().0;
-                Ok(AppendedAt { base_offset: base as i64, log_start_offset, original_timestamp: None })
+                Ok(AppendedAt {
+                    base_offset: base as i64,
+                    log_start_offset,
+                    original_timestamp: None,
+                    commit_time: self.group.last_commit_time(),
+                })
             }
             Ok(_) => Err(AppendError::Unavailable),
             // A group also stops when its replica has moved away. Then another node leads it.

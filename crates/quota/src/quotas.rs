@@ -82,7 +82,7 @@ impl Quotas {
     /// Returns the limit that applies to a client: that of the most specific entity that has one, in Kafka's order.
     /// Also returns the entity that shares it: a default is a separate limit for each client without one of its own,
     /// not a common one.
-    pub(crate) fn governing(&self, key: Key, client: Client<'_>) -> Option<(Limit, Entity)> {
+    pub fn governing(&self, key: Key, client: Client<'_>) -> Option<(Limit, Entity)> {
         client.levels().iter().find_map(|level| {
             let named =
                 |(kind, by): &(EntityType, By)| (*kind, (*by == By::Name).then(|| client.name(*kind)));

@@ -7,7 +7,7 @@
 //! sorts and pages partitions, [`board`] caches the partitions for dashboards, and [`delta`] is the
 //! difference between two states of a dashboard. [`hour`] holds a node's measurements of the last hour, and
 //! [`since`] tracks when the cluster entered its current state. [`elections`] distinguishes a change of
-//! leader from an outage. [`traffic`] counts the bytes between racks.
+//! leader from an outage. [`traffic`] counts the bytes between racks, and [`clients`] diagnoses Kafka clients.
 //!
 //! Everything here is pure. Must never: contact a node or read a clock; a snapshot contains all that is
 //! needed.
@@ -15,6 +15,7 @@
 #![allow(clippy::cast_precision_loss, reason = "rates and shares are shown, not counted with")]
 
 pub mod board;
+pub mod clients;
 pub mod delta;
 pub mod elections;
 pub mod hour;

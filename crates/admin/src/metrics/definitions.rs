@@ -197,6 +197,24 @@ families! {
     REQUEST_LATENCY: Histogram "chronik_kafka_request_latency_ms" ["api"],
         "Milliseconds from the arrival of a request until its response is ready, including the time \
          that a fetch waits for records or a member waits for its group";
+    CLIENT_REQUESTS: Counter "chronik_client_requests_total" ["client_id"],
+        "Requests of a client; beyond 500 active client ids, this and the following counters have the id (other)";
+    CLIENT_CONNECTIONS: Counter "chronik_client_connections_total" ["client_id"], "Connections that a client has opened";
+    CLIENT_PRODUCES: Counter "chronik_client_produce_requests_total" ["client_id"],
+        "Produce requests of a client with an accepted batch";
+    CLIENT_BATCHES: Counter "chronik_client_produced_batches_total" ["client_id"], "Accepted batches of a client";
+    CLIENT_RECORDS: Counter "chronik_client_produced_records_total" ["client_id"], "Accepted records of a client";
+    CLIENT_PRODUCED: Counter "chronik_client_produced_bytes_total" ["client_id"], "Bytes of a client's accepted batches";
+    CLIENT_FETCHED: Counter "chronik_client_fetched_bytes_total" ["client_id"], "Bytes of batches sent to a client";
+    CLIENT_THROTTLED: Counter "chronik_client_throttled_ms_total" ["client_id"],
+        "Milliseconds for which quotas have delayed a client's connections";
+    CLIENT_FAILED_LOGINS: Counter "chronik_client_failed_logins_total" ["client_id"], "Failed logins of a client";
+    CLIENT_DENIED: Counter "chronik_client_denied_operations_total" ["client_id"],
+        "Operations of a client that ACLs have denied";
+    CLIENT_ERRORS: Counter "chronik_client_errors_total" ["client_id", "error"],
+        "Errors that a client has received, by Kafka's name; beyond 10 names for one client id, the error is (other)";
+    CLIENT_PRODUCE_WAIT: Counter "chronik_client_produce_wait_ms_total" ["client_id", "stage"],
+        "Milliseconds that a client's Produce requests have spent in a stage: queue, flush or follower";
     CLIENTS_OMITTED: Gauge "chronik_client_metrics_omitted" [],
         "Clients of this node that are omitted from the per-client metrics, which cover at most 500 client ids";
     CLIENT_PRODUCE_LATENCY: Gauge "chronik_client_produce_latency_ms" ["client_id"],

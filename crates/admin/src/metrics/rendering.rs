@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use chronik_kafka::telemetry::Figure;
 use chronik_util::Latency;
+use chronik_vitals::ClientTotals;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::registry::Registry;
@@ -45,6 +46,7 @@ impl Collector for MetricsSnapshot {
         self.rpc(&mut sheet)?;
         self.racks(&mut sheet)?;
         self.clients(&mut sheet)?;
+        self.client_vitals(&mut sheet)?;
         self.pushed_by_clients(&mut sheet)?;
         self.groups(&mut sheet)?;
         self.partitions(&mut sheet)
@@ -177,6 +179,38 @@ impl MetricsSnapshot {
         sheet.each(&table::UNSUPPORTED, unsupported)?;
         let requests = kafka.into_iter().flat_map(|k| &k.requests);
         sheet.histograms(&table::REQUEST_LATENCY, requests.map(|(api, taken)| ([api.clone()], taken.into())))
+    }
+
+    fn client_vitals(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
+        let clients = || self.client_totals.0.iter();
+        let mut write = |family, value: fn(&ClientTotals) -> u64| {
+            sheet.each(family, clients().map(|(id, totals)| ([id.clone()], value(totals))))
+        };
+        write(&table::CLIENT_REQUESTS, |it| it.counters.requests)?;
+        write(&table::CLIENT_CONNECTIONS, |it| it.counters.connections)?;
+        write(&table::CLIENT_PRODUCES, |it| it.counters.produces)?;
+        write(&table::CLIENT_BATCHES, |it| it.counters.batches)?;
+        write(&table::CLIENT_RECORDS, |it| it.counters.records)?;
+        write(&table::CLIENT_PRODUCED, |it| it.counters.produced_bytes)?;
+        write(&table::CLIENT_FETCHED, |it| it.counters.fetched_bytes)?;
+        write(&table::CLIENT_THROTTLED, |it| it.throttled_us / 1000)?;
+        write(&table::CLIENT_FAILED_LOGINS, |it| it.counters.failed_logins)?;
+        write(&table::CLIENT_DENIED, |it| it.counters.denials)?;
+        let errors = clients().flat_map(|(id, it)| {
+            it.errors.iter().map(|(error, count)| ([id.clone(), error.clone()], *count))
+        });
+        sheet.each(&table::CLIENT_ERRORS, errors)?;
+        let waits = clients().filter(|(_, it)| it.counters.produces > 0).flat_map(
+            |(id, ClientTotals { counters, .. })| {
+                [
+                    ("queue", counters.queue_us),
+                    ("flush", counters.flush_us),
+                    ("follower", counters.follower_us),
+                ]
+                .map(|(stage, us)| ([id.clone(), stage.to_owned()], us / 1000))
+            },
+        );
+        sheet.each(&table::CLIENT_PRODUCE_WAIT, waits)
     }
 
     fn pushed_by_clients(&self, sheet: &mut Sheet<'_>) -> fmt::Result {

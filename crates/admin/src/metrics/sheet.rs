@@ -1,7 +1,9 @@
 //! Writes metric families as `OpenMetrics` text. Families without a value are left out.
 
+use std::collections::HashSet;
 use std::fmt;
 
+use chronik_util::screen::visible_lines;
 use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet};
 
 use super::definitions::{Family, Kind};
@@ -79,7 +81,14 @@ impl Sheet<'_> {
             return Ok(());
         }
         let mut encoder = self.0.encode_descriptor(family.stem(), family.help, None, family.kind.into())?;
+        let mut escaped = HashSet::new();
         for (labels, value) in values {
+            // The encoder escapes only quotes, backslashes and line feeds.
+            let labels = labels.map(|label| visible_lines(&label).into_owned());
+            // A name may equal the escaped form of another, and a repeated series would invalidate the whole text.
+            if labels.iter().any(|label| label.contains('\\')) && !escaped.insert(labels.clone()) {
+                continue;
+            }
             if N == 0 {
                 put(&mut encoder, value)?;
             } else {

@@ -85,6 +85,8 @@ pub struct MetricsSnapshot {
     pub overdue_batches: Option<u64>,
     /// The requests and traffic of Kafka clients.
     pub kafka: Option<TrafficReport>,
+    /// What it has counted for each client id.
+    pub client_totals: chronik_vitals::Totals,
     /// What its Kafka clients have pushed.
     pub client_figures: Option<FiguresByClient>,
     /// The traffic within and between racks.

@@ -5,13 +5,28 @@ use chronik_util::LatencyHistogram;
 use super::*;
 use chronik_kafka::TrafficReport;
 use chronik_kafka::telemetry::{Figure, Figures, FiguresByClient};
+use chronik_vitals::{ClientTotals, Counters, Totals};
 
 #[test]
 fn nothing_measured_is_nothing_shown() {
     assert_eq!(render_metrics(MetricsSnapshot::default()).unwrap(), "# EOF\n");
 }
 
-/// A node that measured everything there is.
+#[test]
+fn control_characters_in_labels_are_escaped_without_repeating_a_series() {
+    let client_totals = client_totals(&["a\x1b", "a\\u001b", "b\r"]);
+    let text = render_metrics(MetricsSnapshot { client_totals, ..MetricsSnapshot::default() }).unwrap();
+    assert!(!text.contains(['\x1b', '\r']));
+    assert_eq!(text.matches("chronik_client_requests_total{").count(), 2);
+}
+
+fn client_totals(ids: &[&str]) -> Totals {
+    let counters = Counters { produces: 1, ..Counters::default() };
+    let totals =
+        ClientTotals { counters, errors: [("MESSAGE_TOO_LARGE".into(), 1)].into(), ..Default::default() };
+    Totals(ids.iter().map(|id| ((*id).to_owned(), totals.clone())).collect())
+}
+
 fn client_figures() -> FiguresByClient {
     let mut figures = Figures::default();
     for figure in [
@@ -30,6 +45,7 @@ fn client_figures() -> FiguresByClient {
     FiguresByClient { clients: [("a\"\nb".to_owned(), figures)].into(), omitted: 2 }
 }
 
+/// A node that measured everything there is.
 fn everything() -> MetricsSnapshot {
     let latency = LatencyHistogram::default();
     latency.record(Duration::from_millis(3));
@@ -106,6 +122,7 @@ fn everything() -> MetricsSnapshot {
                 age: std::time::Duration::ZERO,
             }],
         }),
+        client_totals: client_totals(&["shop"]),
         client_figures: Some(client_figures()),
         rack_traffic: chronik_status::traffic::Counters {
             pairs: vec![(["fetch", "a", "b"].map(Into::into), 7)],

@@ -167,6 +167,10 @@ impl AdminBackend for FakeNode {
         ConfigView { node_id: self.node_id(), entries: vec![] }
     }
 
+    fn clients(&self, _: ClientFilter) -> ResponseFuture<ClientList> {
+        Box::pin(async { Ok(ClientList::default()) })
+    }
+
     fn traffic(&self, _: TrafficFilter) -> ResponseFuture<RackTraffic> {
         Box::pin(async { Ok(RackTraffic::default()) })
     }

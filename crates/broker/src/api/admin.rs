@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chronik_common::admin::v1::{
-    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ConfigView,
-    CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
-    EraseTopicRequest, FaultTolerance, GroupAnswer, GroupDescription, GroupListing, HealthReport,
-    MoveReplicasRequest, NodeReplacement, Past, PromoteRequest, Promoted, RackTraffic, RecoveryAnswer,
-    RecoveryRequest, ResetOffsetsRequest, RestoreReport, RestoreRequest, TopicAnswer, TopicClients,
-    TopicErasures, TrafficFilter, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
-    UnfinishedTransactions, VerifiedLog,
+    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ClientFilter,
+    ClientList, ConfigView, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics,
+    DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance, GroupAnswer, GroupDescription,
+    GroupListing, HealthReport, MoveReplicasRequest, NodeReplacement, Past, PromoteRequest, Promoted,
+    RackTraffic, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreReport, RestoreRequest,
+    TopicAnswer, TopicClients, TopicErasures, TrafficFilter, TransferLeaderAnswer, TransferLeaderRequest,
+    UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 use chronik_common::admin::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -271,6 +271,10 @@ impl AdminBackend for Node {
 
     fn config(&self) -> ConfigView {
         self.context.live_config.get().view()
+    }
+
+    fn clients(&self, filter: ClientFilter) -> ResponseFuture<ClientList> {
+        respond(&self.status, |status| status.clients(filter, self.access.acl_authorizer()))
     }
 
     fn traffic(&self, filter: TrafficFilter) -> ResponseFuture<RackTraffic> {

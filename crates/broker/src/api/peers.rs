@@ -49,6 +49,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.status, StatusService::report_health_history);
     handlers.serve(&node.archive, Archive::fence_here);
     handlers.serve(&node.status, StatusService::report_traffic);
+    handlers.serve(&node.status, StatusService::report_clients);
     handlers.serve(&node.links, Links::handle_peer);
     handlers.serve(&node.history, History::read_here);
     handlers.serve(&node.maintenance, Maintenance::verify_replica);

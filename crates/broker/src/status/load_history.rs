@@ -25,6 +25,7 @@ pub(super) async fn measure(status: Arc<StatusService>, task: Task) {
         let measured = status.clone();
         let read = move || {
             measured.update_traffic();
+            drop(measured.ports.traffic.update_vitals());
             measured.read_counters()
         };
         if let Some((reading, _)) = blocking::compute(read).await {

@@ -56,6 +56,7 @@ impl StatusService {
         let disk = self.context.groups.wal().disk_space().ok();
         let (partitions, omitted) = self.partition_metrics(&image);
         let cluster = self.local_cluster_snapshot();
+        let client_totals = self.ports.traffic.update_vitals().totals().clone();
         let tolerance = views::fault_tolerance(&cluster);
         MetricsSnapshot {
             tolerated_nodes: tolerance.nodes.map(|loss| loss.count),
@@ -102,6 +103,7 @@ impl StatusService {
             overdue_batches: Some(self.records.batches_older_than(views::OVERDUE) as u64),
             kafka: Some(self.ports.traffic.report()),
             client_figures: Some(self.ports.traffic.client_figures()),
+            client_totals,
             rack_traffic: self.traffic_counters(),
             certificate_expires: self.ports.certificate_expires_ms().map(|at| at / 1000),
             process: process_metrics(),

@@ -2,7 +2,7 @@
 //! from all nodes that are alive: at most once a second, however many callers there are.
 //!
 //! - [`summary`], [`storage`], [`metrics`]: what a single node answers;
-//! - [`traffic`]: the bytes within and between racks;
+//! - [`traffic`]: the bytes within and between racks; [`clients`]: the vital signs of Kafka clients;
 //! - [`load_history`]: this node's measurements of the last hour; [`health_history`]: the cluster's health in
 //!   the last hour, and since when it has been as it is.
 //!
@@ -10,6 +10,7 @@
 //! same (`raft/storage/dirty`).
 
 mod call;
+mod clients;
 mod health_history;
 mod limits;
 mod load_history;

@@ -38,17 +38,27 @@ pub(super) struct TrafficState {
 }
 
 impl StatusService {
-    /// The traffic of the nodes that respond in time.
-    pub(crate) async fn traffic(self: Arc<Self>, filter: TrafficFilter) -> Result<RackTraffic, ServiceError> {
+    /// Returns the metadata, after checking that it has the topic and the node of a filter.
+    pub(super) async fn image_with(
+        &self,
+        topic: Option<&str>,
+        node: Option<BrokerId>,
+    ) -> Result<Arc<MetadataImage>, ServiceError> {
         let mut image = self.context.metadata.image();
-        if let Some(topic) = filter.topic.as_ref().filter(|topic| image.topic(topic).is_none()) {
+        if let Some(topic) = topic.filter(|topic| image.topic(topic).is_none()) {
             image = self.context.current_image().await?;
             topic_named(&image, topic)?;
         }
-        if let Some(node) = filter.node.filter(|node| !image.registered(*node)) {
+        if let Some(node) = node.filter(|node| !image.registered(*node)) {
             let message = format!("no member of the cluster has the id {node}");
             return Err(unknown("unknown_node", message, None, "chronikctl node list"));
         }
+        Ok(image)
+    }
+
+    /// The traffic of the nodes that respond in time.
+    pub(crate) async fn traffic(self: Arc<Self>, filter: TrafficFilter) -> Result<RackTraffic, ServiceError> {
+        let image = self.image_with(filter.topic.as_deref(), filter.node).await?;
         let nodes = image
             .brokers()
             .values()

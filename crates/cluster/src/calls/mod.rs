@@ -67,6 +67,8 @@ pub enum Method {
     Past = 12,
     /// Report the traffic that the node has counted.
     Traffic = 95,
+    /// Report the vital signs of the node's clients.
+    Clients = 94,
     /// Respond at once, so that the caller can measure the round trip.
     Echo = 96,
     /// Report the node's clock and its agreed time.
@@ -150,6 +152,7 @@ impl Method {
             | Self::History
             | Self::Past
             | Self::Traffic
+            | Self::Clients
             | Self::Echo
             | Self::Scrub
             | Self::Scrubbed

@@ -1,22 +1,23 @@
-//! `client`: lists the connections of Kafka clients.
+//! `client`: lists Kafka clients and their connections.
 
 use std::net::IpAddr;
 
+use chronik_common::CommandLine;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::admin::units::{bytes, duration, grouped};
-use chronik_common::admin::v1::{ClientConnection, ConnectionsWithMetrics};
+use chronik_common::admin::v1::{ClientConnection, ClientList, ConnectionsWithMetrics};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use crate::commands::traffic::Excerpt;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::{Column, known, missing, number, prose, quantity, render, shortened, text, word};
-use crate::support::{client_metrics, completion};
+use crate::support::{client_metrics, completion, vitals};
 
 /// The subcommands for clients.
 #[derive(Debug, Clone, Subcommand)]
 pub enum ClientCommand {
-    /// List open Kafka connections, with their software, traffic and client metrics
+    /// List open Kafka connections, and the rates, errors and diagnoses of recent clients
     List(ListArgs),
 }
 
@@ -91,6 +92,14 @@ pub struct ListArgs {
     pub common: CommonArgs,
 }
 
+#[derive(Serialize)]
+struct Listing<'a> {
+    #[serde(flatten)]
+    connections: &'a ConnectionsWithMetrics,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    vitals: Option<&'a ClientList>,
+}
+
 impl ClientCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let Self::List(args) = self;
@@ -117,15 +126,40 @@ impl ClientCommand {
         } else {
             Excerpt::default()
         };
+        let vitals = match vitals_query(query) {
+            Some(query) => vitals::fetch_optional(call, &client, &query).await,
+            None => None,
+        };
+        let recent = |width| {
+            let list = vitals.as_ref()?;
+            let first = list.clients.first()?;
+            let why = CommandLine::new("why client").operand(vitals::name(first)).to_string();
+            let next = first
+                .diagnoses
+                .first()
+                .map(|_| call.next("\nTo see the cause and the remedy", &why, &args.common));
+            let (period, table) = (vitals::period(list), vitals::table(list, width));
+            Some(format!("\nClients in {period}:\n{table}{}", next.unwrap_or_default()))
+        };
         let names = || list.connections.iter().map(|it| it.connection.address.clone()).collect();
         render_response(
             &args.common,
             "ClientConnections",
-            &list,
-            |width| table(&list, width) + &traffic.render(width),
+            &Listing { connections: &list, vitals: vitals.as_ref() },
+            |width| table(&list, width) + &traffic.render(width) + &recent(width).unwrap_or_default(),
             names,
         )
     }
+}
+
+/// Converts a query for connections. `None` if it names a listener, by which vital signs are not counted.
+fn vitals_query(connections: Vec<(&str, String)>) -> Option<Vec<(&str, String)>> {
+    let convert = |(name, value)| match name {
+        "listener" => None,
+        "host" => Some(("name", value)),
+        _ => Some((name, value)),
+    };
+    connections.into_iter().filter(|(name, _)| *name != "sort").map(convert).collect()
 }
 
 const TABLE: [Column; 11] = [

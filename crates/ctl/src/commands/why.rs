@@ -1,16 +1,22 @@
 //! `why`: shows what has happened to an object, and what explains it.
 
+mod client;
+mod load;
+
 use std::time::Duration;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{ConnectionsWithMetrics, GroupDescription, Moment, Timeline};
+use chronik_common::admin::v1::{
+    ConnectionsWithMetrics, GroupDescription, Moment, Timeline, partition_named,
+};
 use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck};
 use chronik_common::screen::hanging;
 use chronik_common::{CommandLine, now_ms};
 use clap::Args;
 use serde::Serialize;
 
+use self::load::PartitionLoad;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::share_group::{next_steps, total};
 use crate::support::table::{Column, missing, prose, render, text};
@@ -30,6 +36,8 @@ struct Explanation {
     group: Option<GroupDescription>,
     #[serde(skip_serializing_if = "Option::is_none")]
     consumers: Option<ConnectionsWithMetrics>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    load: Option<PartitionLoad>,
 }
 
 /// The arguments of `why`.
@@ -51,6 +59,11 @@ pub struct WhyArgs {
 
 impl WhyArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        if let [kind, name] = &*self.object
+            && kind == "client"
+        {
+            return client::run(call, name, self.since, &self.common).await;
+        }
         let client = call.client(&self.common)?;
         let since: Vec<_> = self.since.map(|ms| ("since_ms", ms.to_string())).into_iter().collect();
         let object = self.object.join(" ");
@@ -71,8 +84,13 @@ impl WhyArgs {
             Some(group) => busiest_consumers(&client, &group.summary.group).await,
             None => None,
         };
-        let explanation = Explanation { timeline, group, consumers };
-        let Explanation { timeline, group, consumers } = &explanation;
+        let partition = object.strip_prefix("partition ").or((self.object.len() == 1).then_some(&*object));
+        let load = match partition.and_then(partition_named) {
+            Some((topic, index)) => PartitionLoad::fetch(call, &client, topic, index).await,
+            None => None,
+        };
+        let explanation = Explanation { timeline, group, consumers, load };
+        let Explanation { timeline, group, consumers, load } = &explanation;
         let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
         let table = |width| {
             let reported = consumers.as_ref().map(|it| render_consumers(it, width)).unwrap_or_default();
@@ -91,7 +109,8 @@ impl WhyArgs {
             };
             let next =
                 group.as_ref().and_then(|it| Some(next_steps(it, it.share.as_ref()?, call, &self.common)));
-            state.unwrap_or_default() + &history + &next.unwrap_or_default()
+            let load = load.as_ref().map(|load| load.render(width)).unwrap_or_default();
+            state.unwrap_or_default() + &load + &history + &next.unwrap_or_default()
         };
         render_response(&self.common, "Timeline", &explanation, table, names)
     }

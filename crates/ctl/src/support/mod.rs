@@ -19,4 +19,5 @@ pub(crate) mod table;
 pub(crate) mod target;
 pub(crate) mod time;
 pub(crate) mod undo;
+pub(crate) mod vitals;
 pub(crate) mod waiting;

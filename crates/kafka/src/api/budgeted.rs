@@ -13,6 +13,7 @@ use super::{
     super::{backend::Backend, budget::SMALL, request::Envelope, response::Response, session::Session},
     Pending,
 };
+use crate::vitals::errors::ErrorCodes;
 
 /// For a response whose size is proportional to its request. It is encoded within the request's own share.
 pub(super) fn after_encoding<B: Backend>(session: &Session<B>, response: Pending) -> Pending {
@@ -38,7 +39,7 @@ pub(super) fn after_encoding<B: Backend>(session: &Session<B>, response: Pending
 
 /// For a response that shares its bytes with the node's state until it is encoded, such as the metadata of all
 /// members of a group.
-pub(super) fn before_encoding<B: Backend, R: Encodable + Send>(
+pub(super) fn before_encoding<B: Backend, R: Encodable + ErrorCodes + Send>(
     session: &Session<B>,
     envelope: Envelope,
     response: impl Future<Output = R> + Send + 'static,

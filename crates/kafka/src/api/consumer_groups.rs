@@ -18,6 +18,7 @@ use super::{
         response::Response,
         rights::Rights,
         session::Session,
+        vitals::membership::Intent,
     },
     Pending,
     budgeted::before_encoding,
@@ -39,7 +40,10 @@ pub(super) fn heartbeat<B: Backend>(
     } else if topics.any(|topic| !rights.may_topic(Operation::Describe, topic)) {
         ResponseError::TopicAuthorizationFailed
     } else {
-        return before_encoding(session, envelope, session.node.call_coordinator(client, request));
+        let count = Intent::of_epoch(request.member_epoch, request.instance_id.is_some())
+            .counter(&session.stats, &request.group_id);
+        let response = session.node.call_coordinator(client, request);
+        return before_encoding(session, envelope, response.inspect(|it| count(it.error_code)));
     };
     now(Response::encode(envelope, &ConsumerGroupHeartbeatResponse::default().with_error_code(denial.code())))
 }

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use chronik_acl::Operation;
+use futures::FutureExt;
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -21,6 +22,7 @@ use super::{
         rights::Rights,
         schema::Malformed,
         session::Session,
+        vitals::{errors::ErrorCodes, membership::Intent},
     },
     Pending,
     budgeted::before_encoding,
@@ -46,7 +48,11 @@ pub(super) fn start<B: Backend>(
             if !may_join(&decoded.group_id) {
                 return Ok(reject(envelope, &rejected_join(version)));
             }
-            before_encoding(session, envelope, node.call_coordinator(client, decoded))
+            let is_new = decoded.member_id.is_empty() && decoded.group_instance_id.is_none();
+            let count =
+                if is_new { Intent::Join } else { Intent::Stay }.counter(&session.stats, &decoded.group_id);
+            let joined = node.call_coordinator(client, decoded);
+            before_encoding(session, envelope, joined.inspect(|it| count(it.error_code)))
         }
         ApiKey::SyncGroup => {
             let decoded: SyncGroupRequest = request.decode()?;
@@ -60,14 +66,16 @@ pub(super) fn start<B: Backend>(
             if !may_join(&decoded.group_id) {
                 return Ok(reject(envelope, &HeartbeatResponse::default().with_error_code(DENIED)));
             }
-            later(envelope, node.call_coordinator(client, decoded))
+            let count = Intent::Stay.counter(&session.stats, &decoded.group_id);
+            later(envelope, node.call_coordinator(client, decoded).inspect(|it| count(it.error_code)))
         }
         ApiKey::LeaveGroup => {
             let decoded: LeaveGroupRequest = request.decode()?;
             if !may_join(&decoded.group_id) {
                 return Ok(reject(envelope, &LeaveGroupResponse::default().with_error_code(DENIED)));
             }
-            later(envelope, node.call_coordinator(client, decoded))
+            let count = Intent::Leave.counter(&session.stats, &decoded.group_id);
+            later(envelope, node.call_coordinator(client, decoded).inspect(|it| count(it.error_code)))
         }
         ApiKey::ConsumerGroupHeartbeat => {
             consumer_groups::heartbeat(session, &rights, client, envelope, request.decode()?)
@@ -101,7 +109,7 @@ pub(super) fn start<B: Backend>(
     })
 }
 
-fn reject(envelope: Envelope, response: &impl Encodable) -> Pending {
+fn reject(envelope: Envelope, response: &(impl Encodable + ErrorCodes)) -> Pending {
     now(Response::encode(envelope, response))
 }
 

@@ -82,6 +82,7 @@ use super::{
     schema::Malformed,
     session::Session,
     versions::Access,
+    vitals::errors::ErrorCodes,
 };
 pub(crate) use fetch::FetchSession;
 use mutations::Mutations;
@@ -299,7 +300,7 @@ fn now(response: Response) -> Pending {
 }
 
 /// Encodes a response as soon as it is ready.
-fn later<R: Encodable + Send>(
+fn later<R: Encodable + ErrorCodes + Send>(
     envelope: Envelope,
     response: impl Future<Output = R> + Send + 'static,
 ) -> Pending {

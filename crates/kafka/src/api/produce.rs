@@ -4,10 +4,11 @@
 //! The log checks the batches that it stores. This handler rejects only what depends on the protocol: unknown
 //! and internal topics, unknown acks, and formats or compression that the request's version does not have.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use chronik_acl::{Operation, ResourceType};
+use chronik_vitals::{Activity, CommitWait};
 use futures::{
     FutureExt,
     future::{Either, join_all, ready},
@@ -15,7 +16,7 @@ use futures::{
 use kafka_protocol::{
     error::ResponseError,
     messages::{
-        BrokerId, ProduceRequest, ProduceResponse, TopicName,
+        ApiKey, BrokerId, ProduceRequest, ProduceResponse, TopicName,
         produce_request::{PartitionProduceData, TopicProduceData},
         produce_response::{
             BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse,
@@ -35,6 +36,7 @@ use super::{
         rights::Rights,
         session::Session,
         throttle::Quota,
+        vitals::errors::ErrorCollector,
     },
     Pending, failed, text,
     topic_lookup::{Named, usable_topic},
@@ -51,6 +53,8 @@ const TOPIC_IDS: i16 = 13;
 const BATCHES_ONLY: i16 = 3;
 /// Zstandard may be used from this version on (KIP-110).
 const ZSTD: i16 = 7;
+/// Position of the magic byte in all formats.
+const MAGIC: usize = 16;
 
 pub(super) fn start<B: Backend>(
     session: &Session<B>,
@@ -60,6 +64,7 @@ pub(super) fn start<B: Backend>(
     mut noting: UsageRecorder<'_>,
     request: ProduceRequest,
 ) -> Pending {
+    let arrived = noting.now;
     let ProduceRequest { acks, timeout_ms, topic_data, transactional_id, .. } = request;
     let may_write = |id| rights.may(Operation::Write, ResourceType::TransactionalId, id);
     let is_denied = transactional_id.as_ref().is_some_and(|id| !may_write(id));
@@ -84,6 +89,7 @@ pub(super) fn start<B: Backend>(
             }
             let partitions =
                 partition_data.into_iter().map(|PartitionProduceData { index, records, .. }| {
+                    let size = records.as_deref().map(BatchSize::of).unwrap_or_default();
                     let checked = topic
                         .clone()
                         .and_then(|topic| Ok((topic, check_records(envelope.version, records)?)));
@@ -99,18 +105,25 @@ pub(super) fn start<B: Backend>(
                             Either::Right(ready(ProduceOutcome { result: Err(failure), leader: None }))
                         }
                     };
-                    outcome.map(move |outcome| (index, outcome))
+                    outcome.map(move |outcome| PartitionOutcome { index, size, outcome })
                 });
-            join_all(partitions).map(move |partitions| (name, topic_id, partitions))
+            join_all(partitions).map(move |partitions| TopicOutcome {
+                name,
+                topic_id,
+                found: topic.ok(),
+                partitions,
+            })
         })
         .collect();
 
     let (node, listener) = (Arc::clone(&session.node), Arc::clone(&session.listener));
+    let stats = Arc::clone(&session.stats);
     async move {
         let topics = join_all(topics).await;
+        count_outcomes(&mut stats.activity(), &topics, arrived.elapsed());
         if acks == 0 {
             let failed =
-                topics.iter().any(|(_, _, partitions)| partitions.iter().any(|(_, o)| o.result.is_err()));
+                topics.iter().flat_map(|topic| &topic.partitions).any(|it| it.outcome.result.is_err());
             // No response can carry the error. A closed connection makes the client refresh its metadata.
             return if failed { Response::Close } else { Response::Nothing };
         }
@@ -146,8 +159,6 @@ fn find<B: Backend>(
 
 /// Kafka's `ProduceRequest.validateRecords`, as far as it depends on the version.
 fn check_records(version: i16, records: Option<Bytes>) -> Result<Bytes, Failure> {
-    /// Position of the magic byte in all formats.
-    const MAGIC: usize = 16;
     /// Position of the low byte of a batch's attributes (magic 2). Its lowest bits are the codec.
     const ATTRIBUTES_LOW: usize = 22;
     const CODEC: u8 = 0x07;
@@ -170,14 +181,67 @@ fn check_records(version: i16, records: Option<Bytes>) -> Result<Bytes, Failure>
     Ok(records)
 }
 
-type TopicOutcome = (TopicName, Uuid, Vec<(i32, ProduceOutcome)>);
+struct TopicOutcome {
+    name: TopicName,
+    topic_id: Uuid,
+    found: Option<Arc<TopicInfo>>,
+    partitions: Vec<PartitionOutcome>,
+}
+
+struct PartitionOutcome {
+    index: i32,
+    size: BatchSize,
+    outcome: ProduceOutcome,
+}
+
+#[derive(Default)]
+struct BatchSize {
+    bytes: u32,
+    /// As the header claims, which is verified once the batch is accepted. The old formats count as one.
+    records: u32,
+}
+
+impl BatchSize {
+    fn of(batch: &[u8]) -> Self {
+        const RECORD_COUNT: usize = 57;
+        let count = batch.get(RECORD_COUNT..).and_then(<[u8]>::first_chunk).filter(|_| batch[MAGIC] == 2);
+        Self { bytes: batch.len() as u32, records: count.map_or(1, |count| u32::from_be_bytes(*count)) }
+    }
+}
+
+fn count_outcomes(activity: &mut Activity, topics: &[TopicOutcome], took: Duration) {
+    let (mut longest, mut collector) = (None::<CommitWait>, ErrorCollector::new(ApiKey::Produce));
+    for TopicOutcome { name, topic_id, found, partitions } in topics {
+        let (id, name) = found.as_ref().map_or((*topic_id, name.as_str()), |it| (it.id, &*it.name));
+        for PartitionOutcome { index, size, outcome } in partitions {
+            match &outcome.result {
+                Ok(appended) => {
+                    activity.count_batch((id, *index), size.bytes.into(), size.records.into());
+                    if longest.is_none_or(|wait| wait.total() < appended.wait.total()) {
+                        longest = Some(appended.wait);
+                    }
+                }
+                Err(failure) => {
+                    collector.failure(failure, name);
+                    if failure.error == ResponseError::MessageTooLarge {
+                        activity.oversized_bytes = activity.oversized_bytes.max(size.bytes.into());
+                    }
+                }
+            }
+        }
+    }
+    if let Some(wait) = longest {
+        activity.count_produce(took, wait);
+    }
+    activity.count_errors(&collector.errors);
+}
 
 fn respond(version: i16, cluster: &ClusterInfo, topics: Vec<TopicOutcome>) -> ProduceResponse {
     let mut leaders = Vec::new();
     let responses = topics
         .into_iter()
-        .map(|(name, topic_id, partitions)| {
-            let partitions = partitions.into_iter().map(|(index, outcome)| {
+        .map(|TopicOutcome { name, topic_id, partitions, .. }| {
+            let partitions = partitions.into_iter().map(|PartitionOutcome { index, outcome, .. }| {
                 let hint = outcome.leader.filter(|_| version >= LEADER_HINTS && outcome.result.is_err());
                 let mut partition = respond_partition(version, index, outcome);
                 if let Some(hint) = hint {

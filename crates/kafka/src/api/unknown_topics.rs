@@ -20,6 +20,7 @@ use super::{
     Pending,
     topic_lookup::Named,
 };
+use crate::vitals::errors::ErrorCodes;
 
 /// A response with an error code for each topic or partition.
 pub(super) trait TopicErrors {
@@ -43,7 +44,7 @@ pub(super) fn is_unknown(code: i16) -> bool {
 }
 
 /// Like [`super::later`], for a response that has to be [confirmed](confirm).
-pub(super) fn later_confirmed<B: Backend, R: TopicErrors + Encodable + Send>(
+pub(super) fn later_confirmed<B: Backend, R: TopicErrors + Encodable + ErrorCodes + Send>(
     node: &Arc<B>,
     envelope: Envelope,
     response: impl Future<Output = R> + Send + 'static,

@@ -5,11 +5,13 @@
 use std::ops::Range;
 
 use bytes::{BufMut, Bytes, BytesMut};
+use chronik_vitals::Errors;
 
 use crate::{
     backend::{BrokerInfo, Failure},
     request::Envelope,
     response::{Hold, Response, finish_frame, start_frame},
+    vitals::errors::ErrorCollector,
 };
 
 /// Record sets up to this size are copied into the frame.
@@ -23,6 +25,7 @@ pub(super) struct Framed {
     rest: Vec<Bytes>,
     /// Bytes of record batches.
     records: usize,
+    errors: Errors,
 }
 
 impl Framed {
@@ -41,7 +44,12 @@ impl Framed {
             return Response::Close;
         }
         let pieces = std::iter::once(self.first.freeze()).chain(self.rest).collect();
-        Response::Frame { pieces, hold, records: if to_consumer { self.records } else { 0 } }
+        Response::Frame {
+            pieces,
+            hold,
+            records: if to_consumer { self.records } else { 0 },
+            errors: self.errors,
+        }
     }
 }
 
@@ -58,6 +66,7 @@ pub(super) struct Writer {
     throttle_time: Range<usize>,
     /// Bytes of record batches.
     records: usize,
+    collector: ErrorCollector,
 }
 
 impl Writer {
@@ -70,13 +79,20 @@ impl Writer {
             current: start_frame(envelope, 512),
             throttle_time: 0..0,
             records: 0,
+            collector: ErrorCollector::new(envelope.api()),
         }
     }
 
     pub(super) fn finish(mut self) -> Framed {
         self.end_piece();
         let first = self.first.unwrap_or_default();
-        Framed { first, throttle_time: self.throttle_time, rest: self.pieces, records: self.records }
+        Framed {
+            first,
+            throttle_time: self.throttle_time,
+            rest: self.pieces,
+            records: self.records,
+            errors: self.collector.errors,
+        }
     }
 
     fn end_piece(&mut self) {
@@ -112,6 +128,7 @@ impl Writer {
     /// Writes an error code and its message.
     pub(super) fn error(&mut self, failure: Option<&Failure>) {
         let (code, message) = failure.cloned().map(super::failed).unwrap_or_default();
+        self.collector.code(code, "", message.as_deref());
         self.current.put_i16(code);
         self.string(message.as_deref());
     }

@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use chronik_vitals::CommitWait;
 use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -47,6 +48,8 @@ pub struct Appended {
     pub log_append_time: i64,
     /// Log start offset of the partition.
     pub log_start_offset: i64,
+    /// How long the leader waited for the commit.
+    pub wait: CommitWait,
 }
 
 /// A Fetch request for one partition.

@@ -54,15 +54,8 @@ impl Conversation {
         shutdown.cancel();
         let account = Arc::new(Budget::new(64 << 20, 64 << 20, 1)).open(peer.ip()).unwrap();
         let stats = Arc::new(crate::ConnectionStats::new(DEFAULT_LISTENER.into(), peer));
-        let session = Session::new(
-            Arc::new(Node(node)),
-            stats,
-            ANONYMOUS,
-            peer,
-            account,
-            shutdown,
-            Throttle::default(),
-        );
+        let throttle = Throttle::new(Arc::default(), Arc::default(), Arc::clone(&stats));
+        let session = Session::new(Arc::new(Node(node)), stats, ANONYMOUS, peer, account, shutdown, throttle);
         Self { session: Arc::new(session), noted: RecordedTopics::default() }
     }
 

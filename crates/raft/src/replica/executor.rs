@@ -9,7 +9,7 @@ use chronik_wal::WalError;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::group::Group;
-use super::steady::{Outgoing, Steady};
+use super::steady::{CommitTime, Outgoing, Steady};
 use crate::codec::entry_to_wire;
 use crate::core::{self, Action, Actions, Change, Completion, Core, Phase};
 use crate::storage::flushes::Flushed;
@@ -51,6 +51,11 @@ pub(super) enum Continuation {
 }
 
 impl Group {
+    /// How long a recently committed entry of this leader has waited. Zero outside the steady state.
+    pub fn last_commit_time(&self) -> CommitTime {
+        self.executor.lock().steady.as_ref().map(|steady| steady.commit_timer.last).unwrap_or_default()
+    }
+
     pub(super) fn step(self: &Arc<Self>, event: Event<'_>, attachment: Attachment<'_>) -> Continuation {
         self.executor.lock().step(self, event, attachment)
     }
@@ -85,6 +90,9 @@ impl Executor {
 
     fn step(&mut self, group: &Arc<Group>, event: Event<'_>, mut attachment: Attachment<'_>) -> Continuation {
         let (mut actions, mut next) = (Actions::new(), Continuation::None);
+        if let (Event::Completed(_, completion), Some(steady)) = (&event, &mut self.steady) {
+            steady.commit_timer.on_completion(completion);
+        }
         self.decide(group, event, &mut actions);
         let last_request = actions.iter().rposition(|action| matches!(action, Action::Replicate(_)));
         for (at, action) in actions.iter().enumerate() {

@@ -18,5 +18,5 @@ mod replication;
 mod rpc;
 mod sent_bytes;
 pub(crate) mod starts;
-mod steady;
+pub(crate) mod steady;
 mod view;

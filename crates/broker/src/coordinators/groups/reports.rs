@@ -56,7 +56,7 @@ impl ConsumerGroups {
     }
 
     /// What the coordinators know of their groups, and the nodes whose groups may be missing.
-    async fn coordinator_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
+    pub(crate) async fn coordinator_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
         let find = || self.context.metadata.image().topic(CONSUMER_OFFSETS).cloned();
         // The topic may exist although this node does not know it yet.
         if find().is_none() && self.context.current_image().await.is_err() {

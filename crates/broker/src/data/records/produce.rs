@@ -22,6 +22,7 @@ use chronik_log::{BatchHeader, Codec, Compression, Limits, Rules, prepare_if_che
 use chronik_metadata::{Topic, incoming, max_message_bytes, min_insync_replicas};
 use chronik_partition::{AppendError, AppendedAt, Appending, LivePartition, NewBatch};
 use chronik_raft::GroupId;
+use chronik_vitals::CommitWait;
 
 /// What a producer asks to append.
 struct Offered {
@@ -202,6 +203,7 @@ impl Records {
                     base_offset: at.base_offset,
                     log_append_time: stamp.map_or(-1, |now| at.original_timestamp.unwrap_or(now)),
                     log_start_offset: at.log_start_offset,
+                    wait: CommitWait { flush: at.commit_time.flush, follower: at.commit_time.follower },
                 }),
                 Err(_) => Err(failed(
                     ResponseError::RequestTimedOut,
@@ -381,7 +383,12 @@ impl Records {
         async move {
             match response.await.map_err(call_failure)? {
                 ForwardedOutcome::Appended { base_offset, log_start_offset, log_append_time } => {
-                    Ok(Appended { base_offset, log_append_time, log_start_offset })
+                    Ok(Appended {
+                        base_offset,
+                        log_append_time,
+                        log_start_offset,
+                        wait: CommitWait::default(),
+                    })
                 }
                 ForwardedOutcome::Failed { code, message, records } => {
                     Err(Failure { error: from_code(code), message, records })
@@ -404,7 +411,7 @@ impl Records {
         };
         async move {
             Ok(match result.await {
-                Ok(Appended { base_offset, log_append_time, log_start_offset }) => {
+                Ok(Appended { base_offset, log_append_time, log_start_offset, .. }) => {
                     ForwardedOutcome::Appended { base_offset, log_start_offset, log_append_time }
                 }
                 Err(Failure { error, message, records }) => {

@@ -42,6 +42,7 @@ use super::{
         rights::Rights,
         session::Session,
         throttle::Quota,
+        vitals::errors::ErrorCollector,
     },
     Pending, code, millis, now,
     topic_lookup::usable_topic,
@@ -226,12 +227,8 @@ impl<B: Backend> Fetch<B> {
             share = Box::pin(self.budget_first_batch()).await;
         }
         self.confirm_unknown().await;
+        self.count_outcomes();
         let FetchState { id, selection, watch, .. } = &mut self.state;
-        for partition in selection.due_partitions() {
-            if let Ok(topic) = &selection.topics[partition.topic].found {
-                self.connection.count_records(topic.id, RecordApi::Fetch, partition.outcome.size());
-            }
-        }
         let framed =
             frame::frame(self.envelope, *id, || self.node.cluster(&self.listener), selection, read_committed);
         if *id != 0 {
@@ -295,6 +292,25 @@ impl<B: Backend> Fetch<B> {
             selection.partitions[index].outcome = outcome;
         }
         share
+    }
+
+    fn count_outcomes(&self) {
+        let (selection, mut collector) = (&self.state.selection, ErrorCollector::new(self.envelope.api()));
+        let mut activity = self.connection.activity();
+        for Partition { topic, read, outcome, .. } in selection.due_partitions() {
+            let (topic, ReadRequest { partition, offset, .. }) = (&selection.topics[*topic], *read);
+            let message = (outcome.error == Some(ResponseError::OffsetOutOfRange))
+                .then(|| format!("partition {partition} has no offset {offset}"));
+            collector.code(code(outcome.error), topic.name(), message.as_deref());
+            let (Ok(topic), None) = (&topic.found, outcome.error) else { continue };
+            self.connection.count_records(topic.id, RecordApi::Fetch, outcome.size());
+            activity.count_fetched((topic.id, partition), outcome.size() as u64);
+            let unstable = outcome.last_stable_offset..outcome.high_watermark;
+            if self.conditions.read_committed && unstable.contains(&offset) {
+                activity.note_held((topic.id, partition));
+            }
+        }
+        activity.count_errors(&collector.errors);
     }
 
     fn record_bytes(&self) -> usize {

@@ -15,6 +15,7 @@ use crate::{
     response::Response,
     rights::{Rights, rejection},
     session::Session,
+    vitals::membership::Intent,
 };
 
 pub(super) fn heartbeat<B: Backend>(
@@ -32,7 +33,10 @@ pub(super) fn heartbeat<B: Backend>(
                 rejection(ResourceType::Topic)
             }
             Ok(()) => {
-                return before_encoding(session, envelope, session.node.call_coordinator(client, request));
+                let count =
+                    Intent::of_epoch(request.member_epoch, false).counter(&session.stats, &request.group_id);
+                let response = session.node.call_coordinator(client, request);
+                return before_encoding(session, envelope, response.inspect(|it| count(it.error_code)));
             }
         });
     now(Response::encode(

@@ -133,9 +133,10 @@ pub(in crate::api) fn fetch<B: Backend>(
         );
         let (mut acknowledged, (mut acquired, share)) = join(commits, fetch.run(&rights)).await;
         join(confirm_unknown(node, &mut acknowledged), confirm_unknown(node, &mut acquired)).await;
-        for ((topic, _), result) in &acquired {
+        for ((topic, index), result) in &acquired {
             if let Ok(records) = result {
                 connection.stats.count_records(*topic, RecordApi::ShareFetch, records.size());
+                connection.stats.activity().count_fetched((*topic, *index), records.size() as u64);
             }
         }
         let framed = frame(envelope, settings.lock_duration, &acquired, &acknowledged, || {

@@ -211,7 +211,12 @@ impl Backend for Node {
         }
         let base_offset = self.0.append_to(&topic.name, partition, records);
         ready(ProduceOutcome {
-            result: Ok(Appended { base_offset, log_append_time: -1, log_start_offset: 0 }),
+            result: Ok(Appended {
+                base_offset,
+                log_append_time: -1,
+                log_start_offset: 0,
+                wait: chronik_vitals::CommitWait::default(),
+            }),
             leader: None,
         })
     }

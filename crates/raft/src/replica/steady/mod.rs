@@ -3,6 +3,7 @@
 //!
 //! Must never: decide what is sent, acknowledged or committed.
 
+mod commit_timer;
 mod notifications;
 mod requests;
 
@@ -14,6 +15,8 @@ use std::time::Duration;
 use chronik_wal::WalError;
 use tokio::time::Instant;
 
+pub use self::commit_timer::CommitTime;
+use self::commit_timer::CommitTimer;
 pub(crate) use self::notifications::Notifications;
 pub(super) use self::requests::{Outgoing, message_of, outcome_of};
 use super::executor::{Attachment, Event, Executor};
@@ -37,6 +40,7 @@ pub(super) struct Steady {
     /// When the commit notification is due, while the node's [`Notifications`] list this replica.
     notify_at: Option<Instant>,
     is_wake_scheduled: bool,
+    pub(super) commit_timer: CommitTimer,
 }
 
 /// The way back to a replica, for the callbacks and tasks of one period.
@@ -83,6 +87,7 @@ impl Steady {
             appended_at: Instant::now(),
             notify_at: None,
             is_wake_scheduled: false,
+            commit_timer: CommitTimer::default(),
         }
     }
 
@@ -101,6 +106,7 @@ impl Steady {
         let stored = entries.iter().map(|entry| entry_to_wal(entry.clone(), self.leader)).collect();
         let flushes =
             if matches!(flushed, Flushed::Follower(_)) { &group.follower_flushes } else { &group.flushes };
+        let proposed = if let Flushed::Leader(_, index) = flushed { Some(index) } else { None };
         flushes.append(group.log(), stored, flushed)?;
         for mut entry in entries.iter().cloned() {
             if let EntryPayload::Normal(command) = &mut entry.payload {
@@ -112,6 +118,9 @@ impl Steady {
         if !entries.is_empty() {
             self.appended_at = Instant::now();
             group.machine.dirty().raise();
+        }
+        if let Some(index) = proposed {
+            self.commit_timer.on_append(index, self.appended_at);
         }
         Ok(())
     }
@@ -125,6 +134,7 @@ impl Steady {
             leader: 0,
             index: last.index,
         })?;
+        self.commit_timer.on_commit(index);
         group.machine.apply_all(self.uncommitted.drain(..count));
         Ok(())
     }

@@ -1,0 +1,178 @@
+//! `why client`: the vital signs of a client, its diagnoses and their remedies.
+//!
+//! Must never: clear the cluster while a node or a check is missing.
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::ids;
+use chronik_common::admin::units::{bytes, count, duration, seconds_between};
+use chronik_common::admin::v1::{ClientList, ClientVitals, LIST_CLIENTS, ProduceLatency};
+use chronik_common::now_ms;
+use chronik_common::screen::{hanging, line};
+
+use crate::support::call::{Call, render_response};
+use crate::support::vitals::{self, gaps, period, rate};
+
+const DEFAULT_WINDOW_SECS: u64 = 300;
+const MAX_CLIENTS: usize = 50;
+
+pub(super) async fn run(
+    call: &Call<'_>,
+    name: &str,
+    since: Option<i64>,
+    common: &CommonArgs,
+) -> Result<Report, CommandError> {
+    let client = call.client(common)?;
+    let fetch = async |window_secs: u64| {
+        let query = [
+            ("name", name.to_owned()),
+            ("window_secs", window_secs.to_string()),
+            ("limit", MAX_CLIENTS.to_string()),
+        ];
+        client.fetch(&LIST_CLIENTS, [], &query).await
+    };
+    let mut list = fetch(since.map_or(DEFAULT_WINDOW_SECS, |since| seconds_between(since, now_ms()))).await?;
+    // An application may have exited because of its problem.
+    if list.clients.is_empty() && since.is_none() {
+        list = fetch(u64::MAX).await?;
+    }
+    let table = |width| render(&list, name, &|words| call.session.command(words, common), width);
+    let names = || list.clients.iter().map(|it| vitals::name(it).to_owned()).collect();
+    render_response(common, "ClientList", &list, table, names)
+}
+
+fn render(list: &ClientList, name: &str, command: &dyn Fn(&str) -> String, width: Option<u16>) -> String {
+    let mut out = String::new();
+    for client in &list.clients {
+        let principal = client.principal.as_deref().unwrap_or("not authenticated");
+        hanging(
+            &mut out,
+            "",
+            &format!("Client {} ({principal}), in {}:", vitals::name(client), period(list)),
+            width,
+        );
+        for (label, text) in signs(client) {
+            hanging(&mut out, &format!("  {label:<10}"), &text, width);
+        }
+        for diagnosis in &client.diagnoses {
+            out.push('\n');
+            hanging(&mut out, "Cause:  ", &diagnosis.cause, width);
+            hanging(&mut out, "Remedy: ", &diagnosis.remedy, width);
+            if let Some(words) = &diagnosis.command {
+                line(&mut out, format_args!("  {}", command(words)));
+            }
+        }
+        out.push('\n');
+    }
+    let gaps = gaps(list, width);
+    out += &gaps;
+    if list.clients.is_empty() {
+        let advice = "Check the name, and whether the client can reach the nodes' advertised addresses. To list the clients:";
+        let absent =
+            format!("No request of a client id, user or address {name} is known in {}.", period(list));
+        hanging(&mut out, "", &format!("{absent} {advice}"), width);
+        line(&mut out, format_args!("  {}", command("client list")));
+    } else {
+        hanging(&mut out, "", verdict(&list.clients, gaps.is_empty()), width);
+    }
+    out
+}
+
+fn verdict(clients: &[ClientVitals], is_complete: bool) -> &'static str {
+    let diagnoses = || clients.iter().flat_map(|client| &client.diagnoses);
+    let has_records = |it: &ClientVitals| it.produced_bytes_per_sec + it.fetched_bytes_per_sec > 0.0;
+    if diagnoses().any(|diagnosis| diagnosis.is_cluster_fault) {
+        "The cluster is a cause."
+    } else if !is_complete || diagnoses().any(|diagnosis| diagnosis.code == "requests_failing") {
+        "Whether the cluster is a cause is unknown."
+    } else if diagnoses().next().is_some() {
+        "The cause is an application or a setting, not a fault of the cluster."
+    } else if clients.iter().any(|client| client.error_count > 0) {
+        "No lasting problem was found. The errors above may have delayed the client."
+    } else if clients.iter().any(has_records) {
+        "The cluster is not the cause: the requests that reached it succeeded. Look at the application and its network."
+    } else {
+        "Its requests succeeded, but none carried records. If some should, check that the client can reach the advertised addresses of all nodes."
+    }
+}
+
+fn signs(it: &ClientVitals) -> Vec<(&'static str, String)> {
+    let software = it.software.as_ref().map(|software| format!(", with {software}")).unwrap_or_default();
+    let nodes = if it.nodes.len() == 1 { "node" } else { "nodes" };
+    let connections = count(it.new_connections, "new connection");
+    let mut signs = vec![
+        ("From", format!("{}{software}", it.hosts.join(", "))),
+        ("Requests", format!("{:.1}/s to {nodes} {}; {connections}", it.requests_per_sec, ids(&it.nodes))),
+    ];
+    if let Some(batch) = it.batch_bytes {
+        let (rate, records) = (rate(it.produced_bytes_per_sec), it.produced_records_per_sec);
+        signs.push(("Produced", format!("{rate}, {records:.1} records/s, in batches of {}", bytes(batch))));
+    }
+    if let Some(ProduceLatency { total_ms, quota_ms, queue_ms, flush_ms, follower_ms, follower }) = it.latency
+    {
+        let follower =
+            follower.map(|id| format!(", follower {follower_ms:.1} (mostly node {id})")).unwrap_or_default();
+        signs.push((
+            "Latency",
+            format!(
+                "{total_ms:.1} ms: quota {quota_ms:.1}, queue {queue_ms:.1}, flush {flush_ms:.1}{follower}"
+            ),
+        ));
+    }
+    signs.extend((it.fetched_bytes_per_sec > 0.0).then(|| ("Fetched", rate(it.fetched_bytes_per_sec))));
+    signs.extend((!it.groups.is_empty()).then(|| ("Groups", it.groups.join(", "))));
+    signs.extend((it.throttled_ms > 0).then(|| ("Throttled", duration(it.throttled_ms.div_ceil(1000)))));
+    signs.extend((it.denied_operations > 0).then(|| ("Denied", count(it.denied_operations, "operation"))));
+    for error in &it.errors {
+        let request = format!("{} {}", error.api, error.resource);
+        let (times, age) = (count(error.count, "time"), duration(error.age_ms / 1000));
+        let is_shown =
+            |message: &str| message.is_empty() || it.diagnoses.iter().any(|it| it.cause.contains(message));
+        let message = if is_shown(&error.message) { String::new() } else { format!(": {}", error.message) };
+        signs.push((
+            "Error",
+            format!("{} ({}) {times}, last {age} ago{message}", error.name, request.trim_end()),
+        ));
+    }
+    signs
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn shown(list: Value) -> String {
+        render(&serde_json::from_value(list).unwrap(), "app", &str::to_owned, None)
+    }
+
+    #[test]
+    fn the_cluster_is_cleared_only_with_complete_evidence() {
+        let working = json!({ "clients": [{ "fetched_bytes_per_sec": 1 }] });
+        assert!(shown(working.clone()).contains("The cluster is not the cause"));
+        for (gap, value) in [
+            ("missing_nodes", json!([2])),
+            ("overflowed_nodes", json!([2])),
+            ("unchecked", json!(["x"])),
+            ("total", json!(2)),
+        ] {
+            let mut list = working.clone();
+            list[gap] = value;
+            assert!(shown(list).ends_with("Whether the cluster is a cause is unknown.\n"), "{gap}");
+        }
+        for clients in [json!([]), json!([{}]), json!([{ "fetched_bytes_per_sec": 1, "error_count": 1 }])] {
+            assert!(!shown(json!({ "clients": clients })).contains("not the cause"));
+        }
+    }
+
+    #[test]
+    fn every_text_of_a_client_stays_text() {
+        let text = "a\x1b[2J\r";
+        let client = json!({
+            "client_id": text, "principal": text, "software": text, "groups": [text],
+            "errors": [{ "resource": text }], "diagnoses": [{ "cause": text, "remedy": text, "command": text }],
+        });
+        let shown = shown(json!({ "clients": [client] }));
+        assert!(!shown.contains(['\x1b', '\r']) && shown.matches("[2J").count() == 8, "{shown}");
+    }
+}

@@ -1,0 +1,97 @@
+//! Fetches and renders the vital signs of clients.
+
+use chronik_common::admin::units::{bytes, count, duration, grouped};
+use chronik_common::admin::v1::{ClientList, ClientVitals, LIST_CLIENTS};
+use chronik_common::admin::{AdminClient, AdminError, Query, ids};
+use chronik_common::screen::hanging;
+
+use super::call::Call;
+use super::table::{Column, known, number, prose, render, shortened, text, whole};
+
+/// Fetches the vital signs as an addition to another response. `None` if the node is too old or does not know the
+/// topic, and, after a note, if the request fails.
+pub async fn fetch_optional(call: &Call<'_>, client: &AdminClient, query: &Query<'_>) -> Option<ClientList> {
+    match client.fetch(&LIST_CLIENTS, [], query).await {
+        Ok(list) => return Some(list),
+        Err(AdminError::Refused { problem, .. }) if problem.status == 404 => {}
+        Err(error) => call.session.console.note(&format!("The activity of the clients is unknown: {error}")),
+    }
+    None
+}
+
+/// The client id, or else an address: a name that `why client` accepts.
+pub fn name(client: &ClientVitals) -> &str {
+    client.hosts.first().filter(|_| client.client_id.is_empty()).unwrap_or(&client.client_id)
+}
+
+/// Renders a byte rate.
+pub fn rate(bytes_per_sec: f64) -> String {
+    format!("{}/s", bytes(whole(bytes_per_sec.ceil())))
+}
+
+/// The period that a list covers.
+pub fn period(list: &ClientList) -> String {
+    format!("the last {}", duration(list.window_ms.div_ceil(1000)))
+}
+
+const TABLE: [Column; 12] = [
+    prose("CLIENT", 0),
+    text("PRINCIPAL", 4),
+    number("REQ/S", 5),
+    number("PRODUCED", 0),
+    number("FETCHED", 0),
+    number("BATCH", 3),
+    number("LATENCY", 1),
+    number("THROTTLED", 2),
+    number("ERRORS", 0),
+    number("DENIED", 6),
+    text("MAIN ERROR", 7),
+    text("DIAGNOSIS", 0),
+];
+
+/// Renders one row for each client.
+pub fn table(list: &ClientList, width: Option<u16>) -> String {
+    let row = |it: &ClientVitals| {
+        vec![
+            shortened(name(it), width),
+            known(it.principal.as_ref(), |principal| shortened(principal, width)),
+            format!("{:.1}", it.requests_per_sec),
+            rate(it.produced_bytes_per_sec),
+            rate(it.fetched_bytes_per_sec),
+            known(it.batch_bytes, bytes),
+            known(it.latency.as_ref(), |latency| format!("{:.1} ms", latency.total_ms)),
+            duration(it.throttled_ms.div_ceil(1000)),
+            grouped(it.error_count),
+            grouped(it.denied_operations),
+            known(it.errors.first(), |error| error.name.clone()),
+            known(it.diagnoses.first(), |diagnosis| diagnosis.code.clone()),
+        ]
+    };
+    render(&TABLE, &list.clients.iter().map(row).collect::<Vec<_>>(), width) + &gaps(list, width)
+}
+
+/// States everything that a list lacks; empty if it is complete.
+pub fn gaps(list: &ClientList, width: Option<u16>) -> String {
+    let omitted = list.total.saturating_sub(list.clients.len() as u64);
+    let mut out = String::new();
+    for (is_absent, sentence) in [
+        (omitted == 0, format!("Not shown: {}.", count(omitted, "further client"))),
+        (
+            list.missing_nodes.is_empty(),
+            format!("Nodes that are down or too old to report: {}.", ids(&list.missing_nodes)),
+        ),
+        (
+            list.overflowed_nodes.is_empty(),
+            format!("Nodes with too many clients to report all: {}.", ids(&list.overflowed_nodes)),
+        ),
+        (
+            list.unchecked.is_empty(),
+            format!("Not checked, because a coordinator did not respond: {}.", list.unchecked.join(", ")),
+        ),
+    ] {
+        if !is_absent {
+            hanging(&mut out, "", &sentence, width);
+        }
+    }
+    out
+}

@@ -1,0 +1,125 @@
+//! Diagnoses clients whose requests succeed, but slowly or wastefully.
+
+use chronik_admin_types::units::{bytes, count, duration};
+use chronik_admin_types::v1::{Diagnosis, ProduceLatency};
+use chronik_quota::{EntityType, Key};
+use chronik_util::CommandLine;
+use chronik_vitals::{Activity, Counters};
+
+use super::{Client, Evidence, cluster_fault, diagnosis, per_second};
+
+/// Produce requests are slow if they take this long on average, apart from quotas.
+const SLOW_PRODUCE_MS: f64 = 100.0;
+/// The first requests to a new partition also wait for its election.
+const MIN_SLOW_REQUESTS: u64 = 5;
+const MIN_THROTTLED_PERCENT: u64 = 5;
+/// Requests of one connection that are more frequent than this could be combined at the cost of a few milliseconds.
+const FREQUENT_PER_SEC: f64 = 30.0;
+const MIN_FREQUENT_REQUESTS: u64 = 200;
+const TINY_REQUEST_BYTES: u64 = 1024;
+const MIN_SHORT_CONNECTIONS: u64 = 30;
+
+pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>) -> Vec<Diagnosis> {
+    let counters = &client.activity.counters;
+    let quotas =
+        client.activity.throttled_us.iter().map(|(key, us)| throttled(client, *key, us / 1000, evidence));
+    let others =
+        [slow(client), tiny_batches(counters), frequent_commits(counters), short_connections(client)];
+    quotas.chain(others).flatten().collect()
+}
+
+pub(super) fn latency(activity: &Activity) -> Option<ProduceLatency> {
+    let Counters { produces, queue_us, flush_us, follower_us, .. } = activity.counters;
+    let quotas = [Key::ProducerByteRate, Key::RequestPercentage];
+    let quota_us = quotas.iter().filter_map(|key| activity.throttled_us.get(key)).sum();
+    let parts = [quota_us, queue_us, flush_us, follower_us].map(|us| us as f64 / 1000.0 / produces as f64);
+    let [quota_ms, queue_ms, flush_ms, follower_ms] = parts;
+    let follower = activity.follower_us.iter().max_by_key(|(_, waited)| **waited).map(|(node, _)| *node);
+    let total_ms = parts.iter().sum();
+    (produces > 0).then_some(ProduceLatency { total_ms, quota_ms, queue_ms, flush_ms, follower_ms, follower })
+}
+
+fn throttled(client: &Client, key: Key, delay_ms: u64, evidence: &Evidence<'_>) -> Option<Diagnosis> {
+    if delay_ms < (client.span_ms * MIN_THROTTLED_PERCENT / 100).max(1000) {
+        return None;
+    }
+    let named = chronik_quota::Client::Named { user: client.key.user()?, id: &client.key.client_id };
+    let (limit, entity) = evidence.snapshot.image.quotas().governing(key, named)?;
+    let (name, limit, delay) = (key.name(), limit.a_second(), duration(delay_ms / 1000));
+    let raise = entity.parts().fold(CommandLine::new("quota set"), |command, (kind, name)| {
+        command
+            .option(if kind == EntityType::User { "--user" } else { "--client-id" }, name.unwrap_or_default())
+    });
+    let cause = format!("The quota {name}, now {limit} per node, has throttled its connections for {delay}.");
+    let remedy = "Reduce its load, or raise the quota, for example to twice as much.";
+    Some(diagnosis("throttled", cause, remedy, Some(raise.operand(format!("{name}={}", 2.0 * limit)))))
+}
+
+fn slow(client: &Client) -> Option<Diagnosis> {
+    let ProduceLatency { queue_ms, flush_ms, follower_ms, follower, .. } = latency(&client.activity)?;
+    let total_ms = queue_ms + flush_ms + follower_ms;
+    if total_ms < SLOW_PRODUCE_MS || client.activity.counters.produces < MIN_SLOW_REQUESTS {
+        return None;
+    }
+    let [(_, flushing), (_, queueing)] = client.slowest;
+    let (code, part_ms, place, node, remedy) = match follower {
+        Some(node) if follower_ms >= flush_ms.max(queue_ms) => (
+            "slow_follower",
+            follower_ms,
+            "for a follower",
+            node,
+            "Check that node's disk and network link, or move replicas so that a majority is on fast, nearby nodes.",
+        ),
+        _ if flush_ms >= queue_ms => (
+            "slow_flush",
+            flush_ms,
+            "for the leader's flush",
+            flushing,
+            "Check that node's disk, or move partitions off it.",
+        ),
+        _ => (
+            "slow_node",
+            queue_ms,
+            "in queues or for a change of leader or replicas",
+            queueing,
+            "Check that node's CPU and disk, and its recent events.",
+        ),
+    };
+    let cause = format!(
+        "Its Produce requests take {total_ms:.0} ms, and wait {part_ms:.0} ms {place}, mostly on node {node}."
+    );
+    Some(cluster_fault(code, cause, remedy, CommandLine::new("node describe").operand(node)))
+}
+
+/// The requests per second and connection, if they are frequent.
+fn frequent(requests: u64, connection_ms: u64) -> Option<f64> {
+    Some(per_second(requests, connection_ms))
+        .filter(|rate| *rate >= FREQUENT_PER_SEC && requests >= MIN_FREQUENT_REQUESTS)
+}
+
+fn tiny_batches(counters: &Counters) -> Option<Diagnosis> {
+    let rate = frequent(counters.produces, counters.producing_ms)?;
+    let size = counters.produced_bytes / counters.produces;
+    (size < TINY_REQUEST_BYTES && counters.records < 2 * counters.batches).then(|| {
+        let cause = format!("It sends {rate:.0} requests of {} per second and connection, mostly with one record per batch.", bytes(size));
+        let remedy = "If throughput matters more than latency, set linger.ms to 100, and do not flush or wait after each record.";
+        diagnosis("tiny_batches", cause, remedy, None)
+    })
+}
+
+fn frequent_commits(counters: &Counters) -> Option<Diagnosis> {
+    let rate = frequent(counters.commits, counters.committing_ms)?;
+    let cause = format!("It commits offsets {rate:.0} times per second, and each commit waits for a quorum.");
+    Some(diagnosis("frequent_commits", cause, "Commit about once a second, not after each record.", None))
+}
+
+fn short_connections(client: &Client) -> Option<Diagnosis> {
+    let Counters { short_connections: short, connections, .. } = client.activity.counters;
+    // Many clients close their first connection once they know the brokers, and then open lasting ones.
+    let is_habit = short >= MIN_SHORT_CONNECTIONS && 4 * short > 3 * connections;
+    let is_closed_by_node = client.errors().iter().any(|error| error.api.is_none());
+    (is_habit && per_second(short, client.span_ms) >= 1.0 && !is_closed_by_node).then(|| {
+        let cause = format!("It has opened {} that ended within seconds.", count(short, "connection"));
+        diagnosis("short_connections", cause, "Create one producer or consumer, and reuse it.", None)
+    })
+}
