@@ -4,6 +4,7 @@
 //! Reading allocates nothing per record and never trusts a length. It must stay off the path of Fetch.
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 use super::batch::{BatchHeader, HEADER_LEN, PREFIX_LEN};
 use super::compression;
@@ -65,6 +66,25 @@ impl<'a> RecordSet<'a> {
     /// The records in order. The iterator ends after the first error.
     pub fn iter(&self) -> Records<'_> {
         Records { header: self.header, rest: &self.payload, next: 0 }
+    }
+
+    /// The offsets of the batch that have no record.
+    ///
+    /// # Errors
+    /// If a record is malformed.
+    pub fn removed_offsets(&self) -> Result<Vec<Range<i64>>, BatchError> {
+        let (base, mut removed) = (self.header.base_offset, Vec::new());
+        let mut deltas =
+            self.iter().map(|record| Ok(record?.offset_delta.into())).collect::<Result<Vec<i64>, _>>()?;
+        let end = i64::from(self.header.offsets()?);
+        deltas.retain(|delta| (0..end).contains(delta));
+        deltas.sort_unstable();
+        let mut next = 0;
+        for delta in deltas.into_iter().chain([end]) {
+            removed.extend((next < delta).then_some(base + next..base + delta));
+            next = delta + 1;
+        }
+        Ok(removed)
     }
 
     /// The records in order, each with its bytes in the batch.

@@ -67,7 +67,9 @@ pub use prefix::PrefixError;
 pub use producer_memory::ProducerMemory;
 pub use reader::{Isolation, ReadError, Slice};
 pub use remote_log::RemoteLogReader;
-pub use share::{AutoOffset, ChangedPartitions, Delivery, ShareError, ShareFetch, ShareWaiting};
+pub use share::{
+    AutoOffset, ChangedPartitions, Delivery, ShareError, ShareFetch, SharePolicies, ShareWaiting,
+};
 pub use transactions::{ActiveProducer, OpenTransaction};
 pub use unvalidated::Checked;
 pub use waiters::{Waiter, Waiting};
@@ -137,6 +139,7 @@ pub struct NodeWide {
     /// The budget for the producer state of all replicas.
     pub producer_memory: ProducerMemory,
     share_entries: share::EntryCache,
+    share_policies: OnceLock<SharePolicies>,
     /// Bytes of batches that wait for a proposal, over all partitions.
     queued: AtomicUsize,
     tick: Arc<tick::BatchingTick>,
@@ -159,6 +162,7 @@ impl Default for NodeWide {
             share_changes: ChangedPartitions::default(),
             dead_letters: ChangedPartitions::default(),
             share_entries: share::EntryCache::default(),
+            share_policies: OnceLock::new(),
             producer_memory: ProducerMemory::default(),
             queued: AtomicUsize::default(),
             tick: Arc::default(),
@@ -181,6 +185,11 @@ impl NodeWide {
     /// must know that entry.
     pub fn stop_producer_clocks(&self) {
         self.stops_producer_clocks.store(true, Ordering::Relaxed);
+    }
+
+    /// Sets the source of the settings for deliveries that end without a request. Only the first call counts.
+    pub fn set_share_policies(&self, policies: SharePolicies) {
+        drop(self.share_policies.set(policies));
     }
 
     /// Sets the source of records that are no longer on the local disks. Only the first call counts.

@@ -26,7 +26,7 @@ pub struct TimestampOffset {
 }
 
 /// The maximum number of bytes that a batch is decompressed to. A larger one is treated as unreadable.
-const MAX_EXPANDED: usize = 64 * 1024 * 1024;
+pub(crate) const MAX_EXPANDED: usize = 64 * 1024 * 1024;
 /// The number of batches that a node decompresses at a time.
 pub(super) const EXPANDED_AT_ONCE: usize = 2;
 /// The bytes of the log that a search reads in one step.
@@ -194,14 +194,25 @@ impl LivePartition {
         Ok(best)
     }
 
+    /// Runs a function that decompresses batches. `None` also if the node is stopping.
+    pub(crate) async fn expand<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> Option<T> + Send + 'static,
+    ) -> Option<T> {
+        let permit = Arc::clone(&self.node.expanding).acquire_owned().await.ok()?;
+        let read = move || {
+            // The permit is held until the decompressed records are dropped, even if the caller has stopped waiting.
+            let _permit = permit;
+            read()
+        };
+        blocking::compute(read).await?.0
+    }
+
     /// Searches the records of one batch from the offset `from` on. Nothing is found in a batch that cannot be read.
     async fn look(&self, batch: Batch, from: i64, want: Want) -> Option<TimestampOffset> {
         let Batch { bytes, base, leader_epoch } = batch;
         let from = i32::try_from(from.saturating_sub(base)).unwrap_or(i32::MAX);
-        let expanding = Arc::clone(&self.node.expanding).acquire_owned().await.ok()?;
         let search = move || {
-            // The permit is held until the decompressed records are dropped, even if the caller has stopped waiting.
-            let _expanding = expanding;
             let records = RecordSet::open(&bytes, MAX_EXPANDED).ok()?;
             match want {
                 Want::NotBefore(target) => records.first_not_before(target, from),
@@ -209,8 +220,7 @@ impl LivePartition {
             }
             .ok()?
         };
-        let (found, _) = blocking::compute(search).await?;
-        let (delta, timestamp) = found?;
+        let (delta, timestamp) = self.expand(search).await?;
         Some(TimestampOffset { offset: base + i64::from(delta), timestamp, leader_epoch })
     }
 }

@@ -209,6 +209,9 @@ pub struct ShareGroupReport {
     /// Why no principal's rights cover its dead letters.
     #[prost(string, optional, tag = "5")]
     pub uncovered_dead_letters: Option<String>,
+    /// Why its dead-letter topic cannot take every letter.
+    #[prost(string, optional, tag = "6")]
+    pub unusable_dead_letter_topic: Option<String>,
 }
 
 /// An automatic action. It is running if it has neither a start time nor a reason to wait.

@@ -19,6 +19,9 @@ pub const DISCARDED_RECORDS: Endpoint<(), DiscardedRecords> =
 /// Delivers discarded records to their share group again.
 pub const REDELIVER: Endpoint<RedeliverRequest, Redelivery> =
     Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/redeliver").slow();
+/// Like [`REDELIVER`], with the number of records that may be missing.
+pub const REDELIVER_WITH_REPORT: Endpoint<RedeliverRequest, RedeliveryReport> =
+    Endpoint::new(REDELIVER.method, REDELIVER.path).slow();
 
 pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("group.redeliver")
     .phrase("records redelivered")
@@ -120,9 +123,21 @@ pub struct InFlightRecords {
     /// The member that holds them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub member_id: Option<String>,
-    /// The time until their lock expires, in milliseconds.
+    /// The time until their lock expires or, if they are available, until their retry delay ends, in milliseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lock_left_ms: Option<u64>,
+}
+
+impl InFlightRecords {
+    /// Whether they wait for the end of a retry delay.
+    pub fn is_delayed(&self) -> bool {
+        self.state == InFlightState::Available && self.lock_left_ms.is_some()
+    }
+
+    /// The name of their state, or `delayed`.
+    pub fn state_name(&self) -> &'static str {
+        if self.is_delayed() { "delayed" } else { self.state.name() }
+    }
 }
 
 /// The state of an unfinished record.
@@ -259,6 +274,17 @@ pub struct Redelivery {
     pub partitions: Vec<PartitionRedelivery>,
     /// The partitions whose leader did not confirm the request, such as `jobs-3`. It may have taken effect.
     pub unconfirmed: Vec<String>,
+}
+
+/// A [`Redelivery`] with the number of records that it may lack.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RedeliveryReport {
+    /// The result for the listed records.
+    #[serde(flatten)]
+    pub redelivery: Redelivery,
+    /// The discarded records that newer ones have displaced from the lists, and that the filter may select.
+    #[serde(default)]
+    pub unlisted: u64,
 }
 
 /// What a redelivery does in one partition.

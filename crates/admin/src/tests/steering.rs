@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::{
     DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer, PauseGroupRequest, RedeliverRequest,
-    Redelivery, ResetOffsetsRequest, SkipRequest,
+    Redelivery, RedeliveryReport, ResetOffsetsRequest, SkipRequest,
 };
 use futures::future::ready;
 
@@ -31,8 +31,11 @@ impl Steering for FakeNode {
         Box::pin(ready(Ok(DiscardedRecords { group, ..DiscardedRecords::default() })))
     }
 
-    fn redeliver(&self, group: String, _: RedeliverRequest) -> ResponseFuture<Redelivery> {
-        Box::pin(ready(Ok(Redelivery { group, ..Redelivery::default() })))
+    fn redeliver(&self, group: String, _: RedeliverRequest) -> ResponseFuture<RedeliveryReport> {
+        Box::pin(ready(Ok(RedeliveryReport {
+            redelivery: Redelivery { group, ..Redelivery::default() },
+            unlisted: 0,
+        })))
     }
 
     fn reset_live_offsets(&self, group: String, _: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {

@@ -6,8 +6,8 @@ use axum::extract::State;
 use axum::http::Uri;
 use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{
-    ChangedValue, DISCARDED_RECORDS, DiscardCause, DiscardFilter, DiscardedRecords, REDELIVER,
-    RedeliverRequest, Redelivery,
+    ChangedValue, DISCARDED_RECORDS, DiscardCause, DiscardFilter, DiscardedRecords, REDELIVER_WITH_REPORT,
+    RedeliverRequest, RedeliveryReport,
 };
 
 use super::observe::query::{Query, bad};
@@ -40,7 +40,7 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("List the offsets of the records that a share group has discarded.")
             .query(&PARAMETERS)
             .handler(list),
-        Route::change(TAG, &REDELIVER)
+        Route::change(TAG, &REDELIVER_WITH_REPORT)
             .summary("Deliver discarded records to their share group again.")
             .query(&[NAME])
             .handler(redeliver),
@@ -75,14 +75,14 @@ async fn redeliver(
     State(backend): Backend,
     Name(group): Name,
     body: Body,
-) -> Result<Json<Redelivery>, ApiError> {
+) -> Result<Json<RedeliveryReport>, ApiError> {
     let request: RedeliverRequest = read(body).await?;
     let audit =
         Audit::new("group.redeliver", format!("group {group}"), request.dry_run, request.reason.as_ref());
     audit.record_values(backend.redeliver(group, request), audited_values).await.map(Json)
 }
 
-fn audited_values(redelivery: &Redelivery) -> Vec<ChangedValue> {
+fn audited_values(RedeliveryReport { redelivery, .. }: &RedeliveryReport) -> Vec<ChangedValue> {
     let unconfirmed = redelivery.unconfirmed.iter().map(|name| (name.clone(), "unconfirmed".to_owned()));
     let confirmed = redelivery.partitions.iter().filter(|p| p.records > 0).map(|p| {
         (format!("{}-{}", p.topic, p.partition), format!("{} at {}", count(p.records, "record"), p.offsets))

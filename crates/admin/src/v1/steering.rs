@@ -5,8 +5,8 @@ use axum::body::Body;
 use axum::extract::State;
 use chronik_admin_types::v1::{
     ChangedValue, DiscardFilter, DiscardedRecords, GROUP_PAUSE, GroupPause, OffsetsAnswer, PAUSE_GROUP,
-    PauseGroupRequest, RESET_LIVE_OFFSETS, RESUME_GROUP, RedeliverRequest, Redelivery, ResetOffsetsRequest,
-    SKIP_RECORDS, SkipRequest,
+    PauseGroupRequest, RESET_LIVE_OFFSETS, RESUME_GROUP, RedeliverRequest, RedeliveryReport,
+    ResetOffsetsRequest, SKIP_RECORDS, SkipRequest,
 };
 
 use super::group::offsets;
@@ -47,7 +47,7 @@ pub trait Steering: Send + Sync + 'static {
         limit: usize,
     ) -> ResponseFuture<DiscardedRecords>;
     /// Delivers discarded records to their share group again. Problem: `not_a_share_group` (409).
-    fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<Redelivery>;
+    fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<RedeliveryReport>;
 }
 
 impl RequestBody for PauseGroupRequest {

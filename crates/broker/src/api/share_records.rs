@@ -9,15 +9,15 @@ use uuid::Uuid;
 use crate::Node;
 use crate::base::context::Context;
 use crate::coordinators::share_partitions::error_code;
-use chronik_cluster::now_ms;
+use crate::data::group_config::{auto_offset, share_policy};
 use chronik_kafka::backend::{
     AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, Failure, LeaderHint,
-    ShareApi, ShareFailure, ShareMember, ShareOffsetReset, ShareSettings, TopicInfo, Watch,
+    ShareApi, ShareFailure, ShareMember, ShareSettings, TopicInfo, Watch,
 };
 use chronik_log::epochs::leader_epoch;
-use chronik_log::share::{Action, Demand, SharePolicy};
+use chronik_log::share::{Action, Demand};
 use chronik_metadata::SHARE_GROUPS_LEVEL;
-use chronik_partition::{AutoOffset, LivePartition, ShareError, ShareFetch, ShareWaiting, Waiter};
+use chronik_partition::{LivePartition, ShareError, ShareFetch, ShareWaiting, Waiter};
 use chronik_raft::GroupId;
 
 /// A waiting `ShareFetch`'s registrations.
@@ -46,9 +46,14 @@ impl ShareApi for Node {
         let fetch = ShareFetch {
             group: member.group.clone(),
             member: member.id.clone(),
-            policy: policy(settings),
+            policy: share_policy(settings),
             auto_offset: auto_offset(settings.offset_reset),
-            demand: Demand { max_records, is_record_limit, batch_size },
+            demand: Demand {
+                max_records,
+                is_record_limit,
+                batch_size,
+                has_records: !request.at_least_one_batch,
+            },
             max_bytes: request.max_bytes,
             at_least_one_batch: request.at_least_one_batch,
             received: request.received,
@@ -59,12 +64,14 @@ impl ShareApi for Node {
             let partition = replica(&context, &topic, request.partition)?;
             let delivery =
                 partition.acquire_shared(&fetch).await.map_err(|e| failure(&context, partition.id(), &e))?;
+            let is_last_attempt =
+                delivery.acquired.iter().any(|it| fetch.policy.is_last_attempt(it.delivery_count - 1));
             let ranges = delivery.acquired.into_iter().map(|records| AcquiredRange {
                 first_offset: records.offsets.start,
                 last_offset: records.offsets.end - 1,
                 delivery_count: records.delivery_count,
             });
-            Ok(Acquisition { records: delivery.pieces, ranges: ranges.collect() })
+            Ok(Acquisition { records: delivery.pieces, ranges: ranges.collect(), is_last_attempt })
         }
     }
 
@@ -83,7 +90,7 @@ impl ShareApi for Node {
         let applied = replica(&context, &topic.id, partition).map(|partition| {
             (
                 partition.id(),
-                partition.acknowledge_shared(&member.group, &member.id, policy(settings), &actions),
+                partition.acknowledge_shared(&member.group, &member.id, share_policy(settings), &actions),
             )
         });
         async move {
@@ -143,26 +150,6 @@ fn failure(context: &Context, id: GroupId, error: &ShareError) -> ShareFailure {
         _ => {}
     }
     failure
-}
-
-fn policy(settings: &ShareSettings) -> SharePolicy {
-    SharePolicy {
-        lock_duration: settings.lock_duration,
-        delivery_count_limit: settings.delivery_count_limit,
-        max_record_locks: settings.max_record_locks,
-        read_committed: settings.read_committed,
-        has_dead_letters: settings.dead_letter_topic.is_some(),
-    }
-}
-
-fn auto_offset(reset: ShareOffsetReset) -> AutoOffset {
-    match reset {
-        ShareOffsetReset::Earliest => AutoOffset::Earliest,
-        ShareOffsetReset::Latest => AutoOffset::Latest,
-        ShareOffsetReset::ByDuration(age) => AutoOffset::Timestamp(
-            now_ms().saturating_sub(age.as_millis().try_into().unwrap_or(i64::MAX)).max(0),
-        ),
-    }
 }
 
 fn action(kind: AcknowledgeType) -> Action {

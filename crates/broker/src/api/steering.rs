@@ -3,7 +3,7 @@
 use chronik_admin::{ResponseFuture, Steering};
 use chronik_common::admin::v1::{
     DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer, PauseGroupRequest, RedeliverRequest,
-    Redelivery, ResetOffsetsRequest, SkipRequest,
+    RedeliveryReport, ResetOffsetsRequest, SkipRequest,
 };
 
 use super::problem::{problem, respond};
@@ -39,7 +39,7 @@ impl Steering for Node {
         })
     }
 
-    fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<Redelivery> {
+    fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<RedeliveryReport> {
         respond(&self.consumer_groups, async move |groups| groups.redeliver(group, request).await)
     }
 

@@ -26,6 +26,7 @@ use super::manage::link_named;
 use super::runs::{Gauge, Polled, Runs};
 use super::survey::cut;
 use crate::base::errors::{ServiceError, conflict, invalid, topic_named, unavailable};
+use crate::data::group_config::dead_letter_topic;
 
 const MAX_IDLE_MS: u64 = 10_000;
 /// How long the checks may take if they must end within one request.
@@ -161,6 +162,9 @@ impl Links {
     ) -> Result<LinkPromotionWithProgress, ServiceError> {
         let Examination { topics, links, .. } = examination;
         let (mut blockers, mut warnings, mut groups, mut ends) = (Vec::new(), Vec::new(), 0, Vec::new());
+        for (group, cause) in dead_letter_topic::unusable(&self.context, &self.context.metadata.image()) {
+            warnings.push(format!("group {group} cannot keep its dead letters here: {cause}"));
+        }
         for (candidates, evidence) in links {
             for (topic, _) in candidates.topics {
                 let each =

@@ -14,6 +14,7 @@ use crate::base::audit::COUNTING_INTERVAL;
 use crate::base::context::{Context, topic_defaults};
 use crate::base::tasks::Task;
 use crate::coordinators::{dead_letters, transactions};
+use crate::data::group_config::{share_policy, share_settings};
 use crate::data::history;
 use crate::data::topics::producer_ids;
 use crate::node::Node;
@@ -21,6 +22,11 @@ use crate::node::Node;
 /// `serving` is the runtime that serves clients.
 pub(super) fn start_tasks(node: &Node, serving: &Handle) {
     let Context { config, metadata, read_index, groups, liveness, tasks, .. } = &*node.context;
+    let context = Arc::downgrade(&node.context);
+    node.context.partitions.set_share_policies(Box::new(move |group| {
+        let context = context.upgrade()?;
+        Some(share_policy(&share_settings(&context.config, &context.metadata.image(), group)))
+    }));
     tasks.spawn("live settings", &node.context, follow_settings);
     let (defaults, voters) = (topic_defaults(config), node.context.voter_selector.clone());
     let mover =

@@ -122,7 +122,7 @@ fn in_flight_table(group: &GroupDetail, share: &ShareDetail, width: Option<u16>)
         vec![
             format!("{}-{}", partition.topic, partition.partition),
             offset_range(records.first_offset, records.last_offset),
-            records.state.name().to_owned(),
+            records.state_name().to_owned(),
             records.delivery_count.to_string(),
             known(records.lock_left_ms, |ms| duration(ms.div_ceil(1000))),
             known(holder(group, records), |holder| holder),

@@ -48,6 +48,10 @@ pub struct ShareSettings {
     pub dead_letter_topic: Option<Arc<str>>,
     /// `errors.deadletterqueue.copy.record.enable`.
     pub copies_dead_letters: bool,
+    /// `share.retry.backoff.ms`, which Kafka lacks.
+    pub retry_backoff: Duration,
+    /// `share.retry.backoff.max.ms`.
+    pub max_retry_backoff: Duration,
 }
 
 impl Default for ShareSettings {
@@ -61,6 +65,8 @@ impl Default for ShareSettings {
             allows_renewal: true,
             dead_letter_topic: None,
             copies_dead_letters: false,
+            retry_backoff: Duration::ZERO,
+            max_retry_backoff: Duration::from_mins(15),
         }
     }
 }
@@ -78,7 +84,7 @@ pub struct AcquireRequest {
     pub batch_size: u32,
     /// The most record bytes to return.
     pub max_bytes: usize,
-    /// Return the first batch even if it is larger than `max_bytes`.
+    /// Whether the fetch has no records yet. It then gets the first batch even if that is larger than `max_bytes`.
     pub at_least_one_batch: bool,
     /// How long the response may wait for records from the object store.
     pub remote_deadline: Instant,
@@ -104,6 +110,8 @@ pub struct Acquisition {
     pub records: Vec<Bytes>,
     /// The ranges, by ascending offset.
     pub ranges: Vec<AcquiredRange>,
+    /// Whether this is a record's last delivery, with which the fetch must acquire nothing else.
+    pub is_last_attempt: bool,
 }
 
 impl Acquisition {

@@ -6,7 +6,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::partition::{Deliveries, Now, SharePartition};
+use super::partition::{Deliveries, Now, SharePartition, SharePolicy};
 use super::range_map::length;
 
 /// A batch that begins in the window is acquired whole, but at most this many offsets beyond the window.
@@ -21,6 +21,8 @@ pub struct Demand {
     pub is_record_limit: bool,
     /// The number of records after which an acquired range ends with its batch.
     pub batch_size: u32,
+    /// Whether the fetch has records of other partitions, so that a last attempt would not be alone.
+    pub has_records: bool,
 }
 
 /// A batch that was read for a fetch.
@@ -28,8 +30,10 @@ pub struct Demand {
 pub struct LogBatch {
     /// Its offsets.
     pub offsets: Range<i64>,
-    /// Whether it is finished without a delivery: it is empty, or aborted and the group reads committed records.
+    /// Whether it is finished without a delivery: it is empty, a marker, or aborted and the group reads committed records.
     pub is_gap: bool,
+    /// The offsets whose records compaction has removed from it.
+    pub removed: Vec<Range<i64>>,
 }
 
 /// Consecutive offsets that a member has acquired.
@@ -52,9 +56,12 @@ struct Selection {
 
 impl Selection {
     /// The most records that may be added from a run that begins at `offset`.
-    fn allowance(&mut self, offset: i64, deliveries: &Deliveries, delivery_count_limit: i16) -> i64 {
-        let (count, limit) = (i64::from(deliveries.count), i64::from(delivery_count_limit));
-        let is_last_attempt = limit > 2 && count + 1 >= limit;
+    fn allowance(&mut self, offset: i64, deliveries: &Deliveries, policy: &SharePolicy) -> i64 {
+        let (count, limit) = (i64::from(deliveries.count), i64::from(policy.delivery_count_limit));
+        let is_last_attempt = policy.is_last_attempt(deliveries.count);
+        if is_last_attempt && self.demand.has_records {
+            return 0;
+        }
         let halvings = count + 1 - ((limit + 1) / 2).max(2);
         if self.count == 0 && halvings > 0 {
             let most = if is_last_attempt { 1 } else { length(&deliveries.first) >> halvings.min(62) };
@@ -102,6 +109,14 @@ impl SharePartition {
         Some(first.start..end)
     }
 
+    /// Whether the next record needs a fetch of its own.
+    pub fn is_last_attempt_next(&self) -> bool {
+        self.available
+            .iter()
+            .next()
+            .is_some_and(|(_, deliveries)| self.policy.is_last_attempt(deliveries.count))
+    }
+
     /// Locks available records of these ascending batches for a member, and finishes the gaps among them.
     pub fn acquire(
         &mut self,
@@ -129,6 +144,12 @@ impl SharePartition {
 
     /// Moves the available records of a batch to the selection. Returns false if a limit has left some.
     fn select(&mut self, batch: &LogBatch, selection: &mut Selection) -> bool {
+        let removed = batch.removed.iter().flat_map(|offsets| self.available.cloned_within(offsets.clone()));
+        for (run, _) in removed.collect::<Vec<_>>() {
+            if run.start < self.window_start() || self.capacity_at(run.start) > -MAX_OVERSHOOT {
+                self.finish(run);
+            }
+        }
         for (run, deliveries) in self.available.cloned_within(batch.offsets.clone()) {
             let capacity = if deliveries.count == 0 { self.capacity_at(run.start) } else { i64::MAX };
             if capacity <= 0 {
@@ -139,7 +160,7 @@ impl SharePartition {
                 continue;
             }
             let overshoot = if selection.demand.is_record_limit { 0 } else { MAX_OVERSHOOT };
-            let allowed = selection.allowance(run.start, &deliveries, self.policy.delivery_count_limit);
+            let allowed = selection.allowance(run.start, &deliveries, &self.policy);
             let end = run.start + length(&run).min(allowed).min(capacity.saturating_add(overshoot));
             if run.start < end {
                 self.available.remove(run.start..end);
@@ -150,19 +171,5 @@ impl SharePartition {
             }
         }
         true
-    }
-
-    /// How many new records from `offset` on the lock limit allows.
-    pub(super) fn capacity_at(&self, offset: i64) -> i64 {
-        let window_start = self.state.window_start;
-        let used = if offset < window_start {
-            // Redelivered records may lie far apart, so they have a limit on their number instead of a window.
-            self.state.unfinished.count(0..window_start) - self.available.count(0..window_start)
-        } else {
-            // A deleted record that is still locked does not hold up the window.
-            let first = self.state.unfinished.first_from(window_start.max(self.log_start));
-            length(&(first.unwrap_or(offset)..offset))
-        };
-        i64::from(self.policy.max_record_locks) - used
     }
 }

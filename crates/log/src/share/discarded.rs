@@ -51,6 +51,11 @@ pub struct Discarded {
 }
 
 impl Discarded {
+    fn precedes(&self, next: &Self) -> bool {
+        (self.offsets.end, self.cause, self.delivery_count)
+            == (next.offsets.start, next.cause, next.delivery_count)
+    }
+
     pub(super) fn encode(&self, out: &mut BytesMut) {
         put_offsets(out, &self.offsets);
         out.put_u8(self.cause as u8);
@@ -83,15 +88,27 @@ impl DiscardList {
     pub(super) fn push(&mut self, mut new: Discarded) {
         let total = &mut self.totals[new.cause as usize];
         *total = total.saturating_add_signed(length(&new.offsets));
-        let precedes = |last: &mut Discarded| {
-            (last.offsets.end, last.cause, last.delivery_count)
-                == (new.offsets.start, new.cause, new.delivery_count)
-        };
-        if let Some(last) = self.ranges.pop_back_if(precedes) {
+        if let Some(last) = self.ranges.pop_back_if(|last| last.precedes(&new)) {
             new.offsets.start = last.offsets.start;
         }
         self.ranges.push_back(new);
         self.drop_oldest();
+    }
+
+    /// The ranges with all adjacent ones joined, each in the place of its newest part.
+    pub(super) fn joined(&self) -> VecDeque<Discarded> {
+        let mut ranges: Vec<_> = self.ranges.iter().cloned().enumerate().collect();
+        ranges.sort_by_key(|(_, range)| range.offsets.start);
+        ranges.dedup_by(|(next_place, next), (place, range)| {
+            let is_adjacent = range.precedes(next);
+            if is_adjacent {
+                (range.offsets.end, range.at_ms) = (next.offsets.end, range.at_ms.max(next.at_ms));
+                *place = (*place).max(*next_place);
+            }
+            is_adjacent
+        });
+        ranges.sort_by_key(|(place, _)| *place);
+        ranges.into_iter().map(|(_, range)| range).collect()
     }
 
     pub(super) fn remove(&mut self, offsets: &Range<i64>) {

@@ -8,7 +8,7 @@ use std::time::Instant;
 use bytes::Bytes;
 
 use super::entry::{ShareEntry, ShareGroups};
-use super::partition::{Now, Refusal, SharePartition};
+use super::partition::{Now, Refusal, SharePartition, SharePolicy};
 use super::state::ShareState;
 
 /// The most share groups that can have state in one partition.
@@ -99,14 +99,19 @@ impl ShareLeader {
         }
     }
 
-    /// Releases the records whose locks have expired.
-    pub fn expire(&mut self, now: Now) {
-        self.groups.values_mut().for_each(|partition| partition.expire(now));
+    /// Releases the records whose locks have expired, and ends delays. `policy` returns a group's current settings.
+    pub fn expire(&mut self, now: Now, policy: impl Fn(&str) -> Option<SharePolicy>) {
+        for (group, partition) in &mut self.groups {
+            if partition.next_expiry().is_some_and(|next| next <= now.instant) {
+                partition.set_policy(policy(group).unwrap_or(partition.policy), now);
+                partition.expire(now);
+            }
+        }
     }
 
-    /// No lock expires before this time.
+    /// No lock or delay ends before this time.
     pub fn next_expiry(&self) -> Option<Instant> {
-        self.groups.values().filter_map(|partition| partition.next_expiry).min()
+        self.groups.values().filter_map(SharePartition::next_expiry).min()
     }
 
     /// Whether [`Self::take_entry`] would return an entry.

@@ -5,6 +5,7 @@
 //! | `state`, `discarded` | what every replica stores for a group: its unfinished and its discarded records |
 //! | `entry` | the control entry that changes this state |
 //! | `partition`, `acquisition` | what only the leader has for a group: locks, and the choice of records |
+//! | `retry`, `window` | likewise: the delays between deliveries, and the limit on new records |
 //! | `leader` | the leader's share partitions, and the entry that it proposes next |
 //!
 //! The leader changes a copy of the state at once, and proposes the same changes in the same order.
@@ -18,9 +19,11 @@ mod entry;
 mod leader;
 mod partition;
 mod range_map;
+mod retry;
 mod state;
 #[cfg(test)]
 mod tests;
+mod window;
 
 pub use acquisition::{AcquiredRecords, Demand, LogBatch};
 pub use discarded::{Cause, Discarded, MAX_DISCARDED};
@@ -28,4 +31,5 @@ pub use entry::ShareGroups;
 pub(crate) use entry::{SHARE, ShareEntry};
 pub use leader::{MAX_GROUPS, ShareLeader};
 pub use partition::{Action, InFlight, Now, Refusal, SharePartition, SharePolicy, ShareView};
+pub use retry::RetryBackoff;
 pub use state::{Archiving, DeliveryState, ShareState, StateBatch};

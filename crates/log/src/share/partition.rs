@@ -1,6 +1,6 @@
 //! One share group at the partition's leader: its locks, and the ways in which a delivery ends.
 //!
-//! Each unfinished offset is exactly one of available, locked and archiving.
+//! Each unfinished offset is exactly one of available, locked, delayed and archiving.
 //!
 //! Must never: let a member change a record whose lock it does not hold.
 
@@ -13,6 +13,7 @@ use thiserror::Error;
 
 use super::discarded::{Cause, Discarded, MAX_DISCARDED};
 use super::range_map::{RangeMap, length, overlap};
+use super::retry::{Delay, RetryBackoff};
 use super::state::{Change, DeliveryState, ShareState, Unfinished};
 
 /// The leader's time.
@@ -31,12 +32,21 @@ pub struct SharePolicy {
     pub lock_duration: Duration,
     /// The number of deliveries after which a record is discarded.
     pub delivery_count_limit: i16,
-    /// The length of the *window*: the offsets from the start offset on in which new records are acquired.
+    /// The length of the *window*: the offsets in which new records are acquired.
     pub max_record_locks: u32,
     /// Whether records of open and aborted transactions are withheld.
     pub read_committed: bool,
     /// Whether records get a dead letter before they are discarded.
     pub has_dead_letters: bool,
+    /// The delay between the deliveries of a record.
+    pub retry_backoff: RetryBackoff,
+}
+
+impl SharePolicy {
+    /// Whether a record that has been delivered this often is now delivered alone. As in Kafka, none is with a limit of 2.
+    pub fn is_last_attempt(&self, delivery_count: i16) -> bool {
+        self.delivery_count_limit > 2 && delivery_count >= self.delivery_count_limit - 1
+    }
 }
 
 /// What an acknowledgement does with its records.
@@ -86,7 +96,7 @@ pub struct InFlight {
     pub delivery_count: i16,
     /// The member that holds the lock.
     pub member: Option<String>,
-    /// The time until the lock expires.
+    /// The time until the lock expires or, for available records, until their retry delay ends.
     pub lock_left: Option<Duration>,
 }
 
@@ -99,6 +109,8 @@ pub struct ShareView {
     pub log: Range<i64>,
     /// The records in flight, by offset.
     pub in_flight: Vec<InFlight>,
+    /// The first offset of the window.
+    pub window_start: i64,
     /// Whether records wait because of the lock limit.
     pub is_window_full: bool,
     /// How long the same record in flight has been the first of the window, under this leader.
@@ -123,18 +135,25 @@ pub(super) struct Lock {
 /// One share group at the partition's leader.
 #[derive(Debug, Clone, Default)]
 pub struct SharePartition {
-    /// The settings that came with the group's last request.
+    /// The group's settings, as of its last request or expiry.
     pub policy: SharePolicy,
     pub(super) state: ShareState,
     /// The changes of `state` that are in no entry yet.
     pub(super) changes: Vec<Change>,
     pub(super) available: RangeMap<Deliveries>,
-    locks: RangeMap<Lock>,
+    pub(super) locks: RangeMap<Lock>,
+    pub(super) delayed: RangeMap<Delay>,
     /// No lock expires before this time.
-    pub(super) next_expiry: Option<Instant>,
+    next_expiry: Option<Instant>,
+    /// No delay ends before this time.
+    pub(super) next_retry: Option<Instant>,
+    /// The window has passed the offsets before this one.
+    pub(super) passed: i64,
+    /// How many further records are discarded before adjacent ones are joined again.
+    discards_until_join: usize,
     pub(super) log_start: i64,
     /// The first offset of the window if it is in flight, and since when both are the case.
-    front: Option<(i64, Instant)>,
+    pub(super) front: Option<(i64, Instant)>,
 }
 
 impl SharePartition {
@@ -202,7 +221,14 @@ impl SharePartition {
         self.release_if(|lock| *lock.member == *member, now);
     }
 
+    pub(super) fn next_expiry(&self) -> Option<Instant> {
+        self.next_expiry.into_iter().chain(self.next_retry).min()
+    }
+
     pub(super) fn expire(&mut self, now: Now) {
+        if self.next_retry.is_some_and(|next| next <= now.instant) {
+            self.end_delays(now);
+        }
         if self.next_expiry.is_some_and(|next| next <= now.instant) {
             self.release_if(|lock| lock.expires <= now.instant, now);
         }
@@ -218,9 +244,12 @@ impl SharePartition {
         self.note_front(now);
     }
 
-    /// Discards the available records before the log start offset. Locked ones can still be accepted.
+    /// Discards the available and delayed records before the log start offset. Locked ones can still be accepted.
     pub fn follow_log_start(&mut self, log_start: i64, now: Now) {
         self.log_start = log_start;
+        for (offsets, delay) in self.delayed.cloned_within(0..log_start) {
+            self.discard(offsets, Cause::Retention, delay.deliveries.count, now);
+        }
         for (offsets, deliveries) in self.available.cloned_within(0..log_start) {
             self.discard(offsets, Cause::Retention, deliveries.count, now);
         }
@@ -288,21 +317,29 @@ impl SharePartition {
         let mut states = RangeMap::default();
         for (offsets, record) in self.state.unfinished.iter().filter(|(_, record)| record.delivery_count > 0)
         {
-            states.insert(offsets, (record.state(), record.delivery_count, None));
+            states.insert(offsets, (record.state(), record.delivery_count, None, None));
         }
         for (offsets, lock) in self.locks.iter() {
-            states.insert(offsets, (DeliveryState::Acquired, lock.deliveries.count, Some(lock)));
+            states.insert(
+                offsets,
+                (DeliveryState::Acquired, lock.deliveries.count, Some(&lock.member), Some(lock.expires)),
+            );
         }
-        let in_flight = states.iter().map(|(offsets, &(state, delivery_count, lock))| InFlight {
+        for (offsets, delay) in self.delayed.iter() {
+            let end = delay.end(self.policy.retry_backoff);
+            states.insert(offsets, (DeliveryState::Available, delay.deliveries.count, None, Some(end)));
+        }
+        let in_flight = states.iter().map(|(offsets, &(state, delivery_count, member, end))| InFlight {
             offsets,
             state,
             delivery_count,
-            member: lock.map(|lock| lock.member.to_string()),
-            lock_left: lock.map(|lock| lock.expires.saturating_duration_since(now.instant)),
+            member: member.map(ToString::to_string),
+            lock_left: end.map(|end| end.saturating_duration_since(now.instant)),
         });
         let first_new = self.available.within(log.clone()).find(|(_, deliveries)| deliveries.count == 0);
         ShareView {
             in_flight: in_flight.collect(),
+            window_start: self.window_start(),
             is_window_full: first_new.is_some_and(|(new, _)| self.capacity_at(new.start) <= 0),
             stalled_for: self.front.map(|(_, since)| now.instant.saturating_duration_since(since)),
             state: self.state,
@@ -326,7 +363,7 @@ impl SharePartition {
         }
         let record = Unfinished { delivery_count: deliveries.count, archiving: None };
         self.change(offsets.clone(), Change::Update(offsets.clone(), record));
-        self.available.insert(offsets, deliveries);
+        self.retry(offsets, deliveries, now);
     }
 
     fn archive(&mut self, offsets: Range<i64>, cause: Cause, delivery_count: i16, now: Now) {
@@ -339,13 +376,23 @@ impl SharePartition {
     }
 
     fn discard(&mut self, offsets: Range<i64>, cause: Cause, delivery_count: i16, now: Now) {
+        self.discards_until_join = self.discards_until_join.saturating_sub(1);
+        if self.state.discarded.ranges.len() >= MAX_DISCARDED && self.discards_until_join == 0 {
+            // Several members finish their records out of order. Joining stores the whole state, so it must be rare.
+            self.discards_until_join = MAX_DISCARDED / 10;
+            let joined = self.state.discarded.joined();
+            if joined.len() < MAX_DISCARDED {
+                self.set_flags(|state| state.discarded.ranges = joined);
+            }
+        }
         let discarded = Discarded { offsets: offsets.clone(), cause, delivery_count, at_ms: now.wall_ms };
         self.change(offsets, Change::Discard(discarded));
     }
 
-    /// Changes the state of these offsets. They are neither locked nor available afterwards.
+    /// Changes the state of these offsets. They are not locked, delayed or available afterwards.
     fn change(&mut self, offsets: Range<i64>, change: Change) {
         self.locks.remove(offsets.clone());
+        self.delayed.remove(offsets.clone());
         self.available.remove(offsets);
         self.state.apply(&change);
         match (self.changes.last_mut(), change) {
@@ -367,15 +414,5 @@ impl SharePartition {
         edit(&mut self.state);
         let changes = vec![Change::Replace(Box::new(self.state.clone()))];
         *self = Self { policy: self.policy, changes, ..Self::new(std::mem::take(&mut self.state)) };
-    }
-
-    pub(super) fn note_front(&mut self, now: Now) {
-        let first = self.state.window_start;
-        let next = self.available.within(first..i64::MAX).next();
-        if next.is_none_or(|(offsets, deliveries)| offsets.start == first && deliveries.count == 0) {
-            self.front = None;
-        } else if self.front.is_none_or(|(offset, _)| offset != first) {
-            self.front = Some((first, now.instant));
-        }
     }
 }

@@ -96,7 +96,7 @@ pub(super) enum Change {
 pub struct ShareState {
     pub(super) revision: u64,
     pub(super) unfinished: RangeMap<Unfinished>,
-    /// The start offset, except that a redelivery does not move it back. The lock limit is measured from here.
+    /// The start offset, except that a redelivery does not move it back. The window begins here or later.
     pub(super) window_start: i64,
     pub(super) discarded: DiscardList,
     pub(super) is_paused: bool,

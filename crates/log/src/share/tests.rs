@@ -40,7 +40,7 @@ impl Queue {
 
     fn group(&mut self) -> &mut SharePartition {
         let partition = self.leader.group("g").unwrap();
-        partition.policy = self.policy;
+        partition.set_policy(self.policy, self.now);
         partition
     }
 
@@ -48,9 +48,13 @@ impl Queue {
         let (log, size, now) = (self.log.clone(), self.batch_records, self.now);
         self.group().follow_log_start(log.start, now);
         let Some(read) = self.group().next_read(log.end, max_records) else { return Vec::new() };
-        let batch = |index| LogBatch { offsets: index * size..(index + 1) * size, is_gap: false };
+        let batch = |index| LogBatch {
+            offsets: index * size..(index + 1) * size,
+            is_gap: false,
+            removed: Vec::new(),
+        };
         let batches: Vec<_> = (read.start / size..=(read.end - 1) / size).map(batch).collect();
-        let demand = Demand { max_records, is_record_limit, batch_size: 500 };
+        let demand = Demand { max_records, is_record_limit, batch_size: 500, has_records: false };
         let acquired = self.group().acquire(&member.into(), &batches, demand, now);
         assert!(!acquired.is_empty(), "a fetch that reads in vain would repeat that forever");
         acquired.into_iter().map(|records| (records.offsets, records.delivery_count)).collect()
@@ -63,7 +67,7 @@ impl Queue {
 
     fn pass(&mut self, time: Duration) {
         self.now.instant += time;
-        self.leader.expire(self.now);
+        self.leader.expire(self.now, |_| Some(self.policy));
     }
 
     /// Applies the next entry twice, and takes the replica through a snapshot.
@@ -213,6 +217,94 @@ fn the_list_of_discarded_records_is_bounded_and_counts_what_it_drops() {
 }
 
 #[test]
+fn consecutive_records_stay_listed_in_whatever_order_they_are_discarded() {
+    let mut queue = Queue::new(8_000, 100);
+    while let [(offsets, _)] = &queue.fetch("a", 100, false)[..] {
+        for offset in offsets.clone().rev() {
+            queue.ack("a", offset..offset + 1, Reject).unwrap();
+        }
+        assert_eq!(queue.commit().unlisted(), 0);
+    }
+    assert_eq!(queue.group().redeliver(&[0..8_000], &(0..8_000)), [0..8_000]);
+}
+
+#[test]
+fn an_expiry_applies_the_current_delivery_limit() {
+    let mut queue = Queue::new(1, 1);
+    queue.policy.delivery_count_limit = 1;
+    queue.fetch("a", 1, false);
+    queue.policy.delivery_count_limit = 2;
+    queue.pass(LOCK);
+    assert_eq!(queue.fetch("a", 1, false), [(0..1, 2)]);
+}
+
+#[test]
+fn retries_back_off_exponentially_and_a_new_leader_begins_the_delay_again() {
+    let (mut queue, second) = (Queue::new(1, 1), Duration::from_secs(1));
+    queue.policy.retry_backoff = RetryBackoff { initial: 10 * second, max: 50 * second };
+    queue.fetch("a", 1, false);
+    for (count, delay) in [(2, 10), (3, 20), (4, 40), (5, 50)] {
+        queue.ack("a", 0..1, Release).unwrap();
+        if count == 4 {
+            queue.pass(second);
+            queue.commit();
+            queue.fail_over();
+        }
+        assert_eq!(queue.view().in_flight[0].lock_left, Some(delay * second));
+        queue.pass((delay - 1) * second);
+        assert_eq!(queue.fetch("a", 1, false), []);
+        queue.pass(second);
+        assert_eq!(queue.fetch("a", 1, false), [(0..1, count)]);
+    }
+}
+
+#[test]
+fn a_retry_holds_up_no_new_record_and_is_due_once_the_backoff_is_removed() {
+    let mut queue = Queue::new(1_000, 100);
+    queue.policy.retry_backoff.initial = LOCK;
+    queue.fetch("a", 100, false);
+    queue.ack("a", 0..100, Release).unwrap();
+    queue.policy.retry_backoff = RetryBackoff::default();
+    assert_eq!(queue.fetch("a", 100, false), [(0..100, 2)]);
+    assert_eq!(queue.fetch("b", 500, false), [(100..200, 1)]);
+}
+
+#[test]
+fn the_window_passes_a_bounded_number_of_records_that_wait_for_a_retry_or_a_dead_letter() {
+    for action in [Release, Reject] {
+        let mut queue = Queue::new(100_000, 2);
+        (queue.policy.has_dead_letters, queue.policy.retry_backoff.initial) = (true, LOCK);
+        while let [(offsets, _)] = &queue.fetch("a", 2, false)[..] {
+            queue.ack("a", offsets.start..offsets.start + 1, action).unwrap();
+            queue.ack("a", offsets.start + 1..offsets.end, Accept).unwrap();
+        }
+        let view = queue.view();
+        assert!(view.is_window_full && view.in_flight.len() - window::MAX_WAITING_RANGES <= 50);
+        assert_eq!(queue.commit().start_offset(), Some(0));
+        let now = queue.now;
+        queue.group().skip(0..1_000, now);
+        assert_eq!(queue.fetch("a", 2, false).len(), 1);
+    }
+}
+
+#[test]
+fn compacted_offsets_are_not_acquired_and_a_last_attempt_does_not_join_other_records() {
+    let mut queue = Queue::new(1_000, 1_000);
+    let (batch, now) = ([LogBatch { offsets: 0..1_000, is_gap: false, removed: vec![1..999] }], queue.now);
+    let fetch = |queue: &mut Queue, has_records| {
+        let demand = Demand { max_records: 1, is_record_limit: true, batch_size: 1, has_records };
+        queue.group().acquire(&"a".into(), &batch, demand, now).pop().map(|records| records.offsets)
+    };
+    assert_eq!(fetch(&mut queue, true), Some(0..1));
+    queue.ack("a", 0..1, Accept).unwrap();
+    for _ in 0..4 {
+        assert_eq!(fetch(&mut queue, true), Some(999..1_000));
+        queue.ack("a", 999..1_000, Release).unwrap();
+    }
+    assert_eq!([true, false].map(|has_records| fetch(&mut queue, has_records)), [None, Some(999..1_000)]);
+}
+
+#[test]
 fn a_paused_group_acknowledges_and_does_not_acquire() {
     let mut queue = Queue::new(20, 10);
     queue.fetch("a", 10, false);
@@ -279,11 +371,13 @@ proptest! {
     #[test]
     fn every_record_ends_as_accepted_or_listed_and_has_one_holder_at_a_time(
         steps in proptest::collection::vec((0..12, 0..3usize, 0..60i64, 1..12i64), 0..120),
+        backoff_secs in 0..3u64,
     ) {
         let mut queue = Queue::new(60, 4);
         queue.policy.max_record_locks = 20;
+        queue.policy.retry_backoff = RetryBackoff { initial: Duration::from_secs(backoff_secs), max: LOCK };
         let (mut holders, mut accepted) = (BTreeMap::new(), BTreeSet::new());
-        let drain = [(7, 0, 0, 1)].into_iter().chain([(0, 0, 1, 1), (3, 0, 0, 9)].repeat(60));
+        let drain = [(0, 0, 1, 1), (7, 0, 0, 1), (7, 0, 0, 1)].into_iter().chain([(0, 0, 1, 1), (3, 0, 0, 9)].repeat(60));
         for (step, member, offset, count) in steps.into_iter().chain(drain) {
             let (member, now) = (["a", "b", "c"][member], queue.now);
             match step {

@@ -117,9 +117,10 @@ impl Turn<'_> {
             if let Some((batches, pieces)) = read.await? {
                 // The locks begin after the read, however long it took.
                 let mut inner = self.leader.inner.lock();
-                let share = inner.core.group(group);
-                let acquired =
-                    share.map(|share| share.acquire(member, &batches, *demand, now())).unwrap_or_default();
+                let Ok(share) = inner.core.group(group) else { break };
+                let now = now();
+                share.set_policy(*policy, now);
+                let acquired = share.acquire(member, &batches, *demand, now);
                 drop(inner);
                 if batches.is_empty() || !acquired.is_empty() {
                     return Ok(Delivery::new(acquired, &batches, pieces));
@@ -134,8 +135,12 @@ impl Turn<'_> {
     fn next_read(&self) -> Option<Range<i64>> {
         let mut inner = self.leader.inner.lock();
         let share = inner.core.group(&self.fetch.group).ok()?;
-        share.policy = self.fetch.policy;
-        share.follow_log_start(self.partition.bounds().0, now());
+        let now = now();
+        share.set_policy(self.fetch.policy, now);
+        share.follow_log_start(self.partition.bounds().0, now);
+        if self.fetch.demand.has_records && share.is_last_attempt_next() {
+            return None;
+        }
         share.next_read(self.partition.readable_with(&share.policy), self.fetch.demand.max_records)
     }
 }
@@ -174,13 +179,18 @@ impl LivePartition {
         Ok(delivery)
     }
 
-    async fn start_share(self: &Arc<Self>, fetch: &ShareFetch) -> Result<(), ShareError> {
+    /// The offset at which a group would begin now.
+    pub async fn auto_offset(self: &Arc<Self>, position: AutoOffset) -> Result<i64, ShareError> {
         let (log_start, end) = self.bounds();
-        let offset = match fetch.auto_offset {
+        Ok(match position {
             AutoOffset::Earliest => log_start,
             AutoOffset::Latest => end,
             AutoOffset::Timestamp(ms) => self.first_not_before(ms).await?.map_or(end, |record| record.offset),
-        };
+        })
+    }
+
+    async fn start_share(self: &Arc<Self>, fetch: &ShareFetch) -> Result<(), ShareError> {
+        let offset = self.auto_offset(fetch.auto_offset).await?;
         self.change_shares(|shares| shares.start(&fetch.group, offset)).await
     }
 
@@ -195,8 +205,9 @@ impl LivePartition {
         let round = self.lead_shares().and_then(|leader| {
             leader.update(self, |inner| {
                 let share = inner.core.group(group).map_err(|_| Refusal::NotHeld)?;
-                share.policy = policy;
-                share.acknowledge(member, acknowledgements, now())?;
+                let now = now();
+                share.set_policy(policy, now);
+                share.acknowledge(member, acknowledgements, now)?;
                 Ok(inner.commit())
             })
         });
@@ -208,6 +219,7 @@ impl LivePartition {
         let Some(leader) = self.share_leader.lock().clone() else { return };
         leader.update(self, |inner| {
             if let Ok(share) = inner.core.group(group) {
+                share.set_policy(self.share_policy(group).unwrap_or(share.policy), now());
                 share.release_member(member, now());
             }
         });

@@ -225,7 +225,7 @@ impl Leader {
                 return;
             }
             let timer = self.update(partition, |inner| {
-                inner.core.expire(now());
+                inner.core.expire(now(), |group| partition.share_policy(group));
                 inner.timer.take_if(|timer| *timer <= Instant::now());
                 inner.timer
             });
@@ -273,6 +273,10 @@ impl LivePartition {
             Err(ShareError::NotLeader) if Box::pin(self.ready()).await.is_ok() => self.lead_shares(),
             result => result,
         }
+    }
+
+    pub(super) fn share_policy(&self, group: &str) -> Option<SharePolicy> {
+        self.node.share_policies.get()?(group)
     }
 
     /// The offset up to which a share group may read.

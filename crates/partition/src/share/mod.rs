@@ -13,7 +13,7 @@ mod leader;
 mod reader;
 mod turns;
 
-use chronik_log::share::Refusal;
+use chronik_log::share::{Refusal, SharePolicy};
 
 use crate::ReadError;
 
@@ -21,6 +21,9 @@ pub use changed::ChangedPartitions;
 pub use delivery::{AutoOffset, Delivery, ShareFetch, ShareWaiting};
 pub(crate) use leader::Leader;
 pub(crate) use reader::EntryCache;
+
+/// Returns the current settings of a share group; `None` while the node stops.
+pub type SharePolicies = Box<dyn Fn(&str) -> Option<SharePolicy> + Send + Sync>;
 
 /// Why an operation on a share partition failed.
 #[derive(Debug, thiserror::Error)]

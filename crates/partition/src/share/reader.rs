@@ -9,11 +9,12 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use chronik_log::share::LogBatch;
-use chronik_log::{AbortedRecords, BatchHeader};
+use chronik_log::{AbortedRecords, BatchHeader, RecordSet};
 use chronik_raft::GroupId;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 
+use crate::offsets::MAX_EXPANDED;
 use crate::reader::{Piece, Reader, slice};
 use crate::{LivePartition, ReadError, Slice};
 
@@ -76,15 +77,36 @@ impl LivePartition {
         } else {
             self.read_shared_local(log, offsets, limits).await
         };
-        let state = self.state.lock();
-        // The state may have forgotten which of the deleted or rewritten records were aborted.
-        if first < state.log_start_offset() || state.prefix().end() != log.prefix_end {
-            return Ok(None);
+        let (pieces, aborted) = {
+            let state = self.state.lock();
+            // The state may have forgotten which of the deleted or rewritten records were aborted.
+            if first < state.log_start_offset() || state.prefix().end() != log.prefix_end {
+                return Ok(None);
+            }
+            let Slice { pieces, offsets, .. } = read?;
+            (pieces, read_committed.then(|| AbortedRecords::within(state.transactions(), offsets)))
+        };
+        let mut batches = classify(&pieces, first, aborted.as_ref())?;
+        let each = batches.iter().zip(pieces.chunks_exact(2)).enumerate();
+        let compacted = each.filter_map(|(index, (batch, pieces))| {
+            let header = BatchHeader::parse_split(&pieces[0], &pieces[1]).ok()?;
+            (!batch.is_gap && header.count <= header.last_offset_delta)
+                .then(|| (index, header, pieces[1].clone()))
+        });
+        let compacted: Vec<_> = compacted.collect();
+        if compacted.is_empty() {
+            return Ok(Some((batches, pieces)));
         }
-        let Slice { pieces, offsets, .. } = read?;
-        let aborted = read_committed.then(|| AbortedRecords::within(state.transactions(), offsets));
-        drop(state);
-        Ok(Some((classify(&pieces, first, aborted.as_ref())?, pieces)))
+        let find_removed = move || {
+            for (index, header, rest) in compacted {
+                // If the records cannot be read here, the client acknowledges the gaps.
+                let removed =
+                    RecordSet::open_split(header, &rest, MAX_EXPANDED).and_then(|it| it.removed_offsets());
+                batches[index].removed = removed.unwrap_or_default();
+            }
+            Some((batches, pieces))
+        };
+        Ok(self.expand(find_removed).await)
     }
 
     async fn read_shared_remote(&self, offsets: Range<i64>, limits: ReadLimits) -> Result<Slice, ReadError> {
@@ -129,9 +151,10 @@ fn classify(
         let header = header.ok_or_else(|| ReadError::Unavailable(format!("offset {next} cannot be read")))?;
         let base = header.base_offset;
         next = base + header.offsets().map_or(0, i64::from);
-        // As in Kafka, markers are delivered, and the client acknowledges them as gaps.
         let is_aborted = !header.is_control() && aborted.is_some_and(|all| all.contains(&header, base));
-        Ok(LogBatch { offsets: base..next, is_gap: is_aborted || header.count == 0 })
+        // Kafka delivers markers, which can then reach the delivery limit like records.
+        let is_gap = header.is_control() || is_aborted || header.count == 0;
+        Ok(LogBatch { offsets: base..next, is_gap, removed: Vec::new() })
     });
     batches.collect()
 }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use chronik_log::share::{Action, Cause, Demand, SharePolicy};
+use chronik_log::share::{Action, Cause, Demand, RetryBackoff, SharePolicy};
 use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
 
 use super::*;
@@ -14,6 +14,7 @@ const POLICY: SharePolicy = SharePolicy {
     max_record_locks: 100,
     read_committed: true,
     has_dead_letters: true,
+    retry_backoff: RetryBackoff { initial: Duration::ZERO, max: Duration::ZERO },
 };
 
 fn fetch(member: &str) -> ShareFetch {
@@ -23,7 +24,7 @@ fn fetch(member: &str) -> ShareFetch {
         member: member.into(),
         policy: POLICY,
         auto_offset: AutoOffset::Earliest,
-        demand: Demand { max_records: 100, is_record_limit: false, batch_size: 100 },
+        demand: Demand { max_records: 100, is_record_limit: false, batch_size: 100, has_records: false },
         max_bytes: 1 << 20,
         at_least_one_batch: true,
         received: now,
@@ -93,7 +94,7 @@ async fn a_waiting_fetch_is_woken_by_records_by_an_expired_lock_and_by_the_end_o
 }
 
 #[tokio::test]
-async fn aborted_records_and_gaps_are_finished_without_a_delivery() {
+async fn aborted_records_markers_and_gaps_are_finished_without_a_delivery() {
     let node = Node::start().await;
     node.partition.skip_to(node.term(), 1_000_000).await.unwrap();
     append_result(node.partition.append_registered(new_batch(&transactional(9, 0, 0), None), Some(1)))
@@ -105,8 +106,8 @@ async fn aborted_records_and_gaps_are_finished_without_a_delivery() {
     let marker = Marker { producer, outcome: Outcome::Abort, coordinator_epoch: 0, serial: 1 };
     append_result(node.partition.append_marker(NewMarker::Decided { marker, epoch: 0 }, None)).await.unwrap();
     let delivery = node.partition.acquire_shared(&fetch("a")).await.unwrap();
-    assert_eq!(delivery.pieces.concat(), node.read(1_000_001, 1 << 20).await);
-    node.ack(1_000_001..1_000_003, Action::Accept).await.unwrap();
+    assert_eq!(delivery.pieces.concat(), served(&batch(1), 1_000_001, node.epoch()));
+    node.ack(1_000_001..1_000_002, Action::Accept).await.unwrap();
     let state = node.partition.share_state("g").unwrap();
     assert_eq!((state.start_offset(), state.discarded().count()), (Some(1_000_003), 0));
 }
@@ -143,7 +144,7 @@ async fn fetches_that_split_and_span_large_entries_get_their_own_batches() {
         futures::future::join_all((0..5).map(|_| node.queue(&record))).await;
     }
     assert_eq!(node.entries().len(), 3);
-    let demand = Demand { max_records: 3, is_record_limit: true, batch_size: 3 };
+    let demand = Demand { max_records: 3, is_record_limit: true, batch_size: 3, has_records: false };
     for first in (0..15).step_by(3) {
         let delivery = node.partition.acquire_shared(&ShareFetch { demand, ..fetch("a") }).await.unwrap();
         let expected = [0, 1, 2].map(|index| served(&record, first + index, node.epoch()));

@@ -39,6 +39,10 @@ fn about_share_groups(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     add("dead_letters_failing", Severity::Warning, failing, "group describe", |it| {
         it.dead_letter_error.as_ref()
     });
+    let unusable = "would write dead letters to a topic that cannot take them";
+    add("dead_letter_topic_unusable", Severity::Info, unusable, "group describe", |it| {
+        it.unusable_dead_letter_topic.as_ref().filter(|_| it.dead_letter_error.is_none())
+    });
     let uncovered = "would write dead letters that no principal's rights cover";
     add("dead_letters_uncovered", Severity::Info, uncovered, "group describe", |it| {
         it.uncovered_dead_letters.as_ref()

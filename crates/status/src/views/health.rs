@@ -128,6 +128,7 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "share_window_blocked",
         "dead_letters_failing",
         "dead_letters_uncovered",
+        "dead_letter_topic_unusable",
         "share_records_discarded",
         "token_keys_missing",
         "token_keys_stale",

@@ -225,7 +225,7 @@ fn records_in_flight(detail: &GroupDetail, share: &ShareDetail, buffer: &mut Buf
             Some(format!("{}-{}", one.topic, one.partition)),
             Some(offset_range(records.first_offset, records.last_offset)),
             Some(format!("{} of {}", records.delivery_count, share.delivery_count_limit)),
-            holder(detail, records).or_else(|| Some(format!("({})", records.state.name()))),
+            holder(detail, records).or_else(|| Some(format!("({})", records.state_name()))),
             records.lock_left_ms.map(|ms| roughly(ms.div_ceil(1000) as f64)),
         ]
     });

@@ -66,6 +66,11 @@ impl Partitions {
         self.shared.set_remote_log(older);
     }
 
+    /// See [`NodeWide::set_share_policies`].
+    pub fn set_share_policies(&self, policies: chronik_partition::SharePolicies) {
+        self.shared.set_share_policies(policies);
+    }
+
     /// The partition of that group, if it runs on this node.
     pub fn get(&self, group: GroupId) -> Option<Arc<LivePartition>> {
         self.running.read().get(&group).cloned()

@@ -10,6 +10,7 @@ use std::time::Duration;
 use chronik_acl::host_text;
 use chronik_common::admin::v1::TopicClient;
 
+use crate::data::group_config::dead_letter_topic;
 use chronik_coordinator::{GroupReport, MemberReport};
 use chronik_kafka::RecentClient;
 use chronik_metadata::{MetadataImage, Topic};
@@ -27,23 +28,24 @@ pub(crate) fn shown(client: RecentClient) -> TopicClient {
     }
 }
 
-/// The cluster link, restore or standby that fills a topic. The time of its last write is not known.
-pub(crate) fn internal_writer(image: &MetadataImage, topic: &Topic) -> Option<TopicClient> {
+/// The cluster link, restore, standby and share groups that write to a topic. The time of their last write is not known.
+pub(crate) fn internal_writers(image: &MetadataImage, topic: &Topic) -> impl Iterator<Item = TopicClient> {
     let link = image.linked(&topic.id).and_then(|linked| image.link(&linked.link));
     let restoring = topic.partitions.iter().find_map(|partition| partition.restoring.as_ref());
-    let client_id = match (link, restoring) {
-        (Some(link), _) => format!("cluster link {}", link.name),
-        (None, Some(source)) => format!("restore from {}", source.cluster),
-        (None, None) => return None,
+    let copy = match link {
+        Some(link) => Some(format!("cluster link {}", link.name)),
+        None => restoring.map(|source| format!("restore from {}", source.cluster)),
     };
-    let (principal, host) = (String::new(), String::new());
-    Some(TopicClient {
-        client_id,
-        principal,
-        host,
-        groups: Vec::new(),
-        write_age_ms: None,
-        read_age_ms: None,
+    let groups = dead_letter_topic::configured(image).filter(|(_, target)| *target == topic.name);
+    groups.map(|(group, _)| format!("dead letters of group {group}")).chain(copy).map(|client_id| {
+        TopicClient {
+            client_id,
+            principal: String::new(),
+            host: String::new(),
+            groups: Vec::new(),
+            write_age_ms: None,
+            read_age_ms: None,
+        }
     })
 }
 

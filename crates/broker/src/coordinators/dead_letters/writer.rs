@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chronik_common::CommandLine;
 use chronik_common::admin::v1::{IsolationLevel, ReadRecordsRequest, RecordView, WriteRecordsRequest};
-use chronik_common::config::settings;
 use chronik_log::share::Archiving;
 use chronik_metadata::{DEAD_LETTERS_ENABLE, MetadataImage, Topic, max_message_bytes};
 use chronik_partition::LivePartition;
@@ -15,9 +13,9 @@ use tracing::{info, warn};
 
 use super::letter::{Origin, batch_len, letter_bytes};
 use crate::base::context::Context;
-use crate::base::errors::{ServiceError, conflict, shortened, topic_named, unavailable};
+use crate::base::errors::{ServiceError, conflict, topic_named, unavailable};
 use crate::data::group_config::dead_letter_rights::{Rules, owner};
-use crate::data::group_config::{dead_letter_prefix, share_settings};
+use crate::data::group_config::{dead_letter_topic, share_settings};
 use crate::data::record_access::RecordAccess;
 use crate::data::topics::{METADATA_TIMEOUT, NewTopic, Topics};
 
@@ -46,7 +44,8 @@ impl Writer {
         let mut pending: Vec<_> = each.take(MAX_LETTERS).collect();
         let image = self.context.metadata.image();
         let settings = share_settings(&self.context.config, &image, origin.group);
-        let Some(name) = &settings.dead_letter_topic else {
+        // A letter about a letter in the same topic would be delivered and rejected without end.
+        let Some(name) = settings.dead_letter_topic.as_deref().filter(|name| *name != origin.topic) else {
             return finish(source, origin.group, &pending).await.map(|()| true);
         };
         self.check_rights(&image, origin)?;
@@ -157,27 +156,9 @@ impl Writer {
 
     /// Returns the dead-letter topic, if it may be written. Creates it if the node's settings allow that.
     async fn target(&self, name: &str) -> Result<Topic, ServiceError> {
-        let unusable = |cause: &str, remedy: String| {
-            conflict("dead_letter_topic", format!("topic '{}' {cause}", shortened(name)), remedy)
-        };
-        let command = |words| {
-            CommandLine::new(words).operand(name).option("--set", format!("{DEAD_LETTERS_ENABLE}=true"))
-        };
-        let prefix = dead_letter_prefix(&self.context.config);
-        if !name.starts_with(&prefix) {
-            let remedy = "change the group's errors.deadletterqueue.topic.name".to_owned();
-            return Err(unusable(&format!("lacks the prefix '{prefix}'"), remedy));
-        }
-        if self.context.metadata.image().topic(name).is_none() {
-            // Creating a topic that was just deleted would prevent its undeletion.
-            if !self.context.config.get(&settings::AUTO_CREATE_DEAD_LETTER_TOPICS)
-                || self.context.metadata.was_deleted_lately(name)
-            {
-                return Err(unusable(
-                    "does not exist",
-                    format!("run {}", command("chronikctl topic create")),
-                ));
-            }
+        let image = self.context.metadata.image();
+        dead_letter_topic::check(&self.context, &image, name)?;
+        if image.topic(name).is_none() {
             let config = [(DEAD_LETTERS_ENABLE.to_owned(), "true".to_owned())].into();
             self.topics
                 .create(
@@ -188,14 +169,10 @@ impl Writer {
                 .await?;
             info!(topic = name, "created a dead-letter topic");
         }
-        let topic = topic_named(&self.context.metadata.image(), name)?.clone();
-        if topic.config.get(DEAD_LETTERS_ENABLE).is_none_or(|value| value != "true") {
-            return Err(unusable(
-                "does not accept dead letters",
-                format!("run {}", command("chronikctl topic alter")),
-            ));
-        }
-        Ok(topic)
+        let image = self.context.metadata.image();
+        // A client may have created the topic first, without opting in.
+        dead_letter_topic::check(&self.context, &image, name)?;
+        topic_named(&image, name).cloned()
     }
 }
 

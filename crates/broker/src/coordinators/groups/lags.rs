@@ -21,6 +21,7 @@ use super::offsets::stuck_on;
 use super::share_ops::GroupShares;
 use super::steering::is_paused;
 use crate::data::group_config::dead_letter_rights::Rules;
+use crate::data::group_config::dead_letter_topic;
 use chronik_admin::{GroupLag, ShareMetrics};
 use chronik_cluster::now_ms;
 use chronik_coordinator::GroupReport;
@@ -40,8 +41,9 @@ const LOOKING: Duration = Duration::from_millis(500);
 const REMEMBERED: usize = 10_000;
 /// How far ahead a leader looks for records that expire, at most, in milliseconds.
 const AHEAD_MS: u64 = 24 * 60 * 60 * 1000;
-/// The most markers in a row that a leader looks past.
-const MARKERS: i64 = 100;
+/// How often a leader reads on after offsets without records, and how much each time.
+const MAX_GAPS: usize = 100;
+const GAP_READ_BYTES: usize = 64 << 10;
 /// The most groups that one node reports, and the most partitions of each.
 const MAX_REPORTED: usize = 100;
 
@@ -50,8 +52,8 @@ const MAX_REPORTED: usize = 100;
 pub(crate) struct Unread {
     pub(crate) group: GroupId,
     pub(crate) offset: i64,
-    /// How many markers of transactions come before the first unread record. Consumers are never given one, so many commit the offset
-    /// of a marker when they have read everything.
+    /// How many transaction markers and compacted offsets come before the first unread record. Many consumers commit the
+    /// offset of a marker when they have read everything.
     #[serde(default)]
     pub(crate) markers: i64,
     /// The timestamp of the first unread record that still exists.
@@ -62,7 +64,8 @@ pub(crate) struct Unread {
 /// What is written at an offset.
 #[derive(Clone, Copy)]
 enum OffsetContent {
-    Marker,
+    /// Transaction markers and emptied batches, up to this offset.
+    Gap { end: i64 },
     /// A record, with the greatest timestamp of its batch.
     Record(Option<i64>),
 }
@@ -85,6 +88,8 @@ pub(crate) struct LagReport {
     topics: Vec<TopicLag>,
     /// The groups whose dead letters no principal's rights cover, with the reasons.
     uncovered: Vec<(String, String)>,
+    /// The groups whose dead-letter topic is unusable, with the causes.
+    unusable: Vec<(String, String)>,
 }
 
 impl std::ops::Deref for LagReport {
@@ -140,17 +145,17 @@ impl ConsumerGroups {
     /// The offset of the first record from `from` on that is no marker, and its timestamp if there is such a record.
     async fn first_record(&self, partition: &Arc<LivePartition>, from: i64) -> (i64, Option<i64>) {
         let mut offset = from;
-        while offset < partition.bounds().1 {
+        for _ in 0..MAX_GAPS {
+            if offset >= partition.bounds().1 {
+                return (offset, None);
+            }
             match self.written(partition, offset).await {
-                Some(OffsetContent::Marker) if offset - from < MARKERS => offset += 1,
-                Some(OffsetContent::Marker) => {
-                    return (offset, partition.written_ms(offset).await.ok().flatten());
-                }
+                Some(OffsetContent::Gap { end }) => offset = end,
                 Some(OffsetContent::Record(written_ms)) => return (offset, written_ms),
-                None => break,
+                None => return (offset, None),
             }
         }
-        (offset, None)
+        (offset, partition.written_ms(offset).await.ok().flatten())
     }
 
     async fn written(&self, partition: &Arc<LivePartition>, offset: i64) -> Option<OffsetContent> {
@@ -163,10 +168,10 @@ impl ConsumerGroups {
             // Nothing is fetched from the archive for this.
             OffsetContent::Record(partition.written_ms(offset).await.ok()?)
         } else {
-            let batch = partition.read(offset, 1, true).await.ok()?.pieces.concat();
-            match batches(&batch).next()?.ok()?.0 {
-                header if header.is_control() => OffsetContent::Marker,
-                header => OffsetContent::Record((header.max_timestamp >= 0).then_some(header.max_timestamp)),
+            match read_content(partition, offset, 1).await? {
+                // Compaction may have emptied many batches in a row.
+                OffsetContent::Gap { .. } => read_content(partition, offset, GAP_READ_BYTES).await?,
+                record @ OffsetContent::Record(_) => record,
             }
         };
         let mut written = self.lags.written.lock();
@@ -221,12 +226,27 @@ impl ConsumerGroups {
             .iter()
             .flat_map(|(group, partitions)| lags_of(group, partitions, shares.get(&group.group)));
         let uncovered = self.uncovered_dead_letters(groups.iter().map(|(report, _)| report));
-        let known = Arc::new(LagReport { topics: topics.collect(), uncovered });
+        let known = Arc::new(LagReport {
+            topics: topics.collect(),
+            uncovered,
+            unusable: self.unusable_dead_letter_topics(),
+        });
         *self.lags.last.lock() = Some((Instant::now(), Arc::clone(&known)));
         Some(known)
     }
 
     /// A group can have settings before it exists, so this checks all that no other node coordinates.
+    fn checks_settings_of(&self, group: &str) -> bool {
+        self.coordinator_of(group).is_none_or(|node| node == self.context.id())
+    }
+
+    fn unusable_dead_letter_topics(&self) -> Vec<(String, String)> {
+        let image = self.context.metadata.image();
+        let own = dead_letter_topic::unusable(&self.context, &image)
+            .filter(|(group, _)| self.checks_settings_of(group));
+        own.take(MAX_REPORTED).map(|(group, cause)| (group.to_owned(), cause)).collect()
+    }
+
     fn uncovered_dead_letters<'r>(
         &self,
         reports: impl Iterator<Item = &'r GroupReport>,
@@ -237,11 +257,24 @@ impl ConsumerGroups {
         let sources = |group: &str| {
             let topics =
                 partitions.get(group).copied().into_iter().flatten().map(|(topic, _)| topic.as_str());
-            self.coordinator_of(group).is_none_or(|node| node == self.context.id()).then(|| topics.collect())
+            self.checks_settings_of(group).then(|| topics.collect())
         };
         let uncovered = Rules::new(&self.context.config, &image, authorizer.as_deref()).uncovered(sources);
         uncovered.into_iter().take(MAX_REPORTED).map(|(group, reason)| (group.to_owned(), reason)).collect()
     }
+}
+
+async fn read_content(
+    partition: &Arc<LivePartition>,
+    offset: i64,
+    max_bytes: usize,
+) -> Option<OffsetContent> {
+    let bytes = partition.read(offset, max_bytes, true).await.ok()?.pieces.concat();
+    let headers = || batches(&bytes).flatten().map(|(header, _)| header);
+    Some(match headers().take_while(|header| header.is_control() || header.count == 0).last() {
+        Some(last) => OffsetContent::Gap { end: last.base_offset + i64::from(last.offsets().ok()?) },
+        None => OffsetContent::Record(Some(headers().next()?.max_timestamp).filter(|ms| *ms >= 0)),
+    })
 }
 
 fn lags_of(
@@ -295,9 +328,16 @@ pub(crate) fn share_findings(lags: &LagReport) -> Vec<ShareGroupReport> {
         let new = || ShareGroupReport { group: group.clone(), ..ShareGroupReport::default() };
         reports.entry(group.clone()).or_insert_with(new).uncovered_dead_letters = Some(reason.clone());
     }
+    for (group, cause) in &lags.unusable {
+        let new = || ShareGroupReport { group: group.clone(), ..ShareGroupReport::default() };
+        reports.entry(group.clone()).or_insert_with(new).unusable_dead_letter_topic = Some(cause.clone());
+    }
     let mut reports: Vec<_> = reports.into_values().collect();
     reports.sort_by_key(|it| {
-        (it.blocking_record.is_none() && it.dead_letter_error.is_none(), it.uncovered_dead_letters.is_none())
+        (
+            it.blocking_record.is_none() && it.dead_letter_error.is_none(),
+            it.uncovered_dead_letters.is_none() && it.unusable_dead_letter_topic.is_none(),
+        )
     });
     reports.truncate(MAX_REPORTED);
     reports

@@ -83,6 +83,19 @@ const fn boolean(name: &'static str, default: &'static str, documentation: &'sta
     Text { name, kind: ConfigKind::Boolean, default, normalize, expected: "true or false", documentation }
 }
 
+const fn backoff(name: &'static str, default: &'static str, documentation: &'static str) -> Text {
+    let normalize =
+        |value: &str| value.parse::<u32>().ok().filter(|ms| *ms <= 43_200_000).map(|ms| ms.to_string());
+    Text {
+        name,
+        kind: ConfigKind::Int,
+        default,
+        normalize,
+        expected: "an integer from 0 to 43200000",
+        documentation,
+    }
+}
+
 pub(super) const CONSUMER: Timing = Timing {
     assignment_interval: assignment_interval(
         "consumer.assignment.interval.ms",
@@ -173,6 +186,18 @@ pub(super) const DEAD_LETTER_COPY: Text = boolean(
     "Whether a dead letter has the key and value of its record.",
 );
 
+pub(super) const RETRY_BACKOFF: Text = backoff(
+    "share.retry.backoff.ms",
+    "0",
+    "The delay before a record's second delivery. It doubles for each further one.",
+);
+
+pub(super) const MAX_RETRY_BACKOFF: Text = backoff(
+    "share.retry.backoff.max.ms",
+    "900000",
+    "The delay beyond which share.retry.backoff.ms is not doubled.",
+);
+
 pub(super) const NUMBERS: [&Number; 9] = [
     &CONSUMER.assignment_interval,
     &CONSUMER.heartbeat_interval,
@@ -185,8 +210,15 @@ pub(super) const NUMBERS: [&Number; 9] = [
     &LOCK_DURATION,
 ];
 
-pub(super) const TEXTS: [&Text; 5] =
-    [&OFFSET_RESET, &ISOLATION_LEVEL, &RENEWAL, &DEAD_LETTER_TOPIC, &DEAD_LETTER_COPY];
+pub(super) const TEXTS: [&Text; 7] = [
+    &OFFSET_RESET,
+    &ISOLATION_LEVEL,
+    &RENEWAL,
+    &DEAD_LETTER_TOPIC,
+    &DEAD_LETTER_COPY,
+    &RETRY_BACKOFF,
+    &MAX_RETRY_BACKOFF,
+];
 
 pub(super) fn offset_reset(value: &str) -> Option<ShareOffsetReset> {
     match value {

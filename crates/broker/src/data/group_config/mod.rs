@@ -1,6 +1,7 @@
 //! The settings of share groups and of groups that use the consumer protocol: reading, describing and validating them.
 
 pub(crate) mod dead_letter_rights;
+pub(crate) mod dead_letter_topic;
 mod definitions;
 mod duration;
 
@@ -12,13 +13,16 @@ use chronik_coordinator::GroupSettings;
 use chronik_kafka::backend::{
     ConfigEntry, ConfigKind, ConfigSource, Failure, ShareOffsetReset, ShareSettings,
 };
+use chronik_log::share::{RetryBackoff, SharePolicy};
 use chronik_metadata::MetadataImage;
+use chronik_partition::AutoOffset;
+use chronik_util::now_ms;
 use kafka_protocol::error::ResponseError;
 
 use self::definitions::{
     CONSUMER, DEAD_LETTER_COPY, DEAD_LETTER_TOPIC, DELIVERY_COUNT_LIMIT, ISOLATION_LEVEL, LOCK_DURATION,
-    MAX_RECORD_LOCKS, NUMBERS, Number, OFFSET_RESET, RENEWAL, SHARE, TEXTS, Text, Timing, Values,
-    offset_reset,
+    MAX_RECORD_LOCKS, MAX_RETRY_BACKOFF, NUMBERS, Number, OFFSET_RESET, RENEWAL, RETRY_BACKOFF, SHARE, TEXTS,
+    Text, Timing, Values, offset_reset,
 };
 use crate::base::errors::shortened;
 
@@ -49,6 +53,7 @@ pub(crate) fn share_timing(config: &NodeConfig, image: &MetadataImage, group: &s
 /// Returns the settings of a share group that the leaders of its partitions apply.
 pub(crate) fn share_settings(config: &NodeConfig, image: &MetadataImage, group: &str) -> ShareSettings {
     let values = image.group_configs().get(group);
+    let millis = |setting: &Text| Duration::from_millis(setting.get(values).parse().unwrap_or(0));
     ShareSettings {
         lock_duration: Duration::from_millis(LOCK_DURATION.get(config, values)),
         delivery_count_limit: i16::try_from(DELIVERY_COUNT_LIMIT.get(config, values)).unwrap_or(i16::MAX),
@@ -60,6 +65,31 @@ pub(crate) fn share_settings(config: &NodeConfig, image: &MetadataImage, group: 
             .filter(|name| !name.is_empty())
             .map(Into::into),
         copies_dead_letters: DEAD_LETTER_COPY.get(values) == "true",
+        retry_backoff: millis(&RETRY_BACKOFF),
+        max_retry_backoff: millis(&MAX_RETRY_BACKOFF),
+    }
+}
+
+/// The part of the settings that decides about deliveries.
+pub(crate) fn share_policy(settings: &ShareSettings) -> SharePolicy {
+    SharePolicy {
+        lock_duration: settings.lock_duration,
+        delivery_count_limit: settings.delivery_count_limit,
+        max_record_locks: settings.max_record_locks,
+        read_committed: settings.read_committed,
+        has_dead_letters: settings.dead_letter_topic.is_some(),
+        retry_backoff: RetryBackoff { initial: settings.retry_backoff, max: settings.max_retry_backoff },
+    }
+}
+
+/// Where a group with this setting would begin now.
+pub(crate) fn auto_offset(reset: ShareOffsetReset) -> AutoOffset {
+    match reset {
+        ShareOffsetReset::Earliest => AutoOffset::Earliest,
+        ShareOffsetReset::Latest => AutoOffset::Latest,
+        ShareOffsetReset::ByDuration(age) => AutoOffset::Timestamp(
+            now_ms().saturating_sub(age.as_millis().try_into().unwrap_or(i64::MAX)).max(0),
+        ),
     }
 }
 

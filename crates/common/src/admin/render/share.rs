@@ -36,6 +36,13 @@ pub fn in_flight(share: &ShareDetail) -> Vec<(&SharePartition, &InFlightRecords)
     ranked.into_iter().map(|(_, row)| row).collect()
 }
 
+/// The window passes the records that wait for a retry or a dead letter, unless they are too many.
+fn blocking_records(partition: &SharePartition) -> Option<&InFlightRecords> {
+    let is_active =
+        |records: &&InFlightRecords| records.state != InFlightState::Archiving && !records.is_delayed();
+    partition.in_flight.iter().find(is_active).or(partition.in_flight.first())
+}
+
 /// Returns sentences about the records that hold up a window, a lack of deliveries, and failing dead letters.
 pub fn explain_share(group: &GroupDetail, share: &ShareDetail, now_ms: i64) -> Vec<String> {
     let stalled_seconds = |p: &SharePartition| {
@@ -45,7 +52,7 @@ pub fn explain_share(group: &GroupDetail, share: &ShareDetail, now_ms: i64) -> V
     };
     let full = share.partitions.iter().filter(|p| p.window_full && !p.paused);
     let mut blocked: Vec<_> =
-        full.filter_map(|p| Some((stalled_seconds(p)?, p, p.in_flight.first()?))).collect();
+        full.filter_map(|p| Some((stalled_seconds(p)?, p, blocking_records(p)?))).collect();
     blocked.retain(|(seconds, ..)| *seconds >= NOTABLE_SECONDS);
     blocked.sort_by_key(|(seconds, ..)| std::cmp::Reverse(*seconds));
     let mut sentences = Vec::new();
@@ -53,6 +60,7 @@ pub fn explain_share(group: &GroupDetail, share: &ShareDetail, now_ms: i64) -> V
         let state = match (holder(group, oldest), oldest.state) {
             (Some(holder), _) => format!("is held by {holder}"),
             (None, InFlightState::Archiving) => "waits for its dead letter".to_owned(),
+            (None, _) if oldest.is_delayed() => "waits for a retry".to_owned(),
             (None, _) => "waits for a member".to_owned(),
         };
         sentences.push(format!(

@@ -2,7 +2,9 @@
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{PartitionRedelivery, RedeliverRequest, Redelivery};
+use chronik_common::admin::v1::{
+    PartitionRedelivery, REDELIVER_WITH_REPORT, RedeliverRequest, Redelivery, RedeliveryReport,
+};
 use chronik_common::screen::{hanging, width};
 use clap::Args;
 
@@ -39,7 +41,8 @@ impl RedeliverArgs {
         let reason = self.change.intent.reason.clone();
         let mut request = RedeliverRequest { filter: self.selection.filter(), dry_run: true, reason };
         if call.decides(&self.change) {
-            call.session.console.note(&table(&client.redeliver(group, &request).await?, true, width()));
+            let plan = client.send(&REDELIVER_WITH_REPORT, [group], &request).await?;
+            call.session.console.note(&table(&plan, true, width()));
         }
         call.pass(
             &self.change,
@@ -47,12 +50,16 @@ impl RedeliverArgs {
             Risk::Destructive,
         )?;
         request.dry_run = self.change.dry_run;
-        let redelivery = client.redeliver(group, &request).await?;
+        let response = client.send(&REDELIVER_WITH_REPORT, [group], &request).await?;
+        let RedeliveryReport { redelivery, unlisted } = &response;
         let note = if request.dry_run { "Nothing was changed: this was a dry run.\n" } else { "" };
-        let text = |width| table(&redelivery, request.dry_run, width) + note;
+        let text = |width| table(&response, request.dry_run, width) + note;
         let names = || redelivery.partitions.iter().filter(|p| p.records > 0).map(name).collect();
-        let mut report = render_response(&self.common, "Redelivery", &redelivery, text, names)?;
-        if !redelivery.unconfirmed.is_empty() || redelivery.partitions.iter().any(|p| p.deferred > 0) {
+        let mut report = render_response(&self.common, "Redelivery", &response, text, names)?;
+        if *unlisted > 0
+            || !redelivery.unconfirmed.is_empty()
+            || redelivery.partitions.iter().any(|p| p.deferred > 0)
+        {
             report.exit_code = INCOMPLETE;
         }
         Ok(report)
@@ -64,10 +71,11 @@ fn name(partition: &PartitionRedelivery) -> String {
 }
 
 fn table(
-    Redelivery { group, partitions, unconfirmed }: &Redelivery,
+    RedeliveryReport { redelivery, unlisted }: &RedeliveryReport,
     is_plan: bool,
     width: Option<u16>,
 ) -> String {
+    let Redelivery { group, partitions, unconfirmed } = redelivery;
     let redelivered = partitions.iter().filter(|p| p.records > 0);
     let rows: Vec<_> = redelivered.map(|p| vec![name(p), p.records.to_string(), p.offsets.clone()]).collect();
     let columns = [text("PARTITION", 0), quantity("RECORDS", 0), prose("OFFSETS", 0)];
@@ -77,11 +85,19 @@ fn table(
     };
     let will = if is_plan { "would" } else { "will" };
     let sentences = [
-        (partitions.is_empty() && unconfirmed.is_empty()).then(|| "No discarded records match.".to_owned()),
+        (partitions.is_empty() && unconfirmed.is_empty() && *unlisted == 0)
+            .then(|| "No discarded records match.".to_owned()),
         records(|p| p.records).map(|records| format!("Group {group} {will} receive {records} again.")),
         records(|p| p.deleted).map(|records| format!("No longer in the log: {records}.")),
         records(|p| p.deferred).map(|records| {
             format!("Still discarded: {records}. Repeat the command when the group has finished the others.")
+        }),
+        (*unlisted > 0).then(|| {
+            let remedy = "chronikctl group reset-offsets delivers them, along with the accepted records";
+            format!(
+                "No longer listed, and so not redelivered: up to {}. {remedy}.",
+                count(*unlisted, "older record")
+            )
         }),
         (!unconfirmed.is_empty()).then(|| {
             format!(
@@ -107,6 +123,9 @@ mod tests {
             vec![PartitionRedelivery { topic, partition: 0, records: 5, offsets, deleted: 2, deferred: 1 }];
         let redelivery =
             Redelivery { group: "workers".into(), partitions, unconfirmed: vec!["jobs-1".into()] };
-        insta::assert_snapshot!("redeliver", table(&redelivery, false, Some(80)));
+        insta::assert_snapshot!(
+            "redeliver",
+            table(&RedeliveryReport { redelivery, unlisted: 0 }, false, Some(80))
+        );
     }
 }

@@ -18,7 +18,10 @@ use crate::{
         fetch::{MAX_WAIT, REMOTE_FETCH_WAIT},
         millis,
     },
-    backend::{AcquireRequest, Acquisition, Backend, Failure, ShareFailure, ShareSettings, TopicInfo, Watch},
+    backend::{
+        AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, Backend, Failure,
+        ShareFailure, ShareSettings, TopicInfo, Watch,
+    },
     budget::Share,
     rights::Rights,
     session::Session,
@@ -114,6 +117,27 @@ impl<B: Backend> Fetch<'_, B> {
         (results, share.unwrap_or_default())
     }
 
+    /// Extends the new locks by the time for which a quota keeps the node from reading their acknowledgements.
+    pub(super) fn extend_locks(&self, acquired: &Results<Acquisition>, throttle_time: Duration) {
+        if throttle_time.is_zero() {
+            return;
+        }
+        let (node, lock_duration) = (&self.connection.node, self.settings.lock_duration + throttle_time);
+        let settings = ShareSettings { lock_duration, ..self.settings.clone() };
+        for ((topic, index), result) in acquired {
+            let renew = |&AcquiredRange { first_offset, last_offset, .. }| Acknowledgement {
+                first_offset,
+                last_offset,
+                kind: AcknowledgeType::Renew,
+            };
+            let renewals: Vec<_> = result.iter().flat_map(|it| &it.ranges).map(renew).collect();
+            if let Some(topic) = node.topic_by_id(*topic).filter(|_| !renewals.is_empty()) {
+                // The call renews the locks, and a renewal has nothing to commit.
+                drop(node.acknowledge(&self.session.member, &settings, &topic, *index, renewals));
+            }
+        }
+    }
+
     async fn acquire_or_wait(
         &self,
         ids: &[PartitionId],
@@ -168,7 +192,11 @@ impl<B: Backend> Fetch<'_, B> {
             if let Ok(acquired) = &result {
                 bytes += acquired.size();
                 left.max_bytes = share.amount().saturating_sub(bytes);
-                left.max_records = left.max_records.saturating_sub(acquired.count());
+                left.max_records = if acquired.is_last_attempt {
+                    0
+                } else {
+                    left.max_records.saturating_sub(acquired.count())
+                };
             }
             has_result |= !result.as_ref().is_ok_and(|acquired| acquired.ranges.is_empty());
             results.insert(*id, result);

@@ -95,7 +95,7 @@ fn partition(
     frame.tags(0);
     if is_fetch {
         let nothing = Acquisition::default();
-        let Acquisition { records, ranges } =
+        let Acquisition { records, ranges, .. } =
             acquired.and_then(|result| result.as_ref().ok()).unwrap_or(&nothing);
         frame.records(records);
         frame.array(ranges.len());

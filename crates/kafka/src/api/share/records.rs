@@ -143,7 +143,9 @@ pub(in crate::api) fn fetch<B: Backend>(
             node.cluster(&connection.listener)
         });
         quota.charge(framed.bytes());
-        framed.into_response(quota.throttle_time_ms(), Hold::new(share, turn), true)
+        let throttle_time_ms = quota.throttle_time_ms();
+        fetch.extend_locks(&acquired, millis(throttle_time_ms));
+        framed.into_response(throttle_time_ms, Hold::new(share, turn), true)
     }
     .boxed())
 }

@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use super::super::session::Session;
 use super::Group;
-use super::ledger::{DELIVERY_LIMIT, LOCK_MS};
+use super::ledger::{DELIVERY_LIMIT, LOCK_MS, RETRY_BACKOFF_MS};
 use super::wire::Wire;
 
 const GROUP_RESOURCE: i8 = 32;
@@ -30,6 +30,7 @@ pub async fn configure(session: &mut Session, group: Group) -> Option<()> {
     if group == Group::Committed {
         settings.push(("share.auto.offset.reset", "earliest".into()));
         settings.push(("share.isolation.level", "read_committed".into()));
+        settings.push(("share.retry.backoff.ms", RETRY_BACKOFF_MS.to_string()));
     }
     set(session, group.id(), settings).await
 }

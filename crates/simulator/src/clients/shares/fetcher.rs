@@ -274,7 +274,12 @@ impl Fetcher {
         if let Some(error) = ResponseError::try_from_code(partition.error_code) {
             return self.session.trace(format_args!("gets {error:?} for {topic} at {node}"));
         }
-        let records = records_in(partition.records.as_deref().unwrap_or_default());
+        let bytes = partition.records.as_deref().unwrap_or_default();
+        let records = records_in(bytes);
+        for (header, _) in batches(bytes).flatten() {
+            let offsets = header.base_offset..=header.base_offset + i64::from(header.last_offset_delta);
+            notes.queue(topic, group).gaps.extend(offsets.filter(|offset| !records.contains_key(offset)));
+        }
         for range in &partition.acquired_records {
             let (offsets, count) = (range.first_offset..=range.last_offset, range.delivery_count);
             self.session.trace(format_args!(
@@ -284,13 +289,20 @@ impl Fetcher {
             for offset in offsets {
                 let record = records.get(&offset).copied();
                 self.acquired.entry(topic).or_default().insert(offset, (delivery.clone(), record));
-                let queue = notes.queue(topic, group);
                 let Some(record) = record else {
-                    queue.gaps.insert(offset);
+                    notes
+                        .finding
+                        .get_or_insert(format!("Offset {offset} of {topic} is acquired without a record."));
                     continue;
                 };
+                let queue = notes.queue(topic, group);
                 queue.delivered.insert(offset, record);
-                if let Err(wrong) = queue.ledger.deliver(offset, delivery.clone(), self.session.now()) {
+                if group == Group::Committed && queue.ledger.is_early(offset, &delivery, self.session.now()) {
+                    notes.finding.get_or_insert(format!(
+                        "Offset {offset} of {topic} is delivered during its retry delay."
+                    ));
+                } else if let Err(wrong) = queue.ledger.deliver(offset, delivery.clone(), self.session.now())
+                {
                     notes.finding.get_or_insert(format!("In group {group:?} and topic {topic}, {wrong}."));
                 }
             }

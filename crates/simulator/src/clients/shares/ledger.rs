@@ -4,6 +4,7 @@
 //! 2. Under one leader, no record is delivered while a consumer holds its lock.
 //! 3. A delivery count never exceeds the limit, and exceeds that of every confirmed release.
 //! 4. Each record that the group has passed was accepted, rejected, or delivered as often as the limit allows.
+//! 5. With a retry delay, no record is delivered within that delay after a confirmed release was sent.
 //!
 //! Must never: use anything but requests and responses. Times are in microseconds of the clients' clock.
 
@@ -15,6 +16,7 @@ use crate::network::MachineId;
 
 pub const DELIVERY_LIMIT: i16 = 3;
 pub const LOCK_MS: u64 = 15_000;
+pub const RETRY_BACKOFF_MS: u64 = 1_000;
 /// The least time that a lock lasts. A node's clock may run 2% fast.
 const LOCK_MICROS: u64 = LOCK_MS * 970;
 
@@ -63,6 +65,8 @@ struct RecordHistory {
     finished: Option<u64>,
     /// When a release was last confirmed, and its delivery count.
     released: Option<(u64, i16)>,
+    /// When that release was sent.
+    release_sent: u64,
 }
 
 /// How a request to acknowledge has ended.
@@ -116,6 +120,14 @@ impl Ledger {
         Ok(())
     }
 
+    /// Whether a delivery follows the last release sooner than a group with a retry delay allows.
+    pub fn is_early(&self, offset: i64, delivery: &Delivery, now: u64) -> bool {
+        self.records.get(&offset).is_some_and(|history| {
+            let earliest = |count: i16| history.release_sent + ((RETRY_BACKOFF_MS * 970) << (count - 1));
+            history.released.is_some_and(|(_, count)| count < delivery.count && now < earliest(count))
+        })
+    }
+
     /// Notes that a consumer is about to give up its locks on these offsets.
     pub fn unlock(&mut self, holder: &Holder, offsets: impl std::ops::RangeBounds<i64>) {
         for (_, history) in self.records.range_mut(offsets) {
@@ -138,7 +150,9 @@ impl Ledger {
                 history.may_be_finished = true;
                 history.finished = history.finished.or((outcome == Outcome::Confirmed).then_some(now));
             }
-            (Acknowledgement::Release, Outcome::Confirmed) => history.released = Some((now, delivery.count)),
+            (Acknowledgement::Release, Outcome::Confirmed) => {
+                (history.released, history.release_sent) = (Some((now, delivery.count)), delivery.sent)
+            }
             (Acknowledgement::Renew, Outcome::Confirmed) => {
                 for lock in history.locks.iter_mut().filter(|lock| lock.holder == delivery.holder) {
                     lock.sent = delivery.sent;

@@ -26,7 +26,7 @@ const TOPICS: [&str; 5] = ["table", "one", "two", "copy", "second"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Group {
-    /// Begins at the log start, with `read_committed`.
+    /// Begins at the log start, with `read_committed` and a retry delay.
     Committed,
     /// Begins at the log end, so it skips records if its state is lost.
     Latest,
@@ -49,7 +49,7 @@ pub struct Queue {
     pub ledger: Ledger,
     /// The records that were delivered since the last check.
     pub delivered: Records,
-    /// The offsets that were acquired without a record.
+    /// The offsets of delivered batches that had no record.
     pub gaps: BTreeSet<i64>,
 }
 

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use chronik_common::admin::v1::{
     DiscardFilter, DiscardedRange, DiscardedRecords, PartitionRedelivery, RedeliverRequest, Redelivery,
+    RedeliveryReport,
 };
 
 use super::leader::{Action, ShareReply};
@@ -62,15 +63,19 @@ impl ConsumerGroups {
         &self,
         group: String,
         RedeliverRequest { filter, dry_run, .. }: RedeliverRequest,
-    ) -> Result<Redelivery, ServiceError> {
+    ) -> Result<RedeliveryReport, ServiceError> {
         let partitions = self.filtered_partitions(&group, &filter).await?;
         self.check_not_restoring(&partitions)?;
         let replies = self.at_each_leader(&group, &partitions, Action::Redeliver { filter, dry_run }).await;
+        let unlisted = |reply: &ShareReply| {
+            if let ShareReply::Redelivered { unlisted, .. } = reply { *unlisted } else { 0 }
+        };
+        let unlisted = replies.iter().flatten().map(unlisted).sum();
         let mut redelivery = Redelivery { group, ..Redelivery::default() };
         for ((topic, partition), reply) in partitions.into_iter().zip(replies) {
             match reply {
                 Some(ShareReply::Redelivered { records: 0, deleted: 0, deferred: 0, .. }) => {}
-                Some(ShareReply::Redelivered { records, offsets, deleted, deferred }) => {
+                Some(ShareReply::Redelivered { records, offsets, deleted, deferred, .. }) => {
                     redelivery.partitions.push(PartitionRedelivery {
                         topic,
                         partition,
@@ -83,7 +88,7 @@ impl ConsumerGroups {
                 _ => redelivery.unconfirmed.push(format!("{topic}-{partition}")),
             }
         }
-        Ok(redelivery)
+        Ok(RedeliveryReport { redelivery, unlisted })
     }
 
     async fn filtered_partitions(

@@ -20,7 +20,7 @@ use super::ranges::{self, discard_cause};
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::groups::bounds::raft_group;
 use crate::coordinators::groups::queries::{GroupQuery, GroupReply};
-use crate::data::group_config::share_settings;
+use crate::data::group_config::{auto_offset, share_settings};
 
 /// The most share partitions in [`QuietTimes`].
 const MAX_QUIET: usize = 20_000;
@@ -67,8 +67,19 @@ pub(super) enum Action {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum ShareReply {
     Status(Box<ShareStatus>),
-    Discarded { ranges: Vec<Discarded>, log_start: i64, unlisted: u64 },
-    Redelivered { records: u64, offsets: String, deleted: u64, deferred: u64 },
+    Discarded {
+        ranges: Vec<Discarded>,
+        log_start: i64,
+        unlisted: u64,
+    },
+    Redelivered {
+        records: u64,
+        offsets: String,
+        deleted: u64,
+        deferred: u64,
+        #[serde(default)]
+        unlisted: u64,
+    },
     Skipped(u64),
     Changed,
 }
@@ -78,6 +89,14 @@ pub(crate) enum ShareReply {
 pub(crate) struct ShareStatus {
     /// `None` before the group's first fetch.
     pub(super) start_offset: Option<i64>,
+    /// Where the first fetch would begin, if that is before the end of the log.
+    #[serde(default)]
+    pub(super) auto_offset: Option<i64>,
+    #[serde(default)]
+    pub(super) window_start: Option<i64>,
+    /// The records that wait for a retry.
+    #[serde(default)]
+    pub(super) delayed: u64,
     pub(super) lag: Option<i64>,
     /// The start offset has not moved since this time.
     pub(super) since_ms: Option<i64>,
@@ -153,9 +172,15 @@ impl ConsumerGroups {
         let select =
             |filter| ranges::select(view.iter().flat_map(|view| view.state.discarded()), &filter, log_start);
         Some(match action {
-            Action::Status(most) => ShareReply::Status(Box::new(
-                view.map(|view| self.status(id, &group, &view, most)).unwrap_or_default(),
-            )),
+            Action::Status(most) => {
+                let mut status = view.map(|view| self.status(id, &group, &view, most)).unwrap_or_default();
+                if status.start_offset.is_none() {
+                    let end = partition.bounds().1;
+                    let offset = partition.auto_offset(auto_offset(settings.offset_reset)).await.ok()?;
+                    status.auto_offset = (offset < end).then_some(offset);
+                }
+                ShareReply::Status(Box::new(status))
+            }
             Action::Discarded(filter) => {
                 let ranges = select(filter);
                 ShareReply::Discarded {
@@ -165,7 +190,10 @@ impl ConsumerGroups {
                 }
             }
             Action::Redeliver { filter, dry_run } => {
-                redeliver(&partition, &group, select(filter), log_start, dry_run).await?
+                let selected = select(filter.clone());
+                let unlisted =
+                    view.as_ref().map_or(0, |view| ranges::unlisted(&view.state, &filter, &selected));
+                redeliver(&partition, &group, selected, unlisted, log_start, dry_run).await?
             }
             Action::Pause(pauses) => {
                 partition.pause_share(&group, pauses).await.map(|()| ShareReply::Changed).ok()?
@@ -206,9 +234,14 @@ impl ConsumerGroups {
             dead_letter_error: self.dead_letter_errors.get(id, group).filter(|_| archiving > 0),
             ..SharePartition::default()
         };
+        let delayed =
+            view.in_flight.iter().filter(|it| it.state == DeliveryState::Available && it.lock_left.is_some());
         ShareStatus {
             start_offset: state.start_offset(),
             lag,
+            auto_offset: None,
+            window_start: Some(view.window_start),
+            delayed: ranges::count(delayed.map(|it| &it.offsets)),
             since_ms: stalled_since.or(quiet_since),
             partition,
         }
@@ -219,6 +252,7 @@ async fn redeliver(
     partition: &Arc<LivePartition>,
     group: &str,
     selected: Vec<Discarded>,
+    unlisted: u64,
     log_start: i64,
     dry_run: bool,
 ) -> Option<ShareReply> {
@@ -235,6 +269,7 @@ async fn redeliver(
         offsets: ranges::render(offsets),
         deleted: ranges::count(&deleted),
         deferred: requested.saturating_sub(records),
+        unlisted,
     })
 }
 

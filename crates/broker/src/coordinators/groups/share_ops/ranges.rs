@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use chronik_common::admin::offset_range;
 use chronik_common::admin::v1::{DiscardCause, DiscardFilter};
-use chronik_log::share::{Cause, Discarded};
+use chronik_log::share::{Cause, Discarded, ShareState};
 
 /// The most ranges that [`render`] names.
 const MAX_NAMED: usize = 10;
@@ -34,6 +34,15 @@ pub(super) fn select<'a>(
         [start..end.min(log_start), start.max(log_start)..end].map(|offsets| Discarded { offsets, ..*range })
     });
     parts.filter(|part| !part.offsets.is_empty()).collect()
+}
+
+/// The number of records that the list has dropped, unless the filter provably selects none of them.
+pub(super) fn unlisted(state: &ShareState, filter: &DiscardFilter, selected: &[Discarded]) -> u64 {
+    let are_older = state.discarded().next().is_some_and(|oldest| Some(oldest.at_ms) < filter.since_ms);
+    let requested =
+        filter.last_offset.map(|last| last.abs_diff(filter.first_offset.unwrap_or(0)).saturating_add(1));
+    let has_all = requested == Some(count(selected.iter().map(|range| &range.offsets)));
+    if are_older || has_all { 0 } else { state.unlisted() }
 }
 
 pub(super) fn count<'a>(ranges: impl IntoIterator<Item = &'a Range<i64>>) -> u64 {

@@ -82,7 +82,9 @@ impl ConsumerGroups {
         for partitions in [&mut report.share_partitions, &mut report.added_partitions] {
             partitions.retain(|(topic, _)| topics.is_none_or(|topics| topics.contains(topic)));
         }
-        self.shares_of(report, 0).await.map_or(Ok(()), |shares| shares.require_all())
+        let Some(shares) = self.shares_of(report, 0).await else { return Ok(()) };
+        report.offsets = shares.offsets(|status| status.start_offset);
+        shares.require_all()
     }
 }
 
@@ -118,24 +120,30 @@ impl GroupShares {
     }
 
     /// An unknown start offset becomes -1, so that the preview of a deletion counts all records as unread.
-    fn complete(&self, report: &mut GroupReport) {
+    fn offsets(&self, offset: fn(&ShareStatus) -> Option<i64>) -> Vec<(String, i32, i64)> {
         let offsets = self.0.iter().filter_map(|((topic, index), status)| {
-            Some((topic.clone(), *index, status.as_ref().map_or(Some(-1), |status| status.start_offset)?))
+            Some((topic.clone(), *index, status.as_ref().map_or(Some(-1), offset)?))
         });
-        report.offsets = offsets.collect();
+        offsets.collect()
+    }
+
+    fn complete(&self, report: &mut GroupReport) {
+        report.offsets = self.offsets(|status| status.start_offset.or(status.auto_offset));
         report.paused =
             self.partitions().filter(|p| p.paused).map(|p| (p.topic.clone(), p.partition)).collect();
         report.is_paused = !self.0.is_empty() && report.paused.len() == self.0.len();
     }
 
-    /// Corrects a position that was derived from the start offset alone, at which `markers` transaction markers follow.
+    /// Corrects a position that was derived from the start offset alone, at which `markers` offsets without records follow.
     pub(in crate::coordinators::groups) fn refine(
         &self,
         position: GroupPartition,
         markers: i64,
     ) -> GroupPartition {
         let status = self.status(&position);
-        let lag = status.and_then(|status| status.lag.map(|lag| (lag - markers).max(0)).or(position.lag));
+        // Only the first of those offsets is known to be unfinished.
+        let unfinished = |status: &ShareStatus| status.lag.map(|lag| (lag - markers.min(1)).max(0));
+        let lag = status.and_then(|status| unfinished(status).into_iter().chain(position.lag).min());
         GroupPartition {
             lag,
             first_unread_ms: position.first_unread_ms.filter(|_| lag > Some(0)),
@@ -163,13 +171,16 @@ impl GroupShares {
         positions: &[GroupPartition],
         now_ms: i64,
     ) -> Option<String> {
-        let stuck_if = |condition: fn(&SharePartition) -> bool| {
-            let applies = |p: &&GroupPartition| {
-                self.status(p).is_some_and(|it| !it.partition.paused && condition(&it.partition))
-            };
+        let stuck_if = |condition: fn(&ShareStatus) -> bool| {
+            let applies =
+                |p: &&GroupPartition| self.status(p).is_some_and(|it| !it.partition.paused && condition(it));
             stuck_on(positions.iter().filter(applies), now_ms)
         };
-        stuck_if(|p| p.window_full).or_else(|| stuck_if(|p| p.acquired == 0 && p.archiving == 0))
+        let is_idle = |it: &ShareStatus| {
+            it.partition.acquired == 0
+                && it.lag.is_none_or(|lag| lag.unsigned_abs() > it.delayed + it.partition.archiving)
+        };
+        stuck_if(|it| it.partition.window_full).or_else(|| stuck_if(is_idle))
     }
 
     /// What health reports about the group.
@@ -185,8 +196,10 @@ impl GroupShares {
         {
             let at = (position.topic.clone(), position.partition);
             let has_consumer = report.members.iter().any(|member| member.assignment.contains(&at));
-            if has_consumer && self.status(position).is_some_and(|status| status.partition.window_full) {
-                share.blocking_record = Some(format!("{name} at offset {}", position.committed));
+            if let Some(status) = self.status(position).filter(|it| has_consumer && it.partition.window_full)
+            {
+                share.blocking_record =
+                    Some(format!("{name} at offset {}", status.window_start.unwrap_or(position.committed)));
             } else {
                 stuck = Some(StuckGroupReport { group: report.group.clone(), partition: name, has_consumer });
             }
@@ -235,7 +248,13 @@ mod tests {
     use super::*;
 
     fn shares(partition: SharePartition) -> GroupShares {
-        let status = ShareStatus { start_offset: Some(17), lag: Some(40), since_ms: Some(0), partition };
+        let status = ShareStatus {
+            start_offset: Some(17),
+            lag: Some(40),
+            since_ms: Some(0),
+            partition,
+            ..ShareStatus::default()
+        };
         GroupShares([(("jobs".into(), 0), Some(status))].into())
     }
 
