@@ -11,6 +11,7 @@ pub(crate) mod effect;
 pub(crate) mod help;
 pub(crate) mod input;
 pub(crate) mod kafka;
+pub(crate) mod pattern;
 pub(crate) mod preview;
 pub(crate) mod records;
 pub(crate) mod schema_registry;
