@@ -62,11 +62,19 @@ async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Js
         problems.push(Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint));
         String::new()
     });
-    let changes =
-        Wanted { since_ms: None, limit: ENTRIES, fits: Box::new(|entry| matches!(entry, Entry::Change(_))) };
+    let changes = Wanted {
+        since_ms: None,
+        until_ms: None,
+        limit: ENTRIES,
+        fits: Box::new(|entry| matches!(entry, Entry::Change(_))),
+    };
     let changes = backend.recall(changes).await;
-    let events =
-        Wanted { since_ms: None, limit: ENTRIES, fits: Box::new(|entry| matches!(entry, Entry::Event(_))) };
+    let events = Wanted {
+        since_ms: None,
+        until_ms: None,
+        limit: ENTRIES,
+        fits: Box::new(|entry| matches!(entry, Entry::Event(_))),
+    };
     let happened = backend.recall(events).await;
     if changes.end.is_none() || happened.end.is_none() {
         let detail = "the cluster's history cannot be read, so the audit log and the events are incomplete";

@@ -72,7 +72,8 @@ pub use topic_config::{
     REMOTE_STORAGE_ENABLE, Synonym, THROTTLES, TopicDefaults, built_in, check_compaction_lags, compaction,
     default_names, defaulted_by, deletes_records, describe, describe_defaults, effect, incoming, is_tiered,
     leader_racks, local_retention_bytes, local_retention_ms, max_message_bytes, min_insync_among,
-    min_insync_replicas, read_racks, retention_bytes, retention_ms, segment_ms, tidy, validate_config,
+    min_insync_replicas, read_racks, retention_bytes, retention_ms, segment_ms, setting_names, tidy,
+    validate_config,
 };
 pub use topic_name::{
     CLUSTER_HISTORY, CONSUMER_OFFSETS, SHARE_GROUP_STATE, SHARE_GROUP_STATE_ID, TRANSACTION_STATE,

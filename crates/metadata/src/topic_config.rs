@@ -136,6 +136,11 @@ pub fn built_in(name: &str) -> Option<&'static str> {
     definition(name).map(|definition| definition.default)
 }
 
+/// The names of all topic settings.
+pub fn setting_names() -> impl Iterator<Item = &'static str> {
+    DEFINITIONS.iter().chain(EXTENSIONS.iter()).map(|definition| definition.name)
+}
+
 /// The topic settings that have a cluster-wide default, each with the broker setting that holds it.
 pub fn default_names() -> impl Iterator<Item = (&'static str, &'static str)> {
     DEFINITIONS.iter().filter_map(|definition| Some((definition.name, definition.of_brokers?)))

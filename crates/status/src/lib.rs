@@ -15,7 +15,9 @@
 #![allow(clippy::cast_precision_loss, reason = "rates and shares are shown, not counted with")]
 
 pub mod board;
+pub mod bursts;
 pub mod delta;
+pub mod disk_forecast;
 pub mod elections;
 pub mod hour;
 pub mod ledger;

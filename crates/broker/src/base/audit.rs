@@ -217,7 +217,7 @@ mod tests {
         let fits = Box::new(
             |entry: &Entry| matches!(entry, Entry::Change(change) if change.action == "topic.delete"),
         );
-        let recalled = node.history.recall(Wanted { since_ms: None, limit: 10, fits }).await;
+        let recalled = node.history.recall(Wanted { since_ms: None, until_ms: None, limit: 10, fits }).await;
         let mut changes: Vec<_> = recalled.entries.into_iter().filter_map(Entry::into_change).collect();
         changes.sort_by(|a, b| a.object.cmp(&b.object));
         let [orders, payments] = &changes[..] else { panic!("{changes:?}") };

@@ -44,7 +44,7 @@ pub(super) fn start_tasks(node: &Node, serving: &Handle) {
     tasks.spawn("producer ids", &node.topics, producer_ids::refill);
     history::start_tasks(&node.history);
     transactions::start_tasks(&node.transactions);
-    node.status.start_tasks();
+    node.status.start_tasks(&node.history);
     node.archive.start_tasks();
     node.links.start_tasks();
     node.maintenance.start_tasks();

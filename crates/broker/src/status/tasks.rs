@@ -6,17 +6,20 @@ use std::time::Duration;
 use chronik_admin::TaskMetrics;
 use chronik_util::panics;
 
-use super::{StatusService, health_history, load_history};
+use super::{StatusService, finding_events, health_history, load_history, write_rates};
 use crate::base::tasks::TaskStatus;
+use crate::data::history::History;
 
 /// How long a panic is a health finding.
 const PANIC_MAX_AGE: Duration = Duration::from_hours(1);
 
 impl StatusService {
-    /// Starts the tasks that record the last hour.
-    pub(crate) fn start_tasks(self: &Arc<Self>) {
+    /// Starts the tasks that record the last hour, the rates of partitions and the events of findings.
+    pub(crate) fn start_tasks(self: &Arc<Self>, history: &Arc<History>) {
         self.context.tasks.spawn("load history", self, load_history::measure);
         self.context.tasks.spawn("health history", self, health_history::judge);
+        self.context.tasks.spawn("finding events", &(self.clone(), history.clone()), finding_events::record);
+        self.context.tasks.spawn("write rates", self, write_rates::sample);
     }
 
     /// The name and the last error of each task that keeps failing.

@@ -78,7 +78,7 @@ pub fn password_file(path: &Path) -> Result<String, String> {
 
 /// Returns a line for each argument of a command whose unit was converted, or whose time zone was assumed.
 pub fn conversions(arguments: &ArgMatches) -> Vec<String> {
-    let mut lines = Vec::new();
+    let mut lines = super::period::assumptions(arguments);
     for id in arguments.ids().map(clap::Id::as_str) {
         let typed = arguments.try_get_raw(id).ok().flatten().into_iter().flatten();
         let typed = typed.map(|text| text.to_str().unwrap_or_default());

@@ -121,7 +121,8 @@ async fn find(backend: &dyn AdminBackend, id: &str, principal: &Principal) -> Re
             && may_see(is_admin, entry)
             && (is_admin || is_made(change) || change.key_id == key_id)
     };
-    let mut recalled = backend.recall(Wanted { since_ms: None, limit: 1, fits: Box::new(fits) }).await;
+    let mut recalled =
+        backend.recall(Wanted { since_ms: None, until_ms: None, limit: 1, fits: Box::new(fits) }).await;
     match recalled.entries.pop() {
         Some(Entry::Change(change)) => Ok(change),
         _ if recalled.end.is_some() => Err(unknown(principal)),

@@ -111,7 +111,8 @@ async fn an_abort_is_audited_only_if_a_transaction_was_open() {
     let fits = Box::new(
         |entry: &Entry| matches!(entry, Entry::Change(change) if change.action == "transaction.abort"),
     );
-    let recalled = alone.node().history.recall(Wanted { since_ms: None, limit: 10, fits }).await;
+    let recalled =
+        alone.node().history.recall(Wanted { since_ms: None, until_ms: None, limit: 10, fits }).await;
     let changes = recalled.entries.into_iter().filter_map(Entry::into_change);
     assert_eq!(changes.map(|change| change.object).collect::<Vec<_>>(), ["partition a-0"]);
     alone.stop().await;
