@@ -17,8 +17,12 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::{Method, Uri};
 use chronik_admin_types::OperationView;
-use chronik_admin_types::v1::{AuditEntry, AuditEntryWithHazards, AuditLogWithHazards, ChangedValue};
+use chronik_admin_types::v1::{
+    AuditEntry, AuditEntryWithHazards, AuditExcerpt, AuditLogWithHazards, ChangedValue, LIST_AUDIT,
+    Truncation,
+};
 use chronik_history::{Change, Entry, ExactChange, Note, destructive, exact};
+use chronik_status::select::MAX_LIMIT;
 use serde::Deserialize;
 
 use super::ResponseFuture;
@@ -30,8 +34,6 @@ use super::route::{Backend, Route};
 
 /// Entries in a response if the request names no limit.
 const USUAL_LIMIT: usize = 100;
-/// Most entries in a response.
-const MAX_LIMIT: usize = 1000;
 /// The most offsets that an entry shows.
 pub(super) const MAX_VALUES: usize = 1000;
 
@@ -125,6 +127,7 @@ impl Audit {
 pub(super) struct Wanted {
     limit: Option<usize>,
     since_ms: Option<i64>,
+    until_ms: Option<i64>,
     object: Option<String>,
 }
 
@@ -135,24 +138,26 @@ impl Wanted {
 
     fn matches(&self, entry: &AuditEntry) -> bool {
         self.since_ms.is_none_or(|since| entry.at_ms >= since)
+            && self.until_ms.is_none_or(|until| entry.at_ms <= until)
             && self.object.as_ref().is_none_or(|object| entry.object.contains(object.as_str()))
     }
 }
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<AuditLogWithHazards>("keys", "get", "/admin/v1/audit")
+        Route::read("keys", &LIST_AUDIT)
             .summary("Audit log: who requested each change, and its outcome.")
             .query(&[
-                ("limit", "at most 1,000; default 100"),
+                ("limit", "at most 10,000; default 100"),
                 ("since_ms", "earliest time, in milliseconds since the Unix epoch"),
+                ("until_ms", "latest time; next_until_ms continues a truncated response"),
                 ("object", "a substring of the object's description"),
             ])
             .handler(audit),
     ]
 }
 
-/// `GET /admin/v1/audit?limit=&since_ms=&object=`: the newest changes that the cluster remembers; `object` is a part of the
+/// `GET /admin/v1/audit?limit=&since_ms=&until_ms=&object=`: the newest changes that the cluster remembers; `object` is a part of the
 /// object's text.
 ///
 /// The other nodes are asked for the entries that they have not recorded yet, before the topic is read: an entry that
@@ -162,27 +167,35 @@ async fn audit(
     wanted: Result<Query<Wanted>, QueryRejection>,
     method: Method,
     uri: Uri,
-) -> Result<Json<AuditLogWithHazards>, ApiError> {
+) -> Result<Json<AuditExcerpt>, ApiError> {
     let Query(wanted) = wanted.map_err(|rejection| {
-        let hint = "the parameters are limit, since_ms, object";
+        let hint = "the parameters are limit, since_ms, until_ms, object";
         ApiError::invalid_request(rejection.status(), rejection.body_text(), hint)
     })?;
-    let (limit, since_ms) = (wanted.limit(), wanted.since_ms);
+    let (limit, since_ms, until_ms) = (wanted.limit(), wanted.since_ms, wanted.until_ms);
     if is_forwarded() {
         let waiting = caller::current().map(|caller| caller.recorder.waiting(usize::MAX)).unwrap_or_default();
         let entries = waiting.into_iter().filter_map(with_hazards).filter(|it| wanted.matches(&it.entry));
-        return Ok(Json(AuditLogWithHazards { entries: entries.collect(), missing_nodes: Vec::new() }));
+        let log = AuditLogWithHazards { entries: entries.collect(), missing_nodes: Vec::new() };
+        return Ok(Json(AuditExcerpt { log, ..AuditExcerpt::default() }));
     }
+    // Older nodes reject `until_ms`, so this node filters their entries.
+    let uri = if until_ms.is_some() { Uri::from_static(LIST_AUDIT.path) } else { uri };
     let gathered = gather::<AuditLogWithHazards>(&*backend, Call::new(&method, &uri)).await;
-    let fits = move |entry: &Entry| matches!(entry, Entry::Change(change) if wanted.matches(change));
-    let recalled = backend.recall(chronik_history::Wanted { since_ms, limit, fits: Box::new(fits) }).await;
     let waiting = gathered.responses.into_iter().flat_map(|(_, log)| log.entries);
+    let waiting: Vec<_> = waiting.filter(|it| wanted.matches(&it.entry)).collect();
+    let fits =
+        Box::new(move |entry: &Entry| matches!(entry, Entry::Change(change) if wanted.matches(change)));
+    let recalled =
+        backend.recall(chronik_history::Wanted { since_ms, until_ms, limit: limit + 1, fits }).await;
     let recorded = recalled.entries.into_iter().filter_map(with_hazards);
     let mut entries = newest_first(recorded.chain(waiting));
+    let next_until_ms = entries.get(limit).map(|omitted| omitted.entry.at_ms).max(recalled.unread_until_ms);
+    let truncation = Truncation { truncated: Some(next_until_ms.is_some()), next_until_ms };
     entries.truncate(limit);
     // If the topic can be read, it also has the entries of nodes that are down, so no node is missing.
     let missing_nodes = if recalled.end.is_some() { Vec::new() } else { gathered.missing };
-    Ok(Json(AuditLogWithHazards { entries, missing_nodes }))
+    Ok(Json(AuditExcerpt { log: AuditLogWithHazards { entries, missing_nodes }, truncation }))
 }
 
 fn with_hazards(entry: Entry) -> Option<AuditEntryWithHazards> {

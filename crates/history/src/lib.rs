@@ -15,6 +15,7 @@ pub mod deletions;
 pub mod destructive;
 pub mod entry;
 pub mod exact;
+pub mod findings;
 pub mod gathering;
 pub mod note;
 pub mod recorder;
@@ -22,6 +23,8 @@ pub mod redundancy;
 pub mod timeline;
 pub mod topology;
 pub mod values;
+
+use chronik_admin_types::v1::Truncation;
 
 pub use chronik_metadata::Subject;
 pub use deletions::Deletions;
@@ -38,6 +41,8 @@ pub use values::{Values, values_of, values_of_topic};
 pub struct Wanted {
     /// Only entries since this time, in milliseconds since 1970.
     pub since_ms: Option<i64>,
+    /// Only entries up to and including this time.
+    pub until_ms: Option<i64>,
     /// The most entries to return.
     pub limit: usize,
     /// Only entries for which this function returns true.
@@ -47,7 +52,9 @@ pub struct Wanted {
 impl Wanted {
     /// Whether an entry matches, apart from the limit.
     pub fn includes(&self, entry: &Entry) -> bool {
-        self.since_ms.is_none_or(|since| entry.at_ms() >= since) && (self.fits)(entry)
+        self.since_ms.is_none_or(|since| entry.at_ms() >= since)
+            && self.until_ms.is_none_or(|until| entry.at_ms() <= until)
+            && (self.fits)(entry)
     }
 }
 
@@ -59,6 +66,17 @@ pub struct Recalled {
     /// The end offset of the topic; `None` if the topic cannot be read at the moment. Then `entries` has only those
     /// that this node has not recorded yet.
     pub end: Option<i64>,
+    /// If the search stopped early, the time up to which entries may be missing.
+    pub unread_until_ms: Option<i64>,
+}
+
+impl Recalled {
+    /// Keeps the newest entries, and reports whether any are missing. The request must have wanted more than `limit`.
+    pub fn keep_newest(&mut self, limit: usize) -> Truncation {
+        let omitted = self.entries.drain(..self.entries.len().saturating_sub(limit));
+        let next_until_ms = omitted.map(|entry| entry.at_ms()).max().max(self.unread_until_ms);
+        Truncation { truncated: Some(next_until_ms.is_some()), next_until_ms }
+    }
 }
 
 /// The entries from some offset on.

@@ -66,6 +66,12 @@ pub struct NodeReport {
     /// For how many milliseconds sorting has been due without catching up.
     #[prost(uint64, tag = "131")]
     pub sorting_overdue_ms: u64,
+    /// Growth of the used disk space over the last hour, in bytes per second.
+    #[prost(sint64, optional, tag = "150")]
+    pub disk_growth: Option<i64>,
+    /// The average rates of the partitions that this node leads and that are written repeatedly.
+    #[prost(message, repeated, tag = "151")]
+    pub flows: Vec<FlowReport>,
     /// Free bytes of the file system that the WAL is on.
     #[prost(uint64, optional, tag = "7")]
     pub disk_free: Option<u64>,
@@ -387,6 +393,20 @@ pub struct RaftGroupReport {
     /// Bytes of the record batches that were never compacted; absent if the topic is not.
     #[prost(uint64, optional, tag = "15")]
     pub uncompacted_bytes: Option<u64>,
+}
+
+/// The average rate of appends to a partition.
+#[derive(Clone, PartialEq, Message)]
+pub struct FlowReport {
+    /// The group.
+    #[prost(uint64, tag = "1")]
+    pub group: u64,
+    /// Records per second.
+    #[prost(double, tag = "2")]
+    pub records: f64,
+    /// Bytes of record batches per second.
+    #[prost(double, tag = "3")]
+    pub bytes: f64,
 }
 
 /// Replicas of a group that differ although their checksums are right.

@@ -1,4 +1,4 @@
-//! Rates, calculated from two reports of each node.
+//! Rates, calculated from two reports of each node. A leader's own average ([`super::bursts`]) takes precedence.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,6 +17,23 @@ pub struct Flow {
     pub records: f64,
     /// Bytes of record batches per second.
     pub bytes: f64,
+}
+
+/// The offsets and the size of a partition's log.
+#[derive(Debug, Clone, Copy)]
+pub struct LogExtent {
+    /// The log start offset.
+    pub log_start: i64,
+    /// The high watermark.
+    pub high_watermark: i64,
+    /// Bytes of its record batches.
+    pub bytes: u64,
+}
+
+impl LogExtent {
+    fn of(&RaftGroupReport { log_start, high_watermark, bytes, .. }: &RaftGroupReport) -> Self {
+        Self { log_start, high_watermark, bytes }
+    }
 }
 
 /// The rates of all nodes and partitions.
@@ -38,6 +55,8 @@ impl Rates {
             if let Some(before) = before.get(node) {
                 rates.add(before, after);
             }
+            let led = after.node.flows.iter().filter(|it| after.groups.contains_key(&it.group));
+            rates.flows.extend(led.map(|it| (it.group, Flow { records: it.records, bytes: it.bytes })));
         }
         rates
     }
@@ -63,17 +82,17 @@ impl Rates {
             if Arc::ptr_eq(earlier, later) {
                 self.flows.insert(*group, Flow::default());
             } else if earlier.term == later.term {
-                self.flows.insert(*group, flow(earlier, later, seconds));
+                self.flows.insert(*group, flow(LogExtent::of(earlier), LogExtent::of(later), seconds));
             }
         }
     }
 }
 
-/// If retention deleted records in the meantime, the log's size says nothing about new bytes. They are then estimated
+/// If retention or compaction deleted records, the log's size says nothing about new bytes. They are then estimated
 /// from the number of new records and the average size of a record.
-fn flow(before: &RaftGroupReport, after: &RaftGroupReport, seconds: f64) -> Flow {
+pub(crate) fn flow(before: LogExtent, after: LogExtent, seconds: f64) -> Flow {
     let records = (after.high_watermark - before.high_watermark).max(0) as f64;
-    let bytes = if after.log_start == before.log_start {
+    let bytes = if after.log_start == before.log_start && after.bytes >= before.bytes {
         after.bytes.saturating_sub(before.bytes) as f64
     } else {
         let held = (after.high_watermark - after.log_start).max(1) as f64;

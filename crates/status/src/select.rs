@@ -6,7 +6,8 @@
 
 use std::cmp::Ordering;
 
-use chronik_admin_types::v1::{PartitionState, PartitionView};
+use chronik_admin_types::v1::{PartitionState, PartitionView, partition_named};
+use chronik_metadata::name_pattern;
 
 /// The most that one page holds.
 pub const MAX_LIMIT: usize = 10_000;
@@ -18,6 +19,8 @@ pub const DEFAULT_LIMIT: usize = 1_000;
 pub struct Selection {
     /// Only those of this topic.
     pub topic: Option<String>,
+    /// Only those that [match](matches_partition) these patterns.
+    pub patterns: Vec<String>,
     /// Only those with a replica on this node.
     pub node: Option<i32>,
     /// Only those led by this node.
@@ -38,6 +41,7 @@ impl Default for Selection {
     fn default() -> Self {
         Self {
             topic: None,
+            patterns: Vec::new(),
             node: None,
             leader: None,
             states: Vec::new(),
@@ -108,6 +112,13 @@ pub fn select(partitions: Vec<PartitionView>, selection: &Selection) -> Option<P
     Some(Page { partitions: page, total, last })
 }
 
+/// Whether there is no pattern, or one matches the name of the partition or of its topic.
+pub fn matches_partition(patterns: &[String], name: &str) -> bool {
+    patterns.is_empty()
+        || name_pattern::matches(patterns, name)
+        || partition_named(name).is_some_and(|(topic, _)| name_pattern::matches(patterns, topic))
+}
+
 fn is_selected(partition: &PartitionView, selection: &Selection) -> bool {
     selection.topic.as_ref().is_none_or(|topic| *topic == partition.topic)
         && selection
@@ -115,6 +126,7 @@ fn is_selected(partition: &PartitionView, selection: &Selection) -> bool {
             .is_none_or(|node| partition.replicas.contains(&node) || partition.adding.contains(&node))
         && selection.leader.is_none_or(|node| partition.leader == Some(node))
         && (selection.states.is_empty() || selection.states.contains(&partition.state))
+        && matches_partition(&selection.patterns, &format!("{}-{}", partition.topic, partition.partition))
 }
 
 /// Partitions that are otherwise equal are sorted by name, even in reverse order.

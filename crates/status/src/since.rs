@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use chronik_admin_types::v1::{HealthReport, Severity, VerdictFrom};
+use chronik_admin_types::v1::{Finding, HealthReport, Severity, VerdictFrom};
 
 use super::ClusterSnapshot;
 use super::views::{is_reported_by_nodes, verdict};
@@ -26,6 +26,8 @@ const OVERTAKEN_MS: i64 = 10_000;
 pub struct Since {
     /// By code, when the finding began and its severity.
     findings: BTreeMap<String, (i64, Severity)>,
+    /// The same findings, as they were last reported. A code can have several.
+    details: Vec<Finding>,
     /// Oldest first; the last one is the present verdict.
     verdicts: VecDeque<VerdictFrom>,
     looked_at_ms: i64,
@@ -46,6 +48,8 @@ impl Since {
             let known = self.findings.entry(finding.code.clone()).or_insert((now_ms, finding.severity));
             known.1 = finding.severity;
         }
+        self.details.retain(|it| !is_found(&it.code) && self.findings.contains_key(&it.code));
+        self.details.extend_from_slice(&report.findings);
         let verdict = verdict(self.findings.values().map(|(_, severity)| *severity).max());
         // If the clock was set back, verdicts from the future are dropped.
         self.verdicts.retain(|from| from.at_ms <= now_ms);
@@ -72,6 +76,11 @@ impl Since {
     /// Returns the code and severity of each current finding.
     pub fn findings(&self) -> Vec<(String, Severity)> {
         self.findings.iter().map(|(code, (_, severity))| (code.clone(), *severity)).collect()
+    }
+
+    /// Returns the current findings, as they were last reported.
+    pub fn details(&self) -> &[Finding] {
+        &self.details
     }
 
     /// Whether a node's report was missing or preliminary, so that the nodes should be polled again soon.

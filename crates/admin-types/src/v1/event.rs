@@ -68,7 +68,18 @@ pub struct PartitionChange {
     pub isr: Vec<i32>,
 }
 
+/// The name that selects the events of health findings. A further [`EventKind`] would break programs that match on
+/// the released enum, so their kind is `other`, and their message begins with this word.
+pub const FINDING_KIND: &str = "finding";
+
 impl Event {
+    /// For the event of a health finding, returns its code and its phase: `began`, `worsened`, `continues` or `ended`.
+    pub fn finding(&self) -> Option<(&str, &str)> {
+        let rest = self.message.strip_prefix(FINDING_KIND).filter(|_| self.kind == EventKind::Other)?;
+        let mut words = rest.strip_prefix(' ')?.split([' ', ':']);
+        words.next().zip(words.next())
+    }
+
     /// Whether the event happened to something whose name contains this text, such as `orders`, `orders-3` or `node 2`.
     pub fn concerns(&self, part: &str) -> bool {
         self.object.contains(part)

@@ -9,6 +9,8 @@ use super::{AuditAction, Endpoint, HttpMethod};
 use crate::decimal;
 use crate::types::{NodeState, Role};
 
+/// Lists the nodes.
+pub const LIST_NODES: Endpoint<(), NodesWithForecast, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/nodes");
 /// Moves leaderships away from a node and keeps them away, so that the node can be stopped.
 pub const DRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> =
     Endpoint::new(HttpMethod::Post, "/admin/v1/nodes/{id}/drain");
@@ -30,6 +32,28 @@ pub(super) const ACTIONS: &[AuditAction] = &[
 pub struct Nodes {
     /// Sorted by id.
     pub nodes: Vec<NodeView>,
+}
+
+/// `GET /admin/v1/nodes`, with a forecast for each disk.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct NodesWithForecast {
+    /// Sorted by id.
+    pub nodes: Vec<NodeWithForecast>,
+}
+
+/// A node, and the time until its disk is full.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct NodeWithForecast {
+    /// The node.
+    #[serde(flatten)]
+    pub node: NodeView,
+    /// Growth of the used disk space over the last hour; negative if it shrank. Absent until the node has run for ten
+    /// minutes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_growth_bytes_per_second: Option<i64>,
+    /// Seconds until the disk is full at that rate; absent if the rate is unknown or not positive.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_full_in_seconds: Option<u64>,
 }
 
 /// A node's metadata and self-reported statistics. The statistics are absent while the node does not respond.

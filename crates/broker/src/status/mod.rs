@@ -6,10 +6,11 @@
 //! - [`load_history`]: this node's measurements of the last hour; [`health_history`]: the cluster's health in
 //!   the last hour, and since when it has been as it is.
 //!
-//! Must never: inspect its groups unless there is a request; groups that change mark themselves dirty all the
+//! Must never: inspect idle groups unless there is a request; groups that change mark themselves dirty all the
 //! same (`raft/storage/dirty`).
 
 mod call;
+mod finding_events;
 mod health_history;
 mod limits;
 mod load_history;
@@ -20,6 +21,7 @@ mod storage;
 mod summary;
 mod tasks;
 mod traffic;
+mod write_rates;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -49,9 +51,10 @@ use chronik_common::blocking;
 use chronik_common::clock::system_ms;
 use chronik_metadata::{BrokerId, compaction};
 use chronik_raft::{Group, GroupId};
+use chronik_status::bursts::Bursts;
 use chronik_status::{
     ClusterSnapshot, FollowerReport, GroupObservation, Ledger, MergedReport, NodeReport, NodeReportRequest,
-    NodeReports, RaftGroupReport, Rates,
+    NodeReports, RaftGroupReport, Rates, disk_forecast,
 };
 
 /// Reports are used again while they are younger than this.
@@ -118,6 +121,7 @@ pub(crate) struct StatusService {
     tokens: Option<Arc<Tokens>>,
     last_look: LastLook,
     past: health_history::Memory,
+    bursts: parking_lot::Mutex<Bursts>,
     traffic: parking_lot::Mutex<traffic::TrafficState>,
 }
 
@@ -151,6 +155,7 @@ impl StatusService {
             tokens,
             last_look,
             past,
+            bursts: parking_lot::Mutex::default(),
             traffic: parking_lot::Mutex::default(),
         }
     }
@@ -306,6 +311,8 @@ impl StatusService {
         let mut of_groups = NodeReport::default();
         if !request.without_groups {
             self.report_groups(request, &mut of_groups);
+            of_groups.flows = self.bursts.lock().report(self.uptime_ms(Instant::now()));
+            of_groups.disk_growth = disk_forecast::growth(&self.past.hour.lock().report(self.context.id()));
         }
         NodeReport {
             node: self.context.id(),

@@ -7,7 +7,10 @@ use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::Response;
 use axum::{Extension, Json};
-use chronik_admin_types::v1::{AuditEntry, Event, EventKind, Events, Role, Timeline};
+use chronik_admin_types::v1::{
+    AuditEntry, Event, EventKind, Events, EventsExcerpt, FINDING_KIND, LIST_EVENTS, Role, TIMELINE, Timeline,
+    TimelineExcerpt,
+};
 use chronik_history::timeline::{may_concern, timeline};
 use chronik_history::{Entry, Page, Wanted};
 use chronik_util::now_ms;
@@ -32,48 +35,58 @@ const MOST_MOMENTS: usize = 10_000;
 /// How far back a timeline goes if the request does not say, in milliseconds: a week.
 const USUAL_PAST_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 
+const UNTIL: (&str, &str) = ("until_ms", "latest time; next_until_ms continues a truncated response");
+
 pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::events::<Event>("cluster", "/admin/v1/events")
             .summary("Stream events as they occur (event event); resync is sent first if events are missing.")
             .query(&[STALE])
             .headers(&[("Last-Event-ID", "resume after this event id or journal position; default: from now on")]).handler(events),
-        Route::json::<Events>("cluster", "get", "/admin/v1/journal")
+        Route::read("cluster", &LIST_EVENTS)
             .summary("List cluster events, oldest first.")
             .query(&[
                 STALE,
                 LIMIT,
                 ("since_ms", "earliest time, in milliseconds since the Unix epoch"),
-                ("kind", "only events of this EventKind"),
+                UNTIL,
+                ("kind", "only events of this EventKind, or finding for those of health findings"),
                 ("object", "a substring of the object's name"),
             ]).handler(journal),
-        Route::json::<Timeline>("cluster", "get", "/admin/v1/why/{object}")
+        Route::read("cluster", &TIMELINE)
             .summary("Timeline of an object (orders, orders-3, node 2, group billing), with each entry under its cause.")
             .query(&[
                 STALE,
-                ("since_ms", "earliest time, in milliseconds since the Unix epoch; default: a week ago"),
+                ("since_ms", "earliest time, in milliseconds since the Unix epoch; default: a week before until_ms"),
+                UNTIL,
             ]).handler(why),
     ]
 }
 
 /// `GET /admin/v1/journal?since_ms=&limit=&kind=&object=`: the newest matching events; `object` is a part of a name.
-async fn journal(backend: Backend, uri: Uri) -> Result<Json<Events>, ApiError> {
-    let query = Query::of(&uri, &["consistency", "since_ms", "limit", "kind", "object"])?;
+async fn journal(backend: Backend, uri: Uri) -> Result<Json<EventsExcerpt>, ApiError> {
+    let query = Query::of(&uri, &["consistency", "since_ms", "until_ms", "limit", "kind", "object"])?;
     let since_ms: Option<i64> = query.number("since_ms")?;
     let limit = query.limit(USUAL_LIMIT)?;
-    let kind = query.get("kind").map(kind_named).transpose()?;
+    let until_ms = query.number("until_ms")?;
+    let only_findings = query.get("kind") == Some(FINDING_KIND);
+    let kind = query.get("kind").filter(|_| !only_findings).map(kind_named).transpose()?;
     let object = query.get("object").map(str::to_owned);
     let fits = move |entry: &Entry| {
         entry.clone().into_event().is_some_and(|event| {
             kind.is_none_or(|kind| event.kind == kind)
+                && (!only_findings || event.finding().is_some())
                 && object.as_ref().is_none_or(|part| event.concerns(part))
         })
     };
     let is_admin = is_admin();
     let fits = move |entry: &Entry| may_see(is_admin, entry) && fits(entry);
-    let recalled = backend.recall(Wanted { since_ms, limit, fits: Box::new(fits) }).await;
+    let mut recalled =
+        backend.recall(Wanted { since_ms, until_ms, limit: limit + 1, fits: Box::new(fits) }).await;
+    let truncation = recalled.keep_newest(limit);
     let events = recalled.entries.into_iter().filter_map(|entry| shown(is_admin, entry)).collect();
-    Ok(Json(Events { events, position: recalled.end.map(|end| (end - 1).to_string()) }))
+    let journal = Events { events, position: recalled.end.map(|end| (end - 1).to_string()) };
+    Ok(Json(EventsExcerpt { journal, truncation }))
 }
 
 /// Whether the caller may read the audit log.
@@ -96,21 +109,33 @@ fn shown(is_admin: bool, entry: Entry) -> Option<Event> {
 
 fn kind_named(name: &str) -> Result<EventKind, ApiError> {
     let named: StrDeserializer<'_, Error> = name.into_deserializer();
-    EventKind::deserialize(named).ok().filter(|kind| *kind != EventKind::Other).ok_or_else(|| {
-        let detail = format!("there are no events of kind {name}");
-        ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, "see EventKind in GET /admin/docs")
-    })
+    EventKind::deserialize(named).ok().filter(|kind| *kind != EventKind::Other || name == "other").ok_or_else(
+        || {
+            let detail = format!("there are no events of kind {name}");
+            ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, "see EventKind in GET /admin/docs")
+        },
+    )
 }
 
 /// `GET /admin/v1/why/{object}?since_ms=`: everything that concerns an object, such as `orders`, `orders-3`,
 /// `node 2`, `group billing`.
-async fn why(backend: Backend, Path(object): Path<String>, uri: Uri) -> Result<Json<Timeline>, ApiError> {
-    let query = Query::of(&uri, &["consistency", "since_ms"])?;
-    let since_ms = Some(query.number("since_ms")?.unwrap_or_else(|| now_ms() - USUAL_PAST_MS));
+async fn why(
+    backend: Backend,
+    Path(object): Path<String>,
+    uri: Uri,
+) -> Result<Json<TimelineExcerpt>, ApiError> {
+    let query = Query::of(&uri, &["consistency", "since_ms", "until_ms"])?;
+    let until_ms = query.number("until_ms")?;
+    let since_ms = Some(
+        query
+            .number("since_ms")?
+            .unwrap_or_else(|| until_ms.unwrap_or(i64::MAX).min(now_ms()).saturating_sub(USUAL_PAST_MS)),
+    );
     let about = object.clone();
     let is_admin = is_admin();
     let fits = Box::new(move |entry: &Entry| may_see(is_admin, entry) && may_concern(&about, entry));
-    let recalled = backend.recall(Wanted { since_ms, limit: MOST_MOMENTS, fits }).await;
+    let mut recalled = backend.recall(Wanted { since_ms, until_ms, limit: MOST_MOMENTS + 1, fits }).await;
+    let truncation = recalled.keep_newest(MOST_MOMENTS);
     let mut history =
         Timeline { unavailable: recalled.end.is_none(), ..timeline(&object, &recalled.entries) };
     if !is_admin {
@@ -118,7 +143,7 @@ async fn why(backend: Backend, Path(object): Path<String>, uri: Uri) -> Result<J
             (moment.by, moment.reason) = (None, None);
         }
     }
-    Ok(Json(history))
+    Ok(Json(TimelineExcerpt { timeline: history, truncation }))
 }
 
 /// `GET /admin/v1/events`: the events after `Last-Event-ID`, or new events only without that header. If events are

@@ -1,5 +1,6 @@
 //! Requests for the present state of the cluster.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -11,20 +12,22 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::v1::{
     BackupStatus, CAN_STOP_NODES, CanStop, CanStopNodes, FAULT_TOLERANCE, FaultTolerance, HealthReport,
-    NodeView, Nodes, PartitionView, Partitions, RaftGroups, RaftView, Scrubbed, TopicConfigs,
-    TopicDefinition, TopicDetail, Topics,
+    LIST_NODES, NodeView, NodesWithForecast, PartitionView, Partitions, RaftGroups, RaftView, Scrubbed,
+    TopicConfigs, TopicDefinition, TopicDetail, Topics,
 };
 use chronik_admin_types::{OperationView, Problem};
 use chronik_util::nearest;
 
-use super::query::{Query, check_consistency, cursor_of};
+use super::query::{Query, bad, check_consistency, cursor_of};
 use crate::api_error::ApiError;
 use crate::route::{Backend, CURSOR, LIMIT, Route, STALE};
-use chronik_status::select::{DEFAULT_LIMIT, select};
-use chronik_status::{ClusterSnapshot, views};
+use chronik_status::select::{DEFAULT_LIMIT, matches_partition, select};
+use chronik_status::{ClusterSnapshot, disk_forecast, views};
 
 /// The parameter that all these requests have.
 const CONSISTENCY: &str = "consistency";
+const MATCH: (&str, &str) =
+    ("match", "a pattern of topic or partition names, in which * is any text; may be repeated");
 
 /// Returns the snapshot of the cluster, if it is consistent enough for the request.
 async fn look(backend: &Backend, query: &Query) -> Result<Arc<ClusterSnapshot>, ApiError> {
@@ -44,10 +47,7 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Cluster health, with findings and remedies.")
             .query(&[STALE])
             .handler(health),
-        Route::json::<Nodes>("nodes", "get", "/admin/v1/nodes")
-            .summary("List nodes.")
-            .query(&[STALE])
-            .handler(nodes),
+        Route::read("nodes", &LIST_NODES).summary("List nodes.").query(&[STALE]).handler(nodes),
         Route::json::<NodeView>("nodes", "get", "/admin/v1/nodes/{id}")
             .summary("Describe a node.")
             .query(&[STALE])
@@ -87,6 +87,7 @@ pub(super) fn routes() -> Vec<Route> {
             .query(&[
                 STALE,
                 ("topic", "filter by topic"),
+                MATCH,
                 ("node", "only partitions with a replica on this node"),
                 ("leader", "only partitions led by this node"),
                 ("state", "filter by state; comma-separated"),
@@ -106,7 +107,14 @@ pub(super) fn routes() -> Vec<Route> {
             .handler(backup),
         Route::json::<RaftGroups>("partitions", "get", "/admin/v1/raft")
             .summary("List Raft groups with their followers.")
-            .query(&[STALE, ("topic", "filter by topic"), LIMIT, CURSOR])
+            .query(&[
+                STALE,
+                ("topic", "filter by topic"),
+                MATCH,
+                ("sort", "name, lag or term"),
+                LIMIT,
+                CURSOR,
+            ])
             .handler(raft_groups),
         Route::json::<RaftView>("partitions", "get", "/admin/v1/raft/{name}")
             .summary("Describe a Raft group.")
@@ -131,9 +139,9 @@ async fn backup(backend: Backend, uri: Uri) -> Result<Json<BackupStatus>, ApiErr
     Ok(Json(views::backup(&snapshot)))
 }
 
-async fn nodes(backend: Backend, uri: Uri) -> Result<Json<Nodes>, ApiError> {
+async fn nodes(backend: Backend, uri: Uri) -> Result<Json<NodesWithForecast>, ApiError> {
     let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    Ok(Json(Nodes { nodes: views::nodes(&snapshot) }))
+    Ok(Json(NodesWithForecast { nodes: disk_forecast::nodes(&snapshot) }))
 }
 
 async fn node(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json<NodeView>, ApiError> {
@@ -215,7 +223,7 @@ async fn topic(backend: Backend, Path(name): Path<String>, uri: Uri) -> Result<J
 }
 
 async fn partitions(backend: Backend, headers: HeaderMap, uri: Uri) -> Result<Response, ApiError> {
-    let known = [CONSISTENCY, "topic", "node", "leader", "state", "sort", "limit", "cursor"];
+    let known = [CONSISTENCY, "topic", "match", "node", "leader", "state", "sort", "limit", "cursor"];
     let query = Query::of(&uri, &known)?;
     let selection = query.selection()?;
     let snapshot = look(&backend, &query).await?;
@@ -270,7 +278,7 @@ async fn partition(
 }
 
 async fn raft_groups(backend: Backend, uri: Uri) -> Result<Json<RaftGroups>, ApiError> {
-    let query = Query::of(&uri, &[CONSISTENCY, "topic", "limit", "cursor"])?;
+    let query = Query::of(&uri, &[CONSISTENCY, "topic", "match", "sort", "limit", "cursor"])?;
     let (limit, after) = (query.limit(DEFAULT_LIMIT)?, query.get("cursor").map(str::to_owned));
     let snapshot = look(&backend, &query).await?;
     let (mut groups, mut unknown_groups) =
@@ -279,6 +287,17 @@ async fn raft_groups(backend: Backend, uri: Uri) -> Result<Json<RaftGroups>, Api
         let is_of_topic = |name: &str| name.rsplit_once('-').is_some_and(|(of, _)| of == topic);
         groups.retain(|group| is_of_topic(&group.name));
         unknown_groups.retain(|name| is_of_topic(name));
+    }
+    let patterns = query.patterns()?;
+    groups.retain(|group| matches_partition(&patterns, &group.name));
+    unknown_groups.retain(|name| matches_partition(&patterns, name));
+    let lag =
+        |group: &RaftView| group.followers.iter().filter(|it| it.is_known()).map(|it| it.trails_by).max();
+    match query.get("sort") {
+        None | Some("name") => {}
+        Some("lag") => groups.sort_by_key(|group| Reverse(lag(group))),
+        Some("term") => groups.sort_by_key(|group| Reverse(group.term)),
+        Some(other) => return Err(bad("sort", other, "name, lag or term")),
     }
     unknown_groups.truncate(limit);
     let total = groups.len();

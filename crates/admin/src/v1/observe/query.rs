@@ -8,6 +8,9 @@ use crate::api_error::ApiError;
 use chronik_status::ClusterSnapshot;
 use chronik_status::select::{MAX_LIMIT, Selection, Sort, state_named};
 
+/// The most bytes in the patterns of one request.
+const MAX_PATTERN_BYTES: usize = 2048;
+
 /// The query parameters of a request.
 pub(crate) struct Query {
     pairs: Vec<(String, String)>,
@@ -60,6 +63,19 @@ impl Query {
         Err(bad("limit", &limit.to_string(), &format!("from 1 to {MAX_LIMIT}")))
     }
 
+    /// The patterns of names, each of which is compared with every partition.
+    pub(super) fn patterns(&self) -> Result<Vec<String>, ApiError> {
+        let patterns: Vec<String> = self.all("match").map(str::to_owned).collect();
+        if patterns.iter().map(|pattern| pattern.len() + 1).sum::<usize>() > MAX_PATTERN_BYTES {
+            return Err(bad(
+                "match",
+                &patterns.join(" "),
+                &format!("at most {MAX_PATTERN_BYTES} bytes in all"),
+            ));
+        }
+        Ok(patterns)
+    }
+
     /// Which partitions the request selects, and in which order.
     pub(super) fn selection(&self) -> Result<Selection, ApiError> {
         let usual = Selection::default();
@@ -68,6 +84,7 @@ impl Query {
         let states = self.get("state").unwrap_or_default().split(',').filter(|state| !state.is_empty());
         Ok(Selection {
             topic: self.get("topic").map(str::to_owned),
+            patterns: self.patterns()?,
             node: self.number("node")?,
             leader: self.number("leader")?,
             states: states

@@ -36,6 +36,8 @@ const PAST: i64 = 2000;
 const MOST_READ: i64 = 500_000;
 /// The search for one request ends once it has found this many bytes of JSON.
 const MOST_BYTES: usize = 32 << 20;
+/// In a topic that is too long to search, an entry is found by its time if it was written within so many milliseconds.
+const MAX_WRITE_DELAY_MS: i64 = 60 * 60 * 1000;
 /// An entry that has waited for less than this, in milliseconds, is about to be recorded.
 const ABOUT_TO_BE_RECORDED_MS: i64 = 2000;
 
@@ -64,6 +66,8 @@ struct Range {
     bytes: usize,
     /// Whether the whole range was written before the time from which entries are wanted.
     is_past: bool,
+    /// When the first entry of the range was written.
+    first_written_ms: Option<i64>,
 }
 
 impl Call for PartRequest {
@@ -115,13 +119,13 @@ impl History {
         // These come first: an entry that is written to the topic meanwhile is then found twice, and not missed.
         let unrecorded = self.unrecorded();
         self.wait_for_leader().await;
-        let Recalled { mut entries, end } = self.recall_recorded(&wanted).await;
+        let Recalled { mut entries, end, unread_until_ms } = self.recall_recorded(&wanted).await;
         entries.extend(unrecorded.into_iter().filter(|entry| wanted.includes(entry)));
         let mut known = HashSet::new();
         entries.retain(|entry| known.insert(entry.id().to_owned()));
         entries.sort_by_key(Entry::at_ms);
         entries.drain(..entries.len().saturating_sub(wanted.limit));
-        Recalled { entries, end }
+        Recalled { entries, end, unread_until_ms }
     }
 
     /// Waits for the end of an election. Until then a replica may not have applied the newest entries, above all
@@ -139,25 +143,53 @@ impl History {
 
     /// The newest wanted entries of the topic, which is read backwards, in steps that grow.
     pub(crate) async fn recall_recorded(&self, wanted: &Wanted) -> Recalled {
-        let Some(group) = self.history_group() else { return Recalled::default() };
-        let Some(Part { start, end, .. }) = self.read_history(group, i64::MAX, Duration::ZERO).await else {
-            return Recalled::default();
+        self.search(wanted).await.unwrap_or_default()
+    }
+
+    async fn search(&self, wanted: &Wanted) -> Option<Recalled> {
+        let group = self.history_group()?;
+        let Part { start, end, .. } = self.read_history(group, i64::MAX, Duration::ZERO).await?;
+        let mut before = match wanted.until_ms.filter(|_| end - start > MOST_READ) {
+            Some(until_ms) => {
+                self.offset_after(group, start, end, until_ms.saturating_add(MAX_WRITE_DELAY_MS)).await?
+            }
+            None => end,
         };
-        let (mut found, mut bytes, mut before, mut step) = (Vec::new(), 0, end, 500);
-        while before > start.max(end - MOST_READ) && found.len() < wanted.limit && bytes < MOST_BYTES {
+        let (mut entries, mut bytes, mut step, lowest) = (Vec::new(), 0, 500, before - MOST_READ);
+        let (mut read_since_ms, mut unread_until_ms) = (now_ms(), None);
+        while before > start {
+            if before <= lowest || bytes >= MOST_BYTES {
+                unread_until_ms = Some(read_since_ms.min(wanted.until_ms.unwrap_or(i64::MAX)));
+                break;
+            }
             let from = (before - step).max(start);
-            let Some(mut range) = self.read_range(group, from, before, wanted).await else {
-                return Recalled::default();
-            };
-            range.found.append(&mut found);
-            found = range.found;
+            let mut range = self.read_range(group, from, before, wanted).await?;
+            range.found.append(&mut entries);
+            entries = range.found;
             bytes += range.bytes;
-            if range.is_past {
+            read_since_ms = range.first_written_ms.unwrap_or(read_since_ms);
+            // An entry that was written late may be older than unread ones, so it does not count.
+            let newest = entries.iter().filter(|entry| entry.at_ms() >= read_since_ms);
+            if range.is_past || newest.count() >= wanted.limit {
                 break;
             }
             (before, step) = (from, (step * 2).min(10_000));
         }
-        Recalled { entries: found, end: Some(end) }
+        Some(Recalled { entries, end: Some(end), unread_until_ms })
+    }
+
+    /// Finds by bisection the first offset from `low` to `high` that was written after a time.
+    async fn offset_after(&self, group: GroupId, mut low: i64, mut high: i64, time_ms: i64) -> Option<i64> {
+        while low < high {
+            let (middle, mut is_after) = (low.midpoint(high), false);
+            // The entries of a batch share their time of writing.
+            entry::read(&self.read_history(group, middle, Duration::ZERO).await?.stored, |first| {
+                is_after = first.written_ms > time_ms;
+                ControlFlow::Break(())
+            });
+            (low, high) = if is_after { (low, middle) } else { (middle + 1, high) };
+        }
+        Some(high)
     }
 
     /// The wanted entries from the offset `from` up to `before`, which is excluded; `None` if the topic cannot be read.
@@ -171,6 +203,7 @@ impl History {
                     return ControlFlow::Break(());
                 }
                 if offset >= at {
+                    range.first_written_ms.get_or_insert(written_ms);
                     // An entry is written after the event that it describes.
                     range.is_past &= wanted.since_ms.is_some_and(|since| written_ms < since);
                     if wanted.includes(&entry) {

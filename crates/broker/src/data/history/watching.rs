@@ -114,12 +114,22 @@ impl History {
 
     /// The events in the topic since `since_ms`; `None` if the topic cannot be read now.
     async fn recorded_since(&self, since_ms: i64) -> Option<Vec<Event>> {
+        self.recorded_events(since_ms, MOST_SEEN, |_| true).await
+    }
+
+    /// The newest matching events in the topic, in the order of their recording; `None` if the topic has no leader.
+    pub(crate) async fn recorded_events(
+        &self,
+        since_ms: i64,
+        limit: usize,
+        matches: fn(&Event) -> bool,
+    ) -> Option<Vec<Event>> {
         if !self.is_history_led().await {
             return None;
         }
-        let fits = Box::new(|entry: &Entry| matches!(entry, Entry::Event(_)));
-        let wanted = Wanted { since_ms: Some(since_ms), limit: MOST_SEEN, fits };
-        let Recalled { entries, end } = self.recall_recorded(&wanted).await;
+        let fits = Box::new(move |entry: &Entry| matches!(entry, Entry::Event(event) if matches(event)));
+        let wanted = Wanted { since_ms: Some(since_ms), until_ms: None, limit, fits };
+        let Recalled { entries, end, .. } = self.recall_recorded(&wanted).await;
         end.map(|_| entries.into_iter().filter_map(Entry::into_event).collect())
     }
 }
