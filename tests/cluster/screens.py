@@ -23,6 +23,7 @@ TABLES = {
         "ROLE": ("leader|follower", "<role>"),
         "LOG": (BYTES, "<bytes>"),
         "DISK FREE": (BYTES, "<bytes>"),
+        "FULL IN": (r"-|>?\d+ (?:min|h|d)", "<age>"),
         "MEMORY": (BYTES, "<bytes>"),
         "CPU": (r"\d+ %", "<load>"),
         "UP": (AGE, "<age>"),

@@ -12,6 +12,7 @@ import cluster as clusters
 import pytest
 import sessions
 from cluster import until
+from confluent_kafka import Producer
 from terminal import Terminal
 
 # As a shell's completion calls it: the words so far, the last of them empty.
@@ -78,6 +79,28 @@ def test_names_of_topics_and_groups_are_offered(cluster, topic):
     wait_offered(node, {f"{topic}-0"}, "partition", "transfer-leader")
     wait_offered(node, {"__metadata", f"{topic}-0"}, "raft", "describe")
     wait_offered(node, {f"readers-of-{topic}"}, "group", "describe")
+
+
+def test_users_keys_clients_and_settings_are_offered(topic):
+    with clusters.Cluster(1) as cluster:
+        node = cluster.any_node()
+        assert node.ctl("user", "create", "alice").returncode == node.ctl("topic", "create", topic).returncode == 0
+        producer = Producer({"bootstrap.servers": cluster.bootstrap, "client.id": "checkout"})
+        producer.produce(topic, "one")
+        assert producer.flush(30) == 0
+        for name, lines in {
+            "alice": ["user delete", "quota set --user", "acl create --principal", "why user"],
+            "bootstrap": ["key revoke", "why key"],
+            "checkout": ["why client", "quota set --client-id"],
+            "client": ["why"],
+            "1": ["why node"],
+            topic: ["why", "why topic"],
+            "retention.ms=": ["topic create t --set", "config set --topic t"],
+            "retention.ms": ["topic alter t --unset", "config unset --topic t"],
+        }.items():
+            for line in lines:
+                wait_offered(node, {name}, *line.split())
+        assert topic not in offered(node, "why", "node")
 
 
 @pytest.mark.parametrize("shell", SHELLS)

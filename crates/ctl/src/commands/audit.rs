@@ -2,20 +2,21 @@
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::v1::{AuditEntry, AuditEntryWithHazards, AuditLogWithHazards};
+use chronik_common::admin::v1::{AuditEntry, AuditEntryWithHazards, AuditLogWithHazards, LIST_AUDIT};
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
+use crate::support::period::PeriodArgs;
 use crate::support::table::{Column, known, missing, number, prose, render, text};
-use crate::support::time;
+use crate::support::{time, truncation};
 
 /// The arguments of `audit`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["audit --since 24h", "audit --object \"topic orders\" -o wide"]))]
+#[command(after_help = help_end(&["audit --since 24h", "audit --since 02:50 --until 03:10", "audit --object \"topic orders\" -o wide"]))]
 pub struct AuditArgs {
-    /// Only since a time, such as 2026-11-28T08:00:00Z, or 24h for a day ago
-    #[arg(long, value_name = "TIME", value_parser = time::since)]
-    pub since: Option<i64>,
+    /// The period.
+    #[command(flatten)]
+    pub period: PeriodArgs,
 
     /// Only about this object, such as "topic orders"
     #[arg(long)]
@@ -32,11 +33,13 @@ pub struct AuditArgs {
 
 impl AuditArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let period = self.period.resolve()?;
         let client = call.client(&self.common)?;
         let mut query = vec![("limit", self.limit.to_string())];
-        query.extend(self.since.map(|ms| ("since_ms", ms.to_string())));
+        query.extend(period.query());
         query.extend(self.object.map(|object| ("object", object)));
-        let log = client.audit_with_hazards(&query).await?;
+        let excerpt = client.fetch(&LIST_AUDIT, [], &query).await?;
+        let log = &excerpt.log;
         call.warn_if_stale(&client);
         let names =
             || log.entries.iter().map(|it| format!("{} {}", it.entry.action, it.entry.object)).collect();
@@ -44,9 +47,11 @@ impl AuditArgs {
             [] if log.missing_nodes.is_empty() => {
                 call.next("No matching changes. To see recent events", "events", &self.common)
             }
-            _ => table(&log, width),
+            _ => table(log, width),
         };
-        render_response(&self.common, "AuditLog", &log, table, names)
+        let report = render_response(&self.common, "AuditLog", &excerpt, table, names)?;
+        let note = truncation::older_entries(excerpt.truncation, period, log.entries.len(), Some(self.limit));
+        Ok(truncation::with_note(report, note, call, &self.common))
     }
 }
 

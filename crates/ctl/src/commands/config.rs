@@ -184,15 +184,26 @@ impl ViewArgs {
         };
         let admin_flag = (!self.common.admin.is_empty()).then(|| self.common.admin.join(","));
         let admin_context = from_context(|context| Some(context.admin.join(",")));
-        let admin = flag("--admin", admin_flag)
-            .or_else(|| variable("CHRONIK_ADMIN_URL", admin_context.as_ref()))
-            .or(admin_context);
         let config = flag("--config", self.common.config.as_ref().map(|path| path.display().to_string()))
             .or_else(|| variable("CHRONIK_CONFIG", None));
+        let named_admin = variable("CHRONIK_ADMIN_URL", admin_context.as_ref()).or(admin_context);
+        // `--config` takes precedence over the variable and the context.
+        let admin = flag("--admin", admin_flag)
+            .or(named_admin.filter(|_| self.common.config.is_none()))
+            .or_else(|| {
+                let unusable = |error: &CommandError| call.session.console.note(&format!("Warning: {error}"));
+                let addresses = self.common.addresses(environment).inspect_err(unusable).ok()?;
+                let addresses: Vec<_> = addresses.iter().map(ToString::to_string).collect();
+                let origin =
+                    config.as_ref().map_or("this machine".to_owned(), |(path, _)| format!("file {path}"));
+                Some((addresses.join(","), origin))
+            });
         let key_flag = self.common.api_key_file.as_ref().map(|path| path.display().to_string());
-        let key_file = flag("--api-key-file", key_flag).or_else(|| {
-            from_context(|context| context.api_key_file.as_ref().map(|path| path.display().to_string()))
-        });
+        let key_file = flag("--api-key-file", key_flag)
+            .or_else(|| variable("CHRONIK_ADMIN_API_KEY_FILE", None))
+            .or_else(|| {
+                from_context(|context| context.api_key_file.as_ref().map(|path| path.display().to_string()))
+            });
         let named = context.map(|(name, _)| {
             let by_flag = call.in_use.is_some_and(|in_use| in_use.named_by_flag);
             let by_variable = environment.get("CHRONIK_CONTEXT") == Some(name);

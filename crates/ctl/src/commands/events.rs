@@ -3,14 +3,15 @@
 use std::collections::HashSet;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
-use chronik_common::admin::v1::{Event, Events};
+use chronik_common::admin::v1::{Event, Events, EventsExcerpt, FINDING_KIND, LIST_EVENTS};
 use chronik_common::admin::{AdminClient, EventItem, StreamEvent};
 use chronik_common::screen::visible;
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
+use crate::support::period::{Period, PeriodArgs};
 use crate::support::table::{Column, prose, render, text, word};
-use crate::support::time;
+use crate::support::{time, truncation};
 
 /// An id that no node knows: the stream then begins with everything that the node remembers.
 const FROM_THE_START: &str = "0-0";
@@ -19,11 +20,11 @@ const INTERRUPTED: u8 = 130;
 
 /// The arguments of `events`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["events --since 10m", "events --follow --object orders-3", "events --follow -o json"]))]
+#[command(after_help = help_end(&["events --since 10m", "events --since 02:50 --until 03:10", "events --kind finding", "events --follow --object orders-3", "events --follow -o json"]))]
 pub struct EventsArgs {
-    /// Only since a time, such as 2026-11-28T08:00:00Z, or 10m for ten minutes ago
-    #[arg(long, value_name = "TIME", value_parser = time::since)]
-    pub since: Option<i64>,
+    /// The period.
+    #[command(flatten)]
+    pub period: PeriodArgs,
 
     /// Only events of this kind, as shown in the KIND column
     #[arg(long)]
@@ -38,7 +39,7 @@ pub struct EventsArgs {
     pub limit: u32,
 
     /// Stream new events, one per line; with -o json or -o yaml, one JSON object per line
-    #[arg(short, long)]
+    #[arg(short, long, conflicts_with = "until")]
     pub follow: bool,
 
     /// Connection and output options.
@@ -47,46 +48,62 @@ pub struct EventsArgs {
 }
 
 impl EventsArgs {
-    fn query(&self) -> Vec<(&'static str, String)> {
+    fn query(&self, period: Period) -> Vec<(&'static str, String)> {
         [
-            ("since_ms", self.since.map(|ms| ms.to_string())),
             ("kind", self.kind.clone()),
             ("object", self.object.clone()),
             ("limit", Some(self.limit.to_string())),
         ]
         .into_iter()
         .filter_map(|(name, value)| Some((name, value?)))
+        .chain(period.query())
         .collect()
     }
 
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let period = self.period.resolve()?;
         let client = call.client(&self.common)?;
-        if self.follow {
-            return self.follow(&client, call).await;
+        let excerpt = client.fetch(&LIST_EVENTS, [], &self.query(period)).await?;
+        let EventsExcerpt { journal: events, truncation } = &excerpt;
+        if events.position.is_none() {
+            call.session.console.note("The cluster's history cannot be read now, so events may be missing.");
         }
-        let events = client.journal(&self.query()).await?;
+        let note = truncation::older_entries(*truncation, period, events.events.len(), Some(self.limit));
+        if self.follow {
+            if note.is_some() {
+                call.session.console.note("Older events are omitted; list them without --follow.");
+            }
+            return self.follow(excerpt.journal, period, &client, call).await;
+        }
         let names = || events.events.iter().map(|event| event.id.clone()).collect();
         let table = |width| match &*events.events {
             [] => call.next("No matching events. To see who changed what", "audit", &self.common),
-            _ => table(&events, width),
+            _ => table(events, width),
         };
-        render_response(&self.common, "Events", &events, table, names)
+        let report = render_response(&self.common, "Events", &excerpt, table, names)?;
+        Ok(truncation::with_note(report, note, call, &self.common))
     }
 
     /// Whether the event matches the filters of the command line.
-    fn wants(&self, event: &Event) -> bool {
-        self.since.is_none_or(|since| event.at_ms >= since)
-            && self.kind.as_ref().is_none_or(|kind| *kind == word(event.kind))
+    fn wants(&self, period: Period, event: &Event) -> bool {
+        period.since_ms.is_none_or(|since| event.at_ms >= since)
+            && self.kind.as_ref().is_none_or(|kind| *kind == word(event.kind) || *kind == kind_of(event))
             && self.object.as_ref().is_none_or(|part| event.concerns(part))
     }
 
     /// Prints the journal, and then new events as they happen, until the user interrupts. While no node
     /// responds, this waits for one that does.
-    async fn follow(&self, client: &AdminClient, call: &Call<'_>) -> Result<Report, CommandError> {
+    async fn follow(
+        &self,
+        journal: Events,
+        period: Period,
+        client: &AdminClient,
+        call: &Call<'_>,
+    ) -> Result<Report, CommandError> {
         let console = call.session.console;
         let mut interrupted = console.interrupted();
         let mut shown = Shown::default();
-        let Events { events, position } = client.journal(&self.query()).await?;
+        let Events { events, position } = journal;
         let last = position.unwrap_or_else(|| FROM_THE_START.to_owned());
         for event in events.into_iter().filter(|event| shown.is_new(event)) {
             print(&line(&event, self.common.output)?)?;
@@ -100,7 +117,7 @@ impl EventsArgs {
             };
             match item {
                 Some(StreamEvent::Item(EventItem::Event(event)))
-                    if self.wants(&event) && shown.is_new(&event) =>
+                    if self.wants(period, &event) && shown.is_new(&event) =>
                 {
                     print(&line(&event, self.common.output)?)?;
                 }
@@ -143,9 +160,13 @@ fn line(event: &Event, output: Output) -> Result<String, CommandError> {
         Output::Name => Ok(event.id.clone()),
         Output::Table | Output::Wide => {
             let by = event.by.as_ref().map(|by| format!(" (by {by})")).unwrap_or_default();
-            Ok(format!("{}  {}  {}{by}", time::moment(event.at_ms), word(event.kind), event.message))
+            Ok(format!("{}  {}  {}{by}", time::moment(event.at_ms), kind_of(event), event.message))
         }
     }
+}
+
+fn kind_of(event: &Event) -> String {
+    event.finding().map_or_else(|| word(event.kind), |_| FINDING_KIND.to_owned())
 }
 
 fn print(line: &str) -> Result<(), CommandError> {
@@ -170,9 +191,9 @@ fn table(events: &Events, width: Option<u16>) -> String {
         .events
         .iter()
         .map(|event| {
-            let Event { id, at_ms, kind, object, message, by, .. } = event;
+            let Event { id, at_ms, object, message, by, .. } = event;
             let by = by.clone().unwrap_or_default();
-            vec![time::moment(*at_ms), word(kind), message.clone(), by, object.clone(), id.clone()]
+            vec![time::moment(*at_ms), kind_of(event), message.clone(), by, object.clone(), id.clone()]
         })
         .collect();
     render(&TABLE, &rows, width)
@@ -219,7 +240,7 @@ mod tests {
         }
         let wants = |words: &[&str]| {
             let line = <Line as clap::Parser>::try_parse_from([&["events"], words].concat()).unwrap();
-            line.args.wants(&event(1))
+            line.args.wants(line.args.period.resolve().unwrap(), &event(1))
         };
         assert!(wants(&[]));
         assert!(wants(&["--kind", "leader_changed", "--object", "orders"]));

@@ -11,6 +11,7 @@ use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::word;
+use crate::support::truncation;
 use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, until};
 
 /// The exit code for a cluster that is not healthy.
@@ -57,6 +58,9 @@ impl HealthArgs {
             |width| render(health, now_ms(), next, width),
             || objects(health),
         )?;
+        let (named, total) =
+            health.findings.iter().fold((0, 0), |sum, it| (sum.0 + it.objects.len(), sum.1 + it.count));
+        truncation::warn_of_omitted_names(call, &self.common, named, total);
         Ok(Report { exit_code: exit_code(health), ..report })
     }
 

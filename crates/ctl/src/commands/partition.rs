@@ -16,8 +16,9 @@ use crate::commands::raft;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::topic_partition;
+use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, facts, ids, known, missing, more, number, render, text, whole};
-use crate::support::{completion, time};
+use crate::support::{completion, time, truncation};
 
 /// The subcommands for partitions.
 #[derive(Debug, Clone, Subcommand)]
@@ -41,6 +42,10 @@ pub struct ListArgs {
     /// Only this topic
     #[arg(long, add = completion::topics())]
     pub topic: Option<String>,
+
+    /// The patterns of topics or partitions.
+    #[command(flatten)]
+    pub matching: MatchArgs,
 
     /// Only partitions with a replica on this node
     #[arg(long, value_name = "ID", value_parser = node_id(), add = completion::nodes())]
@@ -204,7 +209,11 @@ impl ListArgs {
     }
 
     fn is_for_all(&self) -> bool {
-        self.topic.is_none() && self.node.is_none() && self.leader.is_none() && self.state.is_empty()
+        !self.matching.is_given()
+            && self.topic.is_none()
+            && self.node.is_none()
+            && self.leader.is_none()
+            && self.state.is_empty()
     }
 
     fn query(&self) -> Vec<(&'static str, String)> {
@@ -220,6 +229,7 @@ impl ListArgs {
         ]
         .into_iter()
         .filter_map(|(name, value)| Some((name, value?)))
+        .chain(self.matching.patterns.iter().map(|pattern| ("match", pattern.clone())))
         .collect()
     }
 
@@ -230,6 +240,7 @@ impl ListArgs {
             worst_first(&mut found.partitions);
         }
         call.warn_if_stale(&client);
+        truncation::warn_of_omitted_names(call, &self.common, found.partitions.len(), found.total);
         let table = |width| {
             let partitions = match (&*found.partitions, self.is_for_all()) {
                 ([], true) => {
@@ -268,8 +279,9 @@ impl DescribeArgs {
         let (topic, number) = &self.which.partition;
         let view = client.partition(topic, *number).await?;
         call.warn_if_stale(&client);
+        let down = raft::down_nodes(&client, &self.common).await;
         let names = || vec![format!("{topic}-{number}")];
-        render_response(&self.common, "Partition", &view, |width| describe(&view, width), names)
+        render_response(&self.common, "Partition", &view, |width| describe(&view, &down, width), names)
     }
 }
 
@@ -334,14 +346,16 @@ pub(crate) fn list(partitions: &[PartitionView], width: Option<u16>) -> String {
     let rows: Vec<_> = partitions
         .iter()
         .map(|p| {
+            // A dead replica of an idle partition lacks nothing, but it has not caught up.
+            let is_shown = |lag: &u64| *lag > 0 || p.replicas.iter().all(|node| p.isr.contains(node));
             vec![
                 format!("{}-{}", p.topic, p.partition),
                 p.state.in_words().to_owned(),
                 known(p.leader, |id| id.to_string()),
                 ids(&p.replicas),
                 ids(&p.isr),
-                known(p.max_lag_bytes, bytes),
-                known(p.max_lag_ms, |ms| duration(ms / 1000)),
+                known(p.max_lag_bytes.filter(is_shown), bytes),
+                known(p.max_lag_ms.filter(is_shown), |ms| duration(ms / 1000)),
                 known(p.bytes, bytes),
                 known(p.bytes_per_second, |rate| bytes(whole(rate))),
                 known(p.log_start_offset, |offset| offset.to_string()),
@@ -353,7 +367,7 @@ pub(crate) fn list(partitions: &[PartitionView], width: Option<u16>) -> String {
     render(&LIST, &rows, width)
 }
 
-fn describe(p: &PartitionView, width: Option<u16>) -> String {
+fn describe(p: &PartitionView, down: &[i32], width: Option<u16>) -> String {
     let mut lines = vec![
         ("Partition", format!("{}-{}", p.topic, p.partition)),
         ("State", p.state.in_words().to_owned()),
@@ -411,7 +425,7 @@ fn describe(p: &PartitionView, width: Option<u16>) -> String {
             format!("{at} from node {from}; records acknowledged after {end_offset} are lost"),
         ));
     }
-    let followers = p.raft.as_ref().map(|view| format!("\n{}", raft::followers(view, width)));
+    let followers = p.raft.as_ref().map(|view| format!("\n{}", raft::followers(view, down, width)));
     facts(&lines) + &followers.unwrap_or_default()
 }
 
@@ -448,8 +462,8 @@ pub(crate) mod tests {
     fn a_partition_is_described_with_its_followers() {
         insta::assert_snapshot!(
             "partition_describe",
-            at_each_width(|width| describe(&partitions()[0], width))
+            at_each_width(|width| describe(&partitions()[0], &[], width))
         );
-        insta::assert_snapshot!("partition_describe_leaderless", describe(&partitions()[1], Some(80)));
+        insta::assert_snapshot!("partition_describe_leaderless", describe(&partitions()[1], &[], Some(80)));
     }
 }

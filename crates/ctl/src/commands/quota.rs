@@ -8,14 +8,15 @@ use chronik_common::admin::units::bytes;
 use chronik_common::admin::v1::{
     AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text,
 };
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::quota_limit;
+use crate::support::pattern::MatchArgs;
 use crate::support::preview::validate;
-use crate::support::table::{Column, number, render, text, whole};
-use crate::support::undo;
+use crate::support::table::{Column, number, render, text, whole, word};
+use crate::support::{rule_warnings, undo};
 
 /// The subcommands for quotas.
 #[derive(Debug, Clone, Subcommand)]
@@ -30,11 +31,37 @@ pub enum QuotaCommand {
 
 /// The arguments of `quota list`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["quota list"]))]
+#[command(after_help = help_end(&["quota list", "quota list --match 'orders-*' --sort producer-byte-rate"]))]
+#[command(mut_arg("patterns", |arg| arg.help("Only quotas whose user, client id or address matches; * stands for any text; may be repeated")))]
 pub struct ListArgs {
+    /// The patterns of users, client ids or addresses.
+    #[command(flatten)]
+    pub matching: MatchArgs,
+
+    /// Sort by name, or by a limit (highest first)
+    #[arg(long, value_enum, ignore_case = true)]
+    pub sort: Option<Sort>,
+
     /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
+}
+
+/// The order of a list of quotas.
+#[derive(Debug, Clone, Copy, serde::Serialize, ValueEnum)]
+#[serde(rename_all = "snake_case")]
+pub enum Sort {
+    Name,
+    #[value(alias = "producer_byte_rate")]
+    ProducerByteRate,
+    #[value(alias = "consumer_byte_rate")]
+    ConsumerByteRate,
+    #[value(alias = "request_percentage")]
+    RequestPercentage,
+    #[value(alias = "controller_mutation_rate")]
+    ControllerMutationRate,
+    #[value(alias = "connection_creation_rate")]
+    ConnectionCreationRate,
 }
 
 /// For whom a quota is. The flags are those of `kafka-configs`.
@@ -128,10 +155,22 @@ impl QuotaCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let quotas = client.quotas().await?;
+        let mut quotas = client.quotas().await?;
+        let matches = |name: &Option<String>| self.matching.matches(name.as_deref().unwrap_or_default());
+        quotas.quotas.retain(|quota| quota.entity.values().any(matches));
+        if let Some(key) = self.sort.map(word) {
+            quotas.quotas.sort_by_cached_key(|quota| quota_entity_text(&quota.entity));
+            let limit = |quota: &QuotaView| quota.limits.get(&key).copied().unwrap_or_default();
+            quotas.quotas.sort_by(|a, b| limit(b).total_cmp(&limit(a)));
+        }
+        rule_warnings::print(
+            call,
+            quotas.quotas.iter().flat_map(|quota| rule_warnings::of_quota(&quota.entity)),
+        );
         call.warn_if_stale(&client);
         let names = || quotas.quotas.iter().map(|quota| quota_entity_text(&quota.entity)).collect();
         let table = |width| match &*quotas.quotas {
+            [] if self.matching.is_given() => self.matching.no_match("quota"),
             [] => call.next(UNLIMITED, "quota set --user NAME producer_byte_rate=10485760", &self.common),
             _ => table(&quotas, width),
         };
@@ -147,11 +186,14 @@ impl SetArgs {
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let limits = self.limits.into_iter().map(|(name, limit)| (name, Some(limit))).collect();
         let request = AlterQuotaRequest { entity, limits, reason: self.change.intent.reason };
-        if self.change.dry_run {
-            return validate(&client, &self.common, &effect, Proposal::AlterQuota(&request)).await;
-        }
-        let quota = client.alter_quota(&request).await?;
-        Ok(undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common))
+        let report = if self.change.dry_run {
+            validate(&client, &self.common, &effect, Proposal::AlterQuota(&request)).await?
+        } else {
+            let quota = client.alter_quota(&request).await?;
+            undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common)
+        };
+        rule_warnings::print(call, rule_warnings::of_quota(&request.entity));
+        Ok(report)
     }
 }
 

@@ -2,14 +2,17 @@
 
 use std::cmp::Reverse;
 
+use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, duration, entries};
 use chronik_common::admin::v1::{Follower, RaftGroups, RaftView};
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
+use serde::Serialize;
 
 use crate::support::call::{Call, help_end, render_response};
-use crate::support::completion;
-use crate::support::table::{Column, facts, known, missing_or_unreported, more, number, render, text};
+use crate::support::pattern::MatchArgs;
+use crate::support::table::{Column, facts, known, missing_or_unreported, more, number, render, text, word};
+use crate::support::{completion, truncation};
 
 /// The subcommands of `raft`.
 #[derive(Debug, Clone, Subcommand)]
@@ -22,11 +25,19 @@ pub enum RaftCommand {
 
 /// The arguments of `raft list`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["raft list", "raft list --topic orders"]))]
+#[command(after_help = help_end(&["raft list", "raft list --topic orders", "raft list --match 'orders*' --sort term"]))]
 pub struct ListArgs {
     /// Only this topic
     #[arg(long, add = completion::topics())]
     pub topic: Option<String>,
+
+    /// The patterns of topics or groups.
+    #[command(flatten)]
+    pub matching: MatchArgs,
+
+    /// Sort by name, or by lag or term (highest first). By default, tables list lagging groups first
+    #[arg(long, value_enum, ignore_case = true)]
+    pub sort: Option<Sort>,
 
     /// Show at most this many
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
@@ -35,6 +46,15 @@ pub struct ListArgs {
     /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
+}
+
+/// The order of a list of groups.
+#[derive(Debug, Clone, Copy, Serialize, ValueEnum)]
+#[serde(rename_all = "snake_case")]
+pub enum Sort {
+    Name,
+    Lag,
+    Term,
 }
 
 /// The arguments of `raft describe`.
@@ -64,12 +84,25 @@ impl ListArgs {
         let client = call.client(&self.common)?;
         let mut query = vec![("limit", self.limit.to_string())];
         query.extend(self.topic.map(|topic| ("topic", topic)));
-        let groups = client.raft_groups(&query).await?;
+        query.extend(self.matching.patterns.iter().map(|pattern| ("match", pattern.clone())));
+        query.extend(self.sort.map(|sort| ("sort", word(sort))));
+        let mut groups = client.raft_groups(&query).await?;
+        if self.sort.is_none() && self.common.output.is_for_people() {
+            groups.groups.sort_by_key(|group| (group.name != "__metadata", Reverse(worst(group))));
+        }
+        let down = down_nodes(&client, &self.common).await;
+        truncation::warn_of_omitted_names(call, &self.common, groups.groups.len(), groups.total);
         call.warn_if_stale(&client);
+        if groups.unknown_groups.len() >= self.limit as usize {
+            call.session.console.note("The unreported partitions are counted only up to --limit.");
+        }
         let names = || groups.groups.iter().map(|group| group.name.clone()).collect();
         let table = |width| match &*groups.groups {
+            [] if self.matching.is_given() && groups.unknown_groups.is_empty() => {
+                self.matching.no_match("Raft group")
+            }
             [] if groups.missing_nodes.is_empty() => call.next(NOT_LED, "partition list", &self.common),
-            _ => list(&groups, width),
+            _ => list(&groups, &down, width),
         };
         render_response(&self.common, "RaftGroups", &groups, table, names)
     }
@@ -79,12 +112,13 @@ impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let group = client.raft_group(&self.name).await?;
+        let down = down_nodes(&client, &self.common).await;
         call.warn_if_stale(&client);
         render_response(
             &self.common,
             "RaftGroup",
             &group,
-            |width| describe(&group, width),
+            |width| describe(&group, &down, width),
             || vec![group.name.clone()],
         )
     }
@@ -103,18 +137,38 @@ const LIST: [Column; 8] = [
     number("SNAPSHOT AGE", 3),
 ];
 
-fn list(groups: &RaftGroups, width: Option<u16>) -> String {
-    let worst = |group: &RaftView| group.followers.iter().filter(|f| f.is_known()).map(|f| f.trails_by).max();
-    let mut worst_first: Vec<_> = groups.groups.iter().collect();
-    worst_first.sort_by_key(|group| (group.name != "__metadata", Reverse(worst(group))));
-    let rows: Vec<_> = worst_first
-        .into_iter()
+/// The nodes that a table marks as down. The follower of an idle group lacks no entry even if it is dead.
+pub(crate) async fn down_nodes(client: &AdminClient, common: &CommonArgs) -> Vec<i32> {
+    if !common.output.is_for_people() {
+        return Vec::new();
+    }
+    let nodes = client.nodes().await.map(|all| all.nodes).unwrap_or_default();
+    nodes.iter().filter(|node| !node.alive).map(|node| node.node_id).collect()
+}
+
+/// The lag of the slowest follower.
+fn worst(group: &RaftView) -> Option<u64> {
+    group.followers.iter().filter(|f| f.is_known()).map(|f| f.trails_by).max()
+}
+
+fn lag(trails_by: Option<u64>, is_down: bool) -> String {
+    match trails_by {
+        _ if !is_down => known(trails_by, entries),
+        None | Some(0) => "node down".to_owned(),
+        Some(count) => format!("{}, node down", entries(count)),
+    }
+}
+
+fn list(groups: &RaftGroups, down: &[i32], width: Option<u16>) -> String {
+    let rows: Vec<_> = groups
+        .groups
+        .iter()
         .map(|group| {
             vec![
                 group.name.clone(),
                 group.leader.to_string(),
                 group.term.to_string(),
-                known(worst(group), entries),
+                lag(worst(group), group.followers.iter().any(|f| down.contains(&f.node_id))),
                 group.last_index.to_string(),
                 known(group.committed_index, |index| index.to_string()),
                 group.applied_index.to_string(),
@@ -133,7 +187,7 @@ fn list(groups: &RaftGroups, width: Option<u16>) -> String {
         )
 }
 
-fn describe(group: &RaftView, width: Option<u16>) -> String {
+fn describe(group: &RaftView, down: &[i32], width: Option<u16>) -> String {
     let head = facts(&[
         ("Group", format!("{} ({})", group.name, group.group)),
         ("Leader", format!("node {}", group.leader)),
@@ -143,7 +197,7 @@ fn describe(group: &RaftView, width: Option<u16>) -> String {
         ("Applied", group.applied_index.to_string()),
         ("Snapshot age", known(group.snapshot_age_ms, |ms| duration(ms / 1000))),
     ]);
-    format!("{head}\n{}", followers(group, width))
+    format!("{head}\n{}", followers(group, down, width))
 }
 
 const FOLLOWERS: [Column; 6] = [
@@ -161,14 +215,14 @@ fn ago(ms: u64) -> String {
 }
 
 /// Renders a table with one line for each follower.
-pub(crate) fn followers(group: &RaftView, width: Option<u16>) -> String {
+pub(crate) fn followers(group: &RaftView, down: &[i32], width: Option<u16>) -> String {
     let row = |f: &Follower| {
         let reported = Some(f).filter(|f| f.is_known());
         vec![
             f.node_id.to_string(),
             if f.votes { "yes" } else { "no" }.to_owned(),
             known(f.match_index, |index| index.to_string()),
-            known(reported, |f| entries(f.trails_by)),
+            lag(reported.map(|f| f.trails_by), down.contains(&f.node_id)),
             known(reported, |f| bytes(f.trails_by_bytes)),
             known(f.acked_ms, ago),
         ]
@@ -202,11 +256,11 @@ pub(crate) mod tests {
             missing_nodes: vec![2],
             unknown_groups: Vec::new(),
         };
-        insta::assert_snapshot!("raft_list", at_each_width(|width| list(&groups, width)));
+        insta::assert_snapshot!("raft_list", at_each_width(|width| list(&groups, &[], width)));
     }
 
     #[test]
     fn a_group_is_described_with_each_follower() {
-        insta::assert_snapshot!("raft_describe", at_each_width(|width| describe(&group(), width)));
+        insta::assert_snapshot!("raft_describe", at_each_width(|width| describe(&group(), &[], width)));
     }
 }

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{ConnectionsWithMetrics, GroupDescription, Moment, Timeline};
+use chronik_common::admin::v1::{
+    ConnectionsWithMetrics, GroupDescription, Moment, TIMELINE, Timeline, TimelineExcerpt, Truncation,
+};
 use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck};
 use chronik_common::screen::hanging;
 use chronik_common::{CommandLine, now_ms};
@@ -12,9 +14,10 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::support::call::{Call, help_end, render_response};
+use crate::support::period::PeriodArgs;
 use crate::support::share_group::{next_steps, total};
 use crate::support::table::{Column, missing, prose, render, text};
-use crate::support::{client_metrics, completion, time};
+use crate::support::{client_metrics, completion, time, truncation};
 
 /// How long to wait for the state of a consumer group. The timeline must be available while its coordinator is not.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -26,6 +29,8 @@ const MAX_CONSUMERS: usize = 20;
 struct Explanation {
     #[serde(flatten)]
     timeline: Timeline,
+    #[serde(flatten)]
+    truncation: Truncation,
     #[serde(skip_serializing_if = "Option::is_none")]
     group: Option<GroupDescription>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -35,14 +40,15 @@ struct Explanation {
 /// The arguments of `why`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["why orders-3", "why topic orders --since 24h", "why node 2", "why group billing"]))]
+#[command(mut_arg("since", |since| since.help("Only since a time, such as 03:00 (UTC), 2026-11-28T08:00:00Z, or 24h for a day ago [default: a week]")))]
 pub struct WhyArgs {
     /// Name of the topic, partition, node, group, user or key, optionally preceded by its kind
     #[arg(required = true, num_args = 1..=2, value_name = "OBJECT", add = completion::objects())]
     pub object: Vec<String>,
 
-    /// Only since a time, such as 2026-11-28T08:00:00Z, or 24h for a day ago [default: a week]
-    #[arg(long, value_name = "TIME", value_parser = time::since)]
-    pub since: Option<i64>,
+    /// The period.
+    #[command(flatten)]
+    pub period: PeriodArgs,
 
     /// Connection and output options.
     #[command(flatten)]
@@ -52,9 +58,10 @@ pub struct WhyArgs {
 impl WhyArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let since: Vec<_> = self.since.map(|ms| ("since_ms", ms.to_string())).into_iter().collect();
+        let period = self.period.resolve()?;
         let object = self.object.join(" ");
-        let timeline = client.why(&object, &since).await?;
+        let TimelineExcerpt { timeline, truncation } =
+            client.fetch(&TIMELINE, [&object], &period.query()).await?;
         if timeline.unavailable {
             call.session.console.note("The cluster's history cannot be read now, so events may be missing.");
         }
@@ -71,8 +78,8 @@ impl WhyArgs {
             Some(group) => busiest_consumers(&client, &group.summary.group).await,
             None => None,
         };
-        let explanation = Explanation { timeline, group, consumers };
-        let Explanation { timeline, group, consumers } = &explanation;
+        let explanation = Explanation { timeline, truncation, group, consumers };
+        let Explanation { timeline, group, consumers, .. } = &explanation;
         let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
         let table = |width| {
             let reported = consumers.as_ref().map(|it| render_consumers(it, width)).unwrap_or_default();
@@ -93,7 +100,9 @@ impl WhyArgs {
                 group.as_ref().and_then(|it| Some(next_steps(it, it.share.as_ref()?, call, &self.common)));
             state.unwrap_or_default() + &history + &next.unwrap_or_default()
         };
-        render_response(&self.common, "Timeline", &explanation, table, names)
+        let report = render_response(&self.common, "Timeline", &explanation, table, names)?;
+        let note = truncation::older_entries(truncation, period, timeline.moments.len(), None);
+        Ok(truncation::with_note(report, note, call, &self.common))
     }
 }
 

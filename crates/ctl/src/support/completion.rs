@@ -27,7 +27,8 @@ pub(crate) fn with_all_candidates(root: clap::Command) -> clap::Command {
     let id_of =
         |running| move |command: clap::Command| command.mut_arg("id", |id| id.add(operations(running)));
     let with_nodes = |command: clap::Command| command.mut_arg("node_id", |id| id.add(nodes()));
-    root.mut_subcommand("remove-node", with_nodes)
+    with_names(root, "")
+        .mut_subcommand("remove-node", with_nodes)
         .mut_subcommand("node", |command| command.mut_subcommand("remove", with_nodes))
         .mut_subcommand("operation", |command| {
             command
@@ -37,14 +38,59 @@ pub(crate) fn with_all_candidates(root: clap::Command) -> clap::Command {
         })
 }
 
+/// Adds users, keys, client ids and topic settings to every argument that takes one, so that no command lacks them.
+fn with_names(command: clap::Command, parent: &str) -> clap::Command {
+    let name = command.get_name().to_owned();
+    let complete = |arg: clap::Arg| {
+        let candidates = match (parent, arg.get_long(), arg.get_id().as_str()) {
+            ("user", None, "name") if name != "create" => ArgValueCandidates::new(|| live(user_names)),
+            ("quota" | "client", Some("user"), _) => ArgValueCandidates::new(|| live(user_names)),
+            // A name without a type is a user's, and shells split words at a colon.
+            ("acl", Some("principal"), _) => ArgValueCandidates::new(|| live(user_names)),
+            ("key", None, "id") => ArgValueCandidates::new(|| live(key_ids)),
+            (_, Some("client-id"), _) => ArgValueCandidates::new(|| live(client_ids)),
+            ("topic", Some("set"), _) => ArgValueCandidates::new(|| topic_setting_names("=")),
+            ("topic", Some("unset"), _) => ArgValueCandidates::new(|| topic_setting_names("")),
+            _ => return arg,
+        };
+        arg.add(candidates)
+    };
+    command.mut_args(complete).mut_subcommands(|below| with_names(below, &name))
+}
+
+/// Names of topic settings, each followed by `suffix`.
+pub(crate) fn topic_setting_names(suffix: &str) -> Vec<CompletionCandidate> {
+    chronik_metadata::setting_names()
+        .map(|name| CompletionCandidate::new(format!("{name}{suffix}")))
+        .collect()
+}
+
+/// Whether the line that is being completed has this flag.
+pub(crate) fn has_flag(flag: &str) -> bool {
+    value_of(flag, &std::env::args().collect::<Vec<_>>()).is_some()
+}
+
+async fn user_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
+    Ok(client.users().await?.users.into_iter().map(|user| user.name).collect())
+}
+
+async fn key_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
+    Ok(client.keys().await?.keys.into_iter().map(|key| key.id).collect())
+}
+
+async fn client_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
+    let connections = client.connections(&[("limit", "10000".to_owned())]).await?.connections;
+    Ok(connections.into_iter().filter_map(|it| it.client_id).collect::<BTreeSet<_>>().into_iter().collect())
+}
+
 /// Ids of nodes.
 pub(crate) fn nodes() -> ArgValueCandidates {
-    ArgValueCandidates::new(|| {
-        live(async |client| {
-            // The node answers from what it knows itself: it has no time to ask others.
-            Ok(client.status().await?.nodes.into_iter().map(|node| node.node_id.to_string()).collect())
-        })
-    })
+    ArgValueCandidates::new(|| live(node_ids))
+}
+
+async fn node_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
+    // The node answers from what it knows itself: it has no time to ask others.
+    Ok(client.status().await?.nodes.into_iter().map(|node| node.node_id.to_string()).collect())
 }
 
 /// Names of topics.
@@ -67,10 +113,30 @@ async fn topic_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
     Ok(topics.collect::<BTreeSet<_>>().into_iter().collect())
 }
 
-/// Names of topics and of their partitions.
+/// The operands of `why`: the names of the kind that the line has, or else kinds, topics and partitions.
 pub(crate) fn objects() -> ArgValueCandidates {
+    const KINDS: [&str; 7] = ["client", "group", "key", "node", "partition", "topic", "user"];
     ArgValueCandidates::new(|| {
-        live(async |client| Ok([topic_names(client).await?, partition_names(client).await?].concat()))
+        let mut words: Vec<String> = std::env::args().skip_while(|word| word != "--").skip(1).collect();
+        // A shell passes the position of the cursor, or only the words up to it.
+        let cursor = std::env::var("_CLAP_COMPLETE_INDEX").ok().and_then(|index| index.parse().ok());
+        words.truncate(cursor.unwrap_or(words.len().saturating_sub(1)));
+        let kind = words.windows(2).find(|pair| pair[0] != "--context" && KINDS.contains(&&*pair[1]));
+        match kind.map(|pair| pair[1].as_str()) {
+            Some("client") => live(client_ids),
+            Some("group") => live(group_names),
+            Some("key") => live(key_ids),
+            Some("node") => live(node_ids),
+            Some("partition") => live(partition_names),
+            Some("topic") => live(topic_names),
+            Some("user") => live(user_names),
+            _ => {
+                let names = live(async |client| {
+                    Ok([topic_names(client).await?, partition_names(client).await?].concat())
+                });
+                KINDS.into_iter().map(CompletionCandidate::new).chain(names).collect()
+            }
+        }
     })
 }
 
@@ -97,9 +163,11 @@ async fn partition_names(client: &AdminClient) -> Result<Vec<String>, AdminError
 
 /// Names of consumer groups.
 pub(crate) fn groups() -> ArgValueCandidates {
-    ArgValueCandidates::new(|| {
-        live(async |client| Ok(client.groups().await?.groups.into_iter().map(|group| group.group).collect()))
-    })
+    ArgValueCandidates::new(|| live(group_names))
+}
+
+async fn group_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
+    Ok(client.groups().await?.groups.into_iter().map(|group| group.group).collect())
 }
 
 /// Names of cluster links.

@@ -50,6 +50,19 @@ pub fn assumed_zone(text: &str) -> Option<String> {
     Some(format!("{text} has no time zone, so UTC is assumed: {timestamp}."))
 }
 
+/// Reads a clock time with an optional zone, such as `03:00` or `3:00:30+01:00`, as a moment of 1970-01-01.
+pub fn clock(text: &str) -> Option<i64> {
+    let (hour, rest) = text.trim().split_once(':').filter(|(hour, _)| hour.len() <= 2 && is_number(hour))?;
+    // The offset of a named zone depends on the date.
+    let dated = Some(format!("1970-01-01T{hour:0>2}:{rest}")).filter(|_| !rest.contains('['))?;
+    Some(with_zone(&dated).or_else(|| without_zone(&dated))?.as_millisecond())
+}
+
+/// Whether the text is a date, with or without a time.
+pub fn is_date(text: &str) -> bool {
+    !is_number(text) && with_zone(text).or_else(|| without_zone(text)).is_some()
+}
+
 fn is_number(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }

@@ -82,6 +82,14 @@ impl CommonArgs {
         AdminClient::with_tls(urls, Some(key), &self.tls(environment)).map_err(CommandError::Usage)
     }
 
+    /// Returns the addresses that [`Self::client`] contacts.
+    ///
+    /// # Errors
+    /// If a flag, a variable or the configuration cannot be used.
+    pub fn addresses(&self, environment: &Environment) -> Result<Vec<AdminUrl>, CommandError> {
+        Ok(self.target_nodes(environment)?.0)
+    }
+
     /// Takes each file from its flag, or else from its environment variable.
     fn tls(&self, environment: &Environment) -> ClientTls {
         let file =

@@ -14,6 +14,7 @@ const SHOWN: usize = 20;
 pub fn render_lag(partitions: &[PartitionView]) -> String {
     let mut lagging: Vec<_> = partitions.iter().flat_map(lagging).collect();
     lagging.sort_by_key(|(_, follower)| Reverse(follower.trails_by_bytes));
+    let omitted = lagging.len().saturating_sub(SHOWN);
     let mut out = String::new();
     if !lagging.is_empty() {
         paragraph(&mut out, format_args!("Replication Lag:"));
@@ -28,6 +29,9 @@ pub fn render_lag(partitions: &[PartitionView]) -> String {
         let since = since.map_or_else(String::new, |ms| format!(", for {}", duration(ms / 1000)));
         let size = bytes(follower.trails_by_bytes);
         line(&mut out, format_args!("  {topic}-{partition}: node {node} is behind by {lag}, {size}{since}"));
+    }
+    if omitted > 0 {
+        line(&mut out, format_args!("  and {omitted} more"));
     }
     out
 }

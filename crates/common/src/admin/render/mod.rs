@@ -32,11 +32,16 @@ pub fn ids(ids: &[i32]) -> String {
 
 /// Adds what blocks an operation, below a heading. Adds nothing if nothing does.
 fn blockers(out: &mut String, heading: &str, blocked_on: &[BlockedOn]) {
+    /// The most blockers that a node lists.
+    const MAX_BLOCKERS: usize = 50;
     if !blocked_on.is_empty() {
         paragraph(out, format_args!("{heading}:"));
     }
     for BlockedOn { object, reason } in blocked_on {
         line(out, format_args!("  {object}: {reason}"));
+    }
+    if blocked_on.len() >= MAX_BLOCKERS {
+        out.push_str("  and possibly more\n");
     }
 }
 

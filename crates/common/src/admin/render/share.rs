@@ -81,5 +81,8 @@ pub fn explain_share(group: &GroupDetail, share: &ShareDetail, now_ms: i64) -> V
     sentences.extend(
         errors.iter().take(MAX_EXPLAINED).map(|error| format!("Dead letters cannot be written: {error}")),
     );
+    if errors.len() > MAX_EXPLAINED {
+        sentences.push(format!("In all, there are {} different errors.", errors.len()));
+    }
     sentences
 }

@@ -16,8 +16,9 @@ use serde::Serialize;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, prose, render, text, word};
-use crate::support::undo;
+use crate::support::{rule_warnings, truncation, undo};
 
 /// The subcommands for access control lists.
 #[derive(Debug, Clone, Subcommand)]
@@ -33,6 +34,7 @@ pub enum AclCommand {
 /// The arguments of `acl list`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["acl list", "acl list --topic orders", "acl list --principal User:orders-service"]))]
+#[command(mut_arg("patterns", |arg| arg.help("Only entries whose principal, user name or resource name matches; * stands for any text; may be repeated")))]
 pub struct ListArgs {
     /// Only entries for this principal
     #[arg(long, value_name = "TYPE:NAME", value_parser = principal)]
@@ -46,9 +48,24 @@ pub struct ListArgs {
     #[arg(long, value_enum, ignore_case = true, default_value = "match")]
     pub pattern_type: Compared,
 
+    /// The patterns of principals or resources.
+    #[command(flatten)]
+    pub matching: MatchArgs,
+
+    /// Sort by principal or by resource
+    #[arg(long, value_enum, ignore_case = true)]
+    pub sort: Option<Sort>,
+
     /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
+}
+
+/// The order of a list of entries.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Sort {
+    Principal,
+    Resource,
 }
 
 /// The arguments of `acl create`.
@@ -136,11 +153,28 @@ impl ListArgs {
             ]);
         }
         let client = call.client(&self.common)?;
-        let acls = client.acls(&query).await?;
+        let mut acls = client.acls(&query).await?;
+        let received = acls.acls.len();
+        acls.acls.retain(|AclEntry { principal, name, .. }| {
+            [name, principal, principal.trim_start_matches("User:")]
+                .iter()
+                .any(|it| self.matching.matches(it))
+        });
+        // The entries that the node omitted may match, so they still count.
+        acls.count = acls.count.saturating_sub((received - acls.acls.len()) as u64);
+        // The node sorts by resource.
+        if self.sort == Some(Sort::Principal) {
+            acls.acls.sort_by(|a, b| a.principal.cmp(&b.principal));
+        }
+        truncation::warn_of_omitted_names(call, &self.common, acls.acls.len(), acls.count);
+        rule_warnings::print(
+            call,
+            acls.acls.iter().flat_map(|entry| rule_warnings::of_acl(&entry.clone().into())),
+        );
         call.warn_if_stale(&client);
         let table = |width| match &*acls.acls {
-            [] => listed(&acls, width) + &call.next(NO_ENTRIES, CREATE, &self.common),
-            _ => listed(&acls, width),
+            [] => listed(&acls, self.sort, width) + &call.next(NO_ENTRIES, CREATE, &self.common),
+            _ => listed(&acls, self.sort, width),
         };
         render_response(&self.common, "Acls", &acls, table, || names(&acls.acls))
     }
@@ -149,11 +183,14 @@ impl ListArgs {
 impl CreateArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let acls = self.entries.to_create()?;
+        let warnings: Vec<_> =
+            acls.iter().flat_map(|entry| rule_warnings::of_new_acl(entry.clone().into())).collect();
         let client = call.client(&self.common)?;
         call.pass(&self.change, "create access control entries", Risk::Harmless)?;
         let request = CreateAclsRequest { acls, reason: self.change.intent.reason };
         if self.change.dry_run {
             client.dry_run(Proposal::CreateAcls(&request)).await?;
+            rule_warnings::print(call, warnings);
             return changed(
                 &self.common,
                 "AclsPlanned",
@@ -162,6 +199,7 @@ impl CreateArgs {
             );
         }
         let created = client.create_acls(&request).await?;
+        rule_warnings::print(call, warnings);
         Ok(undo::with_hint(
             changed(&self.common, "AclsCreated", &created, "Created")?,
             call,
@@ -206,12 +244,12 @@ fn changed(common: &CommonArgs, kind: &str, acls: &ChangedAcls, done: &str) -> R
         if acls.acls.is_empty() {
             return "No matching entries.\n".to_owned();
         }
-        format!("{done}:\n{}", table(&acls.acls, width))
+        format!("{done}:\n{}", table(&acls.acls, None, width))
     };
     render_response(common, kind, acls, describe, || names(&acls.acls))
 }
 
-fn listed(acls: &Acls, width: Option<u16>) -> String {
+fn listed(acls: &Acls, sort: Option<Sort>, width: Option<u16>) -> String {
     let mut out = String::new();
     if acls.applied {
         line(&mut out, format_args!("Clients may only do what is listed."));
@@ -225,7 +263,7 @@ fn listed(acls: &Acls, width: Option<u16>) -> String {
         line(&mut out, format_args!("NOT APPLIED: every client may do everything until acl.enabled = true."));
     }
     if !acls.acls.is_empty() {
-        out += &table(&acls.acls, width);
+        out += &table(&acls.acls, sort, width);
     }
     let shown = u64::try_from(acls.acls.len()).unwrap_or(u64::MAX);
     if shown < acls.count {
@@ -237,6 +275,7 @@ fn listed(acls: &Acls, width: Option<u16>) -> String {
     out
 }
 
+const RESOURCE_COLUMN: usize = 3;
 const TABLE: [Column; 5] = [
     text("PRINCIPAL", 0),
     text("HOST", 0),
@@ -246,7 +285,7 @@ const TABLE: [Column; 5] = [
 ];
 
 /// Renders the entries. Everything that a principal may do with one resource is one line.
-fn table(acls: &[AclEntry], width: Option<u16>) -> String {
+fn table(acls: &[AclEntry], sort: Option<Sort>, width: Option<u16>) -> String {
     let mut lines: BTreeMap<[String; 4], Vec<Operation>> = BTreeMap::new();
     for entry in acls {
         let prefixed = if entry.pattern_type == PatternType::Prefixed { " PREFIXED" } else { "" };
@@ -258,7 +297,7 @@ fn table(acls: &[AclEntry], width: Option<u16>) -> String {
         ];
         lines.entry(about).or_default().push(entry.operation);
     }
-    let rows: Vec<_> = lines
+    let mut rows: Vec<Vec<String>> = lines
         .into_iter()
         .map(|(about, mut operations)| {
             operations.sort_unstable();
@@ -267,6 +306,9 @@ fn table(acls: &[AclEntry], width: Option<u16>) -> String {
             about.into_iter().chain([operations.join(", ")]).collect()
         })
         .collect();
+    if sort == Some(Sort::Resource) {
+        rows.sort_by(|a, b| a[RESOURCE_COLUMN].cmp(&b[RESOURCE_COLUMN]));
+    }
     render(&TABLE, &rows, width)
 }
 
@@ -300,8 +342,8 @@ mod tests {
             acls: entries.to_vec(),
             count: 12_000,
         };
-        insta::assert_snapshot!("acl_list", at_each_width(|width| listed(&acls, width)));
+        insta::assert_snapshot!("acl_list", at_each_width(|width| listed(&acls, None, width)));
         acls = Acls { applied: false, acls: vec![], count: 0, ..acls };
-        insta::assert_snapshot!("acl_list_not_applied", listed(&acls, Some(100)));
+        insta::assert_snapshot!("acl_list_not_applied", listed(&acls, None, Some(100)));
     }
 }

@@ -35,6 +35,7 @@ use self::syntax::Format;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::{Warning, later_losses};
+use crate::support::rule_warnings;
 
 /// The largest file, in bytes.
 const MAX_FILE: u64 = 64 << 20;
@@ -141,6 +142,7 @@ impl DiffArgs {
         let client = call.client(&self.common)?;
         let plan = self.source.plan(call, &file, &client).await?;
         call.warn_if_stale(&client);
+        warn_of_rules(call, &file);
         show(&self.common, "Diff", &plan, if plan.is_empty() { 0 } else { DIFFERS })
     }
 }
@@ -164,6 +166,10 @@ impl ApplyArgs {
         }
         let sender = Sender { client: &client, reason: change.intent.reason.clone() };
         sender.dry_run(&mut plan, &file).await?;
+        // Scripts parse standard error after a failure, which is still possible.
+        if change.dry_run || common.output.is_for_people() {
+            warn_of_rules(call, &file);
+        }
         let kind = if change.dry_run { "ApplyPlan" } else { "Applied" };
         if !plan.blockers.is_empty() {
             return show(&common, kind, &plan, if change.dry_run { DIFFERS } else { 1 });
@@ -263,6 +269,12 @@ impl FileArgs {
         }
         Ok(plan)
     }
+}
+
+fn warn_of_rules(call: &Call<'_>, file: &File) {
+    let acls = file.state.acls.iter().flatten().cloned().flat_map(rule_warnings::of_new_acl);
+    let quotas = file.state.quotas.iter().flatten().flat_map(|(entity, _)| rule_warnings::of_quota(entity));
+    rule_warnings::print(call, acls.chain(quotas));
 }
 
 /// The message may quote a file, whose line breaks must not forge lines of their own.

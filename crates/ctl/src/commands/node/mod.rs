@@ -1,6 +1,7 @@
 //! `node`: shows the nodes of the cluster, and moves leaderships off a node.
 
 mod can_stop;
+mod list;
 mod replace;
 pub(crate) mod restart_plan;
 mod scale_down;
@@ -8,12 +9,12 @@ pub(crate) mod settings;
 
 use std::time::Duration;
 
+use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{
     AddNodeArgs, CommandError, CommonArgs, RemoveNodeArgs, Report, node_id,
 };
 use chronik_common::admin::units::{bytes, count, duration, grouped};
 use chronik_common::admin::v1::{DrainAnswer, DrainRequest, NodeView};
-use chronik_common::admin::{AdminClient, NodeState};
 use chronik_common::screen::line;
 use chronik_util::input::seconds;
 use clap::{Args, Subcommand};
@@ -21,6 +22,7 @@ use serde::Serialize;
 use tokio::time::sleep;
 
 use self::can_stop::CanStopArgs;
+use self::list::{ListArgs, state};
 use self::replace::ReplaceArgs;
 use self::scale_down::ScaleDownArgs;
 use crate::commands::cluster::{ClusterCommand, WithDryRun};
@@ -28,13 +30,13 @@ use crate::commands::traffic::Excerpt;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::table::{Column, facts, known, number, quantity, render, text, whole, word};
+use crate::support::table::{facts, known, whole, word};
 use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, until};
 
 /// The subcommands for nodes.
 #[derive(Debug, Clone, Subcommand)]
 pub enum NodeCommand {
-    /// List the nodes: state, role, leaders, replicas, free disk space
+    /// List the nodes: state, role, leaders, replicas, free disk space, time until the disk is full
     List(ListArgs),
     /// Show everything about one node
     Describe(DescribeArgs),
@@ -64,15 +66,6 @@ pub enum NodeCommand {
     /// Waits for a running operation first. Does nothing if there is no such node. A dry run shows the plan for the
     /// first removal.
     ScaleDown(ScaleDownArgs),
-}
-
-/// The arguments of `node list`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["node list", "node list -o wide"]))]
-pub struct ListArgs {
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `node describe`.
@@ -134,6 +127,8 @@ pub struct UndrainArgs {
 
 /// The exit code of a drain that cannot be completed, because a partition has no other replica in sync.
 const BLOCKED: u8 = 10;
+/// The most partitions that a node lists as blocking a drain.
+const MAX_BLOCKERS: usize = 50;
 /// The pause between two checks of what a node still leads.
 const POLL: Duration = Duration::from_millis(500);
 
@@ -150,16 +145,6 @@ impl NodeCommand {
             Self::Undrain(args) => args.run(call).await,
             Self::ScaleDown(args) => args.run(call).await,
         }
-    }
-}
-
-impl ListArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
-        let nodes = client.nodes().await?;
-        call.warn_if_stale(&client);
-        let names = || nodes.nodes.iter().map(|node| node.node_id.to_string()).collect();
-        render_response(&self.common, "Nodes", &nodes, |width| list(&nodes.nodes, width), names)
     }
 }
 
@@ -263,67 +248,6 @@ fn show_drain(
     Ok(Report { exit_code, ..report })
 }
 
-const LIST: [Column; 14] = [
-    number("ID", 0),
-    text("STATE", 0),
-    text("ROLE", 2),
-    quantity("LEADERS", 1),
-    quantity("REPLICAS", 1),
-    quantity("OUT OF SYNC", 1),
-    number("LOG", 3),
-    number("DISK FREE", 2),
-    number("MEMORY", 5),
-    number("CPU", 4),
-    number("UP", 5),
-    text("RACK", 6),
-    text("VERSION", 4),
-    text("KAFKA", 7),
-];
-
-fn list(nodes: &[NodeView], width: Option<u16>) -> String {
-    let (lost, others): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| is_lost(node));
-    let rows: Vec<_> = lost
-        .into_iter()
-        .chain(others)
-        .map(|node| {
-            vec![
-                node.node_id.to_string(),
-                state(node),
-                known(node.role, word),
-                node.leaders.to_string(),
-                node.replicas.to_string(),
-                node.out_of_sync.to_string(),
-                known(node.log_bytes, bytes),
-                known(node.disk_free_bytes, bytes),
-                known(node.memory_bytes, bytes),
-                known(node.cpu_percent, |percent| format!("{percent:.0} %")),
-                known(node.uptime_seconds, duration),
-                known(node.rack.as_ref(), ToString::to_string),
-                node.version.clone(),
-                node.kafka.to_string(),
-            ]
-        })
-        .collect();
-    render(&LIST, &rows, width)
-}
-
-/// Returns the state of a node in words, the worst first.
-fn state(node: &NodeView) -> String {
-    let words = [
-        (is_lost(node), "DOWN"),
-        (node.state == NodeState::Invited, "invited"),
-        (node.state == NodeState::Draining, "removing"),
-        (node.drained, "drained"),
-    ];
-    let words: Vec<_> = words.into_iter().filter_map(|(is_true, word)| is_true.then_some(word)).collect();
-    if words.is_empty() { "up".to_owned() } else { words.join(", ") }
-}
-
-/// Whether the other nodes have lost contact with the node. A node that never started is not lost.
-fn is_lost(node: &NodeView) -> bool {
-    !node.alive && node.state != NodeState::Invited
-}
-
 fn describe(node: &NodeView) -> String {
     let disk = known(node.disk_free_bytes.zip(node.disk_total_bytes), |(free, total)| {
         format!("{} free of {}", bytes(free), bytes(total))
@@ -392,19 +316,25 @@ fn render_drain(response: &DrainAnswer, stage: Stage) -> String {
             ),
         );
     }
+    if *moves_total > moves.len() as u64 && !moves.is_empty() {
+        line(&mut out, format_args!("  and {} more", grouped(moves_total - moves.len() as u64)));
+    }
     if !blocked_on.is_empty() {
         out += "\nCannot be moved:\n";
     }
     for blocker in blocked_on {
         line(&mut out, format_args!("  {}: {}", blocker.object, blocker.reason));
     }
+    if blocked_on.len() >= MAX_BLOCKERS {
+        out += "  and possibly more\n";
+    }
     out
 }
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::BlockedOn;
-    use chronik_common::admin::v1::LeadershipMove;
+    use chronik_common::admin::v1::{LeadershipMove, NodeWithForecast};
+    use chronik_common::admin::{BlockedOn, NodeState};
 
     use super::*;
     use crate::support::table::at_each_width;
@@ -443,7 +373,17 @@ mod tests {
 
     #[test]
     fn the_list_fits_80_columns_and_wide_shows_all() {
-        insta::assert_snapshot!("node_list", at_each_width(|width| list(&nodes(), width)));
+        let forecasts = [(Some(500_000), Some(107_374)), (Some(-5), None), (None, None)];
+        let forecast = |(node, (disk_growth_bytes_per_second, disk_full_in_seconds))| NodeWithForecast {
+            node,
+            disk_growth_bytes_per_second,
+            disk_full_in_seconds,
+        };
+        let mut nodes: Vec<_> = nodes().into_iter().zip(forecasts).map(forecast).rev().collect();
+        list::sort(&mut nodes, list::Sort::FullIn);
+        assert_eq!(nodes[0].node.node_id, 1);
+        list::sort(&mut nodes, list::Sort::State);
+        insta::assert_snapshot!("node_list", at_each_width(|width| list::table(&nodes, None, width)));
     }
 
     #[test]

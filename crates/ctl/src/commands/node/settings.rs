@@ -16,11 +16,14 @@ use crate::support::call::{Call, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::{self, Preview, Warning};
 use crate::support::table::{Column, prose, render, text};
-use crate::support::{effect, undo};
+use crate::support::{completion, effect, undo};
 
 /// Completes the names of the settings, each followed by `suffix`.
 pub(crate) fn candidates(suffix: &'static str) -> ArgValueCandidates {
     ArgValueCandidates::new(move || {
+        if completion::has_flag("--topic") {
+            return completion::topic_setting_names(suffix);
+        }
         live::names()
             .into_iter()
             .chain(default_names().map(|(_, name)| name))

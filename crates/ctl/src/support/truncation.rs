@@ -1,0 +1,77 @@
+//! Reports that a list is incomplete: below a table, or on standard error if a script reads the output.
+
+use chronik_common::admin::command::{CommonArgs, Output, Report};
+use chronik_common::admin::units::grouped;
+use chronik_common::admin::v1::Truncation;
+use chronik_common::screen::{hanging, width};
+
+use super::call::Call;
+use super::period::Period;
+
+/// The highest `--limit`.
+const MAX_LIMIT: usize = 10_000;
+/// A node that does not report truncation returns at most so many audit entries.
+const OLD_NODE_LIMIT: usize = 1000;
+
+/// Returns the note for an excerpt of the history with `shown` entries, if older ones are missing.
+pub fn older_entries(
+    truncation: Truncation,
+    period: Period,
+    shown: usize,
+    limit: Option<u32>,
+) -> Option<String> {
+    let limit = limit.map_or(MAX_LIMIT, |limit| limit as usize);
+    let Some(until) = truncation.next_until_ms else {
+        let may_be_cut = truncation.truncated.is_none() && (shown >= limit || shown == OLD_NODE_LIMIT);
+        return may_be_cut.then(|| "Older entries may be omitted; raise --limit or add a filter.".to_owned());
+    };
+    let since = period.since_ms.map(|ms| format!("--since {} ", exact(ms))).unwrap_or_default();
+    let raise = if shown == limit && limit < MAX_LIMIT { "raise --limit, or " } else { "" };
+    Some(format!("Older entries are omitted. To see them, {raise}use {since}--until {until}"))
+}
+
+/// Writes a time so that `--since` reads it back unchanged.
+fn exact(ms: i64) -> String {
+    jiff::Timestamp::from_millisecond(ms.max(0)).unwrap_or_default().to_string()
+}
+
+/// Adds a note to the output of a command.
+pub fn with_note(mut report: Report, note: Option<String>, call: &Call<'_>, common: &CommonArgs) -> Report {
+    match note {
+        // A filter such as grep would drop the note from standard output.
+        Some(note)
+            if common.output.is_for_people() && std::io::IsTerminal::is_terminal(&std::io::stdout()) =>
+        {
+            report.text.push('\n');
+            hanging(&mut report.text, "", &note, width());
+        }
+        Some(note) => call.session.console.note(&note),
+        None => {}
+    }
+    report
+}
+
+/// Warns if `-o name` prints a part of a list. The other formats include the total.
+pub fn warn_of_omitted_names(call: &Call<'_>, common: &CommonArgs, shown: usize, total: u64) {
+    if common.output == Output::Name && (shown as u64) < total {
+        call.session.console.note(&format!(
+            "Only {} of {} are shown.",
+            grouped(shown as u64),
+            grouped(total)
+        ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_page_of_an_older_node_may_be_incomplete() {
+        let note = |truncated, shown| {
+            older_entries(Truncation { truncated, next_until_ms: None }, Period::default(), shown, Some(5000))
+        };
+        assert_eq!([999, 1000, 5000].map(|shown| note(None, shown).is_some()), [false, true, true]);
+        assert_eq!(note(Some(false), 5000), None);
+    }
+}
