@@ -16,7 +16,9 @@
 
 pub mod board;
 pub mod clients;
+pub mod bursts;
 pub mod delta;
+pub mod disk_forecast;
 pub mod elections;
 pub mod hour;
 pub mod ledger;
