@@ -31,9 +31,11 @@ use super::rejected_requests::RejectedRequests;
 use super::unauthenticated::ConnectionHandle;
 
 /// Routes that only the role `admin` may use.
-const FOR_ADMINS: [&str; 6] = [
+const FOR_ADMINS: [&str; 8] = [
     "/admin/v1/keys",
     "/admin/v1/users",
+    "/admin/v1/usage/keys",
+    "/admin/v1/usage/users",
     "/admin/v1/acls",
     "/admin/v1/audit",
     "/admin/v1/debug",
@@ -93,9 +95,12 @@ impl Authenticator {
                 })
                 .inspect_err(|refusal| note(refusal, offered(request.headers()).and_then(id_of)))?,
         };
+        let host = peer.map(|peer| peer.to_canonical().to_string()).unwrap_or_default();
+        if forwarded.is_none() {
+            self.backend.note_key_use(&principal.key_id, &host);
+        }
         allow(&principal, needed(request.method(), request.uri().path()))
             .inspect_err(|refusal| note(refusal, Some(&principal.key_id)))?;
-        let host = peer.map(|peer| peer.to_canonical().to_string()).unwrap_or_default();
         if let Some((right, topic)) = right_for(request.uri().path())
             && let Err(refusal) = allow_right(&principal, right)
         {
@@ -196,8 +201,18 @@ pub(super) fn name(role: Role) -> &'static str {
 
 fn identify(backend: &dyn AdminBackend, headers: &HeaderMap) -> Result<Principal, ApiError> {
     let offered = offered(headers);
-    if let Some(principal) = offered.and_then(|key| by_secret(backend, key)) {
-        return Ok(principal);
+    if let Some(key) = offered.and_then(|key| by_secret(backend, key)) {
+        if key.has_expired() {
+            let detail = format!("the key {} has expired", key.view.id);
+            let hint = "an admin can create another: chronikctl key create";
+            return Err(Problem::new(401, UNAUTHORIZED, "Unauthorized", detail, hint).into());
+        }
+        return Ok(Principal {
+            key_id: key.view.id,
+            key_name: key.view.name,
+            role: key.view.role,
+            allow: key.allow,
+        });
     }
     let first = backend.first_key();
     if matches!(first, FirstKey::Unknown) {
@@ -260,6 +275,9 @@ mod tests {
             (Method::GET, "/admin/v1/keys", Role::Admin),
             (Method::DELETE, "/admin/v1/keys/k1", Role::Admin),
             (Method::GET, "/admin/v1/users", Role::Admin),
+            (Method::GET, "/admin/v1/usage/users", Role::Admin),
+            (Method::GET, "/admin/v1/usage/keys", Role::Admin),
+            (Method::GET, "/admin/v1/usage/topics", Role::Read),
             (Method::GET, "/admin/v1/quotas", Role::Read),
             (Method::PATCH, "/admin/v1/quotas", Role::Operator),
             (Method::GET, "/admin/v1/acls", Role::Admin),

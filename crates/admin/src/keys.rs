@@ -16,8 +16,8 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
-    CreateKeyWithRightsRequest, KeyView, KeyWithRights, KeysWithRights, NewKey, NewKeyWithRights,
-    RevokeKeyRequest, Right, Role,
+    CreateKeyWithExpiryRequest, KeyView, KeyWithExpiry, KeyWithRights, KeysWithExpiry, NewKey,
+    NewKeyWithExpiry, NewKeyWithRights, RevokeKeyRequest, Right, Role,
 };
 use chronik_config::ApiKey;
 use chronik_util::now_ms;
@@ -27,11 +27,14 @@ use uuid::Uuid;
 
 use super::api_error::ApiError;
 use super::audit::Audit;
-use super::caller::{self, BOOTSTRAP, Principal};
+use super::caller::{self, BOOTSTRAP};
 use super::dry_run::{self, Proposal};
 use super::idempotency::Repeated;
 use super::route::{Backend, Route};
 use super::{AdminBackend, ResponseFuture};
+
+/// The lifetimes that a key can have: from a second to 3,650 days.
+const LIFETIMES_MS: std::ops::RangeInclusive<u64> = 1_000..=3_650 * 86_400_000;
 
 /// An API key as the cluster stores it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,6 +45,15 @@ pub struct StoredKey {
     pub allow: BTreeSet<Right>,
     /// The SHA-256 of the secret in hexadecimal, lower case.
     pub hash: String,
+    /// When it expires, in milliseconds since 1970.
+    pub expires_at_ms: Option<i64>,
+}
+
+impl StoredKey {
+    /// Whether it has expired. If the cluster's time is in doubt, the later one counts.
+    pub(super) fn has_expired(&self) -> bool {
+        self.expires_at_ms.is_some_and(|at_ms| at_ms <= now_ms())
+    }
 }
 
 /// The cluster's first key, which may do everything.
@@ -69,7 +81,7 @@ impl FirstKey {
 
 /// Where the API keys are stored.
 pub trait KeyStore: Send + Sync + 'static {
-    /// One key, unless it is unknown or revoked.
+    /// One key, unless it is unknown or revoked. It may have expired.
     fn key(&self, id: &str) -> Option<StoredKey>;
     /// All keys by id, except the first one.
     fn keys(&self) -> Vec<KeyView>;
@@ -80,15 +92,18 @@ pub trait KeyStore: Send + Sync + 'static {
     fn revoke_key(&self, id: String) -> ResponseFuture<()>;
 }
 
-/// Returns the principal of a key in the form `id.secret`; `None` if the key is not valid.
-pub(super) fn by_secret(backend: &dyn AdminBackend, offered: &[u8]) -> Option<Principal> {
+/// Returns the key that a text of the form `id.secret` proves, even if it has expired.
+pub(super) fn by_secret(backend: &dyn AdminBackend, offered: &[u8]) -> Option<StoredKey> {
     let (id, secret) = std::str::from_utf8(offered).ok()?.split_once('.')?;
-    let key = key_with_secret(backend, id, secret)?;
-    Some(Principal { key_id: key.view.id, key_name: key.view.name, role: key.view.role, allow: key.allow })
+    proven_key(backend, id, secret)
 }
 
-/// Returns the key of this id if `secret` is its secret.
+/// Returns the key of this id if `secret` is its secret and it has not expired.
 pub fn key_with_secret<K: KeyStore + ?Sized>(keys: &K, id: &str, secret: &str) -> Option<StoredKey> {
+    proven_key(keys, id, secret).filter(|key| !key.has_expired())
+}
+
+fn proven_key<K: KeyStore + ?Sized>(keys: &K, id: &str, secret: &str) -> Option<StoredKey> {
     let key = keys.key(id)?;
     // Compares in constant time, so that the duration does not reveal how much of the hash is right.
     let is_right = bool::from(hash(secret).as_bytes().ct_eq(key.hash.as_bytes()));
@@ -123,12 +138,12 @@ pub(super) fn draw_secret() -> String {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<KeysWithRights>("keys", "get", "/admin/v1/keys")
+        Route::json::<KeysWithExpiry>("keys", "get", "/admin/v1/keys")
             .summary("List API keys, without their secrets.")
             .handler(list_keys),
-        Route::json::<NewKeyWithRights>("keys", "post", "/admin/v1/keys")
+        Route::json::<NewKeyWithExpiry>("keys", "post", "/admin/v1/keys")
             .summary("Create an API key; its secret is shown only once.")
-            .body_with_dry_run::<CreateKeyWithRightsRequest>()
+            .body_with_dry_run::<CreateKeyWithExpiryRequest>()
             .statuses(&[201])
             .handler(create_key),
         Route::json::<KeyView>("keys", "delete", "/admin/v1/keys/{id}")
@@ -138,20 +153,30 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn list_keys(State(backend): Backend) -> Json<KeysWithRights> {
+async fn list_keys(State(backend): Backend) -> Json<KeysWithExpiry> {
     let mut keys = backend.keys();
     if backend.first_key().valid().is_some() {
         keys.insert(0, first_view());
     }
     let with_rights = |key: KeyView| {
-        let granted = backend.key(&key.id).map(|stored| stored.allow).unwrap_or_default();
-        KeyWithRights { allow: Right::in_effect(key.role, &granted), key }
+        let (granted, expires_at_ms) =
+            backend.key(&key.id).map(|stored| (stored.allow, stored.expires_at_ms)).unwrap_or_default();
+        KeyWithExpiry {
+            listed: KeyWithRights { allow: Right::in_effect(key.role, &granted), key },
+            expires_at_ms,
+        }
     };
-    Json(KeysWithRights { keys: keys.into_iter().map(with_rights).collect() })
+    Json(KeysWithExpiry { keys: keys.into_iter().map(with_rights).collect() })
 }
 
 async fn create_key(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
-    let (request, dry_run) = dry_run::read::<CreateKeyWithRightsRequest>(body).await?;
+    let (request, dry_run) = dry_run::read::<CreateKeyWithExpiryRequest>(body).await?;
+    if request.expires_in_ms.is_some_and(|ms| !LIFETIMES_MS.contains(&ms)) {
+        let detail = "the lifetime of a key must be between a second and 3,650 days";
+        let hint = "omit it for a key that never expires";
+        return Err(Problem::new(422, "invalid_request", "Unprocessable Content", detail, hint).into());
+    }
+    let expires_at_ms = request.expires_in_ms.map(|ms| now_ms().saturating_add_unsigned(ms));
     let (_, id) = Uuid::new_v4().as_u64_pair();
     let key = KeyView {
         id: format!("k{id:016x}"),
@@ -164,7 +189,7 @@ async fn create_key(State(backend): Backend, body: Body) -> Result<Response, Api
     let allow = Right::in_effect(key.role, &request.allow);
     // The role admin includes every right, so such a key needs no feature level.
     let granted = if key.role == Role::Admin { BTreeSet::new() } else { request.allow };
-    let stored = StoredKey { view: key.clone(), allow: granted, hash: hash(&secret) };
+    let stored = StoredKey { view: key.clone(), allow: granted, hash: hash(&secret), expires_at_ms };
     let audit = Audit::new("key.create", format!("key {}", key.id), dry_run, request.reason.as_ref());
     if dry_run {
         return audit.record(backend.validate(Proposal::CreateKey(stored))).await.map(|()| dry_run::passed());
@@ -174,7 +199,10 @@ async fn create_key(State(backend): Backend, body: Body) -> Result<Response, Api
     Ok((
         StatusCode::CREATED,
         Extension(shown_once(&key.id)),
-        Json(NewKeyWithRights { new: NewKey { key, secret }, allow }),
+        Json(NewKeyWithExpiry {
+            created: NewKeyWithRights { new: NewKey { key, secret }, allow },
+            expires_at_ms,
+        }),
     )
         .into_response())
 }
@@ -226,15 +254,19 @@ fn must_stay(backend: &dyn AdminBackend, key: &KeyView) -> Option<Problem> {
         );
     }
     let others = first.valid().map(|_| first_view()).into_iter().chain(backend.keys());
-    if key.role != Role::Admin
-        || others.into_iter().any(|other| other.role == Role::Admin && other.id != key.id)
+    // If only expiring admin keys were left, their expiry would lock all admins out.
+    let is_lasting_admin = |key: &KeyView| {
+        key.role == Role::Admin && backend.key(&key.id).is_none_or(|key| key.expires_at_ms.is_none())
+    };
+    if !is_lasting_admin(key)
+        || others.into_iter().any(|other| is_lasting_admin(&other) && other.id != key.id)
     {
         return None;
     }
     refuse(
         "last_admin_key",
-        "this is the last key with the role admin, which is required to manage keys",
-        "create another key with the role admin first: chronikctl key create",
+        "this is the last key with the role admin that never expires, and one is required to manage keys",
+        "create another key with the role admin and no expiry first: chronikctl key create",
     )
 }
 

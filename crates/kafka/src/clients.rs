@@ -9,14 +9,22 @@
 
 use std::{
     collections::{HashMap, HashSet},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
+use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::backend::Identity;
+use super::{
+    backend::{Identity, ProduceOutcome},
+    recent_uses::RecentUses,
+};
 
 /// How long a client is remembered after it has used a topic.
 const RETENTION: Duration = Duration::from_mins(5);
@@ -24,7 +32,7 @@ const RETENTION: Duration = Duration::from_mins(5);
 const PAUSE: Duration = Duration::from_secs(10);
 /// The most clients that are remembered. A client counts once for every topic that it uses.
 const MAX_CLIENTS: usize = 10_000;
-/// The most uses of topics that a connection records within one pause. It leaves out any others.
+/// The most uses of topics that a connection remembers. Beyond that, its pause ends early.
 const MAX_RECORDED: usize = 1_000;
 /// The longest part of a client id that is kept, in bytes.
 const MAX_CLIENT_ID: usize = 250;
@@ -38,9 +46,12 @@ pub enum Use {
     Read,
 }
 
-/// The clients that have used topics in the last minutes.
-#[derive(Debug, Default)]
-pub struct Clients(Mutex<ClientTable>);
+/// The clients that have used topics in the last minutes. Cheap to clone.
+#[derive(Debug, Clone, Default)]
+pub struct Clients {
+    table: Arc<Mutex<ClientTable>>,
+    uses: RecentUses,
+}
 
 #[derive(Debug, Default)]
 struct ClientTable {
@@ -50,11 +61,18 @@ struct ClientTable {
     left_out: Option<Instant>,
 }
 
-#[derive(Debug, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct Key {
     topic: Uuid,
     client_id: String,
     by: Identity,
+}
+
+impl Key {
+    fn new(topic: Uuid, client_id: &str, by: &Identity) -> Self {
+        let (client_id, _) = client_id.split_at(client_id.floor_char_boundary(MAX_CLIENT_ID));
+        Self { topic, client_id: client_id.to_owned(), by: by.clone() }
+    }
 }
 
 /// When a client last used a topic.
@@ -87,9 +105,14 @@ pub struct RecentClient {
 }
 
 impl Clients {
+    /// The uses of topics and secrets. They are complete even if clients are left out.
+    pub fn uses(&self) -> &RecentUses {
+        &self.uses
+    }
+
     /// Returns the clients that have used a topic recently.
     pub fn of(&self, topic: Uuid, now: Instant) -> RecentClients {
-        let known = self.0.lock();
+        let known = self.table.lock();
         let age = |at: Option<Instant>| at.map(|at| now.duration_since(at)).filter(|age| *age < RETENTION);
         let recent =
             known.last.iter().filter(|(key, _)| key.topic == topic).map(|(key, last)| RecentClient {
@@ -110,7 +133,8 @@ impl Clients {
     }
 
     fn note(&self, key: Key, does: Use, now: Instant) {
-        let mut known = self.0.lock();
+        self.uses.note_topic(key.topic, does);
+        let mut known = self.table.lock();
         if known.last.len() >= MAX_CLIENTS && !known.last.contains_key(&key) && !known.evict_inactive(now) {
             known.left_out = Some(now);
             return;
@@ -141,17 +165,55 @@ impl ClientTable {
 pub(crate) struct RecordedTopics {
     since: Option<Instant>,
     uses: HashSet<(Uuid, Use)>,
+    writes: HashMap<Uuid, Arc<TopicWriter>>,
 }
 
 impl RecordedTopics {
     fn is_new(&mut self, topic: Uuid, does: Use, now: Instant) -> bool {
+        self.expire(now);
+        self.uses.insert((topic, does))
+    }
+
+    fn expire(&mut self, now: Instant) {
         let is_over = self.since.is_none_or(|since| now.duration_since(since) >= PAUSE);
-        if is_over {
+        if is_over || self.uses.len() + self.writes.len() >= MAX_RECORDED {
             self.since = Some(now);
             self.uses.clear();
+            self.writes.clear();
         }
-        // A client that uses more topics than this is recorded for some of them only.
-        self.uses.len() < MAX_RECORDED && self.uses.insert((topic, does))
+    }
+}
+
+/// A connection's attempts to write to one topic within one pause.
+#[derive(Debug)]
+struct TopicWriter {
+    clients: Clients,
+    key: Key,
+    is_recorded: AtomicBool,
+}
+
+/// A write that is recorded when this is dropped, unless it was rejected. The batches of a client that
+/// disconnects before their outcome may have been appended.
+#[derive(Default)]
+pub(crate) struct PendingWrite(Option<Arc<TopicWriter>>);
+
+impl PendingWrite {
+    /// Ends the write with the outcomes of its partitions.
+    pub(crate) fn finish(mut self, partitions: &[(i32, ProduceOutcome)]) {
+        let is_rejected = |outcome: &ProduceOutcome| {
+            outcome.result.as_ref().is_err_and(|failure| failure.error != ResponseError::RequestTimedOut)
+        };
+        self.0.take_if(|_| partitions.iter().all(|(_, outcome)| is_rejected(outcome)));
+    }
+}
+
+impl Drop for PendingWrite {
+    fn drop(&mut self) {
+        if let Some(writer) = &self.0
+            && !writer.is_recorded.swap(true, Relaxed)
+        {
+            writer.clients.note(writer.key.clone(), Use::Write, Instant::now());
+        }
     }
 }
 
@@ -168,10 +230,18 @@ impl UsageRecorder<'_> {
     /// Records that the client uses a topic. The caller has checked that it may.
     pub(crate) fn note(&mut self, topic: Uuid, does: Use) {
         if self.noted.is_new(topic, does, self.now) {
-            let kept = self.client_id.floor_char_boundary(MAX_CLIENT_ID);
-            let client_id = self.client_id.get(..kept).unwrap_or_default().to_owned();
-            self.clients.note(Key { topic, client_id, by: self.by.clone() }, does, self.now);
+            self.clients.note(Key::new(topic, self.client_id, self.by), does, self.now);
         }
+    }
+
+    /// Begins a write, which counts as a use unless all its batches are rejected.
+    pub(crate) fn begin_write(&mut self, topic: Uuid) -> PendingWrite {
+        self.noted.expire(self.now);
+        let writer = self.noted.writes.entry(topic).or_insert_with(|| {
+            let key = Key::new(topic, self.client_id, self.by);
+            Arc::new(TopicWriter { clients: self.clients.clone(), key, is_recorded: false.into() })
+        });
+        PendingWrite((!writer.is_recorded.load(Relaxed)).then(|| Arc::clone(writer)))
     }
 }
 
@@ -214,6 +284,32 @@ mod tests {
             noted.is_new(Uuid::from_u128(topic), Use::Read, start + PAUSE);
         }
         assert!(noted.uses.len() <= MAX_RECORDED);
+    }
+
+    #[test]
+    fn neither_many_topics_nor_a_full_table_hide_a_use() {
+        let (clients, noted) = (&Clients::default(), &mut RecordedTopics::default());
+        let mut recorder =
+            UsageRecorder { clients, noted, by: &alice(), client_id: "c", now: Instant::now() };
+        for topic in (0..2 * MAX_CLIENTS as u128).map(Uuid::from_u128) {
+            recorder.note(topic, Use::Read);
+            drop(recorder.begin_write(topic));
+        }
+        assert_eq!(clients.uses().take_topics().len(), 4 * MAX_CLIENTS);
+    }
+
+    #[test]
+    fn a_rejected_write_is_no_use_and_does_not_hide_a_concurrent_one() {
+        let (clients, noted) = (&Clients::default(), &mut RecordedTopics::default());
+        let mut recorder =
+            UsageRecorder { clients, noted, by: &alice(), client_id: "c", now: Instant::now() };
+        let failed = |error: ResponseError| [(0, ProduceOutcome { result: Err(error.into()), leader: None })];
+        let (first, second) = (recorder.begin_write(TOPIC), recorder.begin_write(TOPIC));
+        first.finish(&failed(ResponseError::MessageTooLarge));
+        assert!(clients.uses().take_topics().is_empty());
+        second.finish(&failed(ResponseError::RequestTimedOut));
+        assert_eq!(clients.uses().take_topics().len(), 1);
+        assert!(recorder.begin_write(TOPIC).0.is_none());
     }
 
     #[test]

@@ -36,6 +36,7 @@ use super::{
     connection::Closed,
     connection_stats::ConnectionStats,
     frame::FrameReader,
+    recent_uses::{ClientLogin, OpenLogin},
     request::{Envelope, Incoming, Request},
     response::Response,
 };
@@ -99,6 +100,7 @@ pub(crate) struct LoggedIn {
     mechanism: Mechanism,
     /// When the SASL session expires; `None`: it lasts as long as the connection.
     pub(crate) until: Option<Instant>,
+    _in_use: Option<OpenLogin>,
 }
 
 /// Serves a client until it has authenticated. On re-authentication, `again` has its `SaslHandshake` and its
@@ -140,7 +142,7 @@ pub(crate) async fn log_in<U: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unp
                 exchange = next;
                 reply(writer, envelope, message, Duration::ZERO).await?;
             }
-            Ok(Step::Done { user, message, lifetime }) => {
+            Ok(Step::Done { user, message, lifetime, secret }) => {
                 if let Some(LoggedIn { user: was, .. }) = before
                     && was != user
                 {
@@ -149,8 +151,13 @@ pub(crate) async fn log_in<U: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unp
                 }
                 let lifetime = [authenticator.lifetime, lifetime].into_iter().flatten().min();
                 let until = lifetime.and_then(|lifetime| Instant::now().checked_add(lifetime));
+                let in_use = secret.map(|secret| {
+                    let client_id = authenticator.stats.client_id().unwrap_or_default().to_owned();
+                    let host = authenticator.stats.peer().ip().to_string();
+                    authenticator.users.clients().uses().open(ClientLogin { secret, client_id, host })
+                });
                 reply(writer, envelope, message, lifetime.unwrap_or_default()).await?;
-                return Ok(LoggedIn { user, mechanism, until });
+                return Ok(LoggedIn { user, mechanism, until, _in_use: in_use });
             }
             Err(rejected) => return Err(reject(writer, envelope, rejected).await),
         }

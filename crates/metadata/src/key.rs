@@ -30,4 +30,7 @@ pub struct AccessKey {
     pub created_at_ms: i64,
     /// The id of the key that asked for it.
     pub created_by: String,
+    /// When it expires, in milliseconds since 1970. An expired key stays until it is revoked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at_ms: Option<i64>,
 }

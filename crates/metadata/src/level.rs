@@ -65,8 +65,13 @@ pub const FIRST_LEVEL: Level = 1;
 /// of leaders keeps the pins. The controller corrects placements, and an initial voter that has never registered can be
 /// removed ([`Command::RemoveInitialVoter`]).
 /// 18: nodes sort old records by partition, into segments of format version 5.
+/// API keys can expire, and every node records the last uses of topics, users and keys.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 18 };
 
+/// The level from which every node records the last uses of topics, users and keys.
+pub const USAGE_LEVEL: Level = 18;
+/// The level from which every node rejects an expired API key.
+const KEY_EXPIRY_LEVEL: Level = 18;
 /// The level from which nodes write segments that older versions cannot read.
 pub const SORTING_LEVEL: Level = 18;
 /// The level from which assignments at creation are pins, and the controller corrects all other placements.
@@ -205,6 +210,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::SetListeners { id: _, listeners: _ }
         | Command::CreateAcls { bindings: _ }
         | Command::DeleteAcls { bindings: _ } => ACCESS_LEVEL,
+        Command::CreateKey { key } if key.expires_at_ms.is_some() => KEY_EXPIRY_LEVEL,
         Command::CreateKey { key } if !key.allow.is_empty() => RECORD_ACCESS_LEVEL,
         Command::Tracked { command } => level_of(command).max(REVISION_LEVEL),
         Command::Revert { revision } => {

@@ -17,6 +17,10 @@ use crate::{MAX_ITERATIONS, MIN_ITERATIONS, ScramMechanism};
 /// The longest salt, in bytes.
 pub const MAX_SALT_BYTES: usize = 1024;
 
+/// Distinguishes the passwords of one user and mechanism. It is derived from the stored key, so clients must
+/// not learn it.
+pub type PasswordId = u32;
+
 /// Why a credential cannot be made.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CredentialError {
@@ -186,10 +190,20 @@ impl ScramCredential {
     /// Whether a password is valid at `now_ms`, in milliseconds since 1970. This takes milliseconds of CPU
     /// time, whatever the result.
     pub fn verifies(&self, password: &str, now_ms: i64) -> bool {
+        self.identify(password, now_ms).is_some()
+    }
+
+    /// The id of the present password.
+    pub fn password_id(&self) -> PasswordId {
+        self.keys.id()
+    }
+
+    /// Like [`Self::verifies`], and returns the id of a valid password.
+    pub(crate) fn identify(&self, password: &str, now_ms: i64) -> Option<PasswordId> {
         let salted_password = self.mechanism.salted_password(password, &self.salt, self.iterations);
         let stored_key = stored_key(self.mechanism, &salted_password);
-        let [is_new, is_old] = self.both_keys(now_ms).map(|keys| stored_key.ct_eq(&keys.stored_key));
-        (is_new | is_old).into()
+        let checked = self.both_keys(now_ms).map(|keys| (keys, stored_key.ct_eq(&keys.stored_key)));
+        checked.into_iter().find(|(_, is_equal)| bool::from(*is_equal)).map(|(keys, _)| keys.id())
     }
 
     /// Returns the `ServerSignature` of RFC 5802, which proves that the broker knows the credential. `None` if the
@@ -199,12 +213,12 @@ impl ScramCredential {
         auth_message: &str,
         proof: &[u8],
         now_ms: i64,
-    ) -> Option<hmac::Tag> {
+    ) -> Option<(hmac::Tag, PasswordId)> {
         let checked = self
             .both_keys(now_ms)
             .map(|keys| (keys, keys.verify_proof(self.mechanism, auth_message.as_bytes(), proof)));
         let (keys, _) = checked.into_iter().find(|(_, is_proven)| *is_proven)?;
-        Some(self.mechanism.hmac(&keys.server_key, auth_message.as_bytes()))
+        Some((self.mechanism.hmac(&keys.server_key, auth_message.as_bytes()), keys.id()))
     }
 
     /// Returns the keys of the valid passwords. If there is only one, it is returned twice, so that the
@@ -224,6 +238,11 @@ impl Keys {
         let stored_key = stored_key(mechanism, salted_password);
         let server_key = mechanism.hmac(salted_password, b"Server Key").as_ref().to_vec();
         Self { stored_key, server_key }
+    }
+
+    fn id(&self) -> PasswordId {
+        let hash = ScramMechanism::Sha256.hash(&self.stored_key);
+        hash.as_ref().first_chunk().copied().map_or(0, PasswordId::from_be_bytes)
     }
 
     /// Whether the `ClientProof` of RFC 5802 was made with the password of these keys.

@@ -19,7 +19,7 @@ pub mod scram;
 mod unknown_users;
 mod user;
 
-pub use credential::{CredentialError, MAX_SALT_BYTES, ScramCredential};
+pub use credential::{CredentialError, MAX_SALT_BYTES, PasswordId, ScramCredential};
 pub use error::SaslError;
 pub use mechanism::{MAX_ITERATIONS, MIN_ITERATIONS, Mechanism, ScramMechanism, UnknownMechanism};
 pub use message::{MAX_MESSAGE_BYTES, MAX_TOKEN_MESSAGE_BYTES, MAX_USER_NAME_BYTES, is_user_name};

@@ -8,7 +8,7 @@
 use std::fmt;
 
 use crate::message::{is_user_name, text};
-use crate::{Mechanism, SaslError, ScramCredential, ScramMechanism, UnknownUsers};
+use crate::{Mechanism, PasswordId, SaslError, ScramCredential, ScramMechanism, UnknownUsers};
 
 /// The client's message.
 #[derive(Clone, PartialEq, Eq)]
@@ -51,7 +51,7 @@ impl Login {
         &self.password
     }
 
-    /// Checks the password. `credential` is one of the user's, or `None` if there is no
+    /// Checks the password and returns its id. `credential` is one of the user's, or `None` if there is no
     /// such user. `now_ms` is the time in milliseconds since 1970.
     ///
     /// It takes milliseconds of CPU time, even if there is no such user.
@@ -60,13 +60,10 @@ impl Login {
         credential: Option<&ScramCredential>,
         unknown_users: &UnknownUsers,
         now_ms: i64,
-    ) -> Result<(), SaslError> {
+    ) -> Result<PasswordId, SaslError> {
         let stand_in = unknown_users.credential(ScramMechanism::Sha256, &self.user);
-        if credential.unwrap_or(&stand_in).verifies(&self.password, now_ms) {
-            Ok(())
-        } else {
-            Err(SaslError::InvalidCredentials(Mechanism::Plain))
-        }
+        let password = credential.unwrap_or(&stand_in).identify(&self.password, now_ms);
+        password.ok_or(SaslError::InvalidCredentials(Mechanism::Plain))
     }
 }
 
@@ -125,8 +122,9 @@ mod tests {
             MIN_ITERATIONS,
         )
         .unwrap();
-        let verify =
-            |message: &[u8], credential| Login::parse(message).unwrap().verify(credential, &unknown_users, 0);
+        let verify = |message: &[u8], credential| {
+            Login::parse(message).unwrap().verify(credential, &unknown_users, 0).map(drop)
+        };
         assert_eq!(verify(b"\0alice\0secret", Some(&alice)), Ok(()));
         let wrong_password = verify(b"\0alice\0wrong", Some(&alice));
         assert_eq!(wrong_password, Err(SaslError::InvalidCredentials(Mechanism::Plain)));

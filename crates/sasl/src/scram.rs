@@ -13,7 +13,9 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use crate::message::{decode_name, text};
-use crate::{RANDOM_BYTES, SaslError, ScramCredential, ScramMechanism, UnknownUsers, random_text};
+use crate::{
+    PasswordId, RANDOM_BYTES, SaslError, ScramCredential, ScramMechanism, UnknownUsers, random_text,
+};
 
 pub mod client;
 #[cfg(test)]
@@ -139,6 +141,11 @@ impl Challenge {
     /// Returns the `server-final-message`, which is sent to the client. After that the user is logged in. `now_ms` is
     /// the time in milliseconds since 1970.
     pub fn finish(self, message: &[u8], now_ms: i64) -> Result<String, SaslError> {
+        self.identify(message, now_ms).map(|(response, _)| response)
+    }
+
+    /// Like [`Self::finish`], and also returns the id of the password that the client has proven.
+    pub fn identify(self, message: &[u8], now_ms: i64) -> Result<(String, PasswordId), SaslError> {
         let text = text(message)?;
         let (without_proof, proof) =
             text.rsplit_once(",p=").ok_or(SaslError::Malformed("it does not end with a proof (p=)"))?;
@@ -162,8 +169,8 @@ impl Challenge {
 
         let auth_message = format!("{},{},{without_proof}", self.first.bare, self.message);
         let signature = self.credential.server_signature(&auth_message, &proof, now_ms);
-        let signature = signature.ok_or_else(|| SaslError::wrong_proof(self.first.mechanism))?;
-        Ok(format!("v={}", STANDARD.encode(signature)))
+        let (signature, password) = signature.ok_or_else(|| SaslError::wrong_proof(self.first.mechanism))?;
+        Ok((format!("v={}", STANDARD.encode(signature)), password))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use chronik_sasl::{
-    Mechanism, RANDOM_BYTES, SaslError, ScramMechanism,
+    Mechanism, PasswordId, RANDOM_BYTES, SaslError, ScramMechanism,
     oauthbearer::{self, Holder},
     plain,
     scram::{Challenge, ClientFirst},
@@ -11,7 +11,10 @@ use chronik_sasl::{
 use chronik_util::now_ms;
 use tokio::{sync::Semaphore, task::spawn_blocking};
 
-use super::{super::backend::Users, AuthenticationFailed};
+use super::{
+    super::{backend::Users, recent_uses::LoginSecret},
+    AuthenticationFailed,
+};
 
 /// The state of a SASL exchange.
 pub(super) enum Exchange {
@@ -33,6 +36,8 @@ pub(super) enum Step {
         message: String,
         /// The longest time that the SASL session may last; `None`: the mechanism sets no limit.
         lifetime: Option<Duration>,
+        /// The secret that the client has proven, unless it is a token.
+        secret: Option<LoginSecret>,
     },
 }
 
@@ -61,9 +66,9 @@ impl Exchange {
             }
             Self::Challenged(challenge) => {
                 let user = challenge.user().to_owned();
-                let finished = challenge.finish(message, now_ms());
-                let message = finished.map_err(|error| rejected(Some(&user), &error))?;
-                Ok(done(user, message))
+                let finished = challenge.identify(message, now_ms());
+                let (message, password) = finished.map_err(|error| rejected(Some(&user), &error))?;
+                Ok(done(user, message, password))
             }
         }
     }
@@ -78,8 +83,13 @@ async fn by_password<U: Users>(
 ) -> Result<Step, AuthenticationFailed> {
     let login = plain::Login::parse(message).map_err(|error| rejected(None, &error))?;
     let user = login.user().to_owned();
+    // Read first: a key that is revoked in between must not get an unlimited session.
+    let expiry_ms = users.key_expiry_ms(&user);
     if users.is_key(&user, login.password()) {
-        return Ok(done(user, String::new()));
+        // Clients take a lifetime of 0 for an unlimited one.
+        let left = |at_ms: i64| Duration::from_millis(at_ms.saturating_sub(now_ms()).max(1).unsigned_abs());
+        let secret = Some(LoginSecret::Key(user.clone()));
+        return Ok(Step::Done { user, message: String::new(), lifetime: expiry_ms.map(left), secret });
     }
     let credential = ScramMechanism::ALL.into_iter().find_map(|mechanism| users.credential(&user, mechanism));
     let unknown_users = users.unknown_users();
@@ -89,20 +99,21 @@ async fn by_password<U: Users>(
         login.verify(credential.as_ref(), &unknown_users, now_ms())
     });
     let verified = verified.await.unwrap_or(Err(SaslError::InvalidCredentials(Mechanism::Plain)));
-    verified.map_err(|error| rejected(Some(&user), &error))?;
-    Ok(done(user, String::new()))
+    let password = verified.map_err(|error| rejected(Some(&user), &error))?;
+    Ok(done(user, String::new(), password))
 }
 
 async fn by_token<U: Users>(users: &U, message: &[u8]) -> Result<Step, AuthenticationFailed> {
     let login = oauthbearer::Login::parse(message).map_err(|error| rejected(None, &error))?;
     let Holder { name, left } = users.holder(login.token()).await.map_err(|error| rejected(None, &error))?;
     login.acts_as(&name).map_err(|error| rejected(Some(&name), &error))?;
-    Ok(Step::Done { user: name, message: String::new(), lifetime: Some(left) })
+    Ok(Step::Done { user: name, message: String::new(), lifetime: Some(left), secret: None })
 }
 
-/// A successful authentication for which the mechanism sets no time limit.
-fn done(user: String, message: String) -> Step {
-    Step::Done { user, message, lifetime: None }
+/// A successful authentication by password, which sets no time limit.
+fn done(user: String, message: String, password: PasswordId) -> Step {
+    let secret = Some(LoginSecret::Password(user.clone(), password));
+    Step::Done { user, message, lifetime: None, secret }
 }
 
 fn rejected(user: Option<&str>, why: &SaslError) -> AuthenticationFailed {

@@ -13,6 +13,7 @@ fn key(id: &str) -> AccessKey {
         hash: "0a".repeat(32),
         created_at_ms: 1_000,
         created_by: "bootstrap".into(),
+        expires_at_ms: None,
     }
 }
 
@@ -87,4 +88,11 @@ fn keys_are_in_the_snapshot_and_their_commands_are_readable_json() {
     assert_eq!(serde_json::from_str::<Command>(&json).unwrap(), creation(key("k1")));
     let json = serde_json::to_string(&revocation("k1")).unwrap();
     assert_eq!(json, r#"{"type":"revoke_key","id":"k1"}"#);
+}
+
+#[test]
+fn only_an_expiring_key_needs_nodes_that_know_expiry() {
+    assert_eq!(crate::level_of(&creation(AccessKey { expires_at_ms: Some(2_000), ..key("k1") })), 18);
+    assert_eq!(crate::level_of(&creation(key("k1"))), crate::FIRST_LEVEL);
+    assert!(!serde_json::to_string(&key("k1")).unwrap().contains("expires"));
 }

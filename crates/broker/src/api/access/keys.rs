@@ -11,7 +11,12 @@ impl KeyStore for Node {
     fn key(&self, id: &str) -> Option<StoredKey> {
         let image = self.context.metadata.image();
         let key = image.keys().get(id)?;
-        Some(StoredKey { view: view(key), allow: key.allow.clone(), hash: key.hash.clone() })
+        Some(StoredKey {
+            view: view(key),
+            allow: key.allow.clone(),
+            hash: key.hash.clone(),
+            expires_at_ms: key.expires_at_ms,
+        })
     }
 
     fn keys(&self) -> Vec<KeyView> {
@@ -45,8 +50,8 @@ fn view(key: &AccessKey) -> KeyView {
     }
 }
 
-pub(in crate::api) fn access_key(StoredKey { view, allow, hash }: StoredKey) -> AccessKey {
+pub(in crate::api) fn access_key(StoredKey { view, allow, hash, expires_at_ms }: StoredKey) -> AccessKey {
     let KeyView { id, name, role, created_at_ms, created_by } = view;
     let (created_at_ms, created_by) = (created_at_ms.unwrap_or_default(), created_by.unwrap_or_default());
-    AccessKey { id, name, role, allow, hash, created_at_ms, created_by }
+    AccessKey { id, name, role, allow, hash, created_at_ms, created_by, expires_at_ms }
 }

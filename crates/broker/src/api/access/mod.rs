@@ -3,4 +3,5 @@
 mod acls;
 pub(super) mod keys;
 pub(super) mod quotas;
+mod usage;
 pub(super) mod users;

@@ -34,6 +34,10 @@ impl Users for Node {
         key_with_secret(self, id, secret).is_some()
     }
 
+    fn key_expiry_ms(&self, id: &str) -> Option<i64> {
+        self.context.metadata.image().keys().get(id)?.expires_at_ms
+    }
+
     async fn holder(&self, token: &str) -> Result<Holder, SaslError> {
         self.access.tokens.as_ref().ok_or(SaslError::NoKeys)?.holder(token).await
     }

@@ -1,0 +1,67 @@
+//! When topics, users and API keys were last used.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{Endpoint, HttpMethod};
+
+/// Returns the last write and the last read of topics.
+pub const TOPIC_USAGE: Endpoint<(), UsageReport, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/usage/topics");
+/// Returns the last use of users.
+pub const USER_USAGE: Endpoint<(), UsageReport, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/usage/users");
+/// Returns the last use of API keys.
+pub const KEY_USAGE: Endpoint<(), UsageReport, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/usage/keys");
+
+/// The last uses of topics, users or API keys on all nodes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct UsageReport {
+    /// The cluster's time, in milliseconds since 1970.
+    pub now_ms: i64,
+    /// By topic name, user name or key id. Internal topics are omitted.
+    pub objects: BTreeMap<String, ObjectUsage>,
+    /// Nodes that did not respond, or whose version records no use.
+    #[serde(default)]
+    pub missing_nodes: Vec<i32>,
+}
+
+/// The last recorded uses of one object. Times are in milliseconds since 1970.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ObjectUsage {
+    /// The time from which the records are complete. If absent, the object may be in use at any time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recorded_since_ms: Option<i64>,
+    /// A topic's last write that was not rejected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_write_ms: Option<i64>,
+    /// A topic's last fetch, even if it returned no records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_read_ms: Option<i64>,
+    /// The last use of any kind. A user or key is in use while it has a connection.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_use_ms: Option<i64>,
+    /// A user's last use of a password that has since been replaced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_old_password_use_ms: Option<i64>,
+    /// The latest clients of each secret, if the request names one user or key.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub clients: Vec<SecretClient>,
+    /// Whether a secret had more clients than are recorded.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_more_clients: bool,
+}
+
+/// A client that has authenticated with a password or an API key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SecretClient {
+    /// Its `client.id`, or `admin API`; empty if unknown.
+    pub client_id: String,
+    /// Its address; empty if unknown.
+    pub host: String,
+    /// When it was last connected, in milliseconds since 1970.
+    pub last_use_ms: i64,
+    /// Whether its password has since been replaced.
+    pub old_password: bool,
+}
