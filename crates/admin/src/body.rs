@@ -3,7 +3,7 @@
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::StatusCode;
 use chronik_admin_types::v1::{
-    AlterQuotaRequest, CreateAclsRequest, CreateKeyWithRightsRequest, CreateUserRequest, DeleteAclsRequest,
+    AlterQuotaRequest, CreateAclsRequest, CreateKeyWithExpiryRequest, CreateUserRequest, DeleteAclsRequest,
     DeleteQuotaRequest, DeleteUserRequest, RevokeKeyRequest, SetPasswordRequest,
 };
 use chronik_admin_types::{AddNodeRequest, CancelRequest, RebalanceRequest, RemoveNodeRequest};
@@ -38,7 +38,7 @@ impl RequestBody for CancelRequest {
     const EXAMPLE: &str = r#"{"reason": "too slow"}"#;
 }
 
-impl RequestBody for CreateKeyWithRightsRequest {
+impl RequestBody for CreateKeyWithExpiryRequest {
     const EXAMPLE: &str = r#"{"name": "the dashboard", "role": "read"}"#;
 }
 

@@ -72,7 +72,7 @@ pub use settings::SettingsStore;
 pub use users::UserStore;
 pub use v1::{
     BackupAdmin, GroupAdmin, Linking, NodeAdmin, Observe, PartitionAdmin, Steering, TopicAdmin,
-    TransactionAdmin, UndoAdmin,
+    TransactionAdmin, UndoAdmin, UsageStore,
 };
 
 /// A response that takes time, because the node may have to call a leader first. The [`Problem`] is returned to the
@@ -99,6 +99,7 @@ pub trait AdminBackend:
     + RecordStore
     + KeyStore
     + UserStore
+    + UsageStore
     + QuotaStore
     + AclStore
     + SettingsStore

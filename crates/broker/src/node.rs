@@ -22,6 +22,7 @@ use crate::data::record_access::RecordAccess;
 use crate::data::records::Records;
 use crate::data::topics::Topics;
 use crate::data::transaction_registrar::Registrar;
+use crate::data::usage::Usage;
 use crate::link::Links;
 use crate::maintenance::{Maintenance, ScrubStates};
 use crate::placement::Placement;
@@ -39,6 +40,7 @@ pub struct Node {
     pub(crate) consumer_groups: Arc<ConsumerGroups>,
     pub(crate) transactions: Arc<Transactions>,
     pub(crate) access: Arc<Access>,
+    pub(crate) usage: Arc<Usage>,
     pub(crate) placement: Arc<Placement>,
     pub(crate) history: Arc<History>,
     pub(crate) audit: Audit,
@@ -110,7 +112,13 @@ impl Node {
             clients.clone(),
         ));
         Self {
-            record_access: Arc::new(RecordAccess::new(context.clone(), records.clone(), topics.clone())),
+            record_access: Arc::new(RecordAccess::new(
+                context.clone(),
+                records.clone(),
+                topics.clone(),
+                clients.uses().clone(),
+            )),
+            usage: Arc::new(Usage::open(context.clone(), clients.uses().clone(), kept_in.as_deref())),
             undo: Arc::new(Undo::new(context.clone(), topic_changes.clone(), consumer_groups.clone())),
             topic_changes,
             access: access.clone(),

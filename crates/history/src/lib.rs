@@ -21,6 +21,7 @@ pub mod recorder;
 pub mod redundancy;
 pub mod timeline;
 pub mod topology;
+pub mod usage;
 pub mod values;
 
 pub use chronik_metadata::Subject;

@@ -63,6 +63,7 @@ pub fn values_of(image: &MetadataImage, defaults: &TopicDefaults, object: &str) 
                 let rights: Vec<_> = key.allow.iter().map(ToString::to_string).collect();
                 values.set.insert("allow".into(), rights.join(" "));
             }
+            values.set.extend(key.expires_at_ms.map(|at_ms| ("expires_at_ms".into(), at_ms.to_string())));
             values
         }),
         _ => None,

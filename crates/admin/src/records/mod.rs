@@ -243,8 +243,10 @@ async fn write_records(
     let bytes = to_bytes(body, size).await.map_err(|_| too_large())?;
     let request = blocking::run(move || parse::<WriteRecordsRequest>(&bytes)).await.ok_or_else(busy)??;
     let access = shared.log.begin(WRITE_RECORDS, &topic, request.reason.as_deref());
-    note_caller(&*backend, &topic, Use::Write);
-    let written = backend.write_records(topic, request).await;
+    let written = backend.write_records(topic.clone(), request).await;
+    if written.as_ref().err().is_none_or(|problem| problem.code == "timed_out") {
+        note_caller(&*backend, &topic, Use::Write);
+    }
     match &written {
         Ok(written) => access.succeed(written.partition, written.offset..written.end_offset),
         Err(problem) => access.fail(&problem.code),

@@ -6,8 +6,9 @@ use std::sync::OnceLock;
 use bytes::Bytes;
 use chronik_admin_types::v1::{
     AclEntry, AclFilter, Acls, AuditLog, ChangedAcls, DebugBundle, KeyView, Keys, NewKey, NewPassword,
-    QuotaEntity, QuotaView, Quotas, UserView, quota_entity_text,
+    QuotaEntity, QuotaView, Quotas, UsageReport, UserView, quota_entity_text,
 };
+use chronik_history::usage::UsageKind;
 use futures::future::BoxFuture;
 
 use super::changes::LOG;
@@ -53,6 +54,14 @@ impl KeyStore for FakeNode {
         self.access.keys.lock().unwrap().remove(&id);
         self.access.first_revoked.fetch_or(id == "bootstrap", Ordering::SeqCst);
         Box::pin(std::future::ready(Ok(())))
+    }
+}
+
+impl crate::UsageStore for FakeNode {
+    fn note_key_use(&self, _id: &str, _host: &str) {}
+
+    fn usage(&self, _kind: UsageKind, _name: Option<String>) -> ResponseFuture<UsageReport> {
+        Box::pin(std::future::ready(Ok(UsageReport::default())))
     }
 }
 

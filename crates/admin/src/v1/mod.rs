@@ -18,6 +18,7 @@ mod steering;
 mod topic;
 mod transaction;
 mod undo;
+mod usage;
 
 use axum::http::StatusCode;
 
@@ -32,6 +33,7 @@ pub use steering::Steering;
 pub use topic::TopicAdmin;
 pub use transaction::TransactionAdmin;
 pub use undo::UndoAdmin;
+pub use usage::UsageStore;
 
 use super::api_error::ApiError;
 use super::route::Route;
@@ -48,6 +50,7 @@ pub(super) fn routes() -> Vec<Route> {
         steering::routes,
         discarded::routes,
         undo::routes,
+        usage::routes,
         transaction::routes,
     ];
     modules.into_iter().flat_map(|routes| routes()).collect()

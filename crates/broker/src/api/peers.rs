@@ -16,6 +16,7 @@ use crate::coordinators::transactions::Transactions;
 use crate::data::history::History;
 use crate::data::record_access::RecordAccess;
 use crate::data::records::Records;
+use crate::data::usage::Usage;
 use crate::link::Links;
 use crate::maintenance::Maintenance;
 use crate::placement::Placement;
@@ -44,6 +45,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.transactions, Transactions::report_unfinished);
     handlers.serve(&node.transactions, Transactions::abort_here);
     handlers.serve(&node.topic_changes, TopicChanges::handle_topic_query);
+    handlers.serve(&node.usage, Usage::report_ledger);
     handlers.serve(&node.undo, Undo::restore_here);
     handlers.serve(&node.status, StatusService::report_status);
     handlers.serve(&node.status, StatusService::report_health_history);

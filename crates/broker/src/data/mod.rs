@@ -7,3 +7,4 @@ pub(crate) mod record_access;
 pub(crate) mod records;
 pub(crate) mod topics;
 pub(crate) mod transaction_registrar;
+pub(crate) mod usage;

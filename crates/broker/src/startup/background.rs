@@ -46,6 +46,7 @@ pub(super) fn start_tasks(node: &Node, serving: &Handle) {
     transactions::start_tasks(&node.transactions);
     node.status.start_tasks();
     node.archive.start_tasks();
+    node.usage.start_tasks();
     node.links.start_tasks();
     node.maintenance.start_tasks();
 }

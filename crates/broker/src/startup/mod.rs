@@ -133,6 +133,7 @@ impl Running {
         }
         self.node.audit.note_counted();
         self.node.maintenance.save_scrub_states().await;
+        self.node.usage.clone().close().await;
         for group in self.node.context.groups.all() {
             self.node.context.groups.stop(group.id()).await;
         }

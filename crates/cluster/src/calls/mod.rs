@@ -90,6 +90,8 @@ pub enum Method {
     UndoDeletions = 71,
     /// Report how full the node's disk is.
     DiskUsage = 110,
+    /// Report when topics, users and API keys were last used.
+    Usage = 117,
     /// Report the compaction progress of the node's replica of a partition.
     Cleaned = 23,
     /// Add partitions to a transaction, at its coordinator.
@@ -142,6 +144,7 @@ impl Method {
             | Self::UndoDeletions
             | Self::Report
             | Self::DiskUsage
+            | Self::Usage
             | Self::Groups
             | Self::Survey
             | Self::Admin

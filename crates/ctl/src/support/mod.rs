@@ -2,6 +2,7 @@
 //!
 //! Must never: import a command.
 
+pub(crate) mod bulk;
 pub(crate) mod call;
 pub(crate) mod client_metrics;
 pub(crate) mod completion;
@@ -20,4 +21,6 @@ pub(crate) mod table;
 pub(crate) mod target;
 pub(crate) mod time;
 pub(crate) mod undo;
+pub(crate) mod usage;
+pub(crate) mod user_rules;
 pub(crate) mod waiting;

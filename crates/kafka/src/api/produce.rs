@@ -28,7 +28,7 @@ use uuid::Uuid;
 use super::{
     super::{
         backend::{Backend, ClusterInfo, Failure, InTransaction, ProduceOptions, ProduceOutcome, TopicInfo},
-        clients::{UsageRecorder, Use},
+        clients::UsageRecorder,
         record_bytes::RecordApi,
         request::Envelope,
         response::Response,
@@ -77,8 +77,8 @@ pub(super) fn start<B: Backend>(
                 find(&*session.node, rights, envelope.version, &name, topic_id)
                     .and_then(|topic| rejection.clone().map_or(Ok(topic), Err))
             };
+            let write = topic.as_ref().map(|topic| noting.begin_write(topic.id)).unwrap_or_default();
             if let Ok(topic) = &topic {
-                noting.note(topic.id, Use::Write);
                 let bytes = partition_data.iter().filter_map(|it| it.records.as_ref()).map(Bytes::len).sum();
                 session.stats.count_records(topic.id, RecordApi::Produce, bytes);
             }
@@ -101,7 +101,10 @@ pub(super) fn start<B: Backend>(
                     };
                     outcome.map(move |outcome| (index, outcome))
                 });
-            join_all(partitions).map(move |partitions| (name, topic_id, partitions))
+            join_all(partitions).map(move |partitions| {
+                write.finish(&partitions);
+                (name, topic_id, partitions)
+            })
         })
         .collect();
 

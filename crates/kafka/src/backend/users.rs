@@ -17,6 +17,9 @@ pub trait Users {
     /// Whether `id` is an API key and `secret` is its secret. API keys log in by PLAIN.
     fn is_key(&self, id: &str, secret: &str) -> bool;
 
+    /// When an API key expires, in milliseconds since 1970; `None` if it never does.
+    fn key_expiry_ms(&self, id: &str) -> Option<i64>;
+
     /// Returns the user that a bearer token belongs to. May wait a few seconds for the issuer's new keys.
     ///
     /// # Errors

@@ -90,19 +90,25 @@ impl Sink {
     }
 }
 
-/// The key that a stream was opened with. It may be revoked while the stream is open.
+/// The key that a stream was opened with. It may be revoked or expire while the stream is open.
 struct Right {
     backend: Arc<dyn AdminBackend>,
     key_id: Option<String>,
+    host: String,
 }
 
 impl Right {
+    /// Whether the key is still valid. If so, the stream counts as a use of it.
     fn holds(&self) -> bool {
-        match self.key_id.as_deref() {
-            Some(BOOTSTRAP) => !matches!(self.backend.first_key(), FirstKey::Revoked),
-            Some(id) => self.backend.key(id).is_some(),
-            None => true,
+        let Some(id) = self.key_id.as_deref() else { return true };
+        let is_valid = match id {
+            BOOTSTRAP => !matches!(self.backend.first_key(), FirstKey::Revoked),
+            id => self.backend.key(id).is_some_and(|key| !key.has_expired()),
+        };
+        if is_valid {
+            self.backend.note_key_use(id, &self.host);
         }
+        is_valid
     }
 }
 
@@ -126,8 +132,8 @@ pub(super) fn open(
     place: OwnedSemaphorePermit,
     endless: &Endless,
 ) -> (Response, Sink) {
-    let key_id = caller::current().map(|caller| caller.principal.key_id);
-    let right = Right { backend: backend.clone(), key_id };
+    let (key_id, host) = caller::current().map(|caller| (caller.principal.key_id, caller.host)).unzip();
+    let right = Right { backend: backend.clone(), key_id, host: host.unwrap_or_default() };
     endless.is_stream.store(true, Ordering::Release);
     let over = endless.over.clone().drop_guard();
     let (messages, receiver) = mpsc::channel(WAITING);

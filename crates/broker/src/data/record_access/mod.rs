@@ -19,6 +19,7 @@ use crate::base::context::Context;
 use crate::base::errors::{ServiceError, conflict, topic_named, unavailable};
 use crate::data::records::Records;
 use crate::data::topics::Topics;
+use chronik_kafka::RecentUses;
 use chronik_metadata::{BrokerId, MetadataImage, RECORD_ACCESS_LEVEL, Topic, is_internal};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
@@ -31,15 +32,21 @@ pub(crate) struct RecordAccess {
     context: Arc<Context>,
     records: Arc<Records>,
     topics: Arc<Topics>,
+    uses: RecentUses,
     readers: Arc<Semaphore>,
     /// Searches keep a CPU busy, so they get at most half of the node's threads, and do not delay reads.
     searchers: Arc<Semaphore>,
 }
 
 impl RecordAccess {
-    pub(crate) fn new(context: Arc<Context>, records: Arc<Records>, topics: Arc<Topics>) -> Self {
+    pub(crate) fn new(
+        context: Arc<Context>,
+        records: Arc<Records>,
+        topics: Arc<Topics>,
+        uses: RecentUses,
+    ) -> Self {
         let searchers = Arc::new(Semaphore::new((context.config.thread_count().get() / 2).max(1)));
-        Self { context, records, topics, readers: Arc::new(Semaphore::new(READERS)), searchers }
+        Self { context, records, topics, uses, readers: Arc::new(Semaphore::new(READERS)), searchers }
     }
 
     pub(crate) fn is_internal(&self, topic: &str) -> bool {

@@ -59,13 +59,15 @@ impl RecordAccess {
         let target = partition_named(&image, name, partition)?;
         check_writable(&image, name, target)?;
         let max_bytes = max_message_bytes(topic, &self.context.topic_defaults()) as usize;
-        let (group, count, now_ms) = (target.group, records.len() as i64, now_ms());
+        let (id, group, count, now_ms) = (topic.id, target.group, records.len() as i64, now_ms());
         drop(image);
         let batch = blocking::run(move || build(&records, producer, max_bytes, now_ms)).await;
         let batch = batch.ok_or_else(|| partition_unavailable(name, partition, "the node is stopping"))??;
         self.leader(group).map_err(|reason| partition_unavailable(name, partition, &reason))?;
         match self.records.append_for_operator(group, batch, WRITE_TIMEOUT).await {
             Ok(at) => {
+                // Dead letters have no client that would record their write.
+                self.uses.note_topic(id, chronik_kafka::Use::Write);
                 Ok(WrittenRecords { partition, offset: at.base_offset, end_offset: at.base_offset + count })
             }
             Err(failure) => Err(write_error(name, partition, failure)),

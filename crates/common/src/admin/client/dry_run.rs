@@ -8,9 +8,9 @@ use serde_json::json;
 use super::v1::{escaped, named};
 use super::{AdminClient, AdminError, Query};
 use crate::admin::v1::{
-    AlterQuotaRequest, AuditLogWithHazards, CreateAclsRequest, CreateKeyWithRightsRequest, CreateUserRequest,
-    DeleteQuotaRequest, DeleteUserRequest, Hazard, Hazards, PromoteRequest, RevokeKeyRequest,
-    SetPasswordRequest,
+    AlterQuotaRequest, AuditLogWithHazards, CreateAclsRequest, CreateKeyWithExpiryRequest,
+    CreateKeyWithRightsRequest, CreateUserRequest, DeleteQuotaRequest, DeleteUserRequest, Hazard, Hazards,
+    PromoteRequest, RevokeKeyRequest, SetPasswordRequest,
 };
 use crate::admin::{AddNodeRequest, CancelRequest};
 
@@ -40,6 +40,8 @@ pub enum Proposal<'r> {
     DeleteQuota(&'r DeleteQuotaRequest),
     /// See [`AdminClient::create_acls`].
     CreateAcls(&'r CreateAclsRequest),
+    /// See [`CREATE_KEY`](crate::admin::v1::CREATE_KEY).
+    CreateKeyWithExpiry(&'r CreateKeyWithExpiryRequest),
 }
 
 impl AdminClient {
@@ -53,6 +55,7 @@ impl AdminClient {
             }
             Proposal::Promote(body) => (Method::POST, "admin/v1/promote".into(), json!(body)),
             Proposal::CreateKey(body) => (Method::POST, "admin/v1/keys".into(), json!(body)),
+            Proposal::CreateKeyWithExpiry(body) => (Method::POST, "admin/v1/keys".into(), json!(body)),
             Proposal::RevokeKey(id, body) => {
                 (Method::DELETE, format!("admin/v1/keys/{}", escaped(id)), json!(body))
             }

@@ -35,6 +35,10 @@ impl Users for Node {
         (id, secret) == ("k1", "secret")
     }
 
+    fn key_expiry_ms(&self, _id: &str) -> Option<i64> {
+        None
+    }
+
     async fn holder(&self, token: &str) -> Result<Holder, SaslError> {
         let name = token.strip_prefix("token-of-").ok_or(SaslError::UnknownKey)?.to_owned();
         Ok(Holder { name, left: Duration::from_mins(1) })
