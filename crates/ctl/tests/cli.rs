@@ -66,11 +66,11 @@ const NOT_CHANGING: &str = "\
     acl list, assess, audit, backup list, backup status, backup verify, cert create, cert renew, client list, \
     completions, config list, config view, context add, context list, context remove, context show, context use, \
     debug bundle, demo, diff, doctor, events, export, group describe, group discarded, group list, health, \
-    key list, link describe, \
+    key describe, key list, link describe, \
     link list, link verify, node can-stop, node describe, node list, operation list, operation show, \
     operation watch, partition describe, partition list, quota list, raft describe, raft list, restart-plan, status, \
     top, topic clients, topic consume, topic describe, topic list, topic search, traffic, transaction list, user list, \
-    version, why";
+    user describe, version, why";
 
 #[test]
 fn every_changing_command_takes_dry_run_reason_and_yes() {
@@ -107,6 +107,9 @@ fn wrong_usage_exits_with_2_and_prints_nothing_on_standard_output() {
         &["operation", "watch", "seven"],
         &["topic"],
         &["topic", "alter", "orders"],
+        &["topic", "delete", "--yes"],
+        &["topic", "delete", "orders", "--match", "*", "--yes"],
+        &["group", "delete", "--match", "", "--yes"],
         &["topic", "create", "orders", "--set", "retention"],
         &["topic", "create", "orders", "--partitions", "0"],
         &["topic", "trim", "orders", "--yes"],

@@ -1,27 +1,35 @@
 //! `key`: manages the API keys of the cluster.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::{duration, seconds_between};
 use chronik_common::admin::v1::{
-    CreateKeyWithRightsRequest, KeyWithRights, KeysWithRights, NewKeyWithRights, RevokeKeyRequest, Right,
-    Role,
+    CREATE_KEY, CreateKeyWithExpiryRequest, KEY_USAGE, KeyWithExpiry, KeyWithRights, LIST_KEYS,
+    NewKeyWithExpiry, NewKeyWithRights, RevokeKeyRequest, Right, Role,
 };
+use chronik_common::now_ms;
+use chronik_common::screen::width;
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::pattern::MatchArgs;
 use crate::support::preview::validate;
-use crate::support::table::{Column, known, render, text, word};
+use crate::support::table::{facts, known, render, text, word};
 use crate::support::time;
+use crate::support::usage::{ANY_USE, LastUses, largest_unit};
 
 /// The subcommands for API keys.
 #[derive(Debug, Clone, Subcommand)]
 pub enum KeyCommand {
     /// List the keys, without their secrets
     List(ListArgs),
+    /// Show one key, its expiry, and the clients that last used it
+    Describe(DescribeArgs),
     /// Create a key, and print its secret once
     Create(CreateArgs),
     /// Revoke a key, with immediate effect
@@ -30,8 +38,39 @@ pub enum KeyCommand {
 
 /// The arguments of `key list`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["key list"]))]
+#[command(after_help = help_end(&["key list", "key list --match 'ci-*' --sort last-use"]))]
 pub struct ListArgs {
+    /// The patterns of names.
+    #[command(flatten)]
+    pub matching: MatchArgs,
+
+    /// Order of the list, with the earliest time or the highest role first [default: id]
+    #[arg(long, value_enum, ignore_case = true)]
+    pub sort: Option<Sort>,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The orders of keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Sort {
+    Id,
+    Name,
+    Role,
+    Created,
+    Expires,
+    LastUse,
+}
+
+/// The arguments of `key describe`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["key describe 3f9a"]))]
+pub struct DescribeArgs {
+    /// Id of the key
+    pub id: String,
+
     /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
@@ -42,7 +81,7 @@ pub struct ListArgs {
 #[command(after_help = help_end(&[
     "key create grafana --role read",
     "key create ci --role operator -o name > ci.key",
-    "key create support --role read --allow records:read",
+    "key create support --role read --allow records:read --expires-in 30d",
 ]))]
 pub struct CreateArgs {
     /// Name that describes the key's purpose
@@ -55,6 +94,10 @@ pub struct CreateArgs {
     /// Rights in addition to the role, separated by commas; the role admin includes them
     #[arg(long, value_enum, value_name = "RIGHT", value_delimiter = ',', ignore_case = true)]
     pub allow: Vec<RightArg>,
+
+    /// Lifetime of the key, such as 90d [default: it never expires]
+    #[arg(long, value_name = "TIME", value_parser = chronik_util::input::duration)]
+    pub expires_in: Option<Duration>,
 
     /// Dry-run and confirmation options.
     #[command(flatten)]
@@ -126,6 +169,7 @@ impl KeyCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
             Self::List(args) => args.run(call).await,
+            Self::Describe(args) => args.run(call).await,
             Self::Create(args) => args.run(call).await,
             Self::Revoke(args) => args.run(call).await,
         }
@@ -135,14 +179,58 @@ impl KeyCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let keys = client.keys_with_rights().await?;
+        let mut keys = client.fetch(&LIST_KEYS, [], &[]).await?.keys;
         call.warn_if_stale(&client);
-        let names = || keys.keys.iter().map(|listed| listed.key.id.clone()).collect();
-        let table = |width| match &*keys.keys {
-            [] => call.next("There are no keys. To create one", "key create NAME --role read", &self.common),
-            _ => table(&keys, width),
+        keys.retain(|it| self.matching.matches(&it.listed.key.name) || self.matching.matches(id(it)));
+        let uses = if keys.is_empty() {
+            LastUses::default()
+        } else {
+            LastUses::fetch(&client, &KEY_USAGE, None).await
         };
-        render_response(&self.common, "Keys", &keys, table, names)
+        let sort = self.sort.unwrap_or(Sort::Id);
+        keys.sort_by(|a, b| match sort {
+            Sort::Id => id(a).cmp(id(b)),
+            Sort::Name => a.listed.key.name.cmp(&b.listed.key.name),
+            Sort::Role => b.listed.key.role.cmp(&a.listed.key.role),
+            Sort::Created => a.listed.key.created_at_ms.cmp(&b.listed.key.created_at_ms),
+            Sort::Expires => a.expires_at_ms.unwrap_or(i64::MAX).cmp(&b.expires_at_ms.unwrap_or(i64::MAX)),
+            Sort::LastUse => uses.idle_order(id(a), ANY_USE).cmp(&uses.idle_order(id(b), ANY_USE)),
+        });
+        let names = || keys.iter().map(|key| id(key).to_owned()).collect();
+        let table = |width| match &*keys {
+            [] if self.matching.is_given() => self.matching.no_match("key"),
+            [] => call.next("There are no keys. To create one", "key create NAME --role read", &self.common),
+            _ => table(&keys, &uses, sort, width),
+        };
+        let listed: Vec<_> = keys.iter().map(|key| uses.attach(id(key), key)).collect();
+        render_response(&self.common, "Keys", &BTreeMap::from([("keys", listed)]), table, names)
+    }
+}
+
+impl DescribeArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let keys = client.fetch(&LIST_KEYS, [], &[]).await?.keys;
+        call.warn_if_stale(&client);
+        let Some(found) = keys.iter().find(|key| id(key) == self.id) else {
+            // The argument is not repeated, because it may be a whole key with its secret.
+            let text = format!("no key has this id; see {}", call.session.command("key list", &self.common));
+            return Err(CommandError::Foreign { text, code: "unknown_key", exit_code: 1 });
+        };
+        let uses = LastUses::fetch(&client, &KEY_USAGE, Some(&self.id)).await;
+        let KeyWithRights { key, allow } = &found.listed;
+        let expires = |at_ms| format!("{} UTC ({})", time::moment(at_ms), expiry(at_ms));
+        let head = facts(&[
+            ("Key", key.id.clone()),
+            ("Name", key.name.clone()),
+            ("Role", role_and_rights(key.role, allow)),
+            ("Created", known(key.created_at_ms, |at_ms| time::moment(at_ms) + " UTC")),
+            ("Created by", known(key.created_by.as_ref(), Clone::clone)),
+            ("Expires", found.expires_at_ms.map_or_else(|| "never".into(), expires)),
+            ("Last use", uses.fact(&key.id, ANY_USE)),
+        ]);
+        let table = |width| head + &uses.clients(&key.id, width);
+        render_response(&self.common, "Key", &uses.attach(&key.id, found), table, || vec![key.id.clone()])
     }
 }
 
@@ -152,13 +240,25 @@ impl CreateArgs {
         let (role, allow) = (self.role.into(), self.allow.into_iter().map(Right::from).collect());
         let effect = format!("create a key of role {}", role_and_rights(role, &allow));
         call.pass(&self.change, &effect, Risk::Harmless)?;
-        let request =
-            CreateKeyWithRightsRequest { name: self.name, role, allow, reason: self.change.intent.reason };
+        let expires_in_ms = self.expires_in.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
+        let request = CreateKeyWithExpiryRequest {
+            name: self.name,
+            role,
+            allow,
+            expires_in_ms,
+            reason: self.change.intent.reason,
+        };
         if self.change.dry_run {
-            return validate(&client, &self.common, &effect, Proposal::CreateKey(&request)).await;
+            return validate(&client, &self.common, &effect, Proposal::CreateKeyWithExpiry(&request)).await;
         }
-        let key = client.create_key_with_rights(&request).await?;
-        render_response(&self.common, "NewKey", &key, |_| created(&key), || vec![key.new.secret.clone()])
+        let key = client.send(&CREATE_KEY, [], &request).await?;
+        render_response(
+            &self.common,
+            "NewKey",
+            &key,
+            |_| created(&key),
+            || vec![key.created.new.secret.clone()],
+        )
     }
 }
 
@@ -171,6 +271,13 @@ struct Revoked {
 impl RevokeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
+        if call.decides(&self.change) {
+            let clients =
+                LastUses::fetch(&client, &KEY_USAGE, Some(&self.id)).await.clients(&self.id, width());
+            if !clients.is_empty() {
+                call.session.console.note(clients.trim_start());
+            }
+        }
         let effect = format!("revoke key {}", self.id);
         call.pass(&self.change, &effect, Risk::Destructive)?;
         let request = RevokeKeyRequest { reason: self.change.intent.reason };
@@ -196,29 +303,47 @@ fn role_and_rights(role: Role, allow: &BTreeSet<Right>) -> String {
     }
 }
 
-fn created(NewKeyWithRights { new: key, allow }: &NewKeyWithRights) -> String {
+fn created(response: &NewKeyWithExpiry) -> String {
+    let NewKeyWithRights { new: key, allow } = &response.created;
+    let until = response
+        .expires_at_ms
+        .map(|at_ms| format!(", and expires at {} UTC", time::moment(at_ms)))
+        .unwrap_or_default();
     format!(
-        "Key {} of role {} is created. Its secret is shown only once; keep it in a file that only you can read:\n{}\n",
+        "Key {} of role {} is created{until}. Its secret is shown only once; keep it in a file that only you can read:\n{}\n",
         key.key.id,
         role_and_rights(key.key.role, allow),
         key.secret
     )
 }
 
-const TABLE: [Column; 6] = [
-    text("ID", 0),
-    text("ROLE", 0),
-    text("NAME", 0),
-    text("RIGHTS", 0),
-    text("CREATED (UTC)", 1),
-    text("BY", 1),
-];
+fn id(key: &KeyWithExpiry) -> &str {
+    &key.listed.key.id
+}
 
-fn table(keys: &KeysWithRights, width: Option<u16>) -> String {
+fn expiry(at_ms: i64) -> String {
+    match now_ms() {
+        now_ms if now_ms < at_ms => format!("in {}", largest_unit(&duration(seconds_between(now_ms, at_ms)))),
+        _ => "expired".into(),
+    }
+}
+
+fn table(keys: &[KeyWithExpiry], uses: &LastUses, sort: Sort, width: Option<u16>) -> String {
+    let rank = |column, usual| if sort == column { 0 } else { usual };
+    let has_expiry = keys.iter().any(|key| key.expires_at_ms.is_some());
+    let columns = [
+        text("ID", 0),
+        text("ROLE", 0),
+        text("NAME", 0),
+        text("RIGHTS", 1),
+        text("CREATED (UTC)", rank(Sort::Created, 3)),
+        text("BY", 3),
+        text("LAST USE", rank(Sort::LastUse, 2)),
+        text("EXPIRES", rank(Sort::Expires, if has_expiry { 0 } else { 4 })),
+    ];
     let rows: Vec<_> = keys
-        .keys
         .iter()
-        .map(|KeyWithRights { key, allow }| {
+        .map(|KeyWithExpiry { listed: KeyWithRights { key, allow }, expires_at_ms }| {
             vec![
                 key.id.clone(),
                 word(key.role),
@@ -230,10 +355,12 @@ fn table(keys: &KeysWithRights, width: Option<u16>) -> String {
                 },
                 known(key.created_at_ms, time::moment),
                 known(key.created_by.as_ref(), ToString::to_string),
+                uses.cell(&key.id, ANY_USE),
+                expires_at_ms.map_or_else(|| "never".into(), expiry),
             ]
         })
         .collect();
-    render(&TABLE, &rows, width)
+    render(&columns, &rows, width) + &uses.caveat(width)
 }
 
 #[cfg(test)]
@@ -243,19 +370,16 @@ mod tests {
 
     #[test]
     fn the_list_shows_no_secret_and_creation_shows_it_once() {
-        let new: NewKeyWithRights = serde_json::from_value(serde_json::json!({
+        let new: NewKeyWithExpiry = serde_json::from_value(serde_json::json!({
             "id": "3f9a", "name": "grafana", "role": "read", "created_at_ms": 0, "created_by": "bootstrap",
             "secret": "3f9a.c0ffee", "allow": ["records:read"]
         }))
         .unwrap();
+        let listed = KeyWithRights { key: new.created.new.key.clone(), allow: new.created.allow.clone() };
+        let keys = [KeyWithExpiry { listed, expires_at_ms: Some(1_000) }];
         insta::assert_snapshot!(
             "key_list",
-            at_each_width(|width| table(
-                &KeysWithRights {
-                    keys: vec![KeyWithRights { key: new.new.key.clone(), allow: new.allow.clone() }]
-                },
-                width
-            ))
+            at_each_width(|width| table(&keys, &LastUses::default(), Sort::Id, width))
         );
         insta::assert_snapshot!("key_created", created(&new));
     }

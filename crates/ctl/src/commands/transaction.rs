@@ -2,6 +2,7 @@
 //!
 //! Must never: abort another transaction than the one that the user was shown.
 
+use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
@@ -9,11 +10,12 @@ use chronik_common::admin::units::{count, duration, seconds_between};
 use chronik_common::admin::v1::{AbortTransactionRequest, TransactionView, UnfinishedTransactions};
 use chronik_common::now_ms;
 use chronik_common::screen::{broken, visible, width};
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, known, number, prose, render, text, word};
 
 /// The subcommands for transactions.
@@ -39,9 +41,25 @@ pub struct ListArgs {
     #[arg(long, add = completion::topics())]
     pub topic: Option<String>,
 
+    /// The patterns of names.
+    #[command(flatten)]
+    pub matching: MatchArgs,
+
+    /// Order of the list, with the largest first [default: age]
+    #[arg(long, value_enum, ignore_case = true)]
+    pub sort: Option<Sort>,
+
     /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
+}
+
+/// The orders of transactions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Sort {
+    Name,
+    Age,
+    Partitions,
 }
 
 /// The arguments of `transaction abort`.
@@ -81,6 +99,14 @@ impl ListArgs {
         if let Some(topic) = &self.topic {
             found.transactions.retain(|one| one.partitions.iter().any(|p| p.topic == *topic));
         }
+        found.transactions.retain(|one| self.matching.matches(&one.transactional_id));
+        match self.sort {
+            Some(Sort::Name) => {
+                found.transactions.sort_by(|a, b| a.transactional_id.cmp(&b.transactional_id));
+            }
+            Some(Sort::Partitions) => found.transactions.sort_by_key(|one| Reverse(one.partitions.len())),
+            Some(Sort::Age) | None => {}
+        }
         let names = || {
             if let Some(missing_coordinators) = missing_coordinators(&found) {
                 call.session.console.note(&missing_coordinators);
@@ -94,7 +120,10 @@ impl ListArgs {
                 .cloned()
                 .collect()
         };
-        let table = |width| list(&found, self.topic.as_deref(), now_ms(), width);
+        let table = |width| match (&*found.transactions, &*found.missing_partitions) {
+            ([], []) if self.matching.is_given() => self.matching.no_match("open transaction"),
+            _ => list(&found, self.topic.as_deref(), now_ms(), width),
+        };
         render_response(&self.common, "Transactions", &found, table, names)
     }
 }

@@ -1,40 +1,75 @@
 //! `user`: manages the users who may log in at the Kafka listeners.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use chronik_common::CommandLine;
 use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::v1::{
-    CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, Users,
+    CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, USER_USAGE, UserView,
 };
-use clap::{Args, Subcommand};
+use chronik_common::screen::{visible, width};
+use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::password_file;
+use crate::support::pattern::MatchArgs;
 use crate::support::preview::validate;
-use crate::support::table::{Column, known, prose, render, text};
+use crate::support::table::{Column, facts, known, prose, render, text};
 use crate::support::time;
+use crate::support::usage::{ANY_USE, LastUses, OLD_PASSWORD};
+use crate::support::user_rules::UserRules;
 
 /// The subcommands for users.
 #[derive(Debug, Clone, Subcommand)]
 pub enum UserCommand {
     /// List the users, without their passwords
     List(ListArgs),
+    /// Show one user, its last clients, and which of them use an old password
+    Describe(DescribeArgs),
     /// Create a user, and print the generated password
     Create(CreateArgs),
     /// Change the password of a user; open connections stay
     Password(PasswordArgs),
-    /// Delete a user; open connections stay
+    /// Delete a user; its open connections, ACLs and quotas stay
     Delete(DeleteArgs),
 }
 
 /// The arguments of `user list`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["user list"]))]
+#[command(after_help = help_end(&["user list", "user list --match '*-service' --sort last-use"]))]
 pub struct ListArgs {
+    /// The patterns of names.
+    #[command(flatten)]
+    pub matching: MatchArgs,
+
+    /// Order of the list, with the longest unused first [default: name]
+    #[arg(long, value_enum, ignore_case = true)]
+    pub sort: Option<Sort>,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The orders of users.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Sort {
+    Name,
+    LastUse,
+}
+
+/// The arguments of `user describe`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["user describe orders-service"]))]
+pub struct DescribeArgs {
+    /// Name of the user
+    pub name: String,
+
     /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
@@ -112,6 +147,7 @@ impl UserCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
             Self::List(args) => args.run(call).await,
+            Self::Describe(args) => args.run(call).await,
             Self::Create(args) => args.run(call).await,
             Self::Password(args) => args.run(call).await,
             Self::Delete(args) => args.run(call).await,
@@ -122,14 +158,57 @@ impl UserCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let users = client.users().await?;
+        let mut users = client.users().await?.users;
         call.warn_if_stale(&client);
-        let names = || users.users.iter().map(|user| user.name.clone()).collect();
-        let table = |width| match &*users.users {
-            [] => call.next("There are no users. To create one", "user create NAME", &self.common),
-            _ => table(&users, width),
+        users.retain(|user| self.matching.matches(&user.name));
+        let uses = if users.is_empty() {
+            LastUses::default()
+        } else {
+            LastUses::fetch(&client, &USER_USAGE, None).await
         };
-        render_response(&self.common, "Users", &users, table, names)
+        if self.sort == Some(Sort::LastUse) {
+            users.sort_by_key(|user| uses.idle_order(&user.name, ANY_USE));
+        }
+        let names = || users.iter().map(|user| user.name.clone()).collect();
+        let table = |width| match &*users {
+            [] if self.matching.is_given() => self.matching.no_match("user"),
+            [] => call.next("There are no users. To create one", "user create NAME", &self.common),
+            _ => table(&users, &uses, width),
+        };
+        let listed: Vec<_> = users.iter().map(|user| uses.attach(&user.name, user)).collect();
+        render_response(&self.common, "Users", &BTreeMap::from([("users", listed)]), table, names)
+    }
+}
+
+impl DescribeArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let (client, name) = (call.client(&self.common)?, &self.name);
+        let users = client.users().await?.users;
+        call.warn_if_stale(&client);
+        let Some(user) = users.iter().find(|user| user.name == *name) else {
+            let text = format!(
+                "there is no user {}; see {}",
+                visible(name),
+                call.session.command("user list", &self.common)
+            );
+            return Err(CommandError::Foreign { text, code: "unknown_user", exit_code: 1 });
+        };
+        let uses = LastUses::fetch(&client, &USER_USAGE, Some(name)).await;
+        let mut head = vec![
+            ("User", name.clone()),
+            ("Mechanisms", mechanisms(user)),
+            ("Last use", uses.fact(name, ANY_USE)),
+        ];
+        if has_old_password(user, &uses) {
+            let valid = |ms| format!("valid until {} UTC", time::moment(ms));
+            head.push((
+                "Old password",
+                user.old_password_until_ms.map_or_else(|| "rejected at new logins".into(), valid),
+            ));
+            head.push(("Its last use", uses.fact(name, OLD_PASSWORD)));
+        }
+        let table = |width| facts(&head) + &uses.clients(name, width);
+        render_response(&self.common, "User", &uses.attach(name, user), table, || vec![name.clone()])
     }
 }
 
@@ -165,7 +244,17 @@ impl PasswordArgs {
             )
             .await;
         }
-        shown(&self.common, &client.set_password(&self.given.name, &request).await?, "has a new password")
+        let new = client.set_password(&self.given.name, &request).await?;
+        // Standard output ends with the password, which scripts may rely on.
+        if new.old_password_until_ms.is_some() && call.session.console.is_attended() {
+            let describe = CommandLine::new("user describe").operand(&new.name).to_string();
+            call.session.console.note(&call.next(
+                "To see who still uses the old password",
+                &describe,
+                &self.common,
+            ));
+        }
+        shown(&self.common, &new, "has a new password")
     }
 }
 
@@ -186,28 +275,53 @@ fn shown(common: &CommonArgs, new: &NewPassword, done: &str) -> Result<Report, C
 }
 
 /// The result of a deletion.
-#[derive(Debug, Serialize)]
-struct Deleted {
-    name: String,
+#[derive(Serialize)]
+struct Deleted<'a> {
+    name: &'a str,
+    /// `None` if the rules could not be listed.
+    remaining: Option<&'a UserRules>,
 }
 
 impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
-        let effect = format!("delete user {}", self.name);
-        call.pass(&self.change, &effect, Risk::Destructive)?;
-        let request = DeleteUserRequest { reason: self.change.intent.reason };
+        let (client, name) = (call.client(&self.common)?, &self.name);
+        let effect = format!("delete user {name}");
+        let remaining = |rules: Option<&UserRules>, width| match rules {
+            Some(rules) => rules.render(name, call, &self.common, width),
+            None => "\nIts ACLs and quotas stay, but the node did not list them.\n".to_owned(),
+        };
+        let preview = async || {
+            let uses = LastUses::fetch(&client, &USER_USAGE, Some(name)).await;
+            let rules = UserRules::fetch(&client, name).await.ok();
+            uses.clients(name, width()) + &remaining(rules.as_ref(), width())
+        };
+        let request = DeleteUserRequest { reason: self.change.intent.reason.clone() };
         if self.change.dry_run {
-            return validate(&client, &self.common, &effect, Proposal::DeleteUser(&self.name, &request))
-                .await;
+            let mut report =
+                validate(&client, &self.common, &effect, Proposal::DeleteUser(name, &request)).await?;
+            if self.common.output.is_for_people() {
+                report.text += &preview().await;
+            }
+            return Ok(report);
         }
-        client.delete_user(&self.name, &request).await?;
-        let deleted = Deleted { name: self.name };
-        let text = format!(
-            "User {} is deleted. Open connections stay.\n",
-            chronik_common::screen::visible(&deleted.name)
-        );
-        render_response(&self.common, "UserDeleted", &deleted, |_| text, || vec![deleted.name.clone()])
+        if call.decides(&self.change)
+            && let text = preview().await
+            && !text.is_empty()
+        {
+            call.session.console.note(text.trim_start());
+        }
+        call.pass(&self.change, &effect, Risk::Destructive)?;
+        client.delete_user(name, &request).await?;
+        let rules = UserRules::fetch(&client, name).await.ok();
+        let text = |width| {
+            format!(
+                "User {} is deleted. Open connections stay.\n{}",
+                visible(name),
+                remaining(rules.as_ref(), width)
+            )
+        };
+        let deleted = Deleted { name, remaining: rules.as_ref() };
+        render_response(&self.common, "UserDeleted", &deleted, text, || vec![name.clone()])
     }
 }
 
@@ -221,31 +335,40 @@ fn render_password(new: &NewPassword, done: &str) -> String {
     let generated = new.password.as_ref().map_or_else(String::new, |password| {
         format!(" {which} is shown only once; keep it in a file that only you can read:\n{password}")
     });
-    format!("User {} {done}.{old}{generated}\n", chronik_common::screen::visible(&new.name))
+    format!("User {} {done}.{old}{generated}\n", visible(&new.name))
 }
 
-const TABLE: [Column; 3] = [text("NAME", 0), prose("MECHANISMS", 1), text("OLD PASSWORD UNTIL (UTC)", 0)];
+fn mechanisms(user: &UserView) -> String {
+    user.mechanisms.iter().map(String::as_str).chain(["PLAIN"]).collect::<Vec<_>>().join(", ")
+}
 
-fn table(users: &Users, width: Option<u16>) -> String {
-    let rows: Vec<_> = users
-        .users
-        .iter()
-        .map(|user| {
-            let mechanisms = user.mechanisms.iter().map(String::as_str).chain(["PLAIN"]);
-            vec![
-                user.name.clone(),
-                mechanisms.collect::<Vec<_>>().join(", "),
-                known(user.old_password_until_ms, time::moment),
-            ]
-        })
-        .collect();
-    render(&TABLE, &rows, width)
+fn has_old_password(user: &UserView, uses: &LastUses) -> bool {
+    user.old_password_until_ms.or(uses.last_ms(&user.name, OLD_PASSWORD)).is_some()
+}
+
+const TABLE: [Column; 5] = [
+    text("NAME", 0),
+    prose("MECHANISMS", 2),
+    text("OLD PASSWORD UNTIL (UTC)", 0),
+    text("OLD PASSWORD USED", 1),
+    text("LAST USE", 0),
+];
+
+fn table(users: &[UserView], uses: &LastUses, width: Option<u16>) -> String {
+    let row = |user: &UserView| {
+        vec![
+            user.name.clone(),
+            mechanisms(user),
+            known(user.old_password_until_ms, time::moment),
+            if has_old_password(user, uses) { uses.cell(&user.name, OLD_PASSWORD) } else { "-".into() },
+            uses.cell(&user.name, ANY_USE),
+        ]
+    };
+    render(&TABLE, &users.iter().map(row).collect::<Vec<_>>(), width) + &uses.caveat(width)
 }
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::UserView;
-
     use super::*;
     use crate::support::table::at_each_width;
 
@@ -255,8 +378,11 @@ mod tests {
             let mechanisms = vec!["SCRAM-SHA-256".to_owned(), "SCRAM-SHA-512".to_owned()];
             UserView { name: name.into(), mechanisms, old_password_until_ms }
         };
-        let users = Users { users: vec![user("billing", None), user("orders-service", Some(1_000))] };
-        insta::assert_snapshot!("user_list", at_each_width(|width| table(&users, width)));
+        let users = [user("billing", None), user("orders-service", Some(1_000))];
+        insta::assert_snapshot!(
+            "user_list",
+            at_each_width(|width| table(&users, &LastUses::default(), width))
+        );
     }
 
     #[test]

@@ -18,7 +18,7 @@ use chronik_common::admin::v1::{
 };
 use chronik_common::now_ms;
 use chronik_common::screen::line;
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use self::copy_offsets::CopyArgs;
@@ -27,9 +27,12 @@ use self::pause::PauseArgs;
 use self::redeliver::RedeliverArgs;
 use self::reset::ResetArgs;
 use self::skip::SkipArgs;
+use crate::support::bulk::{BulkChange, Objects};
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, facts, known, missing, number, prose, quantity, render, text};
+use crate::support::usage::largest_unit;
 use crate::support::{completion, share_group, undo};
 
 /// The subcommands for consumer groups.
@@ -59,11 +62,29 @@ pub enum GroupCommand {
 
 /// The arguments of `group list`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["group list", "group list -o name"]))]
+#[command(after_help = help_end(&["group list", "group list --match 'billing-*' --sort time-lag", "group list -o name"]))]
 pub struct ListArgs {
+    /// The patterns of names.
+    #[command(flatten)]
+    pub matching: MatchArgs,
+
+    /// Order of the list, with the largest first [default: lag in tables, otherwise name]
+    #[arg(long, value_enum, ignore_case = true)]
+    pub sort: Option<Sort>,
+
     /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
+}
+
+/// The orders of groups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Sort {
+    Name,
+    State,
+    Members,
+    Lag,
+    TimeLag,
 }
 
 /// The arguments of `group describe`.
@@ -81,11 +102,15 @@ pub struct DescribeArgs {
 
 /// The arguments of `group delete`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["group delete billing"]))]
+#[command(after_help = help_end(&["group delete billing", "group delete --match 'console-consumer-*'"]))]
 pub struct DeleteArgs {
     /// Name of the group
-    #[arg(add = completion::groups())]
-    pub group: String,
+    #[arg(add = completion::groups(), required_unless_present = "patterns", conflicts_with = "patterns")]
+    pub group: Option<String>,
+
+    /// The patterns of names.
+    #[command(flatten)]
+    pub matching: MatchArgs,
 
     /// Dry-run and confirmation options.
     #[command(flatten)]
@@ -116,17 +141,31 @@ impl GroupCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let listing = client.group_listing().await?;
+        let mut listing = client.group_listing().await?;
+        listing.all.groups.retain(|group| self.matching.matches(&group.group));
+        listing.share_groups.retain(|group| self.matching.matches(group));
+        let sort =
+            self.sort.unwrap_or(if self.common.output.is_for_people() { Sort::Lag } else { Sort::Name });
+        listing.all.groups.sort_by(|a, b| match sort {
+            Sort::Name => a.group.cmp(&b.group),
+            Sort::State => a.state.cmp(&b.state),
+            Sort::Members => b.members.cmp(&a.members),
+            Sort::Lag => b.lag.cmp(&a.lag),
+            Sort::TimeLag => b.first_unread_ms.map(Reverse).cmp(&a.first_unread_ms.map(Reverse)),
+        });
         let groups = &listing.all;
         call.warn_if_stale(&client);
         let names = || groups.groups.iter().map(|group| group.group.clone()).collect();
         let table = |width| match &*groups.groups {
+            [] if groups.missing_nodes.is_empty() && self.matching.is_given() => {
+                self.matching.no_match("group")
+            }
             [] if groups.missing_nodes.is_empty() => call.next(
                 "There are no consumer groups. To see who reads a topic",
                 "topic clients NAME",
                 &self.common,
             ),
-            _ => list(&listing, now_ms(), width),
+            _ => list(&listing, sort, now_ms(), width),
         };
         render_response(&self.common, "Groups", &listing, table, names)
     }
@@ -158,19 +197,38 @@ struct Deleted {
 impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
+        let Some(group) = &self.group else {
+            let send = async |group: &str, dry_run| {
+                let request = DeleteGroupRequest { dry_run, reason: self.change.intent.reason.clone() };
+                client
+                    .delete_group(group, &request)
+                    .await
+                    .map(|_| "deletes the group and its offsets".to_owned())
+            };
+            let Self { matching, change, common, .. } = &self;
+            let bulk = BulkChange {
+                objects: Objects::Groups,
+                verb: "delete",
+                is_final: false,
+                matching,
+                change,
+                common,
+            };
+            return bulk.run(call, &client, send).await;
+        };
         if call.decides(&self.change) {
             let plan =
-                client.delete_group(&self.group, &DeleteGroupRequest { dry_run: true, reason: None }).await?;
+                client.delete_group(group, &DeleteGroupRequest { dry_run: true, reason: None }).await?;
             call.session.console.note(&chronik_common::screen::visible(&plan.message));
         }
-        let effect = format!("delete group {} and its offsets", self.group);
+        let effect = format!("delete group {group} and its offsets");
         call.pass(&self.change, &effect, Risk::Destructive)?;
         let dry_run = self.change.dry_run;
         let request = DeleteGroupRequest { dry_run, reason: self.change.intent.reason };
-        client.delete_group(&self.group, &request).await?;
+        client.delete_group(group, &request).await?;
         let verb = if dry_run { "could be" } else { "is" };
-        let text = format!("Group {} {verb} deleted.\n", chronik_common::screen::visible(&self.group));
-        let deleted = Deleted { group: self.group, dry_run };
+        let text = format!("Group {} {verb} deleted.\n", chronik_common::screen::visible(group));
+        let deleted = Deleted { group: group.clone(), dry_run };
         let report = render_response(
             &self.common,
             "GroupDeleted",
@@ -182,17 +240,20 @@ impl DeleteArgs {
     }
 }
 
-const LIST: [Column; 9] = [
-    text("GROUP", 0),
-    text("STATE", 0),
-    quantity("MEMBERS", 3),
-    quantity("LAG", 0),
-    number("TIME LAG", 1),
-    text("STUCK ON", 2),
-    quantity("WORST", 5),
-    number("COORDINATOR", 6),
-    prose("TOPICS", 4),
-];
+fn list_columns(sort: Sort) -> Vec<Column> {
+    let rank = |column, usual| if sort == column { 0 } else { usual };
+    vec![
+        text("GROUP", 0),
+        text("STATE", 0),
+        quantity("MEMBERS", rank(Sort::Members, 3)),
+        quantity("LAG", 0),
+        number("TIME LAG", rank(Sort::TimeLag, 1)),
+        text("STUCK ON", 2),
+        quantity("WORST", 5),
+        number("COORDINATOR", 6),
+        prose("TOPICS", 4),
+    ]
+}
 
 /// Renders the age of the oldest record that the group has not read; `0 s` if it has read everything.
 fn behind(first_unread_ms: Option<i64>, lag: Option<i64>, now_ms: i64) -> String {
@@ -202,20 +263,15 @@ fn behind(first_unread_ms: Option<i64>, lag: Option<i64>, now_ms: i64) -> String
     known(first_unread_ms, |at| duration(seconds_between(at, now_ms)))
 }
 
-/// Shortens an age for a table, where the largest unit is enough: `5 min`.
-fn about(age: &str) -> String {
-    age.split(' ').take(2).collect::<Vec<_>>().join(" ")
-}
-
 fn list(
     GroupListing { all: groups, share_groups }: &GroupListing,
+    sort: Sort,
     now_ms: i64,
     width: Option<u16>,
 ) -> String {
-    let mut worst_first: Vec<_> = groups.groups.iter().collect();
-    worst_first.sort_by_key(|group| Reverse(group.lag));
-    let rows: Vec<_> = worst_first
-        .into_iter()
+    let rows: Vec<_> = groups
+        .groups
+        .iter()
         .map(|group| {
             let is_share_group = share_groups.binary_search(&group.group).is_ok();
             let mut row = vec![
@@ -223,7 +279,7 @@ fn list(
                 group.state.clone(),
                 group.members.to_string(),
                 known(group.lag, |lag| lag.to_string()),
-                about(&behind(group.first_unread_ms, group.lag, now_ms)),
+                largest_unit(&behind(group.first_unread_ms, group.lag, now_ms)),
                 known(group.stuck_on.as_ref(), Clone::clone),
                 known(group.max_lag, |lag| lag.to_string()),
                 group.coordinator.to_string(),
@@ -235,7 +291,7 @@ fn list(
             row
         })
         .collect();
-    let mut columns = Vec::from(LIST);
+    let mut columns = list_columns(sort);
     if !share_groups.is_empty() {
         columns.insert(1, text("TYPE", 1));
     }
@@ -304,10 +360,10 @@ fn partitions(group: &GroupDetail, now_ms: i64, width: Option<u16>) -> String {
             vec![
                 name(p),
                 p.committed.to_string(),
-                known(p.committed_since_ms, |at| about(&duration(seconds_between(at, now_ms)))),
+                known(p.committed_since_ms, |at| largest_unit(&duration(seconds_between(at, now_ms)))),
                 known(p.high_watermark, |offset| offset.to_string()),
                 known(p.lag, |lag| lag.to_string()),
-                about(&behind(p.first_unread_ms, p.lag, now_ms)),
+                largest_unit(&behind(p.first_unread_ms, p.lag, now_ms)),
                 known(p.member_id.as_ref(), ToString::to_string),
             ]
         })
@@ -353,9 +409,9 @@ mod tests {
     fn lists_show_lag_and_what_is_missing() {
         let all = Groups { groups: vec![detail().detail.summary], missing_nodes: vec![3] };
         let mut groups = GroupListing { all, share_groups: Vec::new() };
-        insta::assert_snapshot!("group_list", at_each_width(|width| list(&groups, NOW, width)));
+        insta::assert_snapshot!("group_list", at_each_width(|width| list(&groups, Sort::Lag, NOW, width)));
         groups.share_groups.push("billing".into());
-        assert!(list(&groups, NOW, Some(80)).contains("billing  share  Stable"));
+        assert!(list(&groups, Sort::Lag, NOW, Some(80)).contains("billing  share  Stable"));
     }
 
     #[test]

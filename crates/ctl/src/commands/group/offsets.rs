@@ -30,6 +30,19 @@ pub(crate) fn new_offsets(set: &OffsetsAnswer, is_plan: bool, width: Option<u16>
     out
 }
 
+/// Describes new offsets in one line.
+pub(super) fn summary(changes: &[OffsetChange]) -> String {
+    let records = |of: fn(&OffsetChange) -> i64| {
+        count(
+            changes.iter().map(|change| of(change).max(0).unsigned_abs()).fold(0, u64::saturating_add),
+            "record",
+        )
+    };
+    let repeated = records(|change| change.from.map_or(0, |from| from.saturating_sub(change.to)));
+    let (offsets, skipped) = (count(changes.len() as u64, "offset"), records(|change| change.skipped));
+    format!("sets {offsets}; skips {skipped}; goes back by {repeated}")
+}
+
 fn changes(changes: &[OffsetChange], width: Option<u16>) -> String {
     let rows: Vec<_> = changes
         .iter()

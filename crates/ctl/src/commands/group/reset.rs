@@ -5,9 +5,11 @@ use chronik_common::admin::v1::{ResetOffsetsRequest, ResetTo};
 use chronik_common::screen::width;
 use clap::Args;
 
-use super::offsets::{new_offsets, offsets_report};
+use super::offsets::{new_offsets, offsets_report, summary};
+use crate::support::bulk::{BulkChange, Objects};
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::pattern::MatchArgs;
 use crate::support::{completion, time, undo};
 
 /// The arguments of `group reset-offsets`.
@@ -21,8 +23,12 @@ use crate::support::{completion, time, undo};
 ]))]
 pub struct ResetArgs {
     /// Name of the group
-    #[arg(add = completion::groups())]
-    pub group: String,
+    #[arg(add = completion::groups(), required_unless_present = "patterns", conflicts_with = "patterns")]
+    pub group: Option<String>,
+
+    /// The patterns of names.
+    #[command(flatten)]
+    pub matching: MatchArgs,
 
     /// Only this topic; may be repeated. Required for a group that does not exist yet
     #[arg(long = "topic", value_name = "TOPIC", add = completion::topics())]
@@ -99,26 +105,41 @@ impl ResetArgs {
         }
         let client = call.client(&self.common)?;
         let mut request = ResetOffsetsRequest {
-            topics: (!self.topics.is_empty()).then_some(self.topics),
-            partitions: (!self.partitions.is_empty()).then_some(self.partitions),
+            topics: (!self.topics.is_empty()).then(|| self.topics.clone()),
+            partitions: (!self.partitions.is_empty()).then(|| self.partitions.clone()),
             to,
             dry_run: true,
             reason: self.change.intent.reason.clone(),
         };
-        let send = async |request: &ResetOffsetsRequest| {
+        let send = async |group: &str, request: &ResetOffsetsRequest| {
             if self.live {
-                client.reset_live_offsets(&self.group, request).await
+                client.reset_live_offsets(group, request).await
             } else {
-                client.set_offsets(&self.group, request).await
+                client.set_offsets(group, request).await
             }
         };
+        let Some(group) = &self.group else {
+            let send = async |group: &str, dry_run| {
+                Ok(summary(&send(group, &ResetOffsetsRequest { dry_run, ..request.clone() }).await?.changes))
+            };
+            let Self { matching, change, common, .. } = &self;
+            let bulk = BulkChange {
+                objects: Objects::Groups,
+                verb: "set the offsets of",
+                is_final: false,
+                matching,
+                change,
+                common,
+            };
+            return bulk.run(call, &client, send).await;
+        };
         if call.decides(&self.change) {
-            let plan = send(&request).await?;
+            let plan = send(group, &request).await?;
             call.session.console.note(&new_offsets(&plan, true, width()));
         }
-        call.pass(&self.change, &format!("set the offsets of group {}", self.group), Risk::Destructive)?;
+        call.pass(&self.change, &format!("set the offsets of group {group}"), Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
-        let reset = send(&request).await?;
+        let reset = send(group, &request).await?;
         let report = offsets_report(&self.common, "OffsetsReset", &reset, request.dry_run)?;
         Ok(undo::with_hint(report, call, &client, &self.common))
     }

@@ -13,12 +13,13 @@ mod verify;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
 use chronik_common::admin::v1::ChangeLinkRequest;
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 
 use self::render::report;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::pattern::MatchArgs;
 
 /// The commands about cluster links.
 #[derive(Debug, Clone, Subcommand)]
@@ -27,7 +28,7 @@ pub enum LinkCommand {
     Create(define::CreateArgs),
     /// List the links with their lag
     #[command(after_help = help_end(&["link list", "link list -o json"]))]
-    List(CommonArgs),
+    List(ListArgs),
     /// Show a link's topics, their lag and problems, and what is not copied
     Describe(DescribeArgs),
     /// Change a link's addresses, credentials, patterns or rate
@@ -47,6 +48,32 @@ pub enum LinkCommand {
     /// Delete a link; its topics stay read-only until they are promoted or deleted
     #[command(after_help = help_end(&["link delete old --dry-run", "link delete old --yes"]))]
     Delete(NamedArgs),
+}
+
+/// The arguments of `link list`.
+#[derive(Debug, Clone, Args)]
+pub struct ListArgs {
+    /// The patterns of names.
+    #[command(flatten)]
+    pub matching: MatchArgs,
+
+    /// Order of the list, with the largest first [default: name]
+    #[arg(long, value_enum, ignore_case = true)]
+    pub sort: Option<Sort>,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The orders of links.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Sort {
+    Name,
+    Topics,
+    Lag,
+    TimeLag,
+    Problems,
 }
 
 /// The arguments of `link describe`.
@@ -89,11 +116,7 @@ impl LinkCommand {
             Self::Pause(args) => args.pause(call, true).await,
             Self::Resume(args) => args.pause(call, false).await,
             Self::Delete(args) => args.delete(call).await,
-            Self::List(common) => {
-                let links = call.client(&common)?.links().await?;
-                let names = || links.links.iter().map(|link| link.name.clone()).collect();
-                render_response(&common, "Links", &links, |width| render::list(&links, width), names)
-            }
+            Self::List(args) => args.run(call).await,
             Self::Describe(DescribeArgs { name, common }) => {
                 let link = call.client(&common)?.describe_link(&name).await?;
                 let names = || link.detail.topics.iter().map(|topic| topic.topic.clone()).collect();
@@ -106,6 +129,26 @@ impl LinkCommand {
                 )
             }
         }
+    }
+}
+
+impl ListArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let mut links = call.client(&self.common)?.links().await?;
+        links.links.retain(|link| self.matching.matches(&link.name));
+        links.links.sort_by(|a, b| match self.sort.unwrap_or(Sort::Name) {
+            Sort::Name => a.name.cmp(&b.name),
+            Sort::Topics => b.topics.cmp(&a.topics),
+            Sort::Lag => b.lag_records.cmp(&a.lag_records),
+            Sort::TimeLag => b.lag_ms.cmp(&a.lag_ms),
+            Sort::Problems => b.problems.cmp(&a.problems),
+        });
+        let names = || links.links.iter().map(|link| link.name.clone()).collect();
+        let table = |width| match &*links.links {
+            [] if self.matching.is_given() => self.matching.no_match("link"),
+            _ => render::list(&links, width),
+        };
+        render_response(&self.common, "Links", &links, table, names)
     }
 }
 

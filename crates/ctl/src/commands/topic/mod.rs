@@ -1,13 +1,14 @@
 //! `topic`: manages topics and their settings.
 
 mod consume;
+mod list;
+mod matching;
 mod produce;
 mod purge;
 mod search;
 mod trim;
 mod undelete;
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
@@ -15,12 +16,13 @@ use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, grouped};
 use chronik_common::admin::v1::{
-    AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, TopicAnswer, TopicDetail, Topics,
+    AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, TOPIC_USAGE, TopicAnswer, TopicDetail,
 };
 use chronik_common::screen::width;
 use clap::{Args, Subcommand};
 
 use self::consume::ConsumeArgs;
+use self::list::ListArgs;
 use self::produce::ProduceArgs;
 use self::purge::PurgeArgs;
 use self::search::SearchArgs;
@@ -31,14 +33,16 @@ use crate::commands::traffic::Excerpt;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::topic_setting;
+use crate::support::pattern::MatchArgs;
 use crate::support::preview::{self, Preview, Warning};
-use crate::support::table::{Column, facts, missing_or_unreported, number, quantity, render, text, whole};
+use crate::support::table::{facts, render, text, whole};
+use crate::support::usage::{LastUses, READ, WRITE};
 use crate::support::{completion, effect, undo};
 
 /// The subcommands for topics.
 #[derive(Debug, Clone, Subcommand)]
 pub enum TopicCommand {
-    /// List the topics: state, size, rate
+    /// List the topics: state, size, rate, last write and last read
     List(ListArgs),
     /// Show one topic, its settings and its partitions
     Describe(DescribeArgs),
@@ -69,23 +73,6 @@ pub enum TopicCommand {
     /// Waits until every node and the archive have confirmed the erasure. A node that is down erases its disk when it
     /// returns. Exits with 10 if records may be left somewhere.
     Purge(PurgeArgs),
-}
-
-/// The arguments of `topic list`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["topic list", "topic list --internal -o name"]))]
-pub struct ListArgs {
-    /// Include internal topics
-    #[arg(long)]
-    pub internal: bool,
-
-    /// List the deleted topics that can be undeleted
-    #[arg(long, conflicts_with = "internal")]
-    pub deleted: bool,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `topic describe`.
@@ -149,12 +136,17 @@ pub struct CreateArgs {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&[
     "topic alter orders --partitions 24", "topic alter orders --set retention.ms=86400000 --unset segment.bytes",
+    "topic alter --match 'logs-*' --set retention.ms=3d --dry-run",
 ]))]
 #[group(id = "what", required = true, multiple = true, args = ["partitions", "set", "unset"])]
 pub struct AlterArgs {
     /// Name of the topic
-    #[arg(add = completion::topics())]
-    pub topic: String,
+    #[arg(add = completion::topics(), required_unless_present = "patterns", conflicts_with = "patterns")]
+    pub topic: Option<String>,
+
+    /// The patterns of names.
+    #[command(flatten)]
+    pub matching: MatchArgs,
 
     /// New number of partitions; it can only grow
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
@@ -179,11 +171,17 @@ pub struct AlterArgs {
 
 /// The arguments of `topic delete`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["topic delete orders", "topic delete orders --yes --reason \"test is over\""]))]
+#[command(after_help = help_end(&[
+    "topic delete orders", "topic delete --match 'test-*'", "topic delete orders --yes --reason \"test is over\"",
+]))]
 pub struct DeleteArgs {
     /// Name of the topic
-    #[arg(add = completion::topics())]
-    pub topic: String,
+    #[arg(add = completion::topics(), required_unless_present = "patterns", conflicts_with = "patterns")]
+    pub topic: Option<String>,
+
+    /// The patterns of names.
+    #[command(flatten)]
+    pub matching: MatchArgs,
 
     /// Delete the topic permanently, so that it cannot be undeleted; "topic purge" then erases its bytes at once
     #[arg(long, alias = "for-good")]
@@ -249,31 +247,19 @@ impl TopicCommand {
     }
 }
 
-impl ListArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        if self.deleted {
-            return undelete::list(call, &self.common).await;
-        }
-        let client = call.client(&self.common)?;
-        let topics = client.topics(self.internal).await?;
-        call.warn_if_stale(&client);
-        let names = || topics.topics.iter().map(|topic| topic.topic.clone()).collect();
-        let table = |width| match &*topics.topics {
-            [] => call.next("There are no topics. To create one", "topic create NAME", &self.common),
-            _ => list(&topics, width),
-        };
-        render_response(&self.common, "Topics", &topics, table, names)
-    }
-}
-
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let topic = client.topic(&self.topic).await?;
         call.warn_if_stale(&client);
-        let traffic = Excerpt::fetch(&client, &self.common, vec![("topic", self.topic.clone())]).await;
-        let table = |width| describe(&topic, width) + &traffic.render(width);
-        render_response(&self.common, "Topic", &topic, table, || vec![self.topic.clone()])
+        let (traffic, uses) = tokio::join!(
+            Excerpt::fetch(&client, &self.common, vec![("topic", self.topic.clone())]),
+            LastUses::fetch(&client, &TOPIC_USAGE, Some(&self.topic))
+        );
+        let table = |width| describe(&topic, &uses, width) + &traffic.render(width);
+        render_response(&self.common, "Topic", &uses.attach(&self.topic, &topic), table, || {
+            vec![self.topic.clone()]
+        })
     }
 }
 
@@ -319,7 +305,13 @@ impl AlterArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let set = self.set.into_iter().map(|(name, value)| (name, Some(value)));
         let config = set.chain(self.unset.into_iter().map(|name| (name, None))).collect();
-        alter(call, &self.common, self.change, &self.topic, self.partitions, config).await
+        match &self.topic {
+            Some(topic) => alter(call, &self.common, self.change, topic, self.partitions, config).await,
+            None => {
+                matching::alter(call, &self.common, &self.change, &self.matching, self.partitions, config)
+                    .await
+            }
+        }
     }
 }
 
@@ -354,17 +346,20 @@ pub(crate) async fn alter(
 
 impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let Some(topic) = &self.topic else {
+            return matching::delete(call, &self.common, &self.change, &self.matching, self.permanent).await;
+        };
         let client = call.client(&self.common)?;
         let (for_good, reason) = (self.permanent, self.change.intent.reason.clone());
         let mut request = DeleteTopicRequest { dry_run: true, for_good, reason };
         if call.decides(&self.change) {
-            let plan = client.delete_topic(&self.topic, &request).await?;
+            let plan = client.delete_topic(topic, &request).await?;
             call.session.console.note(&effect::render_effect(&plan, width()));
         }
-        let what = format!("delete topic {} and all its records", self.topic);
-        call.pass(&self.change, &what, Risk::Final(&self.topic))?;
+        let what = format!("delete topic {topic} and all its records");
+        call.pass(&self.change, &what, Risk::Final(topic))?;
         request.dry_run = self.change.dry_run;
-        done(&self.common, "TopicDeleted", &client.delete_topic(&self.topic, &request).await?)
+        done(&self.common, "TopicDeleted", &client.delete_topic(topic, &request).await?)
     }
 }
 
@@ -378,48 +373,7 @@ fn done(common: &CommonArgs, kind: &str, changed: &TopicAnswer) -> Result<Report
     )
 }
 
-const LIST: [Column; 9] = [
-    text("TOPIC", 0),
-    text("STATE", 0),
-    quantity("PARTITIONS", 2),
-    quantity("REPLICAS", 3),
-    quantity("UNHEALTHY", 1),
-    quantity("RECORDS", 4),
-    number("BYTES", 2),
-    quantity("RECORDS/S", 5),
-    number("BYTES/S", 4),
-];
-
-fn list(topics: &Topics, width: Option<u16>) -> String {
-    let mut worst_first: Vec<_> = topics.topics.iter().collect();
-    worst_first.sort_by_key(|topic| Reverse(topic.state));
-    let rows: Vec<_> = worst_first
-        .into_iter()
-        .map(|topic| {
-            vec![
-                topic.topic.clone(),
-                topic.state.in_words().to_owned(),
-                topic.partitions.to_string(),
-                topic.replication_factor.to_string(),
-                topic.unhealthy_partitions.to_string(),
-                topic.records.to_string(),
-                bytes(topic.bytes),
-                format!("{:.0}", topic.records_per_second),
-                bytes(whole(topic.bytes_per_second)),
-            ]
-        })
-        .collect();
-    let unknown = topics.topics.iter().map(|topic| topic.unknown_partitions.len() as u64).sum();
-    render(&LIST, &rows, width)
-        + &missing_or_unreported(
-            &topics.missing_nodes,
-            "totals exclude the partitions that they lead",
-            unknown,
-            width,
-        )
-}
-
-fn describe(topic: &TopicDetail, width: Option<u16>) -> String {
+fn describe(topic: &TopicDetail, uses: &LastUses, width: Option<u16>) -> String {
     let summary = &topic.summary;
     let mut head = vec![
         ("Topic", summary.topic.clone()),
@@ -436,6 +390,8 @@ fn describe(topic: &TopicDetail, width: Option<u16>) -> String {
             ),
         ),
         ("Bytes", format!("{} ({}/s)", bytes(summary.bytes), bytes(whole(summary.bytes_per_second)))),
+        ("Last write", uses.fact(&summary.topic, WRITE)),
+        ("Last read", uses.fact(&summary.topic, READ)),
     ];
     if !summary.unknown_partitions.is_empty() {
         let unknown = summary.unknown_partitions.len();
@@ -446,7 +402,7 @@ fn describe(topic: &TopicDetail, width: Option<u16>) -> String {
     if !uncompacted.is_empty() {
         head.push(("Compacted", format!("all but {}", bytes(uncompacted.iter().sum()))));
     }
-    let head = facts(&head);
+    let head = facts(&head) + &uses.caveat(width);
     let settings: Vec<_> = topic
         .config
         .iter()
@@ -466,7 +422,7 @@ fn is_about_tiers(setting: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::TopicConfigEntry;
+    use chronik_common::admin::v1::{TopicConfigEntry, Topics};
 
     use super::*;
     use crate::support::table::at_each_width;
@@ -501,7 +457,10 @@ mod tests {
 
     #[test]
     fn the_list_fits_80_columns_and_says_what_is_missing() {
-        insta::assert_snapshot!("topic_list", at_each_width(|width| list(&topics(), width)));
+        insta::assert_snapshot!(
+            "topic_list",
+            at_each_width(|width| list::table(&topics(), &LastUses::default(), list::Sort::State, width))
+        );
     }
 
     #[test]
@@ -515,7 +474,10 @@ mod tests {
             }],
             partition_views: partition::tests::partitions(),
         };
-        insta::assert_snapshot!("topic_describe", at_each_width(|width| describe(&detail, width)));
+        insta::assert_snapshot!(
+            "topic_describe",
+            at_each_width(|width| describe(&detail, &LastUses::default(), width))
+        );
     }
 
     #[test]

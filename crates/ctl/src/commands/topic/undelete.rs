@@ -6,6 +6,7 @@ use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, quantity, render, text};
 use crate::support::{completion, effect, time};
 
@@ -57,12 +58,18 @@ impl UndeleteArgs {
 }
 
 /// Lists the topics that can be restored.
-pub(crate) async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
+pub(crate) async fn list(
+    call: &Call<'_>,
+    common: &CommonArgs,
+    matching: &MatchArgs,
+) -> Result<Report, CommandError> {
     let client = call.client(common)?;
-    let deleted = client.deleted_topics().await?;
+    let mut deleted = client.deleted_topics().await?;
+    deleted.topics.retain(|topic| matching.matches(&topic.topic));
     call.warn_if_stale(&client);
     let names = || deleted.topics.iter().map(|topic| topic.topic.clone()).collect();
     let shown = |width| match &*deleted.topics {
+        [] if matching.is_given() => matching.no_match("deleted topic"),
         [] => "There are no topics that can be undeleted.\n".to_owned(),
         _ => table(&deleted, width),
     };

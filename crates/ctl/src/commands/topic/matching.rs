@@ -1,0 +1,79 @@
+//! `topic alter --match` and `topic delete --match`.
+
+use std::collections::BTreeMap;
+
+use chronik_common::admin::AdminClient;
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::{bytes, count};
+use chronik_common::admin::v1::{AlterTopicRequest, DeleteTopicRequest, Effect};
+
+use crate::support::bulk::{BulkChange, Objects};
+use crate::support::call::Call;
+use crate::support::confirm::ChangeArgs;
+use crate::support::pattern::MatchArgs;
+use crate::support::preview::later_losses;
+
+pub(super) async fn alter(
+    call: &Call<'_>,
+    common: &CommonArgs,
+    change: &ChangeArgs,
+    matching: &MatchArgs,
+    partitions: Option<i32>,
+    config: BTreeMap<String, Option<String>>,
+) -> Result<Report, CommandError> {
+    let client = call.client(common)?;
+    let send = async |topic: &str, dry_run| {
+        let reason = change.intent.reason.clone();
+        let request = AlterTopicRequest { partitions, config: config.clone(), dry_run, reason };
+        let alter = async |client: &AdminClient| client.alter_topic(topic, &request).await;
+        let (plan, hazards) = client.with_hazards(alter).await?;
+        let mut parts: Vec<_> = plan.changes.iter().map(ToString::to_string).collect();
+        if parts.is_empty() {
+            parts.push("no change".into());
+        }
+        parts.extend(plan.effect.as_ref().map(summary));
+        parts.extend(
+            later_losses(&hazards)
+                .lines()
+                .filter(|line| !line.is_empty())
+                .map(|line| line.trim_end_matches('.').to_lowercase()),
+        );
+        Ok(parts.join("; "))
+    };
+    let bulk =
+        BulkChange { objects: Objects::Topics, verb: "change", is_final: false, matching, change, common };
+    bulk.run(call, &client, send).await
+}
+
+pub(super) async fn delete(
+    call: &Call<'_>,
+    common: &CommonArgs,
+    change: &ChangeArgs,
+    matching: &MatchArgs,
+    permanent: bool,
+) -> Result<Report, CommandError> {
+    let client = call.client(common)?;
+    let send = async |topic: &str, dry_run| {
+        let request =
+            DeleteTopicRequest { dry_run, for_good: permanent, reason: change.intent.reason.clone() };
+        let plan = client.delete_topic(topic, &request).await?;
+        Ok(plan.effect.as_ref().map_or(plan.message, summary))
+    };
+    let verb = if permanent { "permanently delete" } else { "delete" };
+    let bulk = BulkChange { objects: Objects::Topics, verb, is_final: true, matching, change, common };
+    bulk.run(call, &client, send).await
+}
+
+fn summary(effect: &Effect) -> String {
+    let records = count(effect.records.unsigned_abs(), "record");
+    let mut parts = vec![format!("deletes {records} ({})", bytes(effect.bytes))];
+    for (number, noun, phrase) in [
+        (effect.groups.len(), "group", "not fully read by"),
+        (effect.clients.len(), "client", "used in the last five minutes by"),
+        (effect.unknown_partitions.len(), "partition", "not counting"),
+        (effect.missing_nodes.len(), "node", "no response from"),
+    ] {
+        parts.extend((number > 0).then(|| format!("{phrase} {}", count(number as u64, noun))));
+    }
+    parts.join("; ")
+}
