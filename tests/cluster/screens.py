@@ -16,6 +16,7 @@ NUMBER, BYTES = r"\d+", r"(?:\d+ B|\d+\.\d [KMGTP]iB)"
 AGE = r"(?:\d+ s|\d+ min(?: \d+ s)?|\d+ h(?: \d+ min)?)"
 LATENCY = r"\d+\.\d ms"
 TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d"
+LAST_USE = (rf"≤?{AGE} ago", "<age> ago")
 
 # By the first heading of a table: columns, how their cells look, and what is kept of them.
 TABLES = {
@@ -27,6 +28,7 @@ TABLES = {
         "CPU": (r"\d+ %", "<load>"),
         "UP": (AGE, "<age>"),
         "STARTED": (rf"{AGE} ago", "<age> ago"),
+        "LAST USE": LAST_USE,
         "OPEN FOR": (AGE, "<age>"),
         "PRODUCER": (NUMBER, "<n>"),
         "EPOCH": (NUMBER, "<n>"),
@@ -45,14 +47,16 @@ TABLES = {
         "SINCE": (AGE, "<age>"),
         "TIME LAG": (AGE, "<age>"),
     },
-    "TOPIC": {"SIZE": (BYTES, "<bytes>")},  # of the dashboard
+    "TOPIC": {"SIZE": (BYTES, "<bytes>"), "LAST WRITE": LAST_USE, "LAST READ": LAST_USE},
     "NODE": {"MATCH": (NUMBER, "<n>"), "LAST ACK": (rf"(?:\d+ ms|{AGE}) ago", "<age> ago")},
 }
-NUMBERS = {heading for table in TABLES.values() for heading in table} - {"ROLE", "SIZE", "STUCK ON"}  # they stand to the right
+LEFT_ALIGNED = {"ROLE", "SIZE", "STUCK ON", "LAST USE", "LAST WRITE", "LAST READ"}
+NUMBERS = {heading for table in TABLES.values() for heading in table} - LEFT_ALIGNED  # they stand to the right
 
 # In lines and cells.
 TEXTS = [
     (TIME, "<time>"),
+    (rf"(?<=^none in ){AGE}$", "<age>"),
     (r"(?<=Leader: Node )\d(?= \(elected)", "<n>"),
     (r"(?<=metadata led by node )\d", "<n>"),
     (rf"(?<=HEALTHY)  for {AGE}", ""),  # once that is known

@@ -92,7 +92,8 @@ def test_a_key_is_made_once_kept_privately_and_logged():
         key = logged_key(node)
         assert node.admin("/admin/status", key=key)["node_id"] == 1
         assert status_of(node, "/admin/status", None) == 401
-        small = [path for path in (node.directory / "data").rglob("*") if path.is_file() and path.stat().st_size < 4096]
+        lasting = [path for path in node.data.rglob("*") if path.suffix != ".new"]
+        small = [path for path in lasting if path.is_file() and path.stat().st_size < 4096]
         holders = [path for path in small if key in path.read_text(errors="replace")]
         assert holders, "the key is kept in the data directory"
         assert {stat.S_IMODE(path.stat().st_mode) for path in holders} == {0o600}

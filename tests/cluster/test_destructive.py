@@ -117,7 +117,8 @@ def test_a_preview_names_a_writer_that_used_the_admin_api_of_another_node(three,
 
 def test_a_dry_run_changes_nothing_and_fails_like_its_change(three):
     def state():
-        return [ctl(three, f"{kind} list") for kind in ("key", "user", "quota", "acl")], ctl(three, "audit --limit 1")
+        lists = [ctl(three, f"{kind} list")[f"{kind}s"] for kind in ("key", "user", "quota", "acl")]
+        return [[one | {"usage": None} for one in listed] for listed in lists], ctl(three, "audit --limit 1")
 
     node = three.nodes[0]
     key = ctl(three, "key create ci --role read")["id"]

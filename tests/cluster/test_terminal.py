@@ -230,7 +230,7 @@ def test_a_group_reads_again_and_is_deleted_when_it_is_confirmed(shop, tmp_path)
         keep("group delete", [refused, terminal.shot(), terminal.run("chronikctl group list -o name")], known)
 
 
-@session("key create", "key list", "key revoke")
+@session("key create", "key list", "key describe", "key revoke")
 def test_a_key_is_made_shown_once_and_revoked(shop, tmp_path):
     known = literals(shop, tmp_path)
     with prompt(shop, tmp_path) as terminal:
@@ -239,6 +239,7 @@ def test_a_key_is_made_shown_once_and_revoked(shop, tmp_path):
         revoke = f"chronikctl key revoke {secret.split('.')[0]}"
         keep("key create", [made], known)
         keep_soon("key list", lambda: [ask(terminal, "key list")], known)
+        keep_soon("key describe", lambda: [ask(terminal, f"key describe {secret.split('.')[0]}")], known)
         assert secret not in ask(terminal, "key list -o yaml")
         terminal.begin(revoke)
         terminal.answer("Continue? [y/N]", "n")
@@ -248,7 +249,7 @@ def test_a_key_is_made_shown_once_and_revoked(shop, tmp_path):
         keep("key revoke", [refused, terminal.shot()], known)
 
 
-@session("user create", "user list", "user password", "user delete")
+@session("user create", "user list", "user describe", "user password", "user delete")
 def test_a_user_gets_passwords_that_are_shown_once(shop, tmp_path):
     known = literals(shop, tmp_path)
 
@@ -260,6 +261,7 @@ def test_a_user_gets_passwords_that_are_shown_once(shop, tmp_path):
         made = terminal.run("chronikctl user create orders-service")
         keep("user create", [made], hidden(made))
         keep_soon("user list", lambda: [ask(terminal, "user list")], known)
+        keep_soon("user describe", lambda: [ask(terminal, "user describe orders-service")], known)
         terminal.begin("chronikctl user password orders-service")
         terminal.answer("Continue? [y/N]", "y")
         changed = terminal.shot()
