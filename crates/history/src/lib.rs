@@ -22,6 +22,7 @@ pub mod recorder;
 pub mod redundancy;
 pub mod timeline;
 pub mod topology;
+pub mod usage;
 pub mod values;
 
 use chronik_admin_types::v1::Truncation;

@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::commands::traffic::Excerpt;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::{Column, known, missing, number, prose, quantity, render, shortened, text, word};
-use crate::support::{client_metrics, completion, vitals};
+use crate::support::{client_metrics, completion, truncation, vitals};
 
 /// The subcommands for clients.
 #[derive(Debug, Clone, Subcommand)]
@@ -121,6 +121,7 @@ impl ClientCommand {
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let client = call.client(&args.common)?;
         let list = client.connections_with_metrics(&query).await?;
+        truncation::warn_of_omitted_names(call, &args.common, list.connections.len(), list.total);
         let traffic = if has_traffic {
             Excerpt::fetch(&client, &args.common, traffic_query).await
         } else {

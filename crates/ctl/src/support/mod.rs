@@ -2,6 +2,7 @@
 //!
 //! Must never: import a command.
 
+pub(crate) mod bulk;
 pub(crate) mod call;
 pub(crate) mod client_metrics;
 pub(crate) mod completion;
@@ -24,4 +25,6 @@ pub(crate) mod time;
 pub(crate) mod truncation;
 pub(crate) mod undo;
 pub(crate) mod vitals;
+pub(crate) mod usage;
+pub(crate) mod user_rules;
 pub(crate) mod waiting;

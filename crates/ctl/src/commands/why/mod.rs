@@ -46,10 +46,10 @@ struct Explanation {
 
 /// The arguments of `why`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["why orders-3", "why topic orders --since 24h", "why node 2", "why group billing"]))]
+#[command(after_help = help_end(&["why orders-3", "why topic orders --since 24h", "why node 2", "why group billing", "why client checkout"]))]
 #[command(mut_arg("since", |since| since.help("Only since a time, such as 03:00 (UTC), 2026-11-28T08:00:00Z, or 24h for a day ago [default: a week]")))]
 pub struct WhyArgs {
-    /// Name of the topic, partition, node, group, user or key, optionally preceded by its kind
+    /// Name of the topic, partition, node, group, user or key, optionally preceded by its kind; or `client` and a client id, user or IP address
     #[arg(required = true, num_args = 1..=2, value_name = "OBJECT", add = completion::objects())]
     pub object: Vec<String>,
 
@@ -64,13 +64,17 @@ pub struct WhyArgs {
 
 impl WhyArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let period = self.period.resolve()?;
         if let [kind, name] = &*self.object
             && kind == "client"
         {
-            return client::run(call, name, self.since, &self.common).await;
+            if period.until_ms.is_some() {
+                let remedy = "omit --until, and use the chronik_client_* metrics for earlier times";
+                return Err(CommandError::Usage(format!("a client is diagnosed up to the present; {remedy}")));
+            }
+            return client::run(call, name, period.since_ms, &self.common).await;
         }
         let client = call.client(&self.common)?;
-        let period = self.period.resolve()?;
         let object = self.object.join(" ");
         let TimelineExcerpt { timeline, truncation } =
             client.fetch(&TIMELINE, [&object], &period.query()).await?;
@@ -91,7 +95,7 @@ impl WhyArgs {
             None => None,
         };
         let partition = object.strip_prefix("partition ").or((self.object.len() == 1).then_some(&*object));
-        let load = match partition.and_then(partition_named) {
+        let load = match partition.and_then(partition_named).filter(|_| period.until_ms.is_none()) {
             Some((topic, index)) => PartitionLoad::fetch(call, &client, topic, index).await,
             None => None,
         };
