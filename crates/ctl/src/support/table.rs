@@ -31,17 +31,6 @@ pub fn word(value: impl serde::Serialize) -> String {
     }
 }
 
-/// Cuts a name to a third of the terminal, so that one client cannot push the other columns off the screen.
-pub fn shortened(name: &str, width: Option<u16>) -> String {
-    let name = chronik_common::screen::visible(name);
-    match width.map(|width| usize::from(width / 3)) {
-        Some(most) if name.chars().count() > most => {
-            name.chars().take(most.saturating_sub(1)).chain(['…']).collect()
-        }
-        _ => name.into_owned(),
-    }
-}
-
 /// Renders names and values, aligned, one pair a line.
 pub fn facts(facts: &[(&str, String)]) -> String {
     let width = facts.iter().map(|(name, _)| name.chars().count() + 1).max().unwrap_or(0);

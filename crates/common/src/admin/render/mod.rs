@@ -3,6 +3,7 @@
 
 mod group;
 mod lag;
+pub mod names;
 mod operation;
 mod plan;
 mod progress;

@@ -1,11 +1,13 @@
 //! Tables for people: no borders, two blanks between columns, headings in capitals.
 //!
-//! Each column declares what it holds. That alone decides how its cells are aligned, and what gives way on a narrow
-//! terminal: the least important columns are left out, then prose is wrapped. Must never: cut a cell.
+//! Each column declares what it holds. That decides how its cells are aligned, and what gives way on a narrow
+//! terminal: the least important columns are left out, prose is wrapped, and long names are shortened where
+//! they agree. Must never: cut another cell, or any cell without a width.
 
 use comfy_table::{Cell, CellAlignment, Table, TableStyle};
 use unicode_width::UnicodeWidthStr;
 
+use super::names::shorten;
 use super::units::grouped;
 use crate::screen::{broken, visible};
 
@@ -13,6 +15,22 @@ use crate::screen::{broken, visible};
 const GAP: usize = 2;
 /// The width to which prose can be wrapped before other columns are left out for it.
 const READABLE: usize = 48;
+/// Names are never shortened to fewer columns.
+const MIN_NAME_WIDTH: usize = 26;
+/// In every table, the columns with these headings hold names that applications choose.
+const NAME_HEADINGS: [&str; 11] = [
+    "CLIENT",
+    "CLIENT ID",
+    "GROUP",
+    "ID",
+    "INSTANCE",
+    "MEMBER",
+    "PARTITION",
+    "PRINCIPAL",
+    "SOFTWARE",
+    "STUCK ON",
+    "TOPIC",
+];
 
 /// A column of a table.
 #[derive(Debug, Clone, Copy)]
@@ -52,6 +70,10 @@ pub const fn quantity(heading: &'static str, rank: u8) -> Column {
 }
 
 impl Column {
+    fn has_names(self) -> bool {
+        matches!(self.holds, Holds::Text | Holds::Prose) && NAME_HEADINGS.contains(&self.heading)
+    }
+
     fn shows(self, cell: &str) -> String {
         match cell.parse() {
             Ok(number) if self.holds == Holds::Quantity => grouped(number),
@@ -66,11 +88,17 @@ pub fn render(columns: &[Column], rows: &[Vec<String>], width: Option<u16>) -> S
     let headings = columns.iter().map(|column| column.heading.to_owned()).collect();
     let cells =
         rows.iter().map(|row| columns.iter().zip(row).map(|(column, cell)| column.shows(cell)).collect());
-    let lines: Vec<Vec<String>> = std::iter::once(headings).chain(cells).collect();
+    let mut lines: Vec<Vec<String>> = std::iter::once(headings).chain(cells).collect();
     let mut shown: Vec<_> =
         columns.iter().enumerate().map(|(index, column)| Shown::new(*column, index, &lines)).collect();
     if let Some(width) = width {
         fit(&mut shown, width.into());
+        for column in shown.iter().filter(|shown| shown.column.has_names()) {
+            let names: Vec<&str> = lines[1..].iter().map(|cells| &*cells[column.index]).collect();
+            for (label, cells) in shorten(&names, column.width).into_iter().zip(&mut lines[1..]) {
+                cells[column.index] = label;
+            }
+        }
     }
     let mut table = Table::new();
     table.load_style(TableStyle::new());
@@ -100,8 +128,22 @@ impl Shown {
         let cells = || lines.iter().map(|cells| &*cells[index]);
         let width = cells().map(UnicodeWidthStr::width).max().unwrap_or(0);
         let longest_word = cells().flat_map(|cell| cell.split(' ')).map(UnicodeWidthStr::width).max();
-        let least = if column.holds == Holds::Prose { longest_word.unwrap_or(0) } else { width };
+        let least = if column.holds == Holds::Prose && !column.has_names() {
+            longest_word.unwrap_or(0)
+        } else {
+            width
+        };
         Self { column, index, width, least }
+    }
+
+    /// The width for which less important columns are left out. One very long name must not displace them all.
+    fn preferred(&self, table_width: usize) -> usize {
+        let is_long_name = self.column.has_names() && self.least > READABLE;
+        self.width.min(if is_long_name {
+            MIN_NAME_WIDTH.max(table_width / 3)
+        } else {
+            self.least.max(READABLE)
+        })
     }
 
     /// Renders a cell of this column, in as many lines as it takes.
@@ -114,24 +156,29 @@ impl Shown {
     }
 }
 
-/// Leaves out columns until the others fit, and wraps prose where that is not enough.
+/// Leaves out columns until the others fit, and wraps prose and shortens names where that is not enough.
 fn fit(shown: &mut Vec<Shown>, width: usize) {
-    let excess = |shown: &[Shown], of: fn(&Shown) -> usize| {
+    let excess = |shown: &[Shown], of: &dyn Fn(&Shown) -> usize| {
         let total: usize = shown.iter().map(|column| of(column) + GAP).sum();
         total.saturating_sub(GAP + width)
     };
-    while excess(shown, |column| column.width.min(column.least.max(READABLE))) > 0 {
+    while excess(shown, &|column| column.preferred(width)) > 0 {
         let last = shown.iter().enumerate().max_by_key(|(_, shown)| shown.column.rank);
         match last {
             Some((place, last)) if last.column.rank > 0 => shown.remove(place),
             _ => break,
         };
     }
-    for _ in 0..excess(shown, |column| column.width) {
-        let breakable = shown.iter_mut().filter(|column| column.width > column.least);
-        let Some(widest) = breakable.max_by_key(|column| column.width) else { break };
-        widest.width -= 1;
-    }
+    let mut narrow_to = |floor: &dyn Fn(&Shown) -> usize| {
+        for _ in 0..excess(shown, &|column| column.width) {
+            let flexible = shown.iter_mut().filter(|column| column.width > floor(column));
+            let Some(widest) = flexible.max_by_key(|column| column.width) else { break };
+            widest.width -= 1;
+        }
+    };
+    narrow_to(&|shown| shown.preferred(width));
+    narrow_to(&|shown| shown.least);
+    narrow_to(&|shown| if shown.column.has_names() { MIN_NAME_WIDTH } else { shown.least });
 }
 
 #[cfg(test)]
@@ -201,5 +248,19 @@ mod tests {
         let row = ["evil\norders", "1", "\x1b[2J", "in sync", ""].map(str::to_owned).to_vec();
         let table = render(&COLUMNS, &[row], None);
         assert_eq!(table.lines().nth(1), Some(r"evil\norders        1  \u001b[2J  in sync"));
+    }
+
+    #[test]
+    fn long_names_are_shortened_only_for_a_terminal_that_is_too_narrow() {
+        let name = |store| format!("fraud-detection-KSTREAM-AGGREGATE-STATE-STORE-{store:010}-changelog");
+        let rows = [3, 4].map(|store| vec![name(store), "12".into()]);
+        insta::assert_snapshot!(render(&COLUMNS[..2], &rows, Some(44)), @"
+        TOPIC                                RECORDS
+        fraud-detection-KSTREAM…3-changelog       12
+        fraud-detection-KSTREAM…4-changelog       12
+        ");
+        for width in [None, Some(80)] {
+            assert!(render(&COLUMNS[..2], &rows, width).contains(&name(3)));
+        }
     }
 }
