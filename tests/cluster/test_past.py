@@ -54,7 +54,9 @@ def test_who_comes_after_a_node_was_killed_is_told_since_when_it_is_missed(topic
         has_gone_on = lambda: hours(other)[asked.id]["until_ms"] > killed_ms + 10_000
         until(has_gone_on, "the node that nobody asks goes on measuring", 60)
         came_ms = now_ms()
-        snapshot, past = watch(asked, "snapshot", "past")
+        snapshot, past, day = watch(asked, "snapshot", "past", "day")
+        assert {one["node_id"]: one["step_ms"] for one in day["nodes"]} == {asked.id: 300_000, other.id: 300_000}
+        assert day["verdicts"] == past["verdicts"]
 
         *_, before = (one for one in past["verdicts"] if one["at_ms"] < killed_ms)
         since = [one for one in past["verdicts"] if one["at_ms"] >= killed_ms]

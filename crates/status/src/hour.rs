@@ -1,18 +1,22 @@
-//! A node's measurements of itself: the last hour with one value every ten seconds, and the latencies of the last
+//! A node's measurements of itself: the last day with one value every ten seconds, and the latencies of the last
 //! minute.
 //!
 //! All rates and latencies come from counters that only grow: the difference of two readings is what happened in
-//! between. Must never: keep more than an hour, whatever the clock does.
+//! between. Must never: keep more than a day, whatever the clock does.
 
 use std::collections::VecDeque;
 
-use chronik_admin_types::v1::NodePast;
+use chronik_admin_types::v1::{NodePast, Past, VerdictFrom};
 use chronik_util::Latency;
 
 /// Time between two readings, in milliseconds.
 pub const STEP_MS: u64 = 10_000;
 /// The number of values in an hour.
 const HOUR: usize = 360;
+/// The number of values in a day.
+const DAY: usize = 24 * HOUR;
+/// How many values the report of a day combines into one: five minutes.
+const DAY_STRIDE: usize = 30;
 /// Readings that are kept whole. The oldest one is a minute old when the next one arrives.
 const MINUTE: usize = 6;
 
@@ -65,7 +69,26 @@ pub struct Percentiles {
 #[derive(Debug, Clone, Copy)]
 struct Values([f32; 9]);
 
-/// The last hour of one node.
+/// The history of the cluster that a new dashboard receives.
+#[derive(Debug, Default)]
+pub struct DashboardHistory {
+    /// The last hour.
+    pub hour: Past,
+    /// The last day, at a coarser resolution.
+    pub day: Past,
+}
+
+impl DashboardHistory {
+    /// Combines the nodes' reports with the verdicts of the last day.
+    pub fn new(hours: Vec<NodePast>, days: Vec<NodePast>, verdicts: Vec<VerdictFrom>, now_ms: i64) -> Self {
+        let older = verdicts.partition_point(|from| from.at_ms < now_ms - HOUR as i64 * STEP_MS as i64);
+        // The last of the older verdicts held when the hour began.
+        let hour = Past { nodes: hours, verdicts: verdicts[older.saturating_sub(1)..].to_vec() };
+        Self { hour, day: Past { nodes: days, verdicts } }
+    }
+}
+
+/// The last hour of one node, and the day that ends with it.
 #[derive(Debug, Default)]
 pub struct Hour {
     values: VecDeque<Values>,
@@ -127,9 +150,9 @@ impl Hour {
         let elapsed_ms = before.map_or(STEP_MS, |before| reading.uptime_ms.saturating_sub(before.uptime_ms));
         let missed = ((elapsed_ms + STEP_MS / 2) / STEP_MS).saturating_sub(1);
         let next = Values::of(&reading, before);
-        self.values.extend((0..missed).take(HOUR).map(|_| Values::UNKNOWN));
+        self.values.extend((0..missed).take(DAY).map(|_| Values::UNKNOWN));
         self.values.push_back(next);
-        self.values.drain(..self.values.len().saturating_sub(HOUR));
+        self.values.drain(..self.values.len().saturating_sub(DAY));
         self.readings.push_back(reading);
         self.readings.drain(..self.readings.len().saturating_sub(MINUTE));
     }
@@ -139,17 +162,31 @@ impl Hour {
         self.readings.front().map(|then| now.since(&then.latencies)).unwrap_or_default()
     }
 
-    /// Returns the whole hour in the form that dashboards get.
+    /// Returns the last hour in the form that dashboards get.
     pub fn report(&self, node_id: i32) -> NodePast {
+        self.summary(node_id, HOUR, 1)
+    }
+
+    /// Returns the last day, with the worst value of every five minutes.
+    pub fn report_day(&self, node_id: i32) -> NodePast {
+        self.summary(node_id, DAY, DAY_STRIDE)
+    }
+
+    fn summary(&self, node_id: i32, length: usize, stride: usize) -> NodePast {
+        let recent: Vec<&Values> = self.values.range(self.values.len().saturating_sub(length)..).collect();
         let known = |value: f32| (!value.is_nan()).then_some(value as u64);
-        let all = |which: usize| self.values.iter().map(|values| known(values.0[which])).collect();
+        let worst = |which: usize, worse: fn(f32, f32) -> f32| {
+            let parts = recent.rchunks_exact(stride).rev();
+            parts.map(|part| known(part.iter().map(|values| values.0[which]).fold(f32::NAN, worse))).collect()
+        };
+        let all = |which| worst(which, f32::max);
         NodePast {
             node_id,
             until_ms: self.readings.back().map_or(0, |last| last.now_ms),
-            step_ms: STEP_MS as i64,
+            step_ms: STEP_MS as i64 * stride as i64,
             cpu_percent: all(0),
             memory_bytes: all(1),
-            disk_free_bytes: all(2),
+            disk_free_bytes: worst(2, f32::min),
             bytes_in_per_second: all(3),
             bytes_out_per_second: all(4),
             produce_p50_us: all(5),
@@ -197,12 +234,12 @@ mod tests {
     }
 
     #[test]
-    fn an_hour_is_kept_and_every_list_is_equally_long() {
+    fn an_hour_is_reported_and_every_list_is_equally_long() {
         let mut hour = Hour::default();
         (0..1000).for_each(|step| hour.note(reading(step, 0, 0)));
         let past = hour.report(1);
         assert_eq!((past.cpu_percent.len(), past.fsync_p99_us.len()), (360, 360));
-        assert!(size_of::<Values>() * HOUR < 13_000);
+        assert!(size_of::<Values>() * DAY < 320_000);
     }
 
     #[test]
@@ -228,5 +265,26 @@ mod tests {
         assert_eq!(hour.last_minute(&now()).fsync_p99, Some(997));
         let past = hour.report(1).fsync_p99_us;
         assert_eq!((past[0], past[14], past[15]), (None, Some(497_500), Some(997)));
+    }
+
+    #[test]
+    fn a_day_keeps_the_worst_value_of_every_five_minutes() {
+        let mut hour = Hour::default();
+        for step in 0..9_000 {
+            let disk_free = Some(if step == 400 { 1 } else { 9 });
+            hour.note(Reading { disk_free, ..reading(step, 0, if step < 400 { 0 } else { 70_000 }) });
+        }
+        let day = hour.report_day(1);
+        assert_eq!((day.step_ms, day.cpu_percent.len(), hour.values.len()), (300_000, 288, DAY));
+        assert_eq!(day.bytes_in_per_second[..3], [Some(0), Some(7_000), Some(0)]);
+        assert_eq!(day.disk_free_bytes[..3], [Some(9), Some(1), Some(9)]);
+    }
+
+    #[test]
+    fn the_hour_begins_with_the_verdict_that_held_then() {
+        let verdict = chronik_admin_types::v1::Verdict::Healthy;
+        let verdicts = [1, 2, 8_000_000].map(|at_ms| VerdictFrom { at_ms, verdict });
+        let history = DashboardHistory::new(vec![], vec![], verdicts.to_vec(), 9_000_000);
+        assert_eq!((&*history.hour.verdicts, &*history.day.verdicts), (&verdicts[1..], &verdicts[..]));
     }
 }

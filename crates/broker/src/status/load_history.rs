@@ -1,4 +1,4 @@
-//! Measures this node's load and latencies every ten seconds, and keeps the last hour for dashboards opened
+//! Measures this node's load and latencies every ten seconds, and keeps the last day for dashboards opened
 //! after an alert.
 //!
 //! Must never: keep a request waiting if the file system does not answer.

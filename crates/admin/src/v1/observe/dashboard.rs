@@ -1,5 +1,5 @@
 //! The stream for dashboards: the whole state first, then the changes, once a second or more rarely if that costs too
-//! much; and the last hour once.
+//! much; and the last hour and day once.
 //!
 //! While there is any dashboard, the node looks at the cluster and serialises the changes once for all of them. A new
 //! dashboard immediately gets the state that the others see. A dashboard that falls behind gets the whole state
@@ -81,7 +81,7 @@ struct SharedState {
 pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::events::<Snapshot>("cluster", "/admin/v1/watch")
-            .summary("Stream the full state once (event snapshot), then changes every second or, with many partitions, at least every five seconds (event delta, a Delta). The preceding hour is sent once (event past, a Past).")
+            .summary("Stream the full state once (event snapshot), then changes every second or, with many partitions, at least every five seconds (event delta, a Delta). The preceding hour is sent once (event past, a Past), and so is the preceding day in steps of five minutes (event day, a Past).")
             .query(&[STALE]).handler(watch),
     ]
 }
@@ -207,12 +207,17 @@ async fn dashboard_state(
     composed.await.map(|(state, composing)| (state, collection_time + composing))
 }
 
-/// The last hour, serialised.
+/// The last hour and the last day, serialised.
 async fn past(backend: Arc<dyn AdminBackend>) -> Bytes {
-    message("past", None, &backend.past().await)
+    let history = backend.past().await;
+    let hour = message("past", None, &history.hour);
+    if history.day.nodes.is_empty() {
+        return hour;
+    }
+    [hour, message("day", None, &history.day)].concat().into()
 }
 
-/// Sends the whole state first, and again after missed looks; otherwise only the changes. The last hour is requested
+/// Sends the whole state first, and again after missed looks; otherwise only the changes. The history is requested
 /// after the whole state has been sent, and is sent when it is available.
 async fn show(mut seen: SharedState, past: impl Future<Output = Bytes>, sink: Sink) {
     let mut is_up_to_date = false;
