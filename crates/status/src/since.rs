@@ -1,4 +1,4 @@
-//! Since when the cluster has been in its state: when each finding began, and the verdicts of the last hour.
+//! Since when the cluster has been in its state: when each finding began, and the verdicts of the last day.
 //!
 //! Every few seconds, a node evaluates the cluster's health from its local state. Once a minute, and on every
 //! health request, it polls all nodes: only such a check detects full disks or wrong clocks. A finding
@@ -14,7 +14,7 @@ use super::ClusterSnapshot;
 use super::views::{is_reported_by_nodes, verdict};
 
 /// For how long verdicts are remembered, in milliseconds.
-const REMEMBERED_MS: i64 = 60 * 60 * 1000;
+const REMEMBERED_MS: i64 = 24 * 60 * 60 * 1000;
 /// The most verdicts that are remembered, even if they change all the time.
 const MOST: usize = 1000;
 /// Concurrent looks may end in another order than they began. A look that is older than the last one by more than
@@ -52,7 +52,7 @@ impl Since {
         if self.verdicts.back().is_none_or(|last| last.verdict != verdict) {
             self.verdicts.push_back(VerdictFrom { at_ms: now_ms, verdict });
         }
-        // The first verdict that is kept is the one that held an hour ago.
+        // The first verdict that is kept is the one that held a day ago.
         let is_over = |next: &VerdictFrom| next.at_ms < now_ms - REMEMBERED_MS;
         while self.verdicts.len() > MOST || self.verdicts.get(1).is_some_and(is_over) {
             self.verdicts.pop_front();
@@ -79,7 +79,7 @@ impl Since {
         ["node_not_reporting", "node_starting"].iter().any(|code| self.findings.contains_key(*code))
     }
 
-    /// Returns the verdicts of the last hour, oldest first.
+    /// Returns the verdicts of the last day, oldest first.
     pub fn verdicts(&self) -> Vec<VerdictFrom> {
         self.verdicts.iter().copied().collect()
     }
@@ -181,16 +181,20 @@ mod tests {
     }
 
     #[test]
-    fn an_hour_is_remembered_and_how_it_was_before() {
+    fn a_day_is_remembered_and_how_it_was_before() {
         let mut since = Since::default();
         let minute = 60_000;
         look(&mut since, minute, cluster_snapshot());
         look(&mut since, 2 * minute, without_node_3());
         look(&mut since, 3 * minute, cluster_snapshot());
-        look(&mut since, 62 * minute + 1, cluster_snapshot());
+        look(&mut since, 1442 * minute + 1, cluster_snapshot());
         assert_eq!(verdicts(&since), [(2 * minute, Verdict::Critical), (3 * minute, Verdict::Healthy)]);
         for n in 0..3000 {
-            look(&mut since, 63 * minute + n, if n % 2 == 0 { without_node_3() } else { cluster_snapshot() });
+            look(
+                &mut since,
+                1443 * minute + n,
+                if n % 2 == 0 { without_node_3() } else { cluster_snapshot() },
+            );
         }
         assert_eq!(since.verdicts().len(), MOST);
     }

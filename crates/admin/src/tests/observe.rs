@@ -44,9 +44,9 @@ impl Observe for FakeNode {
         HealthReport { since_ms: Some(5), ..report }
     }
 
-    fn past(&self) -> BoxFuture<'static, Past> {
+    fn past(&self) -> BoxFuture<'static, chronik_status::hour::DashboardHistory> {
         let verdicts = vec![VerdictFrom { at_ms: 5, verdict: Verdict::Healthy }];
-        Box::pin(std::future::ready(Past { nodes: vec![], verdicts }))
+        Box::pin(std::future::ready(chronik_status::hour::DashboardHistory::new(vec![], vec![], verdicts, 0)))
     }
 
     fn recall(&self, wanted: Wanted) -> BoxFuture<'static, Recalled> {

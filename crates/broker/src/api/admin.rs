@@ -10,7 +10,7 @@ use chronik_common::admin::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ConfigView,
     CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
     EraseTopicRequest, FaultTolerance, GroupAnswer, GroupDescription, GroupListing, HealthReport,
-    MoveReplicasRequest, NodeReplacement, Past, PromoteRequest, Promoted, RackTraffic, RecoveryAnswer,
+    MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted, RackTraffic, RecoveryAnswer,
     RecoveryRequest, ResetOffsetsRequest, RestoreReport, RestoreRequest, TopicAnswer, TopicClients,
     TopicErasures, TrafficFilter, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
     UnfinishedTransactions, VerifiedLog,
@@ -191,7 +191,7 @@ impl Observe for Node {
         self.status.remember_health(report, cluster_snapshot)
     }
 
-    fn past(&self) -> BoxFuture<'static, Past> {
+    fn past(&self) -> BoxFuture<'static, chronik_status::hour::DashboardHistory> {
         let status = self.status.clone();
         Box::pin(async move { status.recall_past().await })
     }

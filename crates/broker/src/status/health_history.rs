@@ -1,4 +1,4 @@
-//! The health of the cluster in the last hour, and since when it has been as it is, so that a dashboard
+//! The health of the cluster in the last day, and since when it has been as it is, so that a dashboard
 //! opened after an alert shows when the problem began. The node judges the health every few seconds by what
 //! it knows without polling others, if that has changed, and once a minute by the reports of the other nodes.
 //!
@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{HealthReport, NodePast, Past};
+use chronik_common::admin::v1::{HealthReport, NodePast};
 use chronik_common::blocking;
 use futures::future::{Ready, ready};
 use parking_lot::Mutex;
@@ -18,6 +18,7 @@ use super::StatusService;
 use crate::base::context::Context;
 use crate::base::tasks::Task;
 use chronik_cluster::calls::{JsonCall, Method};
+use chronik_status::hour::DashboardHistory;
 use chronik_status::{ClusterSnapshot, Elections, Hour, Since, views};
 
 /// The shortest time between two judgements.
@@ -28,13 +29,13 @@ const POLL_INTERVAL: Duration = Duration::from_mins(1);
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// Judging takes at most one part in this many of one core's CPU time.
 const SHARE: u32 = 200;
-/// How long to wait for another node's last hour.
+/// How long to wait for another node's last day.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What this node remembers.
 #[derive(Default)]
 pub(super) struct Memory {
-    /// This node's measurements of the last hour.
+    /// This node's measurements of the last day.
     pub(super) hour: Mutex<Hour>,
     /// Since when the cluster has been as it is.
     pub(super) since: Mutex<Since>,
@@ -42,13 +43,21 @@ pub(super) struct Memory {
     pub(super) elections: Mutex<Elections>,
 }
 
-/// Asks a node for its last hour.
+/// Asks a node for its last day.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct HealthHistoryRequest;
 
 impl JsonCall for HealthHistoryRequest {
     const METHOD: Method = Method::Past;
-    type Reply = NodePast;
+    type Reply = NodeHistory;
+}
+
+/// A node's measurements. Older versions send and read only the hour.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct NodeHistory {
+    #[serde(flatten)]
+    hour: NodePast,
+    day: Option<NodePast>,
 }
 
 /// Judges the cluster whenever it may have changed.
@@ -102,22 +111,27 @@ impl StatusService {
         since.date(report)
     }
 
-    /// The last hour of this node, and of the others that answer in time. Older versions do not support the
+    /// The last day of this node, and of the others that answer in time. Older versions do not support the
     /// request.
-    pub(crate) async fn recall_past(&self) -> Past {
+    pub(crate) async fn recall_past(&self) -> DashboardHistory {
         let mut reachable = self.context.members();
         reachable.retain(|id| self.context.liveness.is_reachable(*id));
         let (received, _silent) =
             self.context.caller.call_nodes(reachable, HealthHistoryRequest, TIMEOUT).await.split();
-        let nodes = received.into_iter().map(|(node_id, past)| NodePast { node_id, ..past }).collect();
-        Past { nodes, verdicts: self.past.since.lock().verdicts() }
+        let (mut hours, mut days) = (Vec::new(), Vec::new());
+        for (node_id, NodeHistory { hour, day }) in received {
+            hours.push(NodePast { node_id, ..hour });
+            days.extend(day.map(|day| NodePast { node_id, ..day }));
+        }
+        DashboardHistory::new(hours, days, self.past.since.lock().verdicts(), chronik_cluster::now_ms())
     }
 
-    /// Reports this node's last hour.
+    /// Reports this node's last day.
     pub(crate) fn report_health_history(
         self: Arc<Self>,
         HealthHistoryRequest: HealthHistoryRequest,
-    ) -> Ready<Result<NodePast, String>> {
-        ready(Ok(self.past.hour.lock().report(self.context.id())))
+    ) -> Ready<Result<NodeHistory, String>> {
+        let (samples, id) = (self.past.hour.lock(), self.context.id());
+        ready(Ok(NodeHistory { hour: samples.report(id), day: Some(samples.report_day(id)) }))
     }
 }

@@ -13,11 +13,11 @@ mod tests;
 pub use chronik_admin_types::*;
 pub(crate) use client::innermost;
 pub use client::{
-    AdminClient, AdminError, AdminUrl, Attempt, ClientTls, EventItem, NodeBundle, Proposal, Query,
-    REQUEST_TIMEOUT, StreamEvent, Subscription, WatchItem,
+    AdminClient, AdminError, AdminUrl, Attempt, ClientTls, DashboardItem, EventItem, NodeBundle, Proposal,
+    Query, REQUEST_TIMEOUT, StreamEvent, Subscription, WatchItem,
 };
 pub use render::{
-    explain_share, explain_stuck, holder, human_bytes, human_duration, ids, in_flight, offset_range,
+    explain_share, explain_stuck, holder, human_bytes, human_duration, ids, in_flight, names, offset_range,
     problems, progress_line, render_added, render_operation, render_operations, render_plan, render_status,
     stuck_partition, table,
 };

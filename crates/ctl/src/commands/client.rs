@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use crate::commands::traffic::Excerpt;
 use crate::support::call::{Call, help_end, render_response};
-use crate::support::table::{Column, known, missing, number, prose, quantity, render, shortened, text, word};
+use crate::support::table::{Column, known, missing, number, prose, quantity, render, text, word};
 use crate::support::{client_metrics, completion};
 
 /// The subcommands for clients.
@@ -143,7 +143,7 @@ const TABLE: [Column; 11] = [
 ];
 
 fn table(list: &ConnectionsWithMetrics, width: Option<u16>) -> String {
-    let cell = |name: Option<&String>| known(name, |name| shortened(name, width));
+    let cell = |name: Option<&String>| known(name, String::clone);
     let row = |connection: &ClientConnection| {
         vec![
             cell(connection.client_id.as_ref()),

@@ -11,7 +11,7 @@ use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
-use crate::support::table::{Column, known, missing, number, prose, render, shortened, text};
+use crate::support::table::{Column, known, missing, number, prose, render, text};
 
 /// How many flows another command shows, and how long it waits for them.
 const EXCERPT_FLOWS: usize = 10;
@@ -119,8 +119,7 @@ fn table(flows: &[TrafficFlow], columns: &[Column], width: Option<u16>) -> Strin
     let row = |flow @ TrafficFlow { path, .. }: &TrafficFlow| {
         let [from, to] =
             [&path.from_rack, &path.to_rack].map(|rack| rack.as_deref().unwrap_or("(unknown)").to_owned());
-        let [topic, client] =
-            [&path.topic, &path.client_id].map(|name| known(name.as_ref(), |it| shortened(it, width)));
+        let [topic, client] = [&path.topic, &path.client_id].map(|name| known(name.as_ref(), String::clone));
         let rate = format!("{}/s", bytes(flow.bytes_per_second));
         [from, to, path.kind.name().into(), rate, bytes(flow.bytes), topic, client][..columns.len()].to_vec()
     };

@@ -3,7 +3,7 @@
 use chronik_common::admin::units::{duration, grouped};
 use chronik_common::admin::v1::{ClientMetrics, ConnectionWithMetrics};
 
-use super::table::{Column, known, number, prose, render, shortened, text, whole};
+use super::table::{Column, known, number, prose, render, text, whole};
 
 /// The name of a figure, its column, and its format.
 type Figure = (&'static str, Column, fn(f64) -> String);
@@ -54,7 +54,7 @@ fn table(
     };
     let row = |ConnectionWithMetrics { connection, metrics }: &ConnectionWithMetrics| {
         let metrics = metrics.as_ref().filter(is_of_kind)?;
-        let client_id = known(connection.client_id.as_ref(), |id| shortened(id, width));
+        let client_id = known(connection.client_id.as_ref(), String::clone);
         let mut cells = vec![client_id, connection.address.clone()];
         cells.extend(
             figures.iter().map(|(name, _, format)| known(metrics.values.get(*name).copied(), format)),

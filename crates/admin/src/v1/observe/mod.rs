@@ -13,7 +13,7 @@ mod stream;
 
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{FaultTolerance, HealthReport, Past};
+use chronik_admin_types::v1::{FaultTolerance, HealthReport};
 use chronik_history::{Page, Recalled, Wanted};
 use chronik_status::ClusterSnapshot;
 use futures::future::BoxFuture;
@@ -33,8 +33,8 @@ pub trait Observe {
     /// Remembers the findings of a report, and returns the report with the times since when they have existed, as far
     /// as the node knows.
     fn remember(&self, report: HealthReport, snapshot: &ClusterSnapshot) -> HealthReport;
-    /// The last hour, as each node remembers its own. Nodes that do not answer in time are left out.
-    fn past(&self) -> BoxFuture<'static, Past>;
+    /// The last day, as each node remembers its own. Nodes that do not answer in time are left out.
+    fn past(&self) -> BoxFuture<'static, chronik_status::hour::DashboardHistory>;
     /// The newest entries of the cluster's history that are `wanted`, including those that this node has not recorded
     /// yet.
     fn recall(&self, wanted: Wanted) -> BoxFuture<'static, Recalled>;

@@ -50,7 +50,7 @@ pub use dry_run::Proposal;
 pub use error::{AdminError, Attempt};
 pub use exchange::REQUEST_TIMEOUT;
 pub(crate) use exchange::innermost;
-pub use stream::{EventItem, StreamEvent, Subscription, WatchItem};
+pub use stream::{DashboardItem, EventItem, StreamEvent, Subscription, WatchItem};
 pub use tls::ClientTls;
 pub use url::AdminUrl;
 pub use v1::{NodeBundle, Query};

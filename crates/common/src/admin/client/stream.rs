@@ -56,6 +56,15 @@ pub enum WatchItem {
     Past(Box<Past>),
 }
 
+/// An item of [`AdminClient::watch_with_day`].
+#[derive(Debug, Clone, PartialEq)]
+pub enum DashboardItem {
+    /// An item that [`AdminClient::watch`] has too.
+    Watch(WatchItem),
+    /// The last day, in coarser steps. It follows [`WatchItem::Past`]; older nodes do not send it.
+    Day(Box<Past>),
+}
+
 /// What `GET /admin/v1/events` sends.
 #[derive(Debug, Clone, PartialEq)]
 #[expect(clippy::large_enum_variant, reason = "there is one at a time, and nearly all are events")]
@@ -91,6 +100,11 @@ impl AdminClient {
     /// Streams the state of the cluster and then every change of it. When a node is lost, the next one is tried,
     /// without end.
     pub fn watch(&self) -> Subscription<WatchItem> {
+        self.subscribe("admin/v1/watch", None)
+    }
+
+    /// Like [`Self::watch`], with the history of the last day.
+    pub fn watch_with_day(&self) -> Subscription<DashboardItem> {
         self.subscribe("admin/v1/watch", None)
     }
 
@@ -222,6 +236,15 @@ impl Understand for WatchItem {
             "delta" => parse(&frame.data).map(|delta| Some(Self::Delta(delta))),
             "past" => parse(&frame.data).map(|past| Some(Self::Past(past))),
             _ => Ok(None),
+        }
+    }
+}
+
+impl Understand for DashboardItem {
+    fn understand(frame: &Frame) -> Result<Option<Self>, String> {
+        match frame.event.as_str() {
+            "day" => parse(&frame.data).map(|day| Some(Self::Day(day))),
+            _ => Ok(WatchItem::understand(frame)?.map(Self::Watch)),
         }
     }
 }
