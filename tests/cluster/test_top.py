@@ -1,6 +1,7 @@
 """`chronikctl top` in a real terminal, on real nodes: each view, an action, a node that dies, a recording."""
 
 import cluster as clusters
+import confluent_kafka
 import pytest
 from cluster import ctl_binary, until
 from terminal import Terminal
@@ -8,12 +9,13 @@ from terminal import Terminal
 VIEWS = [
     ("overview", "health since"),
     ("nodes", "leaders"),
-    ("partitions", "replicas"),
+    ("partitions", "state"),
     ("topics", "unhealthy"),
     ("groups", "consumer groups"),
     ("raft", "__metadata"),
     ("events", "what happened"),
     ("operations", "operations"),
+    ("clients", "worst first"),
 ]
 ABBREVIATED = {"partitions": "parts", "operations": "ops"}
 
@@ -108,3 +110,20 @@ def test_what_was_recorded_is_shown_again_without_a_cluster(fresh_cluster, topic
         terminal.wait("a recording cannot be changed")
         terminal.press("q")
         assert terminal.status() == 0
+
+
+def test_a_topic_shows_its_settings_and_clients_and_a_client_its_latency():
+    with clusters.Cluster(1) as cluster:
+        node = cluster.nodes[0]
+        done = node.ctl("topic", "create", "orders", "--partitions", "1", "--set", "retention.ms=7200000")
+        assert done.returncode == 0, done.stderr
+        cluster.wait_in_sync("orders")
+        with top(cluster, "--view", "topics") as terminal:
+            terminal.wait("▌orders", "retention.ms=7200000")
+            producer = confluent_kafka.Producer({"bootstrap.servers": node.address, "client.id": "checkout"})
+            producer.produce("orders", b"x" * 1000)
+            assert producer.flush(30) == 0
+            terminal.wait("checkout")
+            terminal.type("9/checkout")
+            terminal.wait("▌checkout", "Produce latency")
+        assert "checkout" in node.ctl("top", "--view", "clients").stdout

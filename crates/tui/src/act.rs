@@ -1,12 +1,16 @@
 //! Cluster changes that the dashboard can request, their execution, and queries about the selection.
 
 use chronik_common::CommandLine;
-use chronik_common::admin::v1::{DrainAnswer, DrainRequest, MoveReplicasRequest, TransferLeaderRequest};
-use chronik_common::admin::{AdminClient, CancelRequest, OperationView, RemoveNodeRequest, ids, render_plan};
+use chronik_common::admin::v1::{
+    ClientList, DrainAnswer, DrainRequest, LIST_CLIENTS, MoveReplicasRequest, TransferLeaderRequest,
+};
+use chronik_common::admin::{
+    AdminClient, AdminError, CancelRequest, OperationView, RemoveNodeRequest, ids, render_plan,
+};
 use futures::future::{BoxFuture, FutureExt};
 use serde::{Deserialize, Serialize};
 
-use crate::event::{QueryResult, Question};
+use crate::event::{QueryResult, Question, TopicReport};
 
 /// A change of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,10 +122,31 @@ impl Acts for AdminClient {
                     self.group_description(&name).await.ok().map(|group| QueryResult::Group(Box::new(group)))
                 }
                 Question::CanStop(node) => self.can_stop(node).await.ok().map(QueryResult::CanStop),
+                Question::Clients => Some(QueryResult::Clients(list_clients(self, None).await)),
+                Question::Topic(topic) => {
+                    let (detail, clients) =
+                        tokio::join!(self.topic(&topic), list_clients(self, Some(&topic)));
+                    let settings = detail.map(|detail| detail.config).map_err(|error| error.to_string());
+                    Some(QueryResult::Topic(Box::new(TopicReport { topic, settings, clients })))
+                }
             }
         }
         .boxed()
     }
+}
+
+/// The most clients that are polled. The nodes return those with a diagnosis first.
+const MAX_CLIENTS: usize = 1_000;
+
+async fn list_clients(client: &AdminClient, topic: Option<&str>) -> Result<ClientList, String> {
+    let mut query = vec![("limit", MAX_CLIENTS.to_string())];
+    query.extend(topic.map(|topic| ("topic", topic.to_owned())));
+    client.fetch(&LIST_CLIENTS, [], &query).await.map_err(|error| match error {
+        AdminError::Refused { url, problem } if problem.code == "not_found" => {
+            format!("The node at {url} is too old to measure clients; upgrade it.")
+        }
+        error => error.to_string(),
+    })
 }
 
 const REASON: &str = "chronikctl top";

@@ -47,7 +47,7 @@ pub enum Cmd {
     Faults,
     /// Request a change of the selection.
     Request(Wish),
-    /// Move in the last hour, or in a recording.
+    /// Move in the last day, or in a recording.
     Steer(Steer),
     /// Kill a node of a demonstration, or start it again.
     Strike,
@@ -64,7 +64,7 @@ pub enum Scene {
     Demo,
 }
 
-/// A movement in the last hour, or in a recording.
+/// A movement in the last day, or in a recording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Steer {
     /// Pause, or play on.
@@ -105,7 +105,7 @@ type Help = [(&'static str, &'static str)];
 
 /// The keys that change nothing.
 const LOOK: &Help = &[
-    ("1-8 Tab", "views"),
+    ("1-9 Tab", "views"),
     ("w", "next panel of the overview"),
     ("j k arrows", "move the cursor; in the map h l too"),
     ("gg G", "first, last row"),
@@ -127,10 +127,12 @@ const RECORD: &Help = &[
     ("b", "record as hexadecimal bytes"),
 ];
 
-/// The keys that move in the last hour.
+/// The keys that move in the last day.
 const TRAVEL: &Help = &[
     (", .", "previous, next change"),
     ("[ ]", "10 s back, forward"),
+    ("{ } < >", "5 min, 1 h back and forward"),
+    (":03:00", "go to a time of the last day (UTC)"),
     ("Space f", "hold; in the past, play"),
     ("0 $", "the oldest moment, now"),
 ];
@@ -197,7 +199,7 @@ pub fn of(key: Key, after_g: bool) -> Option<Cmd> {
         Key::Char('g') if after_g => Cmd::First,
         Key::Home => Cmd::First,
         Key::Char('G') | Key::End => Cmd::Last,
-        Key::Char(digit @ '1'..='8') => Cmd::Show(View::ALL[digit as usize - '1' as usize]),
+        Key::Char(digit @ '1'..='9') => Cmd::Show(View::ALL[digit as usize - '1' as usize]),
         Key::Tab => Cmd::Views(1),
         Key::BackTab => Cmd::Views(-1),
         Key::Enter => Cmd::Into,
@@ -226,6 +228,10 @@ pub fn of(key: Key, after_g: bool) -> Option<Cmd> {
         Key::Char('-') => Cmd::Steer(Steer::Slower),
         Key::Char(']') => Cmd::Steer(Steer::Skip(10)),
         Key::Char('[') => Cmd::Steer(Steer::Skip(-10)),
+        Key::Char('}') => Cmd::Steer(Steer::Skip(300)),
+        Key::Char('{') => Cmd::Steer(Steer::Skip(-300)),
+        Key::Char('>') => Cmd::Steer(Steer::Skip(3600)),
+        Key::Char('<') => Cmd::Steer(Steer::Skip(-3600)),
         Key::Char('0') => Cmd::Steer(Steer::Start),
         Key::Char('$') => Cmd::Steer(Steer::End),
         Key::Char(_) | Key::Backspace => return None,

@@ -22,7 +22,7 @@ pub enum Event {
     Snapshot(Box<v1::Snapshot>),
     /// What has changed in the cluster since the last snapshot or delta.
     Delta(Box<v1::Delta>),
-    /// What the nodes remember of the hour before.
+    /// What the nodes remember of the hour or the day before.
     Past(Box<v1::Past>),
     /// Something happened in the cluster.
     Journal(v1::Event),
@@ -51,6 +51,10 @@ pub enum Question {
     Group(String),
     /// What happens if this node stops now.
     CanStop(i32),
+    /// The vital signs of the clients.
+    Clients,
+    /// The settings and clients of a topic.
+    Topic(String),
 }
 
 /// The response to a [`Question`].
@@ -61,6 +65,21 @@ pub enum QueryResult {
     Group(Box<v1::GroupDescription>),
     /// The response to [`Question::CanStop`].
     CanStop(v1::CanStop),
+    /// The response to [`Question::Clients`], or why there is none.
+    Clients(Result<v1::ClientList, String>),
+    /// The response to [`Question::Topic`].
+    Topic(Box<TopicReport>),
+}
+
+/// The facts about a topic that are not in the stream, or why they are missing.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct TopicReport {
+    /// The topic.
+    pub topic: String,
+    /// Its settings.
+    pub settings: Result<Vec<v1::TopicConfigEntry>, String>,
+    /// Its recent clients.
+    pub clients: Result<v1::ClientList, String>,
 }
 
 /// The connection of the dashboard.

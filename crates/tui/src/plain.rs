@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use chronik_common::admin::v1::Verdict;
+use chronik_common::screen::paragraph;
 
 use crate::draw::text::width;
 use crate::panels::head;
@@ -27,6 +28,9 @@ pub fn render(state: &State) -> String {
     let mut out = format!("{}  {leader}\n", head::title(data));
     if state.view != View::Overview {
         table(&mut out, state.view.rows(), data, &state.listed);
+        for gap in state.gaps() {
+            paragraph(&mut out, format_args!("{gap}"));
+        }
         return out;
     }
     let _ = writeln!(out, "{}", head::counted(data));

@@ -8,14 +8,15 @@ use ratatui::style::{Color, Modifier, Style};
 
 use crate::details::{self, Detail};
 use crate::draw::layout::{Band, Want, column, layout, renamed, whole};
+use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
 use crate::draw::table::{Table, row_at};
-use crate::draw::theme::{ACCENT, CHOSEN, INK, Theme};
+use crate::draw::theme::{ACCENT, CHOSEN, INK, Theme, WARNING};
 use crate::draw::{overlay, text};
 use crate::panels::charts::Chart;
 use crate::panels::{Look, behind, busiest, changed, charts, foot, head, map, nodes, record, todo};
 use crate::state::{Mode, State};
-use crate::views::{Panel, View};
+use crate::views::{Panel, View, clients};
 
 /// The smallest terminal that is drawn on, in columns and rows.
 pub const SMALLEST: (u16, u16) = (40, 10);
@@ -35,6 +36,7 @@ enum Place {
     Behind,
     Changed,
     Busiest,
+    Gaps,
     Table,
     Detail(Detail),
 }
@@ -195,10 +197,18 @@ fn spare_rows(state: &State, body: Rect) -> Option<u16> {
     body.height.checked_sub(table).filter(|spare| *spare >= 8)
 }
 
+fn gaps(state: &State) -> Vec<Paragraph> {
+    state.gaps().iter().map(|gap| Paragraph::new("!", WARNING, gap)).collect()
+}
+
 fn places(look: Look<'_>, body: Rect) -> Vec<(Place, Rect)> {
     let is_airy = body.height + 4 >= AIRY;
     if look.state.view != View::Overview {
-        return table(look, body, u16::from(is_airy));
+        let rows = height(&gaps(look.state), body.width).min(body.height / 2);
+        let mut places =
+            table(look, Rect { y: body.y + rows, height: body.height - rows, ..body }, u16::from(is_airy));
+        places.push((Place::Gaps, Rect { height: rows, ..body }));
+        return places;
     }
     // A large cluster needs the free rows for itself.
     let cluster_rows =
@@ -312,6 +322,7 @@ fn draw_place(look: Look<'_>, place: Place, buffer: &mut Buffer, area: Rect) {
         Place::Behind => behind::draw(look, buffer, area),
         Place::Changed => changed::draw(look, buffer, area),
         Place::Busiest => busiest::draw(look, buffer, area),
+        Place::Gaps => paragraphs(buffer, area, &gaps(look.state)),
         Place::Table => draw_table(look, buffer, area),
         Place::Detail(detail) => details::draw(look, detail, buffer, area),
     }
@@ -330,7 +341,9 @@ fn draw_table(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let at = if state.listed.is_empty() { 0 } else { state.selected() + 1 };
     let count = chronik_common::admin::units::grouped(state.listed.len() as u64);
     let chosen = foot::chosen(choice);
-    rule(buffer, area, &foot::crumbs(state), &format!("{order}{chosen} · {at} of {count}"), true);
+    let list = state.client_list().filter(|_| state.view == View::Clients);
+    let period = list.map(|list| format!("{} · ", clients::period(list))).unwrap_or_default();
+    rule(buffer, area, &foot::crumbs(state), &format!("{period}{order}{chosen} · {at} of {count}"), true);
     let table = Table {
         rows: state.rows(),
         data: look.data,

@@ -50,11 +50,11 @@ pub(super) fn band<P>(panel: P, events: &[&Event]) -> Band<P> {
     whole(panel, 1 + rows.clamp(1, 3), 1 + rows.max(1) * 2)
 }
 
-pub(super) fn draw(events: &[&Event], note: &str, buffer: &mut Buffer, area: Rect) {
+pub(super) fn draw(look: Look<'_>, events: &[&Event], note: &str, buffer: &mut Buffer, area: Rect) {
     rule(buffer, area, "recent events", note, false);
     let inner = Rect { y: area.y + 1, height: area.height - 1, ..area };
     if events.is_empty() {
         write(buffer, inner.x + 1, inner.y, inner.width, "No recent events", DIM);
     }
-    changed::list(buffer, inner, events.iter().copied(), None);
+    changed::list(buffer, inner, events.iter().copied(), None, look.data.now_ms);
 }

@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 
+use chronik_common::admin::names::shorten_one;
 use chronik_common::admin::units::{count, duration, grouped, seconds_between};
 use chronik_common::admin::v1::{
     GroupDescription, GroupDetail, GroupPartition, GroupSummary, ShareDetail, SharePartition,
@@ -18,7 +19,7 @@ use crate::draw::layout::{Band, Want, column, whole};
 use crate::draw::lines::{Curve, Frame, chart};
 use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
-use crate::draw::table::cell;
+use crate::draw::table::{cell, shorten_cells};
 use crate::draw::text::write;
 use crate::draw::theme::{ACCENT, DIM, GOOD, INK, WARNING};
 use crate::draw::unit::Unit;
@@ -168,7 +169,9 @@ fn unread(detail: &GroupDetail, buffer: &mut Buffer, area: Rect) {
     rule(buffer, area, "lag by partition", &note, false);
     let text = match worst(detail) {
         Some(worst) => {
-            format!("max: {} with {}", title(worst), grouped(worst.lag.unwrap_or(0).max(0) as u64))
+            let lag = grouped(worst.lag.unwrap_or(0).max(0) as u64);
+            let max_width = usize::from(area.width).saturating_sub(" max:  with ".len() + lag.len());
+            format!("max: {} with {lag}", shorten_one(&title(worst), max_width))
         }
         None => "no lag".into(),
     };
@@ -307,16 +310,25 @@ fn table<const N: usize>(
     buffer: &mut Buffer,
     area: Rect,
 ) {
-    let titles = headings.map(|(title, ..)| Line::styled(title, DIM));
-    let lines = std::iter::once(titles).chain(rows.map(|row| row.map(known)));
-    for (y, line) in (area.y + 1..area.bottom()).zip(lines) {
-        let mut x = area.x + 1;
-        for ((_, width, is_number), text) in headings.into_iter().zip(line) {
-            if x + width > area.right() {
-                break;
-            }
-            cell(buffer, (x, y), width, is_number, &text);
-            x += width + 2;
+    let rows: Vec<_> = rows.take(usize::from(area.height).saturating_sub(2)).collect();
+    let mut spare = area.width.saturating_sub(headings.iter().map(|(_, width, _)| width + 2).sum());
+    let mut x = area.x + 1;
+    for (index, (title, mut width, is_number)) in headings.into_iter().enumerate() {
+        if x + width > area.right() {
+            break;
         }
+        let mut cells: Vec<_> = rows.iter().map(|row| known(row[index].as_ref())).collect();
+        if !is_number {
+            let longest = cells.iter().map(Line::width).max().unwrap_or(0);
+            let extra = longest.saturating_sub(width.into()).min(spare.into()) as u16;
+            (width, spare) = (width + extra, spare - extra);
+            shorten_cells(&mut cells, width);
+        }
+        for (y, line) in
+            (area.y + 1..area.bottom()).zip(std::iter::once(Line::styled(title, DIM)).chain(cells))
+        {
+            cell(buffer, (x, y), width, is_number, &line);
+        }
+        x += width + 2;
     }
 }

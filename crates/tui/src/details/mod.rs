@@ -4,6 +4,7 @@
 //! Must name the culprit where there is one, so that the operator does not have to compare numbers.
 
 mod changes;
+mod client;
 mod event;
 mod group;
 mod node;
@@ -12,6 +13,7 @@ mod partition;
 mod raft;
 mod ranking;
 mod topic;
+mod topic_use;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -28,6 +30,7 @@ pub(crate) enum Detail {
     Topic(topic::Part),
     Group(group::Part),
     Raft(raft::Part),
+    Client(client::Part),
     Event,
     Operation,
 }
@@ -43,6 +46,7 @@ pub(crate) fn bands(look: Look<'_>, width: u16) -> Vec<Band<Detail>> {
         View::Topics => renamed(topic::bands(look, index, width), Detail::Topic),
         View::Groups => renamed(group::bands(look, index, width), Detail::Group),
         View::Raft => renamed(raft::bands(look, index, width), Detail::Raft),
+        View::Clients => renamed(client::bands(look, index, width), Detail::Client),
         View::Events => event::bands(look, index, width),
         View::Operations => operation::bands(look, index, width),
     }
@@ -57,6 +61,7 @@ pub(crate) fn draw(look: Look<'_>, detail: Detail, buffer: &mut Buffer, area: Re
         Detail::Topic(part) => topic::draw(look, index, part, buffer, area),
         Detail::Group(part) => group::draw(look, index, part, buffer, area),
         Detail::Raft(part) => raft::draw(look, index, part, buffer, area),
+        Detail::Client(part) => client::draw(look, index, part, buffer, area),
         Detail::Event => event::draw(look, index, buffer, area),
         Detail::Operation => operation::draw(look, index, buffer, area),
     }

@@ -66,6 +66,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
         Part::Topic => topic(look.data, &view.topic, Some(index), buffer, area),
         Part::Changed => {
             changes::draw(
+                look,
                 &changes::of_partition(look, view),
                 &format!("{} and its nodes", title(view)),
                 buffer,
@@ -142,6 +143,7 @@ fn follower(view: &PartitionView, id: i32) -> Option<&Follower> {
 fn follows(data: Data<'_>, view: &PartitionView, id: i32, lacks: u64) -> String {
     match follower(view, id) {
         None => "lag unknown".into(),
+        Some(_) if lacks == 0 && data.is_down(id) => "not replicating".into(),
         Some(_) if lacks == 0 => "no lag".into(),
         Some(follower) => {
             format!("lag {} entries; caught up in: {}", grouped(follower.trails_by), pace(data, view).line())

@@ -62,7 +62,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
             );
         }
         Part::Commit => commit(look, group, buffer, area),
-        Part::Changed => changes::draw(&happened(look, group), &visible(&group.name), buffer, area),
+        Part::Changed => changes::draw(look, &happened(look, group), &visible(&group.name), buffer, area),
     }
 }
 
@@ -95,7 +95,9 @@ fn log(look: Look<'_>, group: &RaftView, buffer: &mut Buffer, area: Rect) {
     for (y, follower) in (area.y + 2..area.bottom() - 1).zip(&group.followers) {
         let is_up = look.data.nodes().iter().any(|node| node.node_id == follower.node_id && node.alive);
         let (role, text) = match lacks(follower) {
+            0 if !is_up => (("DOWN", BAD_CHIP), "not replicating".to_owned()),
             _ if !is_up => (("DOWN", BAD_CHIP), format!("-{}", grouped(lacks(follower)))),
+            _ if !follower.is_known() => (("unknown", DIM), "lag unknown".to_owned()),
             0 => (("caught up", INK), "no lag".to_owned()),
             lacks => (("! behind", WARNING), format!("-{}", grouped(lacks))),
         };

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use chronik_common::admin::names::shorten;
 use chronik_common::admin::v1::PartitionView;
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
@@ -10,7 +11,7 @@ use ratatui::layout::Rect;
 use crate::draw::meter::meter;
 use crate::draw::rule::rule;
 use crate::draw::table::cell;
-use crate::draw::text::{put, shortened, write};
+use crate::draw::text::{put, write};
 use crate::draw::theme::{ACCENT, DIM, INK};
 use crate::views::partitions::title;
 use crate::views::{bytes, rate};
@@ -56,8 +57,10 @@ pub(super) fn draw<'a>(
         return;
     };
     let name = (area.width / 2).saturating_sub(VALUE / 2);
-    for (y, (value, view)) in (area.y + 1..area.bottom()).zip(ranked) {
-        write(buffer, area.x + 1, y, name, &shortened(&visible(&title(view)), name.into()), INK);
+    ranked.truncate(usize::from(area.height) - 1);
+    let titles: Vec<String> = ranked.iter().map(|(_, view)| visible(&title(view)).into_owned()).collect();
+    for ((y, (value, view)), label) in (area.y + 1..).zip(ranked).zip(shorten(&titles, name.into())) {
+        write(buffer, area.x + 1, y, name, &label, INK);
         let x = write(buffer, area.x + 2 + name, y, 8, &format!("{:<7} ", role(view)), DIM);
         let columns = area.right().saturating_sub(x + VALUE + 1);
         let [full, rest] = meter(value / largest, columns.into(), ACCENT);

@@ -1,17 +1,19 @@
-//! The details of a topic: its partitions on their nodes, the busiest of them, and what happened to it.
+//! The details of a topic: its settings and users, its partitions on their nodes, the busiest of them, and what
+//! happened to it.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::ranking::{self, By};
-use super::{changes, partition};
-use crate::draw::layout::{Band, Want, column};
+use super::{changes, partition, topic_use};
+use crate::draw::layout::{Band, Want, column, whole};
 use crate::panels::Look;
 use crate::panels::replica_grid::ReplicaGrid;
 
 /// Its panels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Part {
+    Use(topic_use::Part),
     ReplicaGrid,
     Ranking(By),
     Changed,
@@ -20,6 +22,10 @@ pub(crate) enum Part {
 pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>> {
     let Some(topic) = look.data.model.topics.get(index) else { return Vec::new() };
     let mut bands = Vec::new();
+    for part in [topic_use::Part::Settings, topic_use::Part::Clients, topic_use::Part::Groups] {
+        let (least, best) = topic_use::want(look, &topic.name, part, width);
+        bands.push(whole(Part::Use(part), least, best));
+    }
     if ReplicaGrid::of_topic(look.data, &topic.name, width).is_some() {
         let rows = 2 + look.data.nodes().len() as u16;
         bands.push(vec![column(1, vec![Want { panel: Part::ReplicaGrid, least: rows, best: rows }])]);
@@ -38,12 +44,15 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
 pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer, area: Rect) {
     let Some(topic) = look.data.model.topics.get(index) else { return };
     match part {
+        Part::Use(part) => topic_use::draw(look, &topic.name, part, buffer, area),
         Part::ReplicaGrid => partition::topic(look.data, &topic.name, None, buffer, area),
         Part::Ranking(by) => {
             let name = if by == By::Load { "busiest partitions" } else { "largest partitions" };
             let views = &look.data.model.partitions()[look.data.model.partitions_of(&topic.name)];
             ranking::draw((name, ""), by, views.iter(), |_| "", buffer, area);
         }
-        Part::Changed => changes::draw(&changes::of_topic(look, &topic.name), &topic.name, buffer, area),
+        Part::Changed => {
+            changes::draw(look, &changes::of_topic(look, &topic.name), &topic.name, buffer, area);
+        }
     }
 }

@@ -3,6 +3,7 @@
 //! Nothing is cut: lines are wrapped, and the user can scroll to what does not fit on the screen.
 
 use chronik_common::admin::ids;
+use chronik_common::admin::names::shorten_one;
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -71,8 +72,10 @@ fn window(
     // Scrolling ends when the last line can be seen.
     let first = scrolled.min(lines.len().saturating_sub(max_lines));
     let below = lines.len().saturating_sub(first + max_lines);
-    let mut block =
-        Block::bordered().border_set(border::ROUNDED).border_style(ACCENT).title(title.to_owned());
+    let mut block = Block::bordered()
+        .border_set(border::ROUNDED)
+        .border_style(ACCENT)
+        .title(shorten_one(title, inside(area)));
     if below > 0 || first > 0 {
         block = block.title_bottom(format!(" j k: {below} more below "));
     }

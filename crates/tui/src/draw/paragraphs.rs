@@ -1,10 +1,12 @@
 //! Draws sentences below each other, each with a mark. They are wrapped at spaces and never cut.
 
+use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::text::{broken, write};
+use super::theme::INK;
 
 /// Columns before a sentence: a free one, the mark, and a space.
 const BEFORE: u16 = 5;
@@ -20,6 +22,13 @@ pub struct Paragraph {
     pub text: String,
     /// The style of what it says.
     pub style: Style,
+}
+
+impl Paragraph {
+    /// Creates a paragraph. Control characters are escaped, because the text may come from others.
+    pub fn new(mark: &'static str, marked: Style, text: &str) -> Self {
+        Self { mark, marked, text: visible(text).into_owned(), style: INK }
+    }
 }
 
 fn lines(paragraph: &Paragraph, columns: u16) -> Vec<String> {

@@ -1,6 +1,8 @@
 //! Draws the line above a panel, with the panel's name and, on the right, a note. A heavy line means that the panel has
 //! the focus.
 
+use chronik_common::admin::names::shorten_one;
+use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -15,7 +17,11 @@ pub fn rule(buffer: &mut Buffer, area: Rect, title: &str, note: &str, has_focus:
         return;
     }
     let inner = area.width.saturating_sub(2);
-    let title = format!(" {title} ");
+    // A long name gives way to the note, but keeps half of the line.
+    let beside_note = usize::from(inner).saturating_sub(width(note) + 6);
+    let has_note = !note.is_empty() && beside_note >= usize::from(inner / 2);
+    let max_width = if has_note { beside_note } else { inner.saturating_sub(2).into() };
+    let title = format!(" {} ", shorten_one(&visible(title), max_width));
     write(buffer, area.x + 2, area.y, inner, &title, BOLD);
     let (taken, note) = (width(&title) as u16, format!(" {note} "));
     let needed = width(&note) as u16;

@@ -1,10 +1,11 @@
 //! The table that all views share. Columns are hidden by rank, numbers are aligned on the right, and only visible rows
 //! are drawn.
 
+use chronik_common::admin::names::shorten;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier};
-use ratatui::text::Line;
+use ratatui::text::{Line, Span};
 
 use super::text::{put, write};
 use super::theme::{ACCENT, DIM};
@@ -13,6 +14,10 @@ use crate::views::{Column, Rows};
 
 /// Free columns between two columns of the table.
 const BETWEEN: u16 = 2;
+/// A word of a sentence that is longer than this is a name.
+const LONGEST_WORD: usize = 30;
+/// With how many rows of the whole view the visible names are compared, so that they differ from other pages too.
+const SAMPLED_ROWS: usize = 64;
 
 /// Rows to draw.
 #[derive(Clone, Copy)]
@@ -29,23 +34,55 @@ pub struct Table<'a> {
     pub sorted: Option<(usize, bool)>,
 }
 
-/// Returns the columns that fit, and their widths. Columns of the highest rank are hidden first; the first column is
-/// never hidden.
-fn fit(columns: &[Column], max_width: u16) -> Vec<(usize, u16)> {
-    let mut kept: Vec<usize> = (0..columns.len()).collect();
-    let needed = |kept: &[usize]| kept.iter().map(|&index| columns[index].width + BETWEEN).sum::<u16>();
-    while kept.len() > 1 && needed(&kept) > max_width + BETWEEN {
-        let last = kept.iter().copied().skip(1).max_by_key(|&index| columns[index].rank);
-        let Some(last) = last else { break };
-        kept.retain(|&index| index != last);
+/// Returns the columns that fit, and their widths. Columns of the highest rank are hidden first; the first column and
+/// the sorted one are never hidden. Long names get a third of the width before other columns get any.
+fn fit(columns: &[Column], max_width: u16, longest_name: u16, sorted: Option<usize>) -> Vec<(usize, u16)> {
+    let mut kept: Vec<(usize, u16)> = columns.iter().map(|column| column.width).enumerate().collect();
+    kept[0].1 = kept[0].1.max(longest_name.min(max_width / 3));
+    if let Some((index, width)) = sorted.and_then(|index| kept.get_mut(index)) {
+        // The arrow takes a column.
+        *width = (*width).max(columns[*index].title.len() as u16 + 1);
     }
-    let spare = (max_width + BETWEEN).saturating_sub(needed(&kept));
-    let growing = kept.iter().filter(|&&index| columns[index].grows).count().max(1) as u16;
-    let widths = kept.into_iter().map(|index| {
-        let extra = if columns[index].grows { spare / growing } else { 0 };
-        (index, (columns[index].width + extra).min(max_width))
-    });
-    widths.collect()
+    let needed = |kept: &[(usize, u16)]| kept.iter().map(|(_, width)| width + BETWEEN).sum::<u16>() - BETWEEN;
+    while needed(&kept) > max_width {
+        let optional = kept.iter().skip(1).map(|(index, _)| *index).filter(|index| Some(*index) != sorted);
+        let Some(last) = optional.max_by_key(|index| columns[*index].rank) else { break };
+        kept.retain(|(index, _)| *index != last);
+    }
+    for _ in max_width..needed(&kept) {
+        if let Some((_, widest)) = kept.iter_mut().max_by_key(|(_, width)| *width) {
+            *widest = widest.saturating_sub(1);
+        }
+    }
+    let spare = max_width.saturating_sub(needed(&kept));
+    let growing = kept.iter().filter(|(index, _)| columns[*index].grows).count().max(1) as u16;
+    let missing = longest_name.saturating_sub(kept[0].1);
+    let for_names = if missing > spare / growing { missing.min(spare) } else { 0 };
+    kept[0].1 += for_names;
+    for (_, width) in kept.iter_mut().filter(|(index, _)| columns[*index].grows) {
+        *width += (spare - for_names) / growing;
+    }
+    kept
+}
+
+/// Shortens the cells of a column where they agree. A mark before a text keeps its style.
+pub fn shorten_cells(cells: &mut [Line<'_>], width: u16) {
+    let texts: Vec<String> = cells.iter().map(ToString::to_string).collect();
+    for (cell, label) in cells.iter_mut().zip(shorten(&texts, width.into())) {
+        if cell.width() <= width.into() {
+            continue;
+        }
+        let style = cell.spans.pop().map(|text| text.style).unwrap_or_default();
+        let text = label.strip_prefix(&cell.to_string()).unwrap_or_else(|| {
+            cell.spans.clear();
+            &label
+        });
+        cell.push_span(Span::styled(text.to_owned(), style));
+    }
+}
+
+fn mentions_long_name(cell: &Line<'_>) -> bool {
+    cell.iter().flat_map(|span| span.content.split(' ')).any(|word| word.chars().count() > LONGEST_WORD)
 }
 
 /// Returns the first row that is shown. Rows are shown a page at a time, so that the screen is still while the cursor
@@ -55,9 +92,23 @@ pub fn page(selected: usize, height: usize) -> usize {
 }
 
 impl Table<'_> {
+    /// Returns the number of the first visible row, and the indexes of all visible rows.
+    fn page(&self, area: Rect) -> (usize, impl Iterator<Item = usize> + Clone) {
+        let height = usize::from(area.height).saturating_sub(1);
+        let first = page(self.selected.unwrap_or(0), height);
+        (first, self.listed.iter().copied().skip(first).take(height))
+    }
+
+    fn columns(self, area: Rect) -> Vec<(usize, u16)> {
+        let (columns, max_width) = (self.rows.columns(), area.width.saturating_sub(1));
+        let named = self.page(area).1.filter(|_| columns[0].has_names);
+        let longest = named.map(|row| self.rows.cell(self.data, row, 0).width()).max().unwrap_or(0);
+        fit(columns, max_width, longest.min(max_width.into()) as u16, self.sorted.map(|(column, _)| column))
+    }
+
     /// Returns where the first of the columns from `first` on is drawn, if any of them fits.
     pub fn left_of(self, first: usize, area: Rect) -> Option<u16> {
-        let columns = fit(self.rows.columns(), area.width.saturating_sub(1));
+        let columns = self.columns(area);
         let before = columns.iter().position(|(index, _)| *index >= first)?;
         Some(area.x + 1 + columns[..before].iter().map(|(_, width)| width + BETWEEN).sum::<u16>())
     }
@@ -67,7 +118,8 @@ impl Table<'_> {
         if area.height == 0 || area.width < 2 {
             return;
         }
-        let columns = fit(self.rows.columns(), area.width - 1);
+        let columns = self.columns(area);
+        let (first, rows) = self.page(area);
         let mut x = area.x + 1;
         for &(index, width) in &columns {
             let column = &self.rows.columns()[index];
@@ -83,21 +135,24 @@ impl Table<'_> {
                 column.is_number,
                 &Line::styled(format!("{arrow}{}", column.title), DIM),
             );
+            let mut cells: Vec<_> = rows.clone().map(|row| self.rows.cell(self.data, row, index)).collect();
+            if column.has_names || cells.iter().any(mentions_long_name) {
+                let (visible, all) = (cells.len(), self.rows.len(self.data));
+                if index == 0 && cells.iter().any(|cell| cell.width() > width.into()) {
+                    let sample = (0..all).step_by(all.div_ceil(SAMPLED_ROWS).max(1));
+                    cells.extend(sample.map(|row| self.rows.cell(self.data, row, 0)));
+                }
+                shorten_cells(&mut cells, width);
+                cells.truncate(visible);
+            }
+            for (y, line) in (area.y + 1..).zip(&cells) {
+                cell(buffer, (x, y), width, column.is_number, line);
+            }
             x += width + BETWEEN;
         }
-        let height = area.height as usize - 1;
-        let first = page(self.selected.unwrap_or(0), height);
-        for (line, &row) in self.listed.iter().skip(first).take(height).enumerate() {
-            let y = area.y + 1 + line as u16;
-            let mut x = area.x + 1;
-            for &(column, width) in &columns {
-                let is_number = self.rows.columns()[column].is_number;
-                cell(buffer, (x, y), width, is_number, &self.rows.cell(self.data, row, column));
-                x += width + BETWEEN;
-            }
-            if self.selected == Some(first + line) {
-                select(buffer, Rect { y, height: 1, ..area });
-            }
+        if let Some(line) = self.selected.map(|selected| selected - first).filter(|line| *line < rows.count())
+        {
+            select(buffer, Rect { y: area.y + 1 + line as u16, height: 1, ..area });
         }
     }
 }

@@ -22,7 +22,15 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     rule(buffer, area, "highest lag", &note, selected.is_some());
     let inner = Rect { y: area.y + 1, height: area.height - 1, ..area };
     if listed.is_empty() {
-        write(buffer, inner.x + 1, inner.y, inner.width, "all replicas and groups have caught up", DIM);
+        let is_complete =
+            look.data.nodes().iter().all(|node| node.out_of_sync == 0 && (node.alive || node.replicas == 0));
+        let is_measured = look.data.model.partitions().iter().all(|view| view.max_lag_bytes.is_some());
+        let text = match () {
+            () if !is_complete => "some replicas are down or out of sync",
+            () if look.state.past().is_some() && !is_measured => "the lag at that time is unknown",
+            () => "all replicas and groups have caught up",
+        };
+        write(buffer, inner.x + 1, inner.y, inner.width, text, DIM);
         return;
     }
     let table =

@@ -1,5 +1,6 @@
 //! Shows the users' topics, the one with the highest write rate first.
 
+use chronik_common::admin::names::shorten;
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -9,7 +10,7 @@ use super::{Look, Want};
 use crate::draw::meter::meter;
 use crate::draw::rule::rule;
 use crate::draw::table::cell;
-use crate::draw::text::{put, shortened, width, write};
+use crate::draw::text::{put, width, write};
 use crate::draw::theme::{ACCENT, DIM, INK};
 use crate::draw::unit::Unit;
 use crate::state::model::{Topic, is_internal};
@@ -42,7 +43,9 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     };
     rule(buffer, area, "busiest topics", &note, false);
     let longest = shown.iter().map(|topic| width(&topic.name)).fold("topic".len(), usize::max) as u16;
-    let name = longest.min(area.width.saturating_sub(1 + SIZE + RATE + METER));
+    // Long names displace the meter.
+    let available = area.width.saturating_sub(1 + SIZE + RATE);
+    let name = if longest + METER <= available { longest } else { available };
     let x = area.x + 1 + name;
     let (meter_x, header) = (x + SIZE + RATE + 2, area.y + 1);
     let meter_width = area.right().saturating_sub(meter_x);
@@ -50,8 +53,9 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     cell(buffer, (x, header), SIZE, true, &Line::styled("size", DIM));
     cell(buffer, (x + SIZE, header), RATE, true, &Line::styled("in", DIM));
     write(buffer, meter_x, header, meter_width, "share", DIM);
-    for (y, topic) in (header + 1..).zip(shown) {
-        write(buffer, area.x + 1, y, name, &shortened(&visible(&topic.name), name.into()), INK);
+    let names: Vec<_> = shown.iter().map(|topic| visible(&topic.name)).collect();
+    for ((y, topic), label) in (header + 1..).zip(shown).zip(shorten(&names, name.into())) {
+        write(buffer, area.x + 1, y, name, &label, INK);
         cell(buffer, (x, y), SIZE, true, &Line::raw(Unit::Bytes.render(topic.bytes as f64)));
         cell(buffer, (x + SIZE, y), RATE, true, &short_rate(Some(topic.bytes_per_second)));
         let share = meter(topic.bytes_per_second / total, meter_width.into(), ACCENT);

@@ -1,12 +1,12 @@
 //! Shows what happened, newest first, with one line for each cause.
 
+use chronik_common::admin::names::shorten_one;
 use chronik_common::admin::v1::Event;
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{Look, Want};
-use crate::draw::lines::clock;
 use crate::draw::rule::rule;
 use crate::draw::table::{page, select};
 use crate::draw::text::{broken, write};
@@ -31,9 +31,9 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     } else if let Some(selected) = selected {
         let first = page(selected, usize::from(inner.height).max(2) / 2);
         let shown = look.state.listed.iter().skip(first).filter_map(|index| events.get(*index));
-        list(buffer, inner, shown, Some(selected - first));
+        list(buffer, inner, shown, Some(selected - first), look.data.now_ms);
     } else {
-        list(buffer, inner, events.iter(), None);
+        list(buffer, inner, events.iter(), None, look.data.now_ms);
     }
 }
 
@@ -56,14 +56,19 @@ pub(crate) fn list<'a>(
     area: Rect,
     events: impl Iterator<Item = &'a Event>,
     selected: Option<usize>,
+    now_ms: i64,
 ) {
     let mut y = area.y;
     for (index, event) in events.enumerate() {
-        let lines = broken(&visible(&event.message), area.width.saturating_sub(BEFORE).into());
+        let (message, max_width) = (visible(&event.message), area.width.saturating_sub(BEFORE).into());
+        let mut lines = broken(&message, max_width);
+        if index == 0 && lines.len() > area.height.into() {
+            lines = vec![shorten_one(&message, max_width)];
+        }
         if y + lines.len() as u16 > area.bottom() {
             break;
         }
-        write(buffer, area.x + 1, y, 8, &clock(event.at_ms), DIM);
+        write(buffer, area.x + 1, y, 8, &events::time(event, now_ms), DIM);
         if events::is_fault(event) {
             write(buffer, area.x + 10, y, 1, "!", WARNING);
         }

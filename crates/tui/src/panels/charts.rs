@@ -12,9 +12,9 @@ use crate::draw::text::put;
 use crate::draw::theme::{ACCENT, DIM, INK, SECOND};
 use crate::draw::unit::Unit;
 use crate::state::Data;
-use crate::state::past::{Measure, Series};
+use crate::state::past::{HOUR_MS, Measure, Series};
 
-/// The longest time that a chart shows, in milliseconds.
+/// The usual time that a chart shows, in milliseconds.
 pub(crate) const WINDOW_MS: i64 = 300_000;
 /// The shortest time that a chart shows, in milliseconds.
 const SHORTEST_MS: i64 = 10_000;
@@ -50,9 +50,12 @@ pub(crate) fn known_part<'a>(
     (first.min(to - SHORTEST_MS).max(from), to)
 }
 
-/// Returns the last five minutes, or as much of them as the series cover.
+/// Returns the last five minutes, or as much of them as the series cover. Where that would be a single value,
+/// returns three hours.
 pub(crate) fn recent<'a>(data: Data<'_>, series: impl IntoIterator<Item = &'a Series>) -> (i64, i64) {
-    known_part((data.now_ms - WINDOW_MS, data.now_ms), series)
+    let series: Vec<&Series> = series.into_iter().collect();
+    let length = if series.iter().any(|one| one.is_sparse_at(data.now_ms)) { 3 * HOUR_MS } else { WINDOW_MS };
+    known_part((data.now_ms - length, data.now_ms), series)
 }
 
 fn window(data: Data<'_>) -> (i64, i64) {

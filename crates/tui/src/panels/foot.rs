@@ -14,10 +14,11 @@ use crate::draw::text::{broken, put, write};
 use crate::draw::theme::{ACCENT, BAD_CHIP, DIM, INK, WARNING};
 use crate::screen::details_fit;
 use crate::state::listing::{Choice, Within};
+use crate::state::past::HOUR_MS;
 use crate::state::{Mode, Replay, State};
 use crate::views::View;
 
-/// Draws the condition of the cluster over the known part of the last hour, or over a recording. The clock is here if
+/// Draws the condition of the cluster over the known part of the timeline, or over a recording. The clock is here if
 /// the first row has no room for it.
 pub(crate) fn hour(state: &State, buffer: &mut Buffer, row: Rect) {
     let end = match head::displaced_clock(state, row.width) {
@@ -31,18 +32,19 @@ pub(crate) fn hour(state: &State, buffer: &mut Buffer, row: Rect) {
     if let Some(replay) = state.replay() {
         return recording(replay, buffer, row);
     }
-    let (hour_ago, to) = state.hour();
+    let (start, to) = state.timeline();
     let conditions = state.data().past.conditions();
     let Some((first, _)) = conditions.iter().find(|(_, condition)| *condition != Condition::Unknown) else {
         return;
     };
-    let from = hour_ago.max(*first);
+    let from = start.max(*first);
     let name = match () {
         () if row.width < 56 => " ",
-        () if from > hour_ago => " health since ",
+        () if from > start => " health since ",
+        () if to - start > HOUR_MS => " last day ",
         () => " last hour ",
     };
-    // HH:MM is enough for an hour.
+    // HH:MM is enough here.
     let begin = clock(from).chars().take(5).collect::<String>();
     let x = write(buffer, row.x, row.y, row.width, name, DIM);
     let x = write(buffer, x, row.y, row.width, &begin, INK) + 1;
@@ -121,7 +123,7 @@ pub(crate) fn keys(state: &State, buffer: &mut Buffer, row: Rect) {
 /// Says whether changes can be made or, if the past is shown, how long ago that was.
 fn mode(state: &State) -> Line<'static> {
     if state.past().is_some() {
-        let ago = duration(seconds_between(state.shown_ms(), state.hour().1));
+        let ago = duration(seconds_between(state.shown_ms(), state.timeline().1));
         return Span::styled(format!("{ago} ago"), INK).into();
     }
     match (state.scene(), state.armed()) {
@@ -146,7 +148,15 @@ fn others(state: &State) -> Vec<(&'static str, &'static str)> {
     }
     if let Some(plays) = state.past() {
         let space = if plays { "pause" } else { "play" };
-        return vec![(", .", "changes"), ("$", "now"), ("[ ]", "10 s"), ("Space", space), ("0", "oldest")];
+        return vec![
+            (", .", "changes"),
+            ("$", "now"),
+            ("[ ]", "10 s"),
+            ("{ }", "5 min"),
+            ("< >", "1 h"),
+            ("Space", space),
+            ("0", "oldest"),
+        ];
     }
     let mut keys = Vec::new();
     if state.scene() == Scene::Demo {
@@ -166,7 +176,8 @@ fn others(state: &State) -> Vec<(&'static str, &'static str)> {
     if state.view == View::Overview {
         keys.extend([("Enter", "open"), ("w", "next panel")]);
     } else {
-        let leads_on = !matches!(state.view, View::Partitions | View::Events | View::Operations);
+        let leads_on =
+            !matches!(state.view, View::Partitions | View::Events | View::Operations | View::Clients);
         let opens = if details_fit(state) { leads_on } else { !state.is_open || leads_on };
         keys.extend(Some(("Enter", "open")).filter(|_| opens));
         keys.extend(Some(("Esc", "back")).filter(|_| state.is_inside() || state.is_open));
@@ -202,11 +213,17 @@ pub(crate) fn chosen(choice: &Choice) -> String {
 /// Says why there are no rows.
 pub(crate) fn nothing(state: &State) -> &'static str {
     match state.view {
+        View::Clients if state.client_list().is_none() => match () {
+            () if !state.gaps().is_empty() => "not available",
+            () if state.is_present() => "querying the cluster",
+            () => "not available for past times",
+        },
         _ if !state.choice.filter.is_empty() => "no name matches; Esc shows all",
         _ if state.choice.faults => "no faults; ! shows all",
         View::Topics | View::Partitions => "no topic yet: chronikctl topic create NAME",
         View::Groups => "no consumer group yet",
         View::Operations => "no operation yet",
+        View::Clients => "no recent client",
         _ => "nothing yet",
     }
 }

@@ -22,7 +22,7 @@ use crate::views::{View, behind};
 /// The width of the verdict. It stays the same while the text changes, so that the counters keep their places.
 const CHIP: usize = 26;
 /// The name of the cluster is never shortened to fewer columns than this.
-const SHORTEST_NAME: usize = 10;
+const SHORTEST_NAME: usize = 9;
 
 /// How the views are labelled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,6 +33,8 @@ enum Labels {
     Close,
     /// The two longest names are abbreviated.
     Short,
+    /// Also, only the view that is shown has a blank after its key.
+    Tight,
     /// Only the view that is shown has its name.
     Selected,
     /// Only the keys.
@@ -66,6 +68,7 @@ impl Header {
             (Labels::Close, usual, false),
             (Labels::Short, usual, false),
             (Labels::Short, SHORTEST_NAME, false),
+            (Labels::Tight, SHORTEST_NAME, false),
             (Labels::Selected, usual, true),
         ]
         .into_iter()
@@ -103,19 +106,21 @@ pub(crate) fn displaced_clock(state: &State, columns: u16) -> Option<Line<'stati
 fn labels(shown: View, labels: Labels) -> Vec<(View, String)> {
     let label = |(index, view): (usize, View)| {
         let key = index + 1;
+        let blank = if labels == Labels::Tight && view != shown { "" } else { " " };
         let text = match (labels, view) {
             (Labels::Keys, _) => key.to_string(),
             (Labels::Selected, _) if view != shown => key.to_string(),
-            (Labels::Short, View::Partitions) => format!("{key} parts"),
-            (Labels::Short, View::Operations) => format!("{key} ops"),
-            _ => format!("{key} {}", view.name()),
+            (Labels::Short | Labels::Tight, View::Partitions) => format!("{key}{blank}parts"),
+            (Labels::Short | Labels::Tight, View::Operations) => format!("{key}{blank}ops"),
+            _ => format!("{key}{blank}{}", view.name()),
         };
         let follows_shown = index > 0 && View::ALL[index - 1] == shown;
         let text = match labels {
             Labels::Close | Labels::Selected if view == shown && index > 0 => format!(" [{text}]"),
             _ if view == shown => format!("[{text}]"),
             Labels::Spaced => format!(" {text} "),
-            Labels::Short if follows_shown => text,
+            Labels::Short | Labels::Tight if follows_shown => text,
+            Labels::Tight if index == 0 => text,
             _ => format!(" {text}"),
         };
         (view, text)

@@ -1,13 +1,16 @@
 //! Draws a few partitions, with one column for each partition and one row for each node. If the pattern is uneven, so
 //! is the cluster.
 
+use std::collections::HashMap;
+
+use chronik_common::admin::names::shorten;
 use chronik_common::admin::v1::{PartitionState, PartitionView};
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::draw::cells::Replica;
-use crate::draw::text::{shortened, width, write};
+use crate::draw::text::{width, write};
 use crate::draw::theme::{ACCENT, BAD_CHIP, BOLD, DIM, INK};
 use crate::state::Data;
 use crate::state::marks::{behind, is_hidden, load};
@@ -129,9 +132,11 @@ impl<'a> ReplicaGrid<'a> {
     pub(crate) fn draw(&self, data: Data<'_>, selected: Option<usize>, buffer: &mut Buffer, area: Rect) {
         let left = |column: usize| area.x + LABEL + column as u16;
         let views = data.model.partitions();
-        for block in self.blocks.iter().filter(|_| self.has_names) {
-            let name = visible(block.name);
-            write(buffer, left(block.x), area.y, block.width as u16, &shortened(&name, block.width), INK);
+        let names: Vec<_> = self.blocks.iter().map(|block| visible(block.name)).collect();
+        let mut by_width = HashMap::new();
+        for (index, block) in self.blocks.iter().enumerate().filter(|_| self.has_names) {
+            let labels = by_width.entry(block.width).or_insert_with(|| shorten(&names, block.width));
+            write(buffer, left(block.x), area.y, block.width as u16, &labels[index], INK);
         }
         for (y, node) in (area.y + 1..area.bottom()).zip(data.nodes()) {
             let label = format!("node {}", node.node_id);

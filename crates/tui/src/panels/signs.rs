@@ -1,6 +1,7 @@
 //! The last row of the map: what its signs mean, or what is known about the partition under the cursor.
 
 use chronik_common::admin::human_bytes;
+use chronik_common::admin::names::shorten_one;
 use chronik_common::admin::v1::PartitionView;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -48,7 +49,13 @@ pub(super) const GRID: Signs = &[
 /// Draws what the signs mean or, while the cursor is in the map, what is known about the partition under it.
 pub(super) fn about(look: Look<'_>, partition: Option<usize>, signs: Signs, buffer: &mut Buffer, row: Rect) {
     if let Some(view) = partition.and_then(|index| look.data.model.partitions().get(index)) {
-        put(buffer, row.x + 1, row.y, row.width - 1, &description(look.data, view));
+        put(
+            buffer,
+            row.x + 1,
+            row.y,
+            row.width - 1,
+            &description(look.data, view, usize::from(row.width) - 1),
+        );
         return;
     }
     let mut x = row.x + 1;
@@ -61,19 +68,19 @@ pub(super) fn about(look: Look<'_>, partition: Option<usize>, signs: Signs, buff
     }
 }
 
-fn description(data: Data<'_>, view: &PartitionView) -> Line<'static> {
+fn description(data: Data<'_>, view: &PartitionView, columns: usize) -> Line<'static> {
     let leader = view.leader.map_or("no leader".into(), |leader| format!("leader {leader}"));
     let list = |ids: Vec<i32>| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
     let missing: Vec<i32> = view.replicas.iter().copied().filter(|id| !view.isr.contains(id)).collect();
     let not = if missing.is_empty() { String::new() } else { format!(", out of sync {}", list(missing)) };
     let name = chronik_common::screen::visible(&partitions::title(view)).into_owned();
-    let mut line = Line::from(vec![
-        Span::styled(name, BOLD),
-        Span::raw(format!("  {leader}  in sync {}{not}", list(view.isr.clone()))),
-    ]);
+    let mut line =
+        Line::from(vec![Span::raw(format!("  {leader}  in sync {}{not}", list(view.isr.clone())))]);
     if let Some(lag) = view.max_lag_bytes.filter(|lag| *lag > 0) {
         line.push_span(format!("  lag {}, ", human_bytes(lag)));
         line.extend(partitions::pace(data, view).status());
     }
+    let max_width = columns.saturating_sub(line.width()).max(columns / 3);
+    line.spans.insert(0, Span::styled(shorten_one(&name, max_width), BOLD));
     line
 }

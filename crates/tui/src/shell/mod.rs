@@ -19,7 +19,7 @@ use tokio::sync::mpsc;
 
 use crate::act::Acts;
 use crate::draw::Theme;
-use crate::event::{Event, Link};
+use crate::event::{Event, Link, Question};
 use crate::plain;
 use crate::state::{Action, Context, State};
 use crate::views::View;
@@ -176,6 +176,12 @@ async fn once(options: &TopOptions, client: &AdminClient) -> Result<u8, TopError
     match &options.replay {
         Some(file) => replay::first_snapshot(file, &mut state).await?,
         None => first_snapshot(client, &mut state).await?,
+    }
+    if options.view == View::Clients
+        && options.replay.is_none()
+        && let Some(result) = Acts::query(client, Question::Clients).await
+    {
+        state.on(Event::QueryFinished(result));
     }
     // A reader that has closed the pipe, as `head` does, wants no more.
     let _ = io::stdout().write_all(plain::render(&state).as_bytes());

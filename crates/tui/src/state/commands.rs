@@ -85,6 +85,8 @@ impl State {
         }
         if let Some(view) = View::named(text) {
             self.show(view);
+        } else if text.starts_with(|letter: char| letter.is_ascii_digit()) {
+            self.go_to_time(text);
         } else {
             let names = View::ALL.map(View::name).join(", ");
             self.notice = format!("! unknown view \"{text}\"; use {names}, or quit");
@@ -106,7 +108,7 @@ impl State {
             Cmd::Show(view) => self.show(view),
             Cmd::Views(by) => {
                 let at = View::ALL.iter().position(|view| *view == self.view).unwrap_or(0) as i32;
-                self.show(View::ALL[(at + by).rem_euclid(8) as usize]);
+                self.show(View::ALL[(at + by).rem_euclid(View::ALL.len() as i32) as usize]);
             }
             Cmd::Panel => self.next_panel(),
             Cmd::Copy => return self.copy(),

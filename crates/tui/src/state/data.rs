@@ -1,7 +1,7 @@
 //! The data that views and panels can use.
 
 use chronik_common::admin::OperationView;
-use chronik_common::admin::v1::{Finding, GroupSummary, NodeView};
+use chronik_common::admin::v1::{ClientVitals, Finding, GroupSummary, NodeView};
 
 use super::journal::Journal;
 use super::model::Model;
@@ -15,18 +15,25 @@ pub struct Data<'a> {
     pub model: &'a Model,
     /// What happened in it.
     pub journal: &'a Journal,
-    /// The last hour.
+    /// The last day.
     pub past: &'a Past,
     /// The moment that is shown, in milliseconds since 1970 by the cluster's clock.
     pub now_ms: i64,
     /// The last query result for the selection.
     pub queries: &'a QueryCache,
+    /// The Kafka clients, as far as they have been polled.
+    pub clients: &'a [ClientVitals],
 }
 
 impl<'a> Data<'a> {
     /// The nodes, by id.
     pub fn nodes(self) -> &'a [NodeView] {
         self.model.cluster.as_ref().map_or(&[], |cluster| &cluster.nodes)
+    }
+
+    /// Whether a node is known to be down.
+    pub fn is_down(self, id: i32) -> bool {
+        self.nodes().iter().any(|node| node.node_id == id && !node.alive)
     }
 
     /// The consumer groups, by name.

@@ -31,12 +31,13 @@ impl Journal {
         // times.
         if comes_and_goes(event.kind) && event.cause.is_none() {
             let moments = self.changes.entry(event.object.clone()).or_default();
-            moments.push_back(event.at_ms);
+            moments.insert(moments.partition_point(|at| *at <= event.at_ms), event.at_ms);
             if moments.len() > FLAPS {
                 moments.pop_front();
             }
         }
-        self.events.push_front(event);
+        // Events arrive in the order in which they were recorded, and a node can record one late.
+        self.events.insert(self.events.partition_point(|other| other.at_ms > event.at_ms), event);
         if self.events.len() > KEPT {
             if let Some(oldest) = self.events.pop_back() {
                 self.known.remove(&oldest.id);

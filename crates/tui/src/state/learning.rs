@@ -30,7 +30,7 @@ impl State {
             }
             Event::QueryFinished(result) => {
                 self.queries.take(result, self.now_ms);
-                return false;
+                return self.view == View::Clients;
             }
             Event::Journal(event) => {
                 self.journal.add(event);

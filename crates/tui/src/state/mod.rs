@@ -193,7 +193,8 @@ impl State {
             Some(held) => (&held.model, &held.journal),
             None => (&self.model, &self.journal),
         };
-        Data { model, journal, past: &self.past, now_ms: self.shown_ms(), queries: &self.queries }
+        let clients = self.client_list().map_or(&[][..], |list| &list.clients);
+        Data { model, journal, past: &self.past, now_ms: self.shown_ms(), queries: &self.queries, clients }
     }
 
     /// Returns the rows in which keys move the cursor.

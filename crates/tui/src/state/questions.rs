@@ -1,12 +1,13 @@
-//! Queries for data that is not in the stream, sent while it is shown: a consumer group's partitions, and
-//! whether a node can be stopped.
+//! Queries for data that is not in the stream, sent while it is shown: a consumer group's partitions, whether a
+//! node can be stopped, a topic's settings, and the clients.
 
-use chronik_common::admin::v1::{CanStop, GroupDescription};
+use chronik_common::admin::units::{duration, seconds_between};
+use chronik_common::admin::v1::{CanStop, ClientList, GroupDescription};
 
 use super::State;
-use crate::event::{QueryResult, Question};
+use crate::event::{QueryResult, Question, TopicReport};
 use crate::screen;
-use crate::views::View;
+use crate::views::{View, clients};
 
 /// How long to wait before repeating a query, in milliseconds.
 const FRESH_MS: i64 = 5_000;
@@ -21,11 +22,24 @@ pub struct QueryCache {
     received_ms: i64,
     /// The last query, and when it was sent.
     last_query: Option<(Question, i64)>,
+    /// The rows of the clients view, and when they came. They do not expire, because the cursor refers to them.
+    clients: Option<(Result<ClientList, String>, i64)>,
 }
 
 impl QueryCache {
     pub(super) fn take(&mut self, result: QueryResult, now_ms: i64) {
-        (self.received, self.received_ms) = (Some(result), now_ms);
+        match result {
+            QueryResult::Clients(list) => self.clients = Some((list, now_ms)),
+            result => (self.received, self.received_ms) = (Some(result), now_ms),
+        }
+    }
+
+    /// Returns the settings and clients of a topic, if the last response was about that topic.
+    pub fn topic(&self, name: &str) -> Option<&TopicReport> {
+        match &self.received {
+            Some(QueryResult::Topic(report)) if report.topic == name => Some(report),
+            _ => None,
+        }
     }
 
     /// Returns the partitions and members of a group, if the last response was about that group.
@@ -46,19 +60,44 @@ impl QueryCache {
 }
 
 impl State {
-    /// Returns the query to send now about the selection, if its details are visible. The past cannot be
+    /// Returns the last list of clients, unless the past is shown.
+    pub(crate) fn client_list(&self) -> Option<&ClientList> {
+        self.queries.clients.as_ref().filter(|_| self.past().is_none())?.0.as_ref().ok()
+    }
+
+    /// Returns the reasons why the rows of the view are missing, incomplete or old.
+    pub(crate) fn gaps(&self) -> Vec<String> {
+        match self.queries.clients.as_ref().filter(|_| self.view == View::Clients && self.past().is_none()) {
+            None => Vec::new(),
+            Some((Err(error), _)) => vec![error.clone()],
+            Some((Ok(list), at_ms)) => {
+                let mut gaps = clients::gaps(list);
+                if self.now_ms - at_ms >= OLD_MS {
+                    gaps.push(format!(
+                        "These figures are {} old.",
+                        duration(seconds_between(*at_ms, self.now_ms))
+                    ));
+                }
+                gaps
+            }
+        }
+    }
+
+    /// Returns the query to send now for the view, or for the details that are visible. The past cannot be
     /// queried.
     pub(super) fn question(&mut self) -> Option<super::Action> {
         if !(0..OLD_MS).contains(&(self.now_ms - self.queries.received_ms)) {
             self.queries.received = None;
         }
-        if !screen::shows_details(self) || self.record.is_some() || !self.is_present() || self.stale() {
+        if self.record.is_some() || !self.is_present() || self.stale() {
             return None;
         }
-        let index = self.selected_index()?;
+        let index = self.selected_index().filter(|_| screen::shows_details(self));
         let question = match self.view {
-            View::Nodes => Question::CanStop(self.data().nodes().get(index)?.node_id),
-            View::Groups => Question::Group(self.data().groups().get(index)?.group.clone()),
+            View::Nodes => Question::CanStop(self.data().nodes().get(index?)?.node_id),
+            View::Groups => Question::Group(self.data().groups().get(index?)?.group.clone()),
+            View::Topics => Question::Topic(self.data().model.topics.get(index?)?.name.clone()),
+            View::Clients => Question::Clients,
             _ => return None,
         };
         let is_fresh =

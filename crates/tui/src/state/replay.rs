@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::cmd::Steer;
 use crate::draw::hour::Condition;
-use crate::event::{Event, Link};
+use crate::event::{Event, Link, QueryResult};
 
 /// The longest pause that is kept, in milliseconds, so that replay skips the time that the computer was
 /// suspended.
@@ -50,7 +50,9 @@ impl Recording {
                     | Event::Resize(..)
                     | Event::Planned(..)
                     | Event::Done(_)
-                    | Event::QueryFinished(_),
+                    | Event::QueryFinished(
+                        QueryResult::Group(_) | QueryResult::CanStop(_) | QueryResult::Topic(_),
+                    ),
                     _,
                 ) => {}
                 (Event::Tick(at_ms), before) => {

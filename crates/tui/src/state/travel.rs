@@ -1,8 +1,10 @@
 //! Goes back in time on a live dashboard, with the same keys as in a recording.
 
+use jiff::civil::Time;
+
 use super::held::Held;
 use super::model::{self, Model};
-use super::past::HOUR_MS;
+use super::past::{DAY_MS, HOUR_MS};
 use super::{State, Steer};
 
 /// Changes that are this close to each other count as one step, in milliseconds.
@@ -25,10 +27,10 @@ impl State {
         cluster.taken_at_ms + (until - self.received_ms).max(0)
     }
 
-    /// Returns the first and the last moment to which the user can go.
-    pub fn hour(&self) -> (i64, i64) {
+    /// Returns the first and the last moment of the timeline: an hour, or a day while an older moment is shown.
+    pub fn timeline(&self) -> (i64, i64) {
         let now = self.cluster_ms();
-        (now - HOUR_MS, now)
+        (now - if self.shown_ms() < now - HOUR_MS { DAY_MS } else { HOUR_MS }, now)
     }
 
     /// Whether another moment than the present is shown.
@@ -62,6 +64,24 @@ impl State {
         }
     }
 
+    /// Goes to the last moment at which the clock showed this time.
+    pub(super) fn go_to_time(&mut self, text: &str) {
+        if self.replay.is_some() {
+            self.notice = "! a recording has no times of day; move with [ and ]".into();
+            return;
+        }
+        let Ok(time) = Time::strptime("%H:%M:%S", text).or_else(|_| Time::strptime("%H:%M", text)) else {
+            self.notice = format!("! \"{text}\" is not a time; use HH:MM or HH:MM:SS, in UTC");
+            return;
+        };
+        let now = self.cluster_ms();
+        let moment = now - (now - time.duration_since(Time::midnight()).as_secs() * 1000).rem_euclid(DAY_MS);
+        self.go_to(moment, false);
+        if moment < self.oldest() {
+            self.notice = format!("! the history begins after {text}; chronikctl events goes back further");
+        }
+    }
+
     /// Holds the present or releases it. In the past, plays from the moment that is shown, or pauses.
     fn hold(&mut self) {
         match &mut self.held {
@@ -79,12 +99,12 @@ impl State {
     /// Returns the oldest moment of which something is known.
     fn oldest(&self) -> i64 {
         let known = self.past.conditions().first().map_or(i64::MAX, |(at, _)| *at);
-        known.max(self.hour().0).max(self.past.since_ms())
+        known.max(self.cluster_ms() - DAY_MS).max(self.past.since_ms())
     }
 
     /// Returns the moments at which something happened, or at which the verdict changed.
     fn changes(&self) -> impl Iterator<Item = i64> + '_ {
-        let (from, to) = self.hour();
+        let (from, to) = (self.cluster_ms() - DAY_MS, self.cluster_ms());
         let verdicts = self.past.conditions().iter().map(|(at, _)| *at);
         let events = self.journal.events.iter().map(|event| self.past.received_at(event.at_ms));
         verdicts.chain(events).filter(move |at| (from..to).contains(at))

@@ -45,7 +45,7 @@ pub(super) fn snapshot(partitions: i32) -> Snapshot {
     }
 }
 
-fn node(id: i32) -> NodeView {
+pub(super) fn node(id: i32) -> NodeView {
     let at = |port: u16| format!("host{id}:{port}").parse().unwrap();
     NodeView {
         node_id: id,

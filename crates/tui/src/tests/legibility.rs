@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{Finding, GroupSummary, PartitionState, PartitionView, Severity, Snapshot};
+use chronik_common::admin::v1::{
+    EventKind, Finding, GroupSummary, PartitionState, PartitionView, Severity, Snapshot,
+};
 
-use super::fixture::{NOW, dashboard, group, snapshot, types};
+use super::fixture::{NOW, dashboard, group, happened, snapshot, types};
 use super::screens::{SIZES, screen};
 use crate::draw::lines::clock;
 use crate::event::Event;
@@ -86,11 +88,11 @@ fn internal_topics_are_in_the_map_only_while_they_are_unhealthy() {
 fn all_views_and_the_time_are_named_from_80_columns_on() {
     let mut state = showing(snapshot(8));
     for width in 80..=160 {
-        for key in 1..=8 {
+        for key in 1..=9 {
             types(&mut state, &key.to_string());
             let text = screen(&state, width, 24).to_string();
-            let tabs = row(&text, "1 overview");
-            assert!(["3 part", "5 groups", "8 op"].iter().all(|name| tabs.contains(name)), "{tabs}");
+            let tabs = row(&text, "overview").replace(' ', "");
+            assert!(["3part", "5groups", "8op", "9clients"].iter().all(|name| tabs.contains(name)), "{tabs}");
             assert!(text.contains("live  08:00:00 UTC"), "{text}");
         }
     }
@@ -134,4 +136,33 @@ fn charts_begin_where_the_history_begins() {
         let is_axis = |line: &str| line.contains(&clock(NOW)) && line.contains(&clock(NOW + 30_000));
         assert!(text.lines().any(is_axis), "{view:?}\n{text}");
     }
+}
+
+#[test]
+fn a_dead_replica_of_an_idle_partition_has_not_caught_up() {
+    let mut state = showing(Snapshot { groups: vec![], ..snapshot(1) });
+    for (key, expected, wrong) in [
+        ("1", "some replicas are down", "have caught up"),
+        ("3", "node is down", "caught up  "),
+        ("6", "2 caught up  3 down", "3 caught up"),
+    ] {
+        types(&mut state, key);
+        let text = screen(&state, 160, 45).to_string();
+        assert!(text.contains(expected) && !text.contains(wrong), "{text}");
+    }
+}
+
+#[test]
+fn events_that_arrive_late_are_listed_by_their_time() {
+    let mut state = dashboard(View::Events, false);
+    for second in [9, -86_000, 7, -170_000, 8] {
+        state.on(happened(second, EventKind::TopicCreated, "topic late"));
+    }
+    let text = screen(&state, 80, 18).to_string();
+    let times: Vec<_> = text
+        .lines()
+        .filter(|line| line.contains("topic late"))
+        .map(|line| line.chars().skip(2).take(8).collect::<String>())
+        .collect();
+    assert_eq!(times, ["08:00:09", "08:00:08", "08:00:07", "08:06:40", "Nov 26  "]);
 }

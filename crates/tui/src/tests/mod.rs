@@ -1,9 +1,12 @@
 //! Tests of the dashboard as its user sees it: keys go in, and screens come out.
 
+mod clients;
 mod cursor;
+mod day;
 mod demo;
 mod fixture;
 mod legibility;
+mod long_names;
 mod moving;
 mod overview;
 mod pictures;
@@ -13,4 +16,5 @@ mod reducer;
 mod replay;
 mod screens;
 mod story;
+mod streams;
 mod svg;

@@ -113,7 +113,7 @@ fn changes_are_steps_and_the_past_can_be_played() {
     state.on(Event::Tick(story::DEAD + 2_000));
     assert_eq!((state.shown_ms(), state.past()), (from + 2_000, Some(true)));
     // For the time before the dashboard was opened, the verdicts and the measurements are known.
-    types(&mut state, "0");
+    types(&mut state, "0]");
     assert!(state.shown_ms() < story::DEAD - 50 * 60_000);
     assert!(state.data().nodes()[0].cpu_percent.is_some());
 }

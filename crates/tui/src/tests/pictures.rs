@@ -23,6 +23,12 @@ fn the_pictures_in_docs_are_what_is_drawn() {
         ("node-dead", "The same cluster two minutes after node 5 died", overview(story::DEAD), (160, 45)),
         ("partitions", "Node 5 is back: how far each partition has caught up", partitions, (120, 36)),
         ("groups", "A consumer group that is stuck", group, (120, 36)),
+        (
+            "clients",
+            "A producer whose records are too large",
+            super::streams::dashboard(View::Clients),
+            (130, 36),
+        ),
     ] {
         let drawn = screen(&state, width, height);
         for palette in [DARK, LIGHT] {

@@ -108,7 +108,7 @@ fn a_long_context_name_leaves_space_for_the_views_and_the_time() {
     for (width, height) in SIZES {
         let screen = screen(&state, width, height).to_string();
         let first = screen.lines().next().unwrap_or_default();
-        assert!(first.contains("productio") && first.contains(" 8 "), "{first}");
+        assert!(first.contains("producti") && first.contains(" 9"), "{first}");
         assert!(screen.contains("08:00:00"), "{screen}");
     }
 }
@@ -172,7 +172,8 @@ fn every_view_at_every_size() {
         [("healthy", story::HEALTHY), ("dead", story::DEAD), ("catching_up", story::CATCHING_UP)]
     {
         let mut state = story::at(View::Overview, moment);
-        for view in View::ALL {
+        // This cluster has no clients.
+        for view in View::ALL.into_iter().filter(|view| *view != View::Clients) {
             types(&mut state, &(view as usize + 1).to_string());
             let sizes = if view == View::Overview { &SIZES[..] } else { &SIZES[1..2] };
             for (width, height) in sizes {

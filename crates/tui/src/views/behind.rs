@@ -7,7 +7,7 @@ use ratatui::text::Line;
 
 use super::pace::Pace;
 use super::progress::Progress;
-use super::{Column, Order, Rows, graphic, groups, ink, number, wide};
+use super::{Column, Order, Rows, graphic, groups, ink, names, number};
 use crate::draw::meter::own_spark;
 use crate::draw::theme::ACCENT;
 use crate::state::Data;
@@ -16,11 +16,11 @@ use crate::state::past::Measure;
 pub(super) struct Behind;
 
 const COLUMNS: [Column; 5] = [
-    wide("group or node", 13, 0),
+    names("group or node", 13, 0),
     number("lag", 10, 1),
     number("time lag", 8, 3),
     graphic("5 min", 6, 4),
-    wide("status", 19, 2),
+    names("status", 19, 2),
 ];
 /// The width of the curve, in columns.
 const CURVE: usize = 6;
@@ -65,7 +65,7 @@ pub(crate) fn lacks(data: Data<'_>, node: i32) -> u64 {
 pub(crate) fn node_pace(data: Data<'_>, node: i32) -> Pace {
     let lacks = lacks(data, node) as f64;
     let is_up = data.nodes().iter().any(|other| other.node_id == node && other.alive);
-    if lacks > 0.0 && !is_up {
+    if !is_up {
         return Pace::First("node is down");
     }
     let series = data.past.numbers.node(node, Measure::Behind);

@@ -4,12 +4,14 @@ use std::borrow::Cow;
 
 use chronik_common::CommandLine;
 use chronik_common::admin::v1::{Event, EventKind};
+use jiff::Timestamp;
 use ratatui::text::Line;
 
 use super::{Column, Order, Rows, column, ink, marked, styled, wide};
 use crate::draw::lines::clock;
 use crate::draw::theme::{DIM, WARNING};
 use crate::state::Data;
+use crate::state::past::DAY_MS;
 
 pub(super) struct Events;
 
@@ -20,6 +22,14 @@ const COLUMNS: [Column; 4] =
 pub(crate) fn is_fault(event: &Event) -> bool {
     use EventKind::{IsrShrank, LeaderLost, NodeDown, ReplicaDamaged, ReplicasDiffer};
     matches!(event.kind, LeaderLost | IsrShrank | NodeDown | ReplicaDamaged | ReplicasDiffer)
+}
+
+/// Renders the time of an event, or its date if it is so old that the time would be mistaken for a recent one.
+pub(crate) fn time(event: &Event, now_ms: i64) -> String {
+    match Timestamp::from_millisecond(event.at_ms) {
+        Ok(time) if event.at_ms <= now_ms - DAY_MS => time.strftime("%b %d").to_string(),
+        _ => clock(event.at_ms),
+    }
 }
 
 impl Rows for Events {
@@ -68,7 +78,7 @@ impl Rows for Events {
             2 if data.journal.flaps(event) => styled("flapping", WARNING),
             2 => ink(""),
             3 => ink(event.by.as_deref().unwrap_or_default()),
-            _ => styled(clock(event.at_ms), DIM),
+            _ => styled(time(event, data.now_ms), DIM),
         }
     }
 

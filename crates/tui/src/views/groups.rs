@@ -9,23 +9,24 @@ use ratatui::text::Line;
 
 use super::nodes::roughly;
 use super::progress::Progress;
-use super::{Column, Order, Rows, column, count, graphic, ink, known, number, styled, wide};
+use super::{Column, Order, Rows, column, count, graphic, ink, known, names, number, styled};
 use crate::draw::meter::own_spark;
 use crate::draw::theme::ACCENT;
 use crate::state::Data;
+use crate::state::listing::Within;
 
 pub(super) struct Groups;
 
 const COLUMNS: [Column; 9] = [
-    wide("group", 16, 0),
+    names("group", 16, 0),
     column("state", 12, 5),
     number("members", 7, 4),
     number("lag", 11, 1),
     number("time lag", 8, 3),
     graphic("5 min", 7, 7),
     number("change", 9, 8),
-    wide("status", 20, 2),
-    wide("topics", 14, 6),
+    names("status", 20, 2),
+    names("topics", 14, 6),
 ];
 
 /// Returns by how many records per second the group falls behind.
@@ -65,6 +66,10 @@ impl Rows for Groups {
 
     fn name<'a>(&self, data: Data<'a>, index: usize) -> Cow<'a, str> {
         data.groups()[index].group.as_str().into()
+    }
+
+    fn is_within(&self, data: Data<'_>, index: usize, within: &Within) -> bool {
+        matches!(within, Within::Topic(topic) if data.groups()[index].topics.contains(topic))
     }
 
     fn badness(&self, data: Data<'_>, index: usize) -> f64 {

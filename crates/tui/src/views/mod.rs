@@ -1,7 +1,8 @@
-//! The eight views: which rows each of them has, how bad each row is, and what its cells say. Each view has a file of
+//! The nine views: which rows each of them has, how bad each row is, and what its cells say. Each view has a file of
 //! its own.
 
 pub(crate) mod behind;
+pub(crate) mod clients;
 pub mod events;
 pub(crate) mod findings;
 pub mod groups;
@@ -41,11 +42,12 @@ pub enum View {
     Raft,
     Events,
     Operations,
+    Clients,
 }
 
 impl View {
     /// All views, in the order of their keys.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Overview,
         Self::Nodes,
         Self::Partitions,
@@ -54,6 +56,7 @@ impl View {
         Self::Raft,
         Self::Events,
         Self::Operations,
+        Self::Clients,
     ];
 
     /// Returns the name of the view, as it is on the screen and in `--view`.
@@ -67,6 +70,7 @@ impl View {
             Self::Raft => "raft",
             Self::Events => "events",
             Self::Operations => "operations",
+            Self::Clients => "clients",
         }
     }
 
@@ -88,6 +92,7 @@ impl View {
             Self::Raft => &raft::Raft,
             Self::Events => &events::Events,
             Self::Operations => &operations::Operations,
+            Self::Clients => &clients::Clients,
         }
     }
 }
@@ -123,6 +128,7 @@ impl Panel {
 
 /// A column. The first of a view is the name and is never hidden.
 #[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "the properties are independent")]
 pub struct Column {
     /// Its title.
     pub title: &'static str,
@@ -136,11 +142,13 @@ pub struct Column {
     pub is_number: bool,
     /// Whether the column holds graphics, which plain text output omits.
     pub is_graphic: bool,
+    /// Whether the column holds names, which are shortened where they agree.
+    pub has_names: bool,
 }
 
 /// A column of words.
 const fn column(title: &'static str, width: u16, rank: u8) -> Column {
-    Column { title, width, rank, grows: false, is_number: false, is_graphic: false }
+    Column { title, width, rank, grows: false, is_number: false, is_graphic: false, has_names: false }
 }
 
 /// A column of curves or cells.
@@ -156,6 +164,11 @@ const fn number(title: &'static str, width: u16, rank: u8) -> Column {
 /// A column of words that takes what is left over.
 const fn wide(title: &'static str, width: u16, rank: u8) -> Column {
     Column { grows: true, ..column(title, width, rank) }
+}
+
+/// A column of names that takes what is left over.
+const fn names(title: &'static str, width: u16, rank: u8) -> Column {
+    Column { has_names: true, ..wide(title, width, rank) }
 }
 
 /// Renders a text in the terminal's own colour. Control characters are escaped, because the text may come from others.

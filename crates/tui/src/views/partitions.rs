@@ -9,7 +9,7 @@ use ratatui::text::{Line, Span};
 
 use super::pace::Pace;
 use super::{
-    Column, Order, Rows, bytes, column, graphic, ink, number, rate, state_badness, state_line, styled, wide,
+    Column, Order, Rows, bytes, column, graphic, ink, names, number, rate, state_badness, state_line, styled,
 };
 use crate::draw::meter::{meter, own_spark};
 use crate::draw::theme::{ACCENT, BAD_CHIP, WARNING};
@@ -21,7 +21,7 @@ use crate::state::past::BEHIND_BYTES;
 pub(super) struct Partitions;
 
 const COLUMNS: [Column; 9] = [
-    wide("partition", 21, 0),
+    names("partition", 21, 0),
     column("state", 18, 1),
     column("leader", 7, 5),
     column("replicas", 9, 3),
@@ -64,17 +64,14 @@ pub(crate) fn shown_lag(bytes: u64) -> u64 {
     if bytes < BEHIND_BYTES { 0 } else { bytes }
 }
 
-/// Whether a follower cannot catch up because its node is down.
-fn waits_for_node(data: Data<'_>, view: &PartitionView) -> bool {
-    let is_down = |id: &i32| data.nodes().iter().any(|node| node.node_id == *id && !node.alive);
-    view.replicas.iter().filter(|id| !view.isr.contains(id)).any(is_down)
-}
-
 /// Returns when the worst follower will have caught up.
 pub(crate) fn pace(data: Data<'_>, view: &PartitionView) -> Pace {
     let Some(lacks) = view.max_lag_bytes.map(shown_lag) else { return Pace::Unknown };
-    if lacks > 0 && waits_for_node(data, view) {
+    if view.replicas.iter().any(|id| data.is_down(*id)) {
         return Pace::First("node is down");
+    }
+    if lacks == 0 && view.replicas.iter().any(|id| !view.isr.contains(id)) {
+        return Pace::First("out of sync");
     }
     let lacks = lacks as f64;
     let window = (data.now_ms - 45_000, data.now_ms - 5_000);

@@ -7,16 +7,16 @@ use chronik_common::admin::units::grouped;
 use chronik_common::admin::v1::{Follower, RaftView};
 use ratatui::text::{Line, Span};
 
-use super::{Column, Order, Rows, count, ink, known, nodes, number, wide};
+use super::{Column, Order, Rows, count, ink, known, names, nodes, number, wide};
 use crate::draw::meter::meter;
-use crate::draw::theme::WARNING;
+use crate::draw::theme::{INK, WARNING};
 use crate::state::Data;
 use crate::state::past::BEHIND_BYTES;
 
 pub(super) struct Raft;
 
 const COLUMNS: [Column; 7] = [
-    wide("group", 16, 0),
+    names("group", 16, 0),
     super::column("leader", 7, 2),
     number("term", 6, 3),
     number("committed", 12, 4),
@@ -43,9 +43,18 @@ fn followers(data: Data<'_>, group: &RaftView) -> Line<'static> {
     let name =
         |follower: &Follower| format!("{}{} ", if follower.votes { "" } else { "~" }, follower.node_id);
     let mut spans: Vec<Span<'static>> = Vec::new();
-    let equal: String = group.followers.iter().filter(|follower| lacks(follower) == 0).map(name).collect();
-    if !equal.is_empty() {
-        spans.push(Span::raw(format!("{equal}caught up  ")));
+    let status = |follower: &Follower| match () {
+        () if lacks(follower) > 0 => None,
+        () if data.is_down(follower.node_id) => Some("down"),
+        () if !follower.is_known() => Some("unknown"),
+        () => Some("caught up"),
+    };
+    for (word, style) in [("caught up", INK), ("down", WARNING), ("unknown", INK)] {
+        let ids: String =
+            group.followers.iter().filter(|follower| status(follower) == Some(word)).map(name).collect();
+        if !ids.is_empty() {
+            spans.push(Span::styled(format!("{ids}{word}  "), style));
+        }
     }
     let largest = data.model.raft_worst().max(1) as f64;
     for follower in group.followers.iter().filter(|follower| lacks(follower) > 0) {
@@ -70,7 +79,9 @@ impl Rows for Raft {
     }
 
     fn badness(&self, data: Data<'_>, index: usize) -> f64 {
-        data.model.raft_group(index).map_or(0.0, |group| worst(group) as f64)
+        let Some(group) = data.model.raft_group(index) else { return 0.0 };
+        let down = group.followers.iter().filter(|follower| data.is_down(follower.node_id));
+        worst(group) as f64 + down.count() as f64
     }
 
     fn order(&self, data: Data<'_>, index: usize, column: usize) -> Order {

@@ -6,8 +6,8 @@ use std::borrow::Cow;
 use ratatui::text::{Line, Span};
 
 use super::{
-    Column, Order, Rows, bytes, column, count, graphic, ink, number, rate, state_badness, state_line, styled,
-    wide,
+    Column, Order, Rows, bytes, column, count, graphic, ink, names, number, rate, state_badness, state_line,
+    styled,
 };
 use crate::draw::cells::sign;
 use crate::draw::theme::{DIM, WARNING};
@@ -17,7 +17,7 @@ use crate::state::model::is_internal;
 pub(super) struct Topics;
 
 const COLUMNS: [Column; 7] = [
-    wide("topic", 18, 0),
+    names("topic", 18, 0),
     column("state", 18, 1),
     number("partitions", 10, 3),
     number("unhealthy", 9, 2),

@@ -1,7 +1,7 @@
-//! The last hour: measurements, conditions, and what undoes each change, so that the dashboard can go back to any
+//! The last day: measurements, conditions, and what undoes each change, so that the dashboard can go back to any
 //! moment of it.
 //!
-//! Its size is bounded to about 32 MiB, the measurements included. The oldest data goes first.
+//! Its size is bounded to about 40 MiB, the measurements included. The oldest data goes first.
 
 pub mod numbers;
 mod rewind;
@@ -15,7 +15,7 @@ use chronik_common::admin::v1::{self, Delta, NodeView, Snapshot, Verdict};
 
 pub use numbers::{Measure, Numbers};
 use samples::Samples;
-pub use series::{HOUR_MS, Series};
+pub use series::{DAY_MS, HOUR_MS, Series};
 use steps::Steps;
 
 use crate::draw::hour::Condition;
@@ -25,7 +25,7 @@ const LOOK_MS: i64 = 6_000;
 /// A follower that lags by at least this many bytes counts as behind.
 pub const BEHIND_BYTES: u64 = 64 << 10;
 
-/// The last hour.
+/// The last day.
 #[derive(Debug, Clone, Default)]
 pub struct Past {
     /// The measurements of nodes and groups.
@@ -81,7 +81,7 @@ impl Past {
     fn note(&mut self, at_ms: i64, condition: Condition) {
         if self.conditions.last().is_none_or(|(_, last)| *last != condition) {
             self.conditions.push((at_ms, condition));
-            let old = self.conditions.partition_point(|(at, _)| *at < at_ms - HOUR_MS);
+            let old = self.conditions.partition_point(|(at, _)| *at < at_ms - DAY_MS);
             // The last of the old ones was in force until the first one that is kept.
             self.conditions.drain(..old.saturating_sub(1));
         }

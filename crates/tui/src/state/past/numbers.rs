@@ -1,4 +1,4 @@
-//! The measurements of nodes and consumer groups over the last hour.
+//! The measurements of nodes and consumer groups over the last day.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -24,7 +24,7 @@ pub enum Measure {
     Behind,
 }
 
-/// How many consumer groups' lag is remembered. Each takes 16 KiB.
+/// How many consumer groups' lag is remembered. Each takes 24 KiB.
 const MOST_GROUPS: usize = 500;
 /// How many measures there are.
 const MEASURES: usize = Measure::Behind as usize + 1;

@@ -1,4 +1,4 @@
-//! Computes the cluster as it was at a moment of the last hour: the cluster as it is, with everything undone that came
+//! Computes the cluster as it was at a moment of the last day: the cluster as it is, with everything undone that came
 //! after.
 //!
 //! What changed while the dashboard was open is known exactly. Earlier changes are undone according to the cluster's

@@ -1,4 +1,5 @@
-//! The write rate of each partition, and how far its followers were behind, every ten seconds of the last hour.
+//! The write rate of each partition, and how far its followers were behind, every ten seconds of the last hour
+//! and every five minutes of the last day.
 //!
 //! A sample takes three bytes for each partition. Its logarithmic scales are exact enough for a shade and a curve.
 
@@ -7,7 +8,7 @@ use std::sync::Arc;
 
 use chronik_common::admin::v1::PartitionView;
 
-use super::series::{HOUR_MS, STEP_MS};
+use super::series::{DAY_MS, DAY_STEP_MS, HOUR_MS, STEP_MS};
 use super::steps::Name;
 
 /// How many bytes all samples may take.
@@ -42,8 +43,13 @@ impl Samples {
         let load = partitions.iter().map(|view| shrink(view.bytes_per_second.unwrap_or(0.0), 4.0) as u8);
         let behind = partitions.iter().map(|view| shrink(view.max_lag_bytes.unwrap_or(0) as f64, 1000.0));
         self.0.push_back(Sample { at_ms, names, load: load.collect(), behind: behind.collect() });
+        let mut last_step = None;
+        self.0.retain(|sample| {
+            let step = sample.at_ms / DAY_STEP_MS;
+            last_step.replace(step) != Some(step) || sample.at_ms >= at_ms - HOUR_MS
+        });
         let mut bytes: usize = self.0.iter().map(|sample| sample.load.len() * 3).sum();
-        while bytes > LARGEST || self.0.front().is_some_and(|oldest| oldest.at_ms < at_ms - HOUR_MS) {
+        while bytes > LARGEST || self.0.front().is_some_and(|oldest| oldest.at_ms < at_ms - DAY_MS) {
             let Some(oldest) = self.0.pop_front() else { break };
             bytes -= oldest.load.len() * 3;
         }
@@ -53,7 +59,9 @@ impl Samples {
     /// was behind.
     pub(super) fn at(&self, moment: i64, topic: &str, partition: i32) -> Option<(f64, u64)> {
         let next = self.0.partition_point(|sample| sample.at_ms <= moment);
-        let sample = self.0.get(next.checked_sub(1)?).filter(|sample| moment - sample.at_ms < 3 * STEP_MS)?;
+        let is_thinned = moment < self.0.back()?.at_ms - HOUR_MS + STEP_MS;
+        let max_age = 3 * STEP_MS + if is_thinned { DAY_STEP_MS } else { 0 };
+        let sample = self.0.get(next.checked_sub(1)?).filter(|sample| moment - sample.at_ms < max_age)?;
         let at = place(&sample.names, topic, partition)?;
         Some((grow(sample.load[at].into(), 4.0), grow(sample.behind[at], 1000.0).round() as u64))
     }

@@ -1,4 +1,5 @@
-//! A number over time: every value of the last minutes, and the largest one of every ten seconds of the last hour.
+//! A number over time: every value of the last minutes, and the largest one of every ten seconds of the last hour
+//! and of every five minutes of the last day.
 
 use std::collections::VecDeque;
 
@@ -8,6 +9,10 @@ const FINE_MS: i64 = 5 * 60_000 + 5_000;
 pub const HOUR_MS: i64 = 3_600_000;
 /// The length of the parts into which the last hour is divided, in milliseconds.
 pub const STEP_MS: i64 = 10_000;
+/// How long the largest value of each [`DAY_STEP_MS`] is kept, in milliseconds.
+pub const DAY_MS: i64 = 24 * HOUR_MS;
+/// The length of the parts into which the time before the last hour is divided, in milliseconds.
+pub const DAY_STEP_MS: i64 = 300_000;
 /// How long a value holds if no other comes, in milliseconds. Large clusters send news every five seconds.
 const HOLDS_MS: i64 = 20_000;
 
@@ -17,6 +22,8 @@ pub struct Series {
     /// The values of the last minutes, oldest first: when, in milliseconds since 1970, and how much.
     fine: VecDeque<(i64, f32)>,
     coarse: VecDeque<(i64, f32)>,
+    /// The values before those, each with the beginning of its step.
+    day: VecDeque<(i64, f32)>,
 }
 
 impl Series {
@@ -34,28 +41,42 @@ impl Series {
         while self.fine.front().is_some_and(|(at, _)| *at < at_ms - FINE_MS) {
             self.fine.pop_front();
         }
-        match self.coarse.back_mut().filter(|(since, _)| at_ms - *since < STEP_MS) {
-            Some((_, largest)) => *largest = largest.max(value),
-            None => self.coarse.push_back((at_ms, value)),
+        note_peak(&mut self.coarse, STEP_MS, (at_ms, value));
+        let old = self.coarse.partition_point(|(at, _)| *at < at_ms - HOUR_MS - HOLDS_MS);
+        for entry in self.coarse.drain(..old) {
+            note_peak(&mut self.day, DAY_STEP_MS, entry);
         }
-        while self.coarse.front().is_some_and(|(at, _)| *at < at_ms - HOUR_MS - HOLDS_MS) {
-            self.coarse.pop_front();
-        }
+        self.day.drain(..self.day.partition_point(|(at, _)| *at < at_ms - DAY_MS - DAY_STEP_MS));
     }
 
     /// Takes values from before everything that is known. They are `step_ms` apart, and the last one is from
     /// `until_ms`.
     pub fn precede(&mut self, until_ms: i64, step_ms: i64, values: &[Option<u64>]) {
-        let first = self.coarse.front().map_or(i64::MAX, |(at, _)| *at);
+        let mut first = self.hour_begins_ms();
+        let (kept, until_ms) = if step_ms < DAY_STEP_MS {
+            (&mut self.coarse, until_ms)
+        } else {
+            first = self.day.front().map_or(first, |(at, _)| *at);
+            (&mut self.day, until_ms - step_ms)
+        };
         for (back, value) in (0..).zip(values.iter().rev()) {
             let at_ms = until_ms - step_ms.max(1) * back;
-            if at_ms >= first || self.coarse.len() as i64 > HOUR_MS / STEP_MS {
+            if at_ms >= first || kept.len() as i64 > HOUR_MS / STEP_MS {
                 continue;
             }
             if let Some(value) = value {
-                self.coarse.push_front((at_ms, *value as f32));
+                kept.push_front((at_ms, *value as f32));
             }
         }
+    }
+
+    fn hour_begins_ms(&self) -> i64 {
+        self.coarse.front().map_or(i64::MAX, |(at, _)| *at)
+    }
+
+    /// Whether only one value in five minutes is known around a moment.
+    pub fn is_sparse_at(&self, moment: i64) -> bool {
+        !self.day.is_empty() && moment < self.hour_begins_ms()
     }
 
     fn values(&self) -> impl DoubleEndedIterator<Item = (i64, f32)> + '_ {
@@ -65,11 +86,15 @@ impl Series {
 
     /// Returns the time of the oldest value.
     pub fn first_ms(&self) -> Option<i64> {
-        self.values().next().map(|(at, _)| at)
+        self.day.front().copied().or_else(|| self.values().next()).map(|(at, _)| at)
     }
 
     /// Returns the value at a moment; `None` if it is not known.
     pub fn at(&self, moment: i64) -> Option<f64> {
+        if self.is_sparse_at(moment) {
+            let (at, value) = self.day.iter().rfind(|(at, _)| *at <= moment)?;
+            return (moment - at < DAY_STEP_MS + HOLDS_MS).then_some(f64::from(*value));
+        }
         let (at, value) = self.values().rev().find(|(at, _)| *at <= moment)?;
         (moment - at < HOLDS_MS).then_some(f64::from(value))
     }
@@ -116,8 +141,24 @@ impl Series {
                 );
             }
         }
+        for &(at, value) in self.day.iter().filter(|_| parts > 0) {
+            let (begin, end) = (at.max(from), ((at + DAY_STEP_MS).min(self.hour_begins_ms()) - 1).min(to));
+            if begin <= end {
+                for place in &mut largest[part(begin) as usize..=part(end) as usize] {
+                    *place = Some(place.unwrap_or(f64::MIN).max(value.into()));
+                }
+            }
+        }
         hold(&mut largest, (HOLDS_MS * parts as i64 / length) as usize);
         largest
+    }
+}
+
+/// Keeps the largest value of each step.
+fn note_peak(peaks: &mut VecDeque<(i64, f32)>, step_ms: i64, (at_ms, value): (i64, f32)) {
+    match peaks.back_mut().filter(|(since, _)| at_ms - *since < step_ms) {
+        Some((_, largest)) => *largest = largest.max(value),
+        None => peaks.push_back((at_ms, value)),
     }
 }
 
@@ -179,5 +220,16 @@ mod tests {
         }
         assert_eq!(series.slope(99_000), Some(2.0));
         assert_eq!(series.slope(3_000), None);
+    }
+
+    #[test]
+    fn a_peak_is_kept_for_a_day_in_bounded_memory() {
+        let mut series = Series::default();
+        for at in (0..2 * DAY_MS).step_by(10_000) {
+            series.push(at, if at == 30 * HOUR_MS + 50_000 { 50.0 } else { 1.0 });
+        }
+        assert_eq!([23, 29, 30].map(|hour| series.at(hour * HOUR_MS)), [None, Some(1.0), Some(50.0)]);
+        assert_eq!(series.window((DAY_MS, 2 * DAY_MS), 4), [1.0, 50.0, 1.0, 1.0].map(Some));
+        assert!(series.day.len() <= 288);
     }
 }

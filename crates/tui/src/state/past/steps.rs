@@ -10,7 +10,7 @@ use std::sync::Arc;
 use chronik_common::admin::OperationView;
 use chronik_common::admin::v1::{Delta, HealthReport, NodeView, PartitionState, PartitionView, Snapshot};
 
-use super::series::HOUR_MS;
+use super::series::{DAY_MS, DAY_STEP_MS};
 
 /// How many bytes the changes of partitions may take.
 const LARGEST: usize = 12 << 20;
@@ -138,7 +138,7 @@ impl Steps {
         let at_ms = step.at_ms;
         self.bytes += size(&step);
         self.partitions.push_back(step);
-        while self.bytes > LARGEST || self.partitions.front().is_some_and(|step| step.at_ms < at_ms - HOUR_MS)
+        while self.bytes > LARGEST || self.partitions.front().is_some_and(|step| step.at_ms < at_ms - DAY_MS)
         {
             let Some(oldest) = self.partitions.pop_front() else { break };
             self.bytes -= size(&oldest);
@@ -187,7 +187,14 @@ impl Steps {
 
 fn note<T>(kept: &mut VecDeque<(i64, T)>, until_ms: i64, was: T) {
     kept.push_back((until_ms, was));
-    while kept.len() > MOST || kept.front().is_some_and(|(at, _)| *at < until_ms - HOUR_MS) {
+    if kept.len() > MOST {
+        // The oldest state that began and ended within one step of the day goes first, so that the day stays covered.
+        let is_brief = |at: &usize| kept[at - 1].0 / DAY_STEP_MS == kept[*at].0 / DAY_STEP_MS;
+        if let Some(at) = (1..kept.len()).find(is_brief) {
+            kept.remove(at);
+        }
+    }
+    while kept.len() > MOST || kept.front().is_some_and(|(at, _)| *at < until_ms - DAY_MS) {
         kept.pop_front();
     }
 }
