@@ -46,13 +46,13 @@ class Problem:
 # fmt: off
 PROBLEMS = [
     Problem("pdf", "record_too_large", "max.message.bytes = 1000", producer, {"topic": "small", "size": 5000}, COMMAND),
-    Problem("keyless", "invalid_record", "has no key", producer, {"topic": "table", "key": None}, {"key": "k"}),
+    Problem("keyless", "invalid_record", "has no key", producer, {"topic": "table", "key": ""}, {"key": "k"}),
     Problem("future", "invalid_timestamp", "clock", producer, {"topic": "strict", "shift_ms": 10**9}, {"shift_ms": 0}),
     Problem("typo", "unknown_topic", "did it mean orders?", producer, {"topic": "ordres"}, {"topic": "orders"}),
     Problem("early", "unknown_topic", "shipments", producer, {"topic": "shipments"}, COMMAND),
     Problem("writer", "missing_acl", "write on topic orders", producer, {"user": "reader"}, COMMAND),
     Problem("joiner", "missing_acl", "on group joiner", consumer, {"user": "reader"}, COMMAND),
-    Problem("looker", "missing_acl", "on topic orders", consumer, {"user": "member"}, COMMAND),
+    Problem("looker", "missing_acl", "read --topic orders", consumer, {"user": "member"}, COMMAND),
     Problem("banned", "denied_by_rule", "another principal", producer, {"user": "intern"}, {"user": "shop"}),
     Problem("stale", "login_failed", "as shop", producer, {"user": "shop", "sasl.password": "old"}, {"sasl.password": None}),
     Problem("plain", "login_failed", "is not enabled", producer, {"user": "shop", "sasl.mechanism": "PLAIN"},
@@ -193,7 +193,6 @@ def test_each_problem_is_named_and_cured_by_its_remedy(secured, running):
             if problem.client not in commands and problem.code in found.get(problem.client, ()):
                 shown = ctl(node, f"why client {problem.client}")
                 if f"Client {problem.client} " in shown and problem.text in shown.partition("Cause:")[2]:
-                    print(shown)
                     commands[problem.client] = shown.partition("  chronikctl ")[2].partition(" --admin")[0]
         return [(problem.client, found.get(problem.client)) for problem in PROBLEMS if problem.client not in commands]
 

@@ -199,11 +199,11 @@ pub(crate) struct PendingWrite(Option<Arc<TopicWriter>>);
 
 impl PendingWrite {
     /// Ends the write with the outcomes of its partitions.
-    pub(crate) fn finish(mut self, partitions: &[(i32, ProduceOutcome)]) {
+    pub(crate) fn finish<'a>(mut self, partitions: impl IntoIterator<Item = &'a ProduceOutcome>) {
         let is_rejected = |outcome: &ProduceOutcome| {
             outcome.result.as_ref().is_err_and(|failure| failure.error != ResponseError::RequestTimedOut)
         };
-        self.0.take_if(|_| partitions.iter().all(|(_, outcome)| is_rejected(outcome)));
+        self.0.take_if(|_| partitions.into_iter().all(is_rejected));
     }
 }
 
@@ -303,7 +303,7 @@ mod tests {
         let (clients, noted) = (&Clients::default(), &mut RecordedTopics::default());
         let mut recorder =
             UsageRecorder { clients, noted, by: &alice(), client_id: "c", now: Instant::now() };
-        let failed = |error: ResponseError| [(0, ProduceOutcome { result: Err(error.into()), leader: None })];
+        let failed = |error: ResponseError| [ProduceOutcome { result: Err(error.into()), leader: None }];
         let (first, second) = (recorder.begin_write(TOPIC), recorder.begin_write(TOPIC));
         first.finish(&failed(ResponseError::MessageTooLarge));
         assert!(clients.uses().take_topics().is_empty());

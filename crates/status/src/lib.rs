@@ -15,8 +15,8 @@
 #![allow(clippy::cast_precision_loss, reason = "rates and shares are shown, not counted with")]
 
 pub mod board;
-pub mod clients;
 pub mod bursts;
+pub mod clients;
 pub mod delta;
 pub mod disk_forecast;
 pub mod elections;

@@ -78,6 +78,8 @@ counters! {
     fetched_bytes,
     /// `OffsetCommit` requests.
     commits,
+    /// Look-ups of a group's coordinator.
+    group_lookups,
     /// The time of each connection that produced, in milliseconds.
     producing_ms,
     /// The time of each connection that committed offsets, in milliseconds.

@@ -24,7 +24,7 @@ pub(crate) mod target;
 pub(crate) mod time;
 pub(crate) mod truncation;
 pub(crate) mod undo;
-pub(crate) mod vitals;
 pub(crate) mod usage;
 pub(crate) mod user_rules;
+pub(crate) mod vitals;
 pub(crate) mod waiting;

@@ -6,7 +6,7 @@ use chronik_common::admin::{AdminClient, AdminError, Query, ids};
 use chronik_common::screen::hanging;
 
 use super::call::Call;
-use super::table::{Column, known, number, prose, render, shortened, text, whole};
+use super::table::{Column, known, number, prose, render, text, whole};
 
 /// Fetches the vital signs as an addition to another response. `None` if the node is too old or does not know the
 /// topic, and, after a note, if the request fails.
@@ -53,8 +53,8 @@ const TABLE: [Column; 12] = [
 pub fn table(list: &ClientList, width: Option<u16>) -> String {
     let row = |it: &ClientVitals| {
         vec![
-            shortened(name(it), width),
-            known(it.principal.as_ref(), |principal| shortened(principal, width)),
+            name(it).to_owned(),
+            known(it.principal.as_ref(), Clone::clone),
             format!("{:.1}", it.requests_per_sec),
             rate(it.produced_bytes_per_sec),
             rate(it.fetched_bytes_per_sec),

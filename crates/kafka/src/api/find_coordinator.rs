@@ -37,6 +37,7 @@ pub(super) fn start<B: Backend>(
     envelope: Envelope,
     request: FindCoordinatorRequest,
 ) -> Pending {
+    session.stats.activity().counters.group_lookups += u64::from(request.key_type == GROUP);
     let version = envelope.version;
     let keys = if version < BATCHED { vec![request.key] } else { request.coordinator_keys };
     let judged: Vec<Result<(), Failure>> =

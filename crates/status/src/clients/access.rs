@@ -69,7 +69,7 @@ fn needed_operation(client: &Client, denial: &Denial) -> Operation {
     let (activity, mut denials) = (&client.activity, client.activity.denials.iter());
     let consumes = !activity.groups.is_empty()
         || activity.counters.fetched_bytes > 0
-        || denials.clone().any(|other| other.kind == ResourceType::Group);
+        || activity.counters.group_lookups > 0;
     let produces = activity.counters.produces > 0
         || denials
             .any(|it| it.operation == Operation::IdempotentWrite || it.kind == ResourceType::TransactionalId);

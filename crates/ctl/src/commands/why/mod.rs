@@ -8,8 +8,8 @@ use std::time::Duration;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{
-    partition_named,
     ConnectionsWithMetrics, GroupDescription, Moment, TIMELINE, Timeline, TimelineExcerpt, Truncation,
+    partition_named,
 };
 use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck};
 use chronik_common::screen::hanging;
@@ -70,7 +70,9 @@ impl WhyArgs {
         {
             if period.until_ms.is_some() {
                 let remedy = "omit --until, and use the chronik_client_* metrics for earlier times";
-                return Err(CommandError::Usage(format!("a client is diagnosed up to the present; {remedy}")));
+                return Err(CommandError::Usage(format!(
+                    "a client is diagnosed up to the present; {remedy}"
+                )));
             }
             return client::run(call, name, period.since_ms, &self.common).await;
         }
