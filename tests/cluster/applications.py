@@ -21,7 +21,9 @@ def producer(config: Settings, topic: str, size: int = 100, pause: float = 0.2, 
         while True:
             with contextlib.suppress(KafkaException):
                 timestamp = int(time.time() * 1000) + shift_ms
-                client.produce(topic, bytes(size), key or None, timestamp=timestamp, on_delivery=lambda error, _: errors.append(error))
+                client.produce(
+                    topic, bytes(size), key or None, timestamp=timestamp, on_delivery=lambda error, _: errors.append(error)
+                )
                 client.poll(0)
             time.sleep(pause)
             yield errors.count(None)

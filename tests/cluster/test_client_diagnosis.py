@@ -287,7 +287,9 @@ def test_a_slow_follower_and_a_missing_node_are_not_blamed_on_the_client(running
 @pytest.mark.slow
 def test_a_hundred_thousand_client_ids_take_bounded_memory(node, running):
     ctl(node, "topic create small --set max.message.bytes=1000")
-    running["pdf"] = Application(producer, {"bootstrap.servers": node.address, "client.id": "pdf", "topic": "small", "size": 5000})
+    running["pdf"] = Application(
+        producer, {"bootstrap.servers": node.address, "client.id": "pdf", "topic": "small", "size": 5000}
+    )
     until(lambda: codes(node, 60).get("pdf"), "the producer has a diagnosis")
     before = Usage.of(node.process.pid).resident_bytes
     for number in range(100_000):
