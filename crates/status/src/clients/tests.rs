@@ -101,7 +101,7 @@ fn the_longest_part_of_a_slow_request_names_the_node() {
 fn a_client_cannot_widen_the_suggested_grant_by_its_choice_of_names() {
     let command = |group| {
         let deny = |it: &mut Activity| {
-            it.count_denial(Operation::Describe, ResourceType::Group, group, [10, 0, 0, 1].into())
+            it.count_denial(Operation::Describe, ResourceType::Group, group, [10, 0, 0, 1].into());
         };
         diagnose(deny).remove(0).command
     };

@@ -151,7 +151,7 @@ impl Ledger {
                 history.finished = history.finished.or((outcome == Outcome::Confirmed).then_some(now));
             }
             (Acknowledgement::Release, Outcome::Confirmed) => {
-                (history.released, history.release_sent) = (Some((now, delivery.count)), delivery.sent)
+                (history.released, history.release_sent) = (Some((now, delivery.count)), delivery.sent);
             }
             (Acknowledgement::Renew, Outcome::Confirmed) => {
                 for lock in history.locks.iter_mut().filter(|lock| lock.holder == delivery.holder) {
