@@ -58,7 +58,7 @@ fn a_hundred_thousand_client_ids_neither_fill_the_memory_nor_displace_a_client()
     let all = history.report(&named("alice", 60_000), 0).clients;
     assert!(all.len() < 3000 && all[0].key == key("shop"));
     totals.record(10_000 + RETENTION_MS, &written("new", [(0, 1)]));
-    assert_eq!(Vec::from_iter(totals.0.keys()), ["new"]);
+    assert_eq!(totals.0.keys().collect::<Vec<_>>(), ["new"]);
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn errors_keep_their_count_and_last_message_and_a_new_kind_always_gets_an_entry(
     }
     let entries = errors.entries().iter().map(|it| (&*it.resource, it.count, &*it.message));
     assert_eq!(
-        Vec::from_iter(entries),
+        entries.collect::<Vec<_>>(),
         [("t0", 1, "m0"), ("t1", 1, "m1"), ("t2", 1, "m2"), ("", 997, "m999")]
     );
     assert_eq!(errors.entries()[0].name(), "MESSAGE_TOO_LARGE");

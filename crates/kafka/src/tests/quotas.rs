@@ -129,7 +129,7 @@ async fn a_throttled_share_consumer_acknowledges_records_and_acquires_none() {
     running.node.append(batch(b"next"));
     let throttled = running.connect().await.call(1, &acknowledging(1, 1)).await;
     assert!(acquired(&throttled).is_empty() && throttled.throttle_time_ms > 0);
-    assert_eq!(running.node.shares.lock().calls, ["Accept 0"]);
+    assert_eq!(running.node.shares.lock().calls, ["Renew 0", "Accept 0"]);
     wait_out_throttle(throttled.throttle_time_ms).await;
     assert_eq!(acquired(&connection.call(1, &share_fetch(1).with_share_session_epoch(2)).await), [(0, 1)]);
 }
