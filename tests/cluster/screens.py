@@ -48,7 +48,6 @@ TABLES = {
         "SINCE": (AGE, "<age>"),
         "TIME LAG": (AGE, "<age>"),
     },
-    "CLIENT": {"REQ/S": (r"\d+\.\d", "<n>")},
     "TOPIC": {"SIZE": (BYTES, "<bytes>"), "LAST WRITE": LAST_USE, "LAST READ": LAST_USE},
     "NODE": {"MATCH": (NUMBER, "<n>"), "LAST ACK": (rf"(?:\d+ ms|{AGE}) ago", "<age> ago")},
 }

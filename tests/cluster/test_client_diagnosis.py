@@ -152,6 +152,7 @@ def node():
         yield cluster.nodes[0]
 
 
+@pytest.mark.alone
 def test_each_problem_is_named_and_cured_by_its_remedy(secured, running):
     node = secured.nodes[0]
     passwords = {user: report(node, f"user create {user}")["password"] for user in ("shop", "reader", "member", "intern")}
@@ -199,7 +200,8 @@ def test_each_problem_is_named_and_cured_by_its_remedy(secured, running):
     until_none(undiagnosed, "every problem is diagnosed")
     found = codes(node, 300)
     assert {name: found[name] - SLOW for name in HEALTHY} == {name: set() for name in HEALTHY}
-    assert [(it.client, found[it.client]) for it in PROBLEMS if found[it.client] - SLOW - {it.code}] == []
+    # Several of the applications keep restarting.
+    assert [(it.client, found[it.client]) for it in PROBLEMS if found[it.client] - SLOW - {it.code, "short_connections"}] == []
 
     applications.stop([running[problem.client] for problem in PROBLEMS])
     for problem in PROBLEMS:
