@@ -78,7 +78,8 @@ def test_matching_librdkafka_clients_report_until_the_subscription_ends(running,
 
         subscribe(running, {})
         until(lambda: not reported(running), "the clients learn that the subscription has ended", SECONDS)
-        assert 'client_id="shop"' not in node.admin("/metrics", key=None)
+        # The counters are the node's own measurements, which need no subscription.
+        assert all("_total{" in line for line in node.admin("/metrics", key=None).splitlines() if 'client_id="shop"' in line)
 
 
 @pytest.mark.slow

@@ -22,6 +22,7 @@ SELDOM |= {f"chronik_object_store_{name}_total" for name in ("requests", "failed
 SELDOM |= {f"chronik_client_{name}_latency_ms" for name in ("produce", "fetch", "commit", "rebalance")}
 SELDOM |= {f"chronik_client_record_{name}_per_second" for name in ("errors", "retries")}
 SELDOM |= {f"chronik_client_{name}" for name in ("queue_time_ms", "throttle_time_ms", "poll_idle_ratio")}
+SELDOM |= {"chronik_client_errors_total", "chronik_client_produce_wait_ms_total"}
 # These need a share group; see test_share_operations.py.
 SELDOM |= {f"chronik_share_group_{name}" for name in ("acquired_records", "pending_dead_letters", "full_windows", "discarded_records_total")}
 # A healthy cluster has no finding; see test_health.py.
