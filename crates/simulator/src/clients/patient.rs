@@ -20,10 +20,17 @@ pub async fn run(session: Session, patience: Duration) -> Vec<String> {
 
 /// Like [`run`], before a fault that loses no data. The object store may have any fault.
 pub async fn wait_for_nodes(session: Session, patience: Duration) -> Vec<String> {
-    let is_healthy = |report: &HealthReport| {
-        report.findings.iter().all(|it| is_harmless(it) || it.code.starts_with("archive_"))
-    };
+    let is_healthy =
+        |report: &HealthReport| report.findings.iter().all(|it| is_harmless(it) || blames_store(it));
     wait(session, patience, STEADILY / 2, is_healthy).await
+}
+
+/// Whether a finding shows only a fault of the object store. The tasks that delete objects fail with it.
+fn blames_store(finding: &Finding) -> bool {
+    let mut tasks = finding.objects.iter().flat_map(|node| node.split("; "));
+    finding.code.starts_with("archive_")
+        || finding.code == "task_failing"
+            && tasks.all(|task| task.contains("archive ") && task.contains(": the object store: "))
 }
 
 /// Whether a finding shows no fault of the cluster. The simulated groups commit arbitrary offsets, so they can
@@ -49,7 +56,8 @@ async fn wait(
         healthy_since = Instant::now();
         if began.elapsed() > patience {
             let findings = report.map(|report| report.findings).unwrap_or_default();
-            let findings: Vec<String> = findings.into_iter().map(|finding| finding.message).collect();
+            let findings: Vec<String> =
+                findings.iter().map(|it| format!("{} {:?}", it.message, it.objects)).collect();
             return vec![format!("The cluster is not healthy after {} s: {findings:?}.", patience.as_secs())];
         }
     }
