@@ -132,3 +132,18 @@ def test_a_restore_directs_letters_to_an_existing_topic_only_with_rights_to_reco
 
         until(lambda: is_withheld(*key), "the settings are archived, and withheld", 60, 0.5)
         assert not is_withheld()
+
+
+def test_a_key_needs_the_rights_to_records_to_configure_dead_letters(nodes, tmp_path):
+    client, node = team(nodes, "keyed"), nodes.any_node()
+    acl(nodes, "create", "keyed", "write", "--topic", "dlq.keyed")
+    queues.configure(client, "keyed", {TOPIC_NAME: "dlq.keyed"})
+    (tmp_path / "key").write_text(json.loads(ctl(nodes, "key", "create", "plain", "--role", "operator", "-o", "json"))["key"])
+
+    def alter(setting):
+        return node.ctl("group", "alter", "keyed", "--set", setting, "--api-key-file", tmp_path / "key")
+
+    assert alter(f"{TOPIC_NAME}=dlq.keyed").returncode == alter("share.retry.backoff.ms=1").returncode == 0
+    for setting in (f"{TOPIC_NAME}=dlq.other", f"{COPY}=true"):
+        assert "records:read and records:write" in alter(setting).stderr
+    assert "owner" not in ctl(nodes, "export", "--only", "groups")

@@ -239,6 +239,24 @@ def test_a_read_key_compares_the_sections_that_it_may_read(single, node, tmp_pat
         assert allowed.returncode == code and "users" not in json.loads(allowed.stdout)
 
 
+def test_the_settings_of_groups_are_exported_compared_and_pruned(node, tmp_path):
+    text = "groups:\n- {name: a b, config: {share.retry.backoff.ms: 10s, share.renew.acknowledge.enable: NO}}\n"
+    file = write(tmp_path, text + "- {name: mail, config: {errors.deadletterqueue.topic.name: dlq.mail}}")
+    assert len(ctl_json(node, f"diff -f {file}", DIFFERS)["changes"]) == 2
+    applied = node.ctl("apply", "-f", file)
+    assert applied.returncode == 0 and "group mail: topic 'dlq.mail' does not exist" in applied.stderr
+    admin, group = AdminClient({"bootstrap.servers": node.address}), ConfigResource("group", "a b")
+    assert admin.describe_configs([group])[group].result(30)["share.retry.backoff.ms"].value == "10000"
+    for same in (file, write(tmp_path, ctl(node, "export --only groups --format toml"), "groups.toml")):
+        assert ctl_json(node, f"diff -f {same} --prune")["changes"] == []
+
+    file = write(tmp_path, text + "- {name: mail, config: {share.delivery.count.limit: 99}}")
+    (blocker,) = ctl_json(node, f"apply -f {file}", 1)["blockers"]
+    assert blocker.startswith(f"{file}:3: groups[1].name: ") and "from 2 to 25" in blocker
+    ctl(node, f"apply -f {write(tmp_path, 'groups: []')} --prune --yes --cluster-id={cluster_id(node)}")
+    assert node.admin("/admin/v1/group-configs")["groups"] == {}
+
+
 @session("export", "diff", "apply")
 def test_a_file_is_applied_in_a_terminal(single, node, tmp_path):
     ctl(node, f"apply -f {write(tmp_path, SHOP)}")

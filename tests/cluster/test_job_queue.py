@@ -7,7 +7,7 @@ import time
 import cluster as clusters
 import pytest
 import queues
-from confluent_kafka import AcknowledgeType, Consumer, Producer, TopicPartition
+from confluent_kafka import AcknowledgeType, Consumer, KafkaException, Producer, TopicPartition
 from queues import SECONDS
 from waiting import until
 
@@ -120,14 +120,96 @@ def test_a_delivery_that_ends_without_a_request_has_the_current_limit(node):
         assert queue.discarded() == 0
 
 
-def test_redeliver_reports_the_jobs_that_are_no_longer_listed(node):
-    queue = Queue(node, "scattered", {})
-    queue.put(range(2100))
+def test_redeliver_reports_the_jobs_that_are_no_longer_listed_and_their_letters_bring_them_back(node):
+    queue = Queue(node, "scattered", {LETTERS: "dlq.scattered"})
+    queue.ctl("topic", "create", "dlq.scattered", *OPT_IN)
+    queue.put(range(20_100))
     with queue.member() as member:
-        work(member, 2100, lambda record: REJECT if record.offset() % 2 else ACCEPT)
-    queue.ctl("group", "redeliver", "scattered", "scattered-0", "--offsets", "2099", "--dry-run")
-    done = node.ctl("group", "redeliver", "scattered", "--yes")
-    assert done.returncode == 10 and "up to 50 older records" in done.stdout
+        work(member, 20_100, lambda record: REJECT if record.offset() % 2 else ACCEPT)
+        until(lambda: queue.discarded() == 10_050, "the letters are written", SECONDS)
+        queue.ctl("group", "redeliver", "scattered", "scattered-0", "--offsets", "20099", "--dry-run")
+        done = node.ctl("group", "redeliver", "scattered", "--yes")
+        assert done.returncode == 10 and "up to 50 older records" in done.stdout
+        assert sorted(map(int, queues.work(member, 10_000))) == list(range(101, 20_100, 2))
+        oldest = ("group", "redeliver", "scattered", "scattered-0", "--offsets", "0-99", "--dead-letters", "--yes")
+        assert node.ctl(*oldest).returncode == 10
+        queue.ctl(*oldest, "--include-unlisted")
+        assert queues.work(member, 50) == list(map(str, range(1, 100, 2)))
+
+
+@pytest.mark.smoke
+def test_dead_letters_go_back_to_their_group_once(node):
+    queue = Queue(node, "returned", {LETTERS: "dlq.returned", "errors.deadletterqueue.copy.record.enable": "true"})
+    queue.ctl("topic", "create", "dlq.returned", *OPT_IN)
+
+    def send_back(*flags):
+        done = node.ctl("group", "redeliver", "returned", "--dead-letters", "--yes", "-o", "json", *flags)
+        summary = json.loads(done.stdout)
+        return done.returncode, {name: summary[name] for name in ("redelivered", "republished", "deleted") if summary[name]}
+
+    queue.put(["expired", "kept"])
+    with queue.member() as member:
+        queues.work(member, 2, REJECT)
+        until(lambda: queue.discarded() == 2, "the letters are written")
+        queue.ctl("topic", "trim", "returned", "--before-offset", "1", "--yes")
+        assert send_back("--cause", "delivery_limit") == (0, {})
+        assert send_back("--republish", "--dry-run") == (0, {"redelivered": 1, "republished": 1})
+        assert send_back() == (10, {"redelivered": 1, "deleted": 1})
+        assert queues.work(member, 1) == ["kept"]
+        assert send_back("--republish") == (0, {"republished": 1})
+        assert queues.work(member, 1) == ["expired"]
+        assert send_back("--republish") == (0, {})
+    assert "__dlq" not in queue.ctl("topic", "consume", "returned", "-o", "json")
+
+
+def test_a_change_that_makes_a_dead_letter_topic_unusable_gets_a_warning(node):
+    queue = Queue(node, "warned", {})
+    assert "does not exist" in queue.ctl("group", "alter", "warned", "--set", f"{LETTERS}=dlq.warned")
+    queue.ctl("topic", "create", "dlq.warned", *OPT_IN)
+    assert "Warning" not in queue.ctl("group", "alter", "warned", "--set", "share.retry.backoff.ms=10s")
+    for setting in ("cleanup.policy=compact", "errors.deadletterqueue.group.enable=false", "max.message.bytes=100"):
+        text = queue.ctl("topic", "alter", "dlq.warned", "--set", setting, "--dry-run")
+        assert "group warned cannot keep dead letters" in " ".join(text.split())
+
+
+def test_a_loop_through_two_groups_is_rejected_or_ends(node):
+    ping, pong = Queue(node, "dlq.ping", {LETTERS: "dlq.pong"}, *OPT_IN), Queue(node, "dlq.pong", {LETTERS: "dlq.ping"}, *OPT_IN)
+    with ping.member() as first, pong.member() as second:
+        for queue, member in ((ping, first), (pong, second)):
+            queue.put(["good"])
+            queues.work(member, 1)
+        ping.put(["bad"])
+        queues.work(first, 1, REJECT)
+        until(lambda: ping.discarded() == 1, "the job is discarded")
+    assert pong.describe()["partitions"][0]["high_watermark"] == 1
+    pong.ctl("group", "alter", "dlq.pong", "--unset", LETTERS)
+    assert "would return to the group" in node.ctl("group", "alter", "dlq.pong", "--set", f"{LETTERS}=dlq.ping").stderr
+    with pytest.raises(KafkaException, match="would return to the group"):
+        queues.configure(pong.client, "dlq.pong", {LETTERS: "dlq.ping"})
+
+
+def test_the_backlog_a_skip_and_a_copy_count_records(node):
+    queue = Queue(node, "counted", {"share.isolation.level": "read_committed", "share.retry.backoff.ms": "3600000"})
+    producer = Producer(queue.client | {"transactional.id": "counted"})
+    producer.init_transactions(SECONDS)
+
+    def put(*ends):
+        for end in ends:
+            producer.begin_transaction()
+            producer.produce("counted", "job")
+            assert producer.flush(SECONDS) == 0
+            end(SECONDS)
+
+    put(*[producer.commit_transaction] * 3)
+    with queue.member() as member:
+        work(member, 3, lambda record: ACCEPT if record.offset() else RELEASE)
+    put(*[producer.commit_transaction, producer.abort_transaction] * 4)
+    until(lambda: queue.describe()["lag"] == 5, "the backlog has one delayed job and four committed ones")
+    assert json.loads(queue.ctl("group", "copy-offsets", "counted", "copy", "--dry-run", "-o", "json"))["repeated"] == 2
+    assert "gets 2 records that the source has finished" in queue.ctl("group", "copy-offsets", "counted", "copy", "--dry-run")
+    queue.ctl("group", "skip", "counted", "counted-0", "--through", "20", "--yes")
+    assert (queue.discarded(), queue.describe()["lag"]) == (5, 0)
+    assert "5 records" in queue.ctl("group", "redeliver", "counted", "--yes")
 
 
 def test_a_missing_dead_letter_topic_is_reported_early_and_stops_no_job(node):
@@ -176,5 +258,6 @@ def test_compacted_offsets_and_markers_are_no_jobs(node):
     consumer.close()
     until(lambda: queue.describe("ordinary").get("first_unread_ms"), "a backlog that begins in a gap has an age")
     with queue.member() as member:
+        until(lambda: '"lag": 2,' in node.ctl("group", "describe", "table", "-o", "json").stdout, "a backlog of two jobs")
         records = until(lambda: list(member.poll(0.1)), "a delivery")
         assert queue.describe()["share"]["partitions"][0]["acquired"] == len(records) == 2

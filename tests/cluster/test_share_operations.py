@@ -141,6 +141,16 @@ def test_discarded_records_are_listed_read_and_redelivered(nodes, tmp_path):
     assert queue.rejection("redeliver", "--topic", checker.create(nodes, "other")) == "not_subscribed"
 
 
+@session("group alter")
+def test_settings_are_changed_in_a_terminal(nodes, tmp_path):
+    with prompt(nodes, tmp_path) as terminal:
+        shots = [
+            ask(terminal, "group alter mailers --set share.retry.backoff.ms=10s"),
+            ask(terminal, f"group alter mailers --set {DEAD_LETTER_TOPIC}=dlq.mail --dry-run"),
+        ]
+        keep("group alter", shots, literals(nodes, tmp_path))
+
+
 @pytest.mark.smoke
 def test_every_group_command_acts_on_a_share_group(nodes, topic):
     queue = Queue(nodes, topic)

@@ -51,6 +51,13 @@ pub struct Requester {
     pub rights: BTreeSet<Right>,
 }
 
+impl Requester {
+    /// Whether it may both read and write records.
+    pub fn has_record_rights(&self) -> bool {
+        [Right::ReadRecords, Right::WriteRecords].iter().all(|right| self.rights.contains(right))
+    }
+}
+
 impl From<Principal> for Requester {
     fn from(Principal { key_id, key_name, role, allow }: Principal) -> Self {
         Self { key_id, key_name, is_admin: role == Role::Admin, rights: Right::in_effect(role, &allow) }

@@ -135,11 +135,11 @@ pub enum Command {
     /// List, create and delete ACLs for Kafka clients
     #[command(subcommand)]
     Acl(AclCommand),
-    /// Print the topics, users, ACLs and quotas as a YAML or TOML file
+    /// Print the topics, users, ACLs, quotas and group settings as a YAML or TOML file
     Export(ExportArgs),
     /// Compare a file with the cluster; exit with 10 if they differ
     Diff(DiffArgs),
-    /// Change topics, users, ACLs and quotas to match a file
+    /// Change topics, users, ACLs, quotas and group settings to match a file
     Apply(ApplyArgs),
     /// Create and renew certificates for nodes and clients
     #[command(subcommand)]

@@ -110,6 +110,7 @@ group resume g
 group skip g orders-3 --through 7 --yes
 group discarded g orders-3 --offsets 7-9 --cause rejected --limit 5
 group redeliver g --topic orders --cause delivery_limit --yes
+group alter g --set share.retry.backoff.ms=10s --unset share.isolation.level
 group delete g --yes
 client list
 client list --node 2 --listener outside --host ::1 --principal alice --client-id a&b --software java --sort IDLE --limit 5

@@ -17,10 +17,26 @@ pub(crate) const MAX_GROUPS: usize = 10_000;
 /// Values by group id and by the name of the setting. No group is without values.
 pub type GroupConfigs = BTreeMap<String, BTreeMap<String, String>>;
 
+/// The names of the values that identify the owner of a group's dead letters begin with this.
+const OWNER_PREFIX: &str = "errors.deadletterqueue.owner.";
+
+/// The values of a group that clients can read and set.
+pub fn group_overrides(values: &BTreeMap<String, String>) -> BTreeMap<String, String> {
+    let mut overrides = values.clone();
+    overrides.retain(|name, _| !name.starts_with(OWNER_PREFIX));
+    overrides
+}
+
 impl MetadataImage {
     /// The settings of all groups that have any.
     pub fn group_configs(&self) -> &GroupConfigs {
         &self.group_configs
+    }
+
+    /// The [`group_overrides`] of all groups that have any.
+    pub fn all_group_overrides(&self) -> GroupConfigs {
+        let all = self.group_configs.iter().map(|(group, values)| (group.clone(), group_overrides(values)));
+        all.filter(|(_, values)| !values.is_empty()).collect()
     }
 
     /// Whether every node that changes the dead-letter settings of a group also updates their owner.

@@ -66,10 +66,14 @@ pub const FIRST_LEVEL: Level = 1;
 /// removed ([`Command::RemoveInitialVoter`]).
 /// 18: nodes sort old records by partition, into segments of format version 5.
 /// API keys can expire, and every node records the last uses of topics, users and keys.
+/// A share partition can list more discarded records, and leaders report the records that wait for a member.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 18 };
 
 /// The level from which every node records the last uses of topics, users and keys.
 pub const USAGE_LEVEL: Level = 18;
+/// The level from which every node reads long lists of discarded records, and knows the requests about single offsets
+/// and waiting records of share partitions.
+pub const JOB_QUEUE_LEVEL: Level = 18;
 /// The level from which every node rejects an expired API key.
 const KEY_EXPIRY_LEVEL: Level = 18;
 /// The level from which nodes write segments that older versions cannot read.

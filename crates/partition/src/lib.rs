@@ -68,7 +68,8 @@ pub use producer_memory::ProducerMemory;
 pub use reader::{Isolation, ReadError, Slice};
 pub use remote_log::RemoteLogReader;
 pub use share::{
-    AutoOffset, ChangedPartitions, Delivery, ShareError, ShareFetch, SharePolicies, ShareWaiting,
+    AutoOffset, ChangedPartitions, Delivery, LockSender, LockTransfer, ShareError, ShareFetch, SharePolicies,
+    ShareWaiting, Suspension,
 };
 pub use transactions::{ActiveProducer, OpenTransaction};
 pub use unvalidated::Checked;
@@ -119,6 +120,10 @@ pub struct LivePartition {
     prefix_purged: AtomicI64,
     /// The share partitions of the last term that this node led, from their first use until the next term.
     share_leader: Mutex<Option<Arc<share::Leader>>>,
+    /// See [`LivePartition::receive_locks`]. Locked after `share_leader`.
+    inherited_locks: Mutex<Option<Box<share::InheritedLocks>>>,
+    /// See [`LivePartition::has_sent_locks`].
+    has_sent_locks: AtomicBool,
     node: Arc<NodeWide>,
 }
 
@@ -139,7 +144,9 @@ pub struct NodeWide {
     /// The budget for the producer state of all replicas.
     pub producer_memory: ProducerMemory,
     share_entries: share::EntryCache,
+    share_gaps: share::GapIndexes,
     share_policies: OnceLock<SharePolicies>,
+    lock_sender: OnceLock<LockSender>,
     /// Bytes of batches that wait for a proposal, over all partitions.
     queued: AtomicUsize,
     tick: Arc<tick::BatchingTick>,
@@ -162,7 +169,9 @@ impl Default for NodeWide {
             share_changes: ChangedPartitions::default(),
             dead_letters: ChangedPartitions::default(),
             share_entries: share::EntryCache::default(),
+            share_gaps: share::GapIndexes::default(),
             share_policies: OnceLock::new(),
+            lock_sender: OnceLock::new(),
             producer_memory: ProducerMemory::default(),
             queued: AtomicUsize::default(),
             tick: Arc::default(),
@@ -190,6 +199,11 @@ impl NodeWide {
     /// Sets the source of the settings for deliveries that end without a request. Only the first call counts.
     pub fn set_share_policies(&self, policies: SharePolicies) {
         drop(self.share_policies.set(policies));
+    }
+
+    /// Sets how a leader's locks reach its possible successors. Only the first call counts.
+    pub fn set_lock_sender(&self, sender: LockSender) {
+        drop(self.lock_sender.set(sender));
     }
 
     /// Sets the source of records that are no longer on the local disks. Only the first call counts.
@@ -227,6 +241,8 @@ impl LivePartition {
             prefix_considered: Mutex::default(),
             prefix_purged: AtomicI64::new(0),
             share_leader: Mutex::default(),
+            inherited_locks: Mutex::default(),
+            has_sent_locks: AtomicBool::new(false),
             node,
         })
     }

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use tracing::error;
 
 use super::LivePartition;
 use super::copying::is_copied;
 use chronik_log::{AppliedEntry, PartitionState, Position};
-use chronik_raft::{Applied, Payload, Reply, StateMachine};
+use chronik_raft::{Applied, Payload, RaftNodeId, Reply, StateMachine};
 
 /// The state machine that a partition's Raft group applies its entries to.
 pub struct PartitionMachine(pub Arc<LivePartition>);
@@ -95,5 +96,9 @@ impl StateMachine for PartitionMachine {
         *self.0.state.lock() = restored;
         self.report_change();
         Ok(())
+    }
+
+    fn prepare_transfer(&self, targets: &[RaftNodeId]) -> Option<BoxFuture<'static, Box<dyn Send>>> {
+        self.0.prepare_share_transfer(targets.iter().map(|target| target.broker()).collect())
     }
 }

@@ -137,6 +137,9 @@ struct Args {
     /// Consume with share groups, and check every delivery; also with --archive or --link
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "restores", "expiry", "groups", "verdicts", "health_rounds"])]
     shares: bool,
+    /// With --shares: run a job queue with dead letters and an operator, and audit the fate of every job
+    #[arg(long, requires = "shares", conflicts_with_all = ["archive", "link"])]
+    jobs: bool,
     /// Write a trickle of records, and check when they become unreadable and when their bytes are gone
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link"])]
     expiry: bool,
@@ -207,7 +210,7 @@ fn simulate(args: &Args) -> ExitCode {
         };
         (line, findings.join("\n"), findings.is_empty())
     } else if args.shares {
-        let (line, findings) = shares::run(plan, &trace);
+        let (line, findings) = shares::run(plan, &trace, args.jobs);
         (line, findings.join("\n"), findings.is_empty())
     } else if args.repair || args.racks {
         let (line, findings) = repair::run(plan, &trace, args.racks);

@@ -1,5 +1,5 @@
 //! A run of one cluster with [share consumers](crate::clients::shares) and an object store. In every third seed the
-//! nodes begin without share groups, and are upgraded one by one.
+//! nodes begin without share groups, and are upgraded one by one. The run of a job queue has neither store nor upgrade.
 
 use std::time::Duration;
 
@@ -18,10 +18,11 @@ use crate::trace::Trace;
 const UPGRADE_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Runs the cluster. Returns a summary in one line, and what was wrong, in whole sentences.
-pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
+pub fn run(plan: Plan, trace: &Trace, is_job_queue: bool) -> (String, Vec<String>) {
     let store = SharedStore::new(plan.seed);
-    let mut cluster = Cluster::new(plan.nodes, plan.seed, trace.clone(), Some(store.clone()));
-    if plan.seed.is_multiple_of(3) {
+    let mut cluster =
+        Cluster::new(plan.nodes, plan.seed, trace.clone(), (!is_job_queue).then(|| store.clone()));
+    if plan.seed.is_multiple_of(3) && !is_job_queue {
         cluster.machines.values_mut().for_each(|machine| machine.reinstall(SHARE_GROUPS_LEVEL - 1));
     }
     let mut nemesis = plan.faults_every.map(|pause| Nemesis::new(plan.seed, pause));
@@ -29,13 +30,20 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
     let mut workload = Workload::new(plan.seed, store.objects.clone(), true, plan.time);
     workload.shares = Some(notes.clone());
     let mut session = clients.session_in(&mut cluster, "producer".into());
-    let task = clients.spawn(async move { workload.run_alone(&mut session).await });
+    let shared = notes.clone();
+    let task = clients.spawn(async move {
+        if is_job_queue {
+            workload.run_jobs(&mut session, &shared).await.map(Some)
+        } else {
+            workload.run_alone(&mut session).await.map(|()| None)
+        }
+    });
     while !task.is_finished() {
         clients.run(STEP);
         cluster.step();
         if let Some(nemesis) = &mut nemesis {
             nemesis.act(&mut cluster);
-            if let Some(conditions) = store.act(cluster.now) {
+            if !is_job_queue && let Some(conditions) = store.act(cluster.now) {
                 trace.line(cluster.now, format_args!("{conditions}"));
             }
         }
@@ -47,11 +55,15 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
         }
     }
     let counts = notes.lock().counts;
-    let mut findings = Vec::from_iter(clients.result(task).err().or_else(|| counts.missing()));
+    let (jobs, mut findings) = match clients.result(task) {
+        // The job queue's runs are short, and its operator may skip all jobs that would reach the limit.
+        Ok(Some(jobs)) => (format!(", {jobs}"), Vec::new()),
+        result => (String::new(), Vec::from_iter(result.err().or_else(|| counts.missing()))),
+    };
     findings.extend(Replicas::read(&cluster).findings);
     findings.append(&mut cluster.findings);
     let line = format!(
-        "seed {}: {}, {counts}, {} faults in {} virtual minutes, trace {:08x}",
+        "seed {}: {}, {counts}{jobs}, {} faults in {} virtual minutes, trace {:08x}",
         plan.seed,
         if findings.is_empty() { "good" } else { "BAD" },
         nemesis.iter().flat_map(|nemesis| nemesis.caused().values()).sum::<u64>() + store.faults(),

@@ -1,3 +1,5 @@
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,6 +11,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
  * A share consumer that does with each record what its value says; see tests/cluster/test_share.py.
+ * The value "work N" takes 20 ms, and is reported as N. "unless PATH" is released while that file exists.
  * Arguments: BOOTSTRAP GROUP TOPIC MAX_RECORDS
  */
 public class ShareWorker {
@@ -22,12 +25,18 @@ public class ShareWorker {
             var accepted = new ArrayList<String>();
             for (var record : consumer.poll(Duration.ofSeconds(1))) {
                 int count = record.deliveryCount().orElseThrow();
-                String delivery = record.offset() + " " + count;
+                String[] words = record.value().split(" ", 2);
+                boolean isWork = words[0].equals("work");
+                String delivery = (isWork ? words[1] : record.offset()) + " " + count;
                 System.out.println("delivered " + delivery);
+                if (isWork) {
+                    Thread.sleep(20);
+                }
                 if (record.value().equals("hang") && count == 1) {
                     Thread.sleep(Long.MAX_VALUE);
                 }
-                var type = switch (record.value()) {
+                var type = switch (words[0]) {
+                    case "unless" -> Files.exists(Path.of(words[1])) ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT;
                     case "poison" -> AcknowledgeType.RELEASE;
                     case "retry" -> count == 1 ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT;
                     case "reject" -> AcknowledgeType.REJECT;

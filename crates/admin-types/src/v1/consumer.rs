@@ -13,7 +13,7 @@ pub const DELETE_GROUP: Endpoint<DeleteGroupRequest, GroupAnswer> =
     Endpoint::new(HttpMethod::Delete, "/admin/v1/groups/{group}");
 
 pub(super) const ACTIONS: &[AuditAction] = &[
-    AuditAction::new("group.alter").undo_alternative("use kafka-configs --entity-type groups"),
+    AuditAction::new("group.alter").undo_alternative("use chronikctl group alter"),
     AuditAction::new("group.delete").hazard(Hazard::OffsetDeletion).undoable(),
     AuditAction::new("group.delete_offsets")
         .phrase("some offsets deleted")

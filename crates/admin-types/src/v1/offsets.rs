@@ -11,6 +11,9 @@ pub const RESET_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsAnswer> =
 /// Copies the committed offsets of another group to this one.
 pub const COPY_OFFSETS: Endpoint<CopyOffsetsRequest, OffsetsAnswer> =
     Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/copy-offsets").slow();
+/// Like [`COPY_OFFSETS`], with the number of records that the target gets although the source has finished them.
+pub const COPY_OFFSETS_WITH_REPORT: Endpoint<CopyOffsetsRequest, CopiedOffsets> =
+    Endpoint::new(COPY_OFFSETS.method, COPY_OFFSETS.path).slow();
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("group.copy_offsets").phrase("offsets copied").hazard(Hazard::OffsetReset).undoable(),
@@ -45,4 +48,15 @@ pub struct OffsetsAnswer {
     /// Whether the group did not exist, and is created.
     #[serde(default)]
     pub creates_group: bool,
+}
+
+/// The response to a [`CopyOffsetsRequest`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CopiedOffsets {
+    /// The new offsets.
+    #[serde(flatten)]
+    pub result: OffsetsAnswer,
+    /// The records after these offsets that the source, a share group, has finished. The target gets them again.
+    #[serde(default)]
+    pub repeated: u64,
 }

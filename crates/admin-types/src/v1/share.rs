@@ -22,6 +22,9 @@ pub const REDELIVER: Endpoint<RedeliverRequest, Redelivery> =
 /// Like [`REDELIVER`], with the number of records that may be missing.
 pub const REDELIVER_WITH_REPORT: Endpoint<RedeliverRequest, RedeliveryReport> =
     Endpoint::new(REDELIVER.method, REDELIVER.path).slow();
+/// Delivers single records to their share group again, such as those that its dead letters name.
+pub const REDELIVER_OFFSETS: Endpoint<RedeliverOffsetsRequest, OffsetsRedelivered> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/redeliver-offsets").slow();
 
 pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("group.redeliver")
     .phrase("records redelivered")
@@ -302,4 +305,45 @@ pub struct PartitionRedelivery {
     pub deleted: u64,
     /// The number of selected records that stay discarded because too many others wait for redelivery.
     pub deferred: u64,
+}
+
+/// `POST /admin/v1/groups/{group}/redeliver-offsets`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RedeliverOffsetsRequest {
+    /// The topic.
+    pub topic: String,
+    /// The partition's number.
+    pub partition: i32,
+    /// The offsets of the records.
+    pub offsets: Vec<i64>,
+    /// Also deliver finished records that are not listed as discarded. They may have been accepted.
+    #[serde(default)]
+    pub include_unlisted: bool,
+    /// Remove the records that are no longer in the log from the list, because they have been written again.
+    #[serde(default)]
+    pub forget_deleted: bool,
+    /// Only report what would be done.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// The response to a [`RedeliverOffsetsRequest`]. Each distinct offset counts in one field.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct OffsetsRedelivered {
+    /// The number of records that are available to the group again.
+    pub records: u64,
+    /// The first ten of their ranges, such as `7, 12-15`.
+    pub offsets: String,
+    /// The offsets whose records are no longer in the log.
+    pub deleted: Vec<i64>,
+    /// The number of records that stay discarded because too many others wait for redelivery.
+    pub deferred: u64,
+    /// The number of records that the group has not finished.
+    pub unfinished: u64,
+    /// The number of finished records that are not listed: they were redelivered before, or the list has dropped them.
+    pub unlisted: u64,
 }

@@ -1,12 +1,13 @@
 //! Routes that change topics, partitions, nodes, consumer groups and transactions, and the fake node's answers to them.
 
 use chronik_admin_types::v1::{
-    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
-    DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest,
-    GroupAnswer, GroupDescription, GroupDetail, GroupListing, GroupSummary, Groups, LeadershipMove,
-    MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest,
-    ResetOffsetsRequest, ResetTo, RestoreReport, RestoreRequest, TopicAnswer, TopicClients, TopicErasures,
-    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
+    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CopiedOffsets,
+    CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
+    EraseTopicRequest, GroupAnswer, GroupDescription, GroupDetail, GroupListing, GroupSummary, Groups,
+    LeadershipMove, MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted, RecoveryAnswer,
+    RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport, RestoreRequest, TopicAnswer, TopicClients,
+    TopicErasures, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions,
+    VerifiedLog,
 };
 use chronik_admin_types::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -161,8 +162,8 @@ impl GroupAdmin for FakeNode {
         self.changes(request, known, OffsetsAnswer { group: name, ..OffsetsAnswer::default() })
     }
 
-    fn copy_offsets(&self, name: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
-        self.changes(request, name != "9", OffsetsAnswer::default())
+    fn copy_offsets(&self, name: String, request: CopyOffsetsRequest) -> ResponseFuture<CopiedOffsets> {
+        self.changes(request, name != "9", CopiedOffsets::default())
     }
 
     fn delete_group(&self, name: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer> {

@@ -1,13 +1,14 @@
 //! A backend without groups that can be steered. `tests/cluster/test_steering.py` tests the routes.
 
 use chronik_admin_types::v1::{
-    DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer, PauseGroupRequest, RedeliverRequest,
-    Redelivery, RedeliveryReport, ResetOffsetsRequest, SkipRequest,
+    AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer,
+    OffsetsRedelivered, PauseGroupRequest, RedeliverOffsetsRequest, RedeliverRequest, Redelivery,
+    RedeliveryReport, ResetOffsetsRequest, SkipRequest,
 };
 use futures::future::ready;
 
 use super::FakeNode;
-use crate::{ResponseFuture, Steering};
+use crate::{Requester, ResponseFuture, Steering};
 
 impl Steering for FakeNode {
     fn group_pause(&self, group: String) -> ResponseFuture<GroupPause> {
@@ -36,6 +37,14 @@ impl Steering for FakeNode {
             redelivery: Redelivery { group, ..Redelivery::default() },
             unlisted: 0,
         })))
+    }
+
+    fn redeliver_offsets(&self, _: String, _: RedeliverOffsetsRequest) -> ResponseFuture<OffsetsRedelivered> {
+        Box::pin(ready(Ok(OffsetsRedelivered::default())))
+    }
+
+    fn alter_group(&self, group: String, _: AlterGroupRequest, _: Requester) -> ResponseFuture<AlteredGroup> {
+        Box::pin(ready(Ok(AlteredGroup { group, ..AlteredGroup::default() })))
     }
 
     fn reset_live_offsets(&self, group: String, _: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {

@@ -6,8 +6,8 @@ use axum::extract::State;
 use axum::http::Uri;
 use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{
-    ChangedValue, DISCARDED_RECORDS, DiscardCause, DiscardFilter, DiscardedRecords, REDELIVER_WITH_REPORT,
-    RedeliverRequest, RedeliveryReport,
+    ChangedValue, DISCARDED_RECORDS, DiscardCause, DiscardFilter, DiscardedRecords, OffsetsRedelivered,
+    REDELIVER_OFFSETS, REDELIVER_WITH_REPORT, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryReport,
 };
 
 use super::observe::query::{Query, bad};
@@ -33,6 +33,10 @@ impl RequestBody for RedeliverRequest {
     const EXAMPLE: &str = r#"{"filter": {"topic": "jobs", "cause": "delivery_limit"}, "dry_run": true}"#;
 }
 
+impl RequestBody for RedeliverOffsetsRequest {
+    const EXAMPLE: &str = r#"{"topic": "jobs", "partition": 0, "offsets": [7, 12], "dry_run": true}"#;
+}
+
 pub(super) fn routes() -> Vec<Route> {
     const TAG: &str = "consumer groups";
     vec![
@@ -44,6 +48,10 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Deliver discarded records to their share group again.")
             .query(&[NAME])
             .handler(redeliver),
+        Route::change(TAG, &REDELIVER_OFFSETS)
+            .summary("Deliver single records to their share group again, such as those that its dead letters name.")
+            .query(&[NAME])
+            .handler(redeliver_offsets),
     ]
 }
 
@@ -80,6 +88,22 @@ async fn redeliver(
     let audit =
         Audit::new("group.redeliver", format!("group {group}"), request.dry_run, request.reason.as_ref());
     audit.record_values(backend.redeliver(group, request), audited_values).await.map(Json)
+}
+
+async fn redeliver_offsets(
+    State(backend): Backend,
+    Name(group): Name,
+    body: Body,
+) -> Result<Json<OffsetsRedelivered>, ApiError> {
+    let request: RedeliverOffsetsRequest = read(body).await?;
+    let name = format!("{}-{}", request.topic, request.partition);
+    let audit =
+        Audit::new("group.redeliver", format!("group {group}"), request.dry_run, request.reason.as_ref());
+    let values = |OffsetsRedelivered { records, offsets, .. }: &OffsetsRedelivered| {
+        let new = Some(format!("{} at {offsets}", count(*records, "record")));
+        Vec::from_iter((*records > 0).then_some(ChangedValue { name, old: None, new }))
+    };
+    audit.record_values(backend.redeliver_offsets(group, request), values).await.map(Json)
 }
 
 fn audited_values(RedeliveryReport { redelivery, .. }: &RedeliveryReport) -> Vec<ChangedValue> {

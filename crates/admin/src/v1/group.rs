@@ -4,9 +4,9 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use chronik_admin_types::v1::{
-    COPY_OFFSETS, ChangedValue, CopyOffsetsRequest, DELETE_GROUP, DESCRIBE_GROUP, DeleteGroupRequest,
-    GroupAnswer, GroupDescription, GroupListing, LIST_GROUPS, OffsetsAnswer, RESET_OFFSETS,
-    ResetOffsetsRequest,
+    COPY_OFFSETS_WITH_REPORT, ChangedValue, CopiedOffsets, CopyOffsetsRequest, DELETE_GROUP, DESCRIBE_GROUP,
+    DeleteGroupRequest, GroupAnswer, GroupDescription, GroupListing, LIST_GROUPS, OffsetsAnswer,
+    RESET_OFFSETS, ResetOffsetsRequest,
 };
 
 use crate::ResponseFuture;
@@ -26,7 +26,7 @@ pub trait GroupAdmin {
     /// `leaderless`, `coordinator_unavailable` (503).
     fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer>;
     /// Gives a group without members the offsets of another. Problems: as for a reset, and `feature_level_too_low` (409).
-    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsAnswer>;
+    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<CopiedOffsets>;
     /// Deletes a group without members, and its offsets. Problems: `group_not_empty` (409), `coordinator_unavailable`
     /// (503).
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer>;
@@ -61,7 +61,7 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Set the committed offsets of a consumer group that has no members. With topics, a missing group is created.")
             .query(&[NAME])
             .handler(reset_offsets),
-        Route::change("consumer groups", &COPY_OFFSETS)
+        Route::change("consumer groups", &COPY_OFFSETS_WITH_REPORT)
             .summary("Copy the committed offsets of another group to this one, which is created if it is missing.")
             .query(&[NAME])
             .handler(copy_offsets),
@@ -91,12 +91,16 @@ async fn copy_offsets(
     State(backend): Backend,
     Name(group): Name,
     body: Body,
-) -> Result<Json<OffsetsAnswer>, ApiError> {
+) -> Result<Json<CopiedOffsets>, ApiError> {
     let request: CopyOffsetsRequest = read(body).await?;
     let source = ChangedValue { name: "source".into(), old: None, new: Some(request.source.clone()) };
     let audit =
         Audit::new("group.copy_offsets", format!("group {group}"), request.dry_run, request.reason.as_ref());
-    audit.with_value(source).record_values(backend.copy_offsets(group, request), offsets).await.map(Json)
+    audit
+        .with_value(source)
+        .record_values(backend.copy_offsets(group, request), |it| offsets(&it.result))
+        .await
+        .map(Json)
 }
 
 /// The offsets before and after the change.

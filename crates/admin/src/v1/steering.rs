@@ -1,21 +1,23 @@
 //! Changes to a running consumer group: pausing it, skipping records and setting its offsets.
 
-use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
+use axum::{Extension, Json};
 use chronik_admin_types::v1::{
-    ChangedValue, DiscardFilter, DiscardedRecords, GROUP_PAUSE, GroupPause, OffsetsAnswer, PAUSE_GROUP,
-    PauseGroupRequest, RESET_LIVE_OFFSETS, RESUME_GROUP, RedeliverRequest, RedeliveryReport,
-    ResetOffsetsRequest, SKIP_RECORDS, SkipRequest,
+    ALTER_GROUP, AlterGroupRequest, AlteredGroup, ChangedValue, DiscardFilter, DiscardedRecords, GROUP_PAUSE,
+    GroupPause, OffsetsAnswer, OffsetsRedelivered, PAUSE_GROUP, PauseGroupRequest, RESET_LIVE_OFFSETS,
+    RESUME_GROUP, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryReport, ResetOffsetsRequest,
+    SKIP_RECORDS, SkipRequest,
 };
 
 use super::group::offsets;
-use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};
 use crate::body::{RequestBody, read};
+use crate::caller::Principal;
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
+use crate::{Requester, ResponseFuture};
 
 /// Changes groups that have members. Problems of every change: `unknown_group` (404), `classic_group` (409),
 /// `coordinator_unavailable` (503).
@@ -48,6 +50,24 @@ pub trait Steering: Send + Sync + 'static {
     ) -> ResponseFuture<DiscardedRecords>;
     /// Delivers discarded records to their share group again. Problem: `not_a_share_group` (409).
     fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<RedeliveryReport>;
+    /// Delivers single records again. Problems: `not_a_share_group`, `feature_level_too_low` (409), `timed_out` (504).
+    fn redeliver_offsets(
+        &self,
+        group: String,
+        request: RedeliverOffsetsRequest,
+    ) -> ResponseFuture<OffsetsRedelivered>;
+    /// Changes the settings of a group, which need not exist. Problems: `invalid_config` (422), `dead_letter_loop`,
+    /// `dead_letter_rights` (409).
+    fn alter_group(
+        &self,
+        group: String,
+        request: AlterGroupRequest,
+        by: Requester,
+    ) -> ResponseFuture<AlteredGroup>;
+}
+
+impl RequestBody for AlterGroupRequest {
+    const EXAMPLE: &str = r#"{"config": {"share.retry.backoff.ms": "10000"}, "dry_run": true}"#;
 }
 
 impl RequestBody for PauseGroupRequest {
@@ -61,6 +81,10 @@ impl RequestBody for SkipRequest {
 pub(super) fn routes() -> Vec<Route> {
     const TAG: &str = "consumer groups";
     vec![
+        Route::change(TAG, &ALTER_GROUP)
+            .summary("Change the settings of a group, which need not exist.")
+            .query(&[NAME])
+            .handler(alter),
         Route::read(TAG, &GROUP_PAUSE)
             .summary("Show which partitions of a consumer group are paused.")
             .query(&[NAME])
@@ -84,6 +108,18 @@ pub(super) fn routes() -> Vec<Route> {
             .query(&[NAME])
             .handler(reset),
     ]
+}
+
+async fn alter(
+    State(backend): Backend,
+    Name(group): Name,
+    Extension(by): Extension<Principal>,
+    body: Body,
+) -> Result<Json<AlteredGroup>, ApiError> {
+    let request: AlterGroupRequest = read(body).await?;
+    let audit = Audit::new("group.alter", format!("group {group}"), request.dry_run, request.reason.as_ref());
+    let audit = audit.sets(request.config.keys().cloned().collect());
+    audit.record(backend.alter_group(group, request, by.into())).await.map(Json)
 }
 
 async fn paused(State(backend): Backend, Name(group): Name) -> Result<Json<GroupPause>, ApiError> {

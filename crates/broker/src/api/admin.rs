@@ -8,12 +8,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chronik_common::admin::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ClientFilter,
-    ClientList, ConfigView, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics,
-    DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance, GroupAnswer, GroupDescription,
-    GroupListing, HealthReport, MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted, RackTraffic,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreReport, RestoreRequest, TopicAnswer,
-    TopicClients, TopicErasures, TrafficFilter, TransferLeaderAnswer, TransferLeaderRequest,
-    UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
+    ClientList, ConfigView, CopiedOffsets, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
+    DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance, GroupAnswer,
+    GroupDescription, GroupListing, HealthReport, MoveReplicasRequest, NodeReplacement, PromoteRequest,
+    Promoted, RackTraffic, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreReport,
+    RestoreRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter, TransferLeaderAnswer,
+    TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 use chronik_common::admin::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -152,7 +152,7 @@ impl GroupAdmin for Node {
         respond(&self.consumer_groups, async move |groups| groups.reset_offsets(group, request).await)
     }
 
-    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
+    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<CopiedOffsets> {
         respond(&self.consumer_groups, async move |groups| groups.copy_offsets(group, request).await)
     }
 

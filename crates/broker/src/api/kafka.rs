@@ -364,13 +364,15 @@ impl Backend for Node {
                     ConfigResource::Group(_) => ("group.alter", object),
                     ConfigResource::ClientMetrics(_) => ("subscription.alter", object),
                 };
-                let sources = match &change.resource {
-                    ConfigResource::Group(id) if node.authorizer().is_some() => {
-                        node.consumer_groups.share_topics(id).await
-                    }
-                    _ => BTreeSet::new(),
+                let altered = async {
+                    let sources = match &change.resource {
+                        ConfigResource::Group(id) => {
+                            node.consumer_groups.check_change(id, &change.change).await?
+                        }
+                        _ => BTreeSet::new(),
+                    };
+                    node.topics.alter_config(by, change, &sources, validate_only).await
                 };
-                let altered = node.topics.alter_config(by, change, &sources, validate_only);
                 node.audit.audited_values(by, what, sets, validate_only, altered).await
             };
             // The settings of brokers are validated against each other.

@@ -32,7 +32,10 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.records, Records::look_up_forwarded);
     handlers.serve(&node.records, Records::delete_forwarded);
     handlers.serve(&node.records, Records::undelete_here);
-    handlers.serve(&SharePartitions::new(node.context.clone()), SharePartitions::respond);
+    let shares = SharePartitions::new(node.context.clone());
+    handlers.serve(&shares, SharePartitions::respond);
+    handlers.serve(&shares, SharePartitions::receive_locks);
+    handlers.serve(&shares, SharePartitions::acknowledge_forwarded);
     handlers.serve(&node.record_access, RecordAccess::offsets_here);
     handlers.serve(&node.record_access, RecordAccess::read_for_peer);
     handlers.serve(&node.placement, Placement::hand_over_here);

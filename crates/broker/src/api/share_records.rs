@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use futures::future::OptionFuture;
 use kafka_protocol::error::ResponseError;
 use tracing::warn;
 use uuid::Uuid;
 
 use crate::Node;
 use crate::base::context::Context;
-use crate::coordinators::share_partitions::error_code;
+use crate::coordinators::share_partitions::{ForwardedAcknowledgements, SharePartitions, error_code};
 use crate::data::group_config::{auto_offset, share_policy};
 use chronik_kafka::backend::{
     AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, Failure, LeaderHint,
@@ -87,15 +88,24 @@ impl ShareApi for Node {
             |one: Acknowledgement| (one.first_offset..one.last_offset.saturating_add(1), action(one.kind));
         let actions: Vec<_> = acknowledgements.into_iter().map(convert).collect();
         let context = self.context.clone();
-        let applied = replica(&context, &topic.id, partition).map(|partition| {
-            (
-                partition.id(),
-                partition.acknowledge_shared(&member.group, &member.id, share_policy(settings), &actions),
-            )
+        let applied = raft_group(&context, &topic.id, partition).map(|id| {
+            let apply = |partition: Arc<LivePartition>| {
+                partition.acknowledge_shared(&member.group, &member.id, share_policy(settings), &actions)
+            };
+            (id, context.partitions.get(id).map(apply))
         });
+        let member = member.clone();
         async move {
             let (id, commit) = applied?;
-            commit.await.map_err(|e| failure(&context, id, &e))
+            let result = OptionFuture::from(commit).await.unwrap_or(Err(ShareError::NotLeader));
+            if matches!(result, Err(ShareError::NotLeader)) {
+                let (group, member) = (member.group.to_string(), member.id.to_string());
+                let call = ForwardedAcknowledgements { partition: id, group, member, actions };
+                if Box::pin(SharePartitions::new(context.clone()).forward(call)).await {
+                    return Ok(());
+                }
+            }
+            result.map_err(|e| failure(&context, id, &e))
         }
     }
 
@@ -116,6 +126,12 @@ impl ShareApi for Node {
 
 /// This node's replica of a partition that share groups may read.
 fn replica(context: &Context, topic: &Uuid, index: i32) -> Result<Arc<LivePartition>, ShareFailure> {
+    let id = raft_group(context, topic, index)?;
+    context.partitions.get(id).ok_or_else(|| failure(context, id, &ShareError::NotLeader))
+}
+
+/// The Raft group of a partition that share groups may read.
+fn raft_group(context: &Context, topic: &Uuid, index: i32) -> Result<GroupId, ShareFailure> {
     let image = context.metadata.image();
     let topic = image.topic_by_id(topic).ok_or(ResponseError::UnknownTopicId)?;
     let assigned = topic.partitions.get(index as usize).ok_or(ResponseError::UnknownTopicOrPartition)?;
@@ -128,10 +144,7 @@ fn replica(context: &Context, topic: &Uuid, index: i32) -> Result<Arc<LivePartit
             "share groups can read the partition once it is restored, or its standby cluster is promoted";
         return Err(Failure::new(ResponseError::KafkaStorageError, message).into());
     }
-    context
-        .partitions
-        .get(assigned.group)
-        .ok_or_else(|| failure(context, assigned.group, &ShareError::NotLeader))
+    Ok(assigned.group)
 }
 
 fn failure(context: &Context, id: GroupId, error: &ShareError) -> ShareFailure {

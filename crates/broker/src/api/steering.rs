@@ -1,9 +1,10 @@
 //! The admin API's changes to running groups.
 
-use chronik_admin::{ResponseFuture, Steering};
+use chronik_admin::{Requester, ResponseFuture, Steering};
 use chronik_common::admin::v1::{
-    DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer, PauseGroupRequest, RedeliverRequest,
-    RedeliveryReport, ResetOffsetsRequest, SkipRequest,
+    AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer,
+    OffsetsRedelivered, PauseGroupRequest, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryReport,
+    ResetOffsetsRequest, SkipRequest,
 };
 
 use super::problem::{problem, respond};
@@ -41,6 +42,25 @@ impl Steering for Node {
 
     fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<RedeliveryReport> {
         respond(&self.consumer_groups, async move |groups| groups.redeliver(group, request).await)
+    }
+
+    fn redeliver_offsets(
+        &self,
+        group: String,
+        request: RedeliverOffsetsRequest,
+    ) -> ResponseFuture<OffsetsRedelivered> {
+        respond(&self.consumer_groups, async move |groups| groups.redeliver_offsets(group, request).await)
+    }
+
+    fn alter_group(
+        &self,
+        group: String,
+        request: AlterGroupRequest,
+        by: Requester,
+    ) -> ResponseFuture<AlteredGroup> {
+        respond(&self.consumer_groups, async move |groups| {
+            groups.alter_group(group, request, by.has_record_rights()).await
+        })
     }
 
     fn reset_live_offsets(

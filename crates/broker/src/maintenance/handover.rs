@@ -13,6 +13,8 @@ use chronik_raft::METADATA_GROUP;
 const MAX_AT_ONCE: usize = 64;
 /// How long all transfers may take together. The groups that are left elect a leader once this node is gone.
 const WITHIN: Duration = Duration::from_secs(3);
+/// The longest wait before them for the members of share groups that hold records.
+const SHARE_MEMBERS_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Maintenance {
     /// Hands leadership of all groups to replicas in sync, the metadata last.
@@ -27,6 +29,12 @@ impl Maintenance {
         let count = partitions.len() + metadata.len();
         if count == 0 {
             return;
+        }
+        let replicas = partitions.iter().filter_map(|group| self.context.partitions.get(group.id()));
+        let suspensions: Vec<_> =
+            replicas.filter_map(|it| it.suspend_deliveries(SHARE_MEMBERS_TIMEOUT)).collect();
+        for suspension in &suspensions {
+            suspension.wait_for_members().await;
         }
         let image = &self.context.metadata.image();
         let all = async {

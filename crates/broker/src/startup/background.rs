@@ -6,6 +6,7 @@ use chronik_cluster::controller::{self, Controller};
 use chronik_cluster::demotion::Demotion;
 use chronik_cluster::leaders::Leaders;
 use chronik_cluster::mover::{self, Mover};
+use futures::FutureExt;
 use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -13,6 +14,8 @@ use super::watchers::{follow_leadership, follow_metadata};
 use crate::base::audit::COUNTING_INTERVAL;
 use crate::base::context::{Context, topic_defaults};
 use crate::base::tasks::Task;
+use crate::coordinators::groups::{ConsumerGroups, UNATTENDED_POLL_INTERVAL};
+use crate::coordinators::share_partitions::SharePartitions;
 use crate::coordinators::{dead_letters, transactions};
 use crate::data::group_config::{share_policy, share_settings};
 use crate::data::history;
@@ -27,6 +30,7 @@ pub(super) fn start_tasks(node: &Node, serving: &Handle) {
         let context = context.upgrade()?;
         Some(share_policy(&share_settings(&context.config, &context.metadata.image(), group)))
     }));
+    SharePartitions::new(node.context.clone()).enable_lock_transfers();
     tasks.spawn("live settings", &node.context, follow_settings);
     let (defaults, voters) = (topic_defaults(config), node.context.voter_selector.clone());
     let mover =
@@ -42,9 +46,20 @@ pub(super) fn start_tasks(node: &Node, serving: &Handle) {
         "dead letters",
         node,
         |Node { context, topics, record_access, consumer_groups, .. }, task| {
-            let writer = dead_letters::Writer { context, topics, records: record_access };
-            dead_letters::run(writer, consumer_groups.dead_letter_errors.clone(), task)
+            let errors = consumer_groups.dead_letter_errors.clone();
+            let share_topics = Box::new(move |group: String| {
+                let groups = consumer_groups.clone();
+                async move { groups.share_topics(&group).await }.boxed()
+            });
+            let writer = dead_letters::Writer { context, topics, records: record_access, share_topics };
+            dead_letters::run(writer, errors, task)
         },
+    );
+    tasks.every(
+        "unattended share partitions",
+        UNATTENDED_POLL_INTERVAL,
+        &node.consumer_groups,
+        ConsumerGroups::poll_share_partitions,
     );
     tasks.every("audit", COUNTING_INTERVAL, &node.audit, async |audit| audit.note_counted());
     tasks.spawn("producer ids", &node.topics, producer_ids::refill);

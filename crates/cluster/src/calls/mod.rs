@@ -114,6 +114,10 @@ pub enum Method {
     ReadRecords = 51,
     /// Read or change the state of a share group, at the leader of the partitions.
     ShareState = 80,
+    /// Keep the locks of a share partition whose leadership is about to be transferred.
+    ShareLocks = 81,
+    /// Apply acknowledgements that a partition's previous leader has received, at its leader.
+    ShareAcknowledge = 82,
     /// Handle, or pass on, a call whose own stream is cut.
     Relay = 60,
 }
@@ -140,6 +144,8 @@ impl Method {
             | Self::RecordOffsets
             | Self::ReadRecords
             | Self::ShareState
+            | Self::ShareLocks
+            | Self::ShareAcknowledge
             | Self::DeleteRecords
             | Self::UndeleteRecords
             | Self::LogMarks

@@ -1,5 +1,7 @@
 //! `ShareGroupHeartbeat` 1 and `ShareGroupDescribe` 1.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::share_group_describe_response::{self as described, DescribedGroup};
 use kafka_protocol::messages::share_group_heartbeat_response::{Assignment, TopicPartitions};
@@ -11,7 +13,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::confirmation::is_final;
 use super::{Client, Coordinator, GroupRequest, detached, detached_option};
-use crate::consumer::{HeartbeatReply, LEAVE, Rejection, by_topic, distinct};
+use crate::consumer::{HeartbeatReply, LEAVE, Partition, Rejection, by_topic, distinct};
 use crate::shard::{Shard, ShareOutcome};
 use crate::share::{ASSIGNOR, ShareGroup, ShareHeartbeat, ShareMember};
 use crate::{Catalog, OffsetStore};
@@ -44,6 +46,31 @@ impl<S: OffsetStore> GroupRequest<S> for ShareGroupHeartbeatRequest {
 }
 
 impl<S: OffsetStore> Coordinator<S> {
+    /// The [partitions to poll](ShareGroup::partitions_to_poll) of each share group that this node coordinates.
+    pub async fn share_partitions_to_poll(&self) -> Vec<(String, BTreeSet<Partition>)> {
+        let mut all = Vec::new();
+        for partition in self.led_partitions() {
+            let groups = self.call_shard(partition, |shard, responder| {
+                let groups = shard.groups().filter_map(|entry| {
+                    let partitions = entry.share_group.as_ref()?.partitions_to_poll();
+                    (!partitions.is_empty()).then(|| (entry.group.id().to_string(), partitions))
+                });
+                let _ = responder.send(Ok(groups.collect::<Vec<_>>()));
+            });
+            all.extend(groups.await.unwrap_or_default());
+        }
+        all
+    }
+
+    /// Passes the result of a poll to a share group, unless this node no longer coordinates it.
+    pub async fn note_available(&self, group: String, poll: BTreeMap<Partition, Option<i64>>) {
+        let note = move |shard: &mut Shard, group: &StrBytes| {
+            shard.note_available(group, &poll);
+            Ok(())
+        };
+        let _ = self.in_group(&StrBytes::from_string(group), note).await;
+    }
+
     async fn share_heartbeat(
         &self,
         client: Client<'_>,

@@ -3,7 +3,7 @@
 //! Must never: run two operations on the partition state of one group at a time, let a member join an empty group during
 //! such an operation, or use one id for a share group and another kind of group.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kafka_protocol::ResponseError;
@@ -66,6 +66,15 @@ impl Shard {
     /// Returns the share group with this id.
     pub fn share_group(&self, id: &StrBytes) -> Option<&ShareGroup> {
         self.groups.get(id)?.share_group.as_deref()
+    }
+
+    /// See [`ShareGroup::note_available`]. Members get the result at their next heartbeat.
+    pub fn note_available(&mut self, group: &StrBytes, poll: &BTreeMap<Partition, Option<i64>>) {
+        let now = self.now();
+        if let Some(share) = self.groups.get_mut(group).and_then(|entry| entry.share_group.as_mut()) {
+            share.note_available(poll, now);
+            self.reschedule(group);
+        }
     }
 
     /// Checks that a request can change the share group now, or create it if it `may_create`.

@@ -82,9 +82,10 @@ impl ShareGroup {
         // A member with another epoch has missed a response.
         let mut needs_assignment = is_full || epoch != member.epoch;
         if member.epoch != self.assignment_epoch {
-            needs_assignment |= member.assigned != member.target;
+            let assignment = member.next_assignment();
+            needs_assignment |= member.assigned != assignment;
             (member.previous_epoch, member.epoch) = (epoch, self.assignment_epoch);
-            member.assigned.clone_from(&member.target);
+            member.assigned = assignment;
             self.storage.mark(ShareKey::Assignment(id));
         }
         let longest = if expects_more && member.assigned.is_empty() { WAITING_INTERVAL_MS } else { u64::MAX };
@@ -186,8 +187,10 @@ impl ShareGroup {
         let targets = assign(&pools, &self.members.values().map(|member| &member.target).collect::<Vec<_>>());
         let mut needs_epoch = false;
         for (member, target) in self.members.values_mut().zip(targets) {
-            needs_epoch |= member.epoch == self.epoch && member.assigned != target;
+            let subscribed = member.topic_ids(&self.topics);
+            member.extra.retain(|(topic, _), _| subscribed.contains(topic));
             member.target = target;
+            needs_epoch |= member.epoch == self.epoch && member.assigned != member.next_assignment();
         }
         if needs_epoch {
             self.raise_epoch();

@@ -15,6 +15,7 @@ pub mod records;
 mod storage;
 #[cfg(test)]
 mod tests;
+mod unattended;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -74,6 +75,8 @@ pub struct ShareMember {
     /// The partitions that it reads.
     pub assigned: BTreeSet<Partition>,
     target: BTreeSet<Partition>,
+    /// The [unattended] partitions that it reads besides its target, and until when, on the monotonic clock.
+    extra: BTreeMap<Partition, u64>,
     /// When its session ends, on the monotonic clock.
     deadline_ms: u64,
     /// The size of its profile.
@@ -97,6 +100,8 @@ pub struct ShareGroup {
     /// The version of the catalog that `topics` is from; `None` if subscriptions have changed since.
     catalog_version: Option<u64>,
     partitions: StatePartitions,
+    /// The first available offset of each partition that had one at the last poll. Not stored.
+    first_available: BTreeMap<Partition, i64>,
     storage: Storage,
 }
 
@@ -112,6 +117,7 @@ impl Default for ShareGroup {
             deleted_names: BTreeSet::new(),
             catalog_version: None,
             partitions: StatePartitions::default(),
+            first_available: BTreeMap::new(),
             storage: Storage::of_new_group(),
         }
     }
@@ -136,10 +142,11 @@ impl ShareGroup {
     /// The approximate memory of the group, in bytes.
     pub fn bytes(&self) -> usize {
         let of_member = |member: &ShareMember| {
-            member.bytes + (member.assigned.len() + member.target.len()) * PARTITION_BYTES
+            member.bytes
+                + (member.assigned.len() + member.target.len() + member.extra.len()) * PARTITION_BYTES
         };
         GROUP_BYTES
-            + self.partitions.len() * PARTITION_BYTES
+            + (self.partitions.len() + self.first_available.len()) * PARTITION_BYTES
             + self.members.values().map(of_member).sum::<usize>()
     }
 
@@ -163,6 +170,7 @@ impl ShareGroup {
         if self.members.is_empty() {
             self.topics.clear();
             self.deleted_names.clear();
+            self.first_available.clear();
             self.next_assignment_ms = 0;
         }
     }

@@ -173,3 +173,30 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn only_an_idle_member_gets_an_unattended_partition_and_only_for_a_while() {
+    let mut s = Script::new();
+    s.beat("hung", 0).unwrap();
+    s.initialize();
+    let assignments = |s: &mut Script| {
+        s.beat("other", 0).unwrap();
+        ["hung", "other"].map(|member| s.beat(member, 0).unwrap().assignment.unwrap())
+    };
+    let usual = assignments(&mut s);
+    let ([hung], [other]) = (&usual[0][..], &usual[1][..]) else { panic!("{usual:?}") };
+    assert_eq!(s.group.partitions_to_poll().len(), 2);
+    let poll = |s: &mut Script, of_hung, of_other| {
+        let now = Now { monotonic_ms: s.now_ms, unix_ms: 0 };
+        s.group.note_available(&[(*hung, of_hung), (*other, of_other)].into(), now);
+        assignments(s)
+    };
+    assert_eq!(poll(&mut s, Some(5), None), usual);
+    assert_eq!(poll(&mut s, Some(7), None), usual, "its member is fetching");
+    assert_eq!(poll(&mut s, Some(7), Some(1)), usual, "the other member is busy");
+    let extended = [vec![*hung], vec![(A, 0), (A, 1)]];
+    assert_eq!(poll(&mut s, Some(7), None), extended);
+    assert_eq!(poll(&mut s, None, None), extended);
+    s.now_ms += 5 * 60 * 1000;
+    assert_eq!(poll(&mut s, None, None), usual);
+}

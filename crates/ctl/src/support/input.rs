@@ -39,6 +39,21 @@ pub fn topic_setting(name: &str, value: &str) -> Result<String, String> {
     converted.map_err(|why| format!("{name}: {why}"))
 }
 
+/// Returns the value of a group setting as a node stores it: `30s` becomes `30000`, `YES` becomes `true`.
+pub fn group_setting(name: &str, value: &str) -> Result<String, String> {
+    let text = value.trim();
+    match (text.parse::<u64>(), name.rsplit('.').next()) {
+        (_, Some("enable")) => input::boolean(text)
+            .map(|is_on| is_on.to_string())
+            .ok_or_else(|| format!("{name}: {text:?} is not a boolean; use true or false")),
+        (_, Some("name")) => Ok(text.to_owned()),
+        (Ok(number), _) => Ok(number.to_string()),
+        (_, Some("ms")) => topic_setting(name, text),
+        _ if text.contains(':') => Ok(text.to_owned()),
+        _ => Ok(text.to_ascii_lowercase()),
+    }
+}
+
 fn is_boolean(setting: &str) -> bool {
     matches!(built_in(defaulted_by(setting).unwrap_or(setting)), Some("true" | "false"))
 }

@@ -31,6 +31,7 @@ pub enum ShareOffsetReset {
 
 /// The settings of a share group that the leaders of its partitions apply. The defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent settings")]
 pub struct ShareSettings {
     /// `share.record.lock.duration.ms`.
     pub lock_duration: Duration,
@@ -52,6 +53,10 @@ pub struct ShareSettings {
     pub retry_backoff: Duration,
     /// `share.retry.backoff.max.ms`.
     pub max_retry_backoff: Duration,
+    /// `share.transfer.timeout.ms`, which Kafka lacks.
+    pub transfer_timeout: Duration,
+    /// Whether the feature level allows a long list of discarded records.
+    pub allows_long_list: bool,
 }
 
 impl Default for ShareSettings {
@@ -67,6 +72,8 @@ impl Default for ShareSettings {
             copies_dead_letters: false,
             retry_backoff: Duration::ZERO,
             max_retry_backoff: Duration::from_mins(15),
+            transfer_timeout: Duration::from_secs(5),
+            allows_long_list: false,
         }
     }
 }

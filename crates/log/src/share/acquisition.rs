@@ -52,6 +52,8 @@ struct Selection {
     count: i64,
     /// If the first record has failed often: the most records, and the offset before which they lie.
     throttle: Option<(i64, i64)>,
+    /// How many further records before the window may be added. Counting visits all their ranges, so it is done once.
+    redelivery_capacity: Option<i64>,
 }
 
 impl Selection {
@@ -125,7 +127,8 @@ impl SharePartition {
         demand: Demand,
         now: Now,
     ) -> Vec<AcquiredRecords> {
-        let mut selection = Selection { demand, runs: Vec::new(), count: 0, throttle: None };
+        let mut selection =
+            Selection { demand, runs: Vec::new(), count: 0, throttle: None, redelivery_capacity: None };
         for batch in batches {
             if self.state.is_paused || selection.missing() <= 0 || !self.select(batch, &mut selection) {
                 break;
@@ -151,7 +154,14 @@ impl SharePartition {
             }
         }
         for (run, deliveries) in self.available.cloned_within(batch.offsets.clone()) {
-            let capacity = if deliveries.count == 0 { self.capacity_at(run.start) } else { i64::MAX };
+            let is_redelivery = deliveries.count == 0 && run.start < self.window_start();
+            let capacity = match deliveries.count {
+                0 if is_redelivery => {
+                    *selection.redelivery_capacity.get_or_insert_with(|| self.capacity_at(run.start))
+                }
+                0 => self.capacity_at(run.start),
+                _ => i64::MAX,
+            };
             if capacity <= 0 {
                 return false;
             }
@@ -165,6 +175,7 @@ impl SharePartition {
             if run.start < end {
                 self.available.remove(run.start..end);
                 selection.push(run.start..end, deliveries);
+                selection.redelivery_capacity = is_redelivery.then(|| capacity - (end - run.start));
             }
             if end < run.end {
                 return false;

@@ -8,11 +8,13 @@ use std::ops::Range;
 use bytes::{BufMut, BytesMut};
 use serde::{Deserialize, Serialize};
 
-use super::range_map::{length, overlap};
+use super::range_map::{RangeMap, length};
 use crate::wire::{DecodeError, Reader, put_i64, put_offsets, put_u64};
 
-/// The most ranges of discarded records that a share partition lists.
-pub const MAX_DISCARDED: usize = 1_000;
+/// The most ranges in a list that every version can read.
+pub(super) const SHORT_LIST: usize = 1_000;
+/// The most ranges in a list that has outgrown that.
+pub(super) const LONG_LIST: usize = 10_000;
 
 /// Why records were discarded. The numbers are stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,9 +84,14 @@ pub(super) struct DiscardList {
     pub(super) totals: [u64; Cause::ALL.len()],
     /// The records that were dropped from the full list.
     pub(super) unlisted: u64,
+    pub(super) is_long: bool,
 }
 
 impl DiscardList {
+    pub(super) fn capacity(&self) -> usize {
+        if self.is_long { LONG_LIST } else { SHORT_LIST }
+    }
+
     pub(super) fn push(&mut self, mut new: Discarded) {
         let total = &mut self.totals[new.cause as usize];
         *total = total.saturating_add_signed(length(&new.offsets));
@@ -111,26 +118,20 @@ impl DiscardList {
         ranges.into_iter().map(|(_, range)| range).collect()
     }
 
-    pub(super) fn remove(&mut self, offsets: &Range<i64>) {
-        let mut after = None;
-        for (index, listed) in self.ranges.iter_mut().enumerate() {
-            if !overlap(&listed.offsets, offsets).is_empty() {
-                if offsets.end < listed.offsets.end {
-                    after =
-                        Some((index + 1, Discarded { offsets: offsets.end..listed.offsets.end, ..*listed }));
-                }
-                listed.offsets.end = offsets.start;
-            }
-        }
-        if let Some((index, rest)) = after {
-            self.ranges.insert(index, rest);
-        }
-        self.ranges.retain(|listed| !listed.offsets.is_empty());
+    pub(super) fn offsets(&self) -> RangeMap<()> {
+        self.ranges.iter().map(|listed| listed.offsets.clone()).collect()
+    }
+
+    pub(super) fn remove(&mut self, offsets: &RangeMap<()>) {
+        let rest = self.ranges.iter().flat_map(|listed| {
+            offsets.missing(listed.offsets.clone()).map(|offsets| Discarded { offsets, ..*listed })
+        });
+        self.ranges = rest.collect();
         self.drop_oldest();
     }
 
     fn drop_oldest(&mut self) {
-        for dropped in self.ranges.drain(..self.ranges.len().saturating_sub(MAX_DISCARDED)) {
+        for dropped in self.ranges.drain(..self.ranges.len().saturating_sub(self.capacity())) {
             self.unlisted = self.unlisted.saturating_add_signed(length(&dropped.offsets));
         }
     }
@@ -142,11 +143,12 @@ impl DiscardList {
         self.ranges.iter().for_each(|listed| listed.encode(out));
     }
 
-    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+    pub(super) fn decode(reader: &mut Reader<'_>, is_long: bool) -> Result<Self, DecodeError> {
         Ok(Self {
             totals: [reader.u64()?, reader.u64()?, reader.u64()?, reader.u64()?],
             unlisted: reader.u64()?,
-            ranges: reader.list(MAX_DISCARDED, Discarded::decode)?,
+            ranges: reader.list(if is_long { LONG_LIST } else { SHORT_LIST }, Discarded::decode)?,
+            is_long,
         })
     }
 }

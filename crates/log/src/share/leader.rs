@@ -34,6 +34,11 @@ impl ShareLeader {
         self.groups.get_mut(group).ok_or(Refusal::UnknownGroup)
     }
 
+    /// The ids and share partitions of all groups.
+    pub fn groups(&self) -> impl Iterator<Item = (&String, &SharePartition)> {
+        self.groups.iter()
+    }
+
     /// Creates the group's state, or adopts the one that exists. Its revision changes in either case.
     pub fn initialize(&mut self, group: &str) -> Result<&mut SharePartition, Refusal> {
         if self.groups.len() >= MAX_GROUPS && !self.groups.contains_key(group) {

@@ -6,6 +6,9 @@
 //! | `entry` | the control entry that changes this state |
 //! | `partition`, `acquisition` | what only the leader has for a group: locks, and the choice of records |
 //! | `retry`, `window` | likewise: the delays between deliveries, and the limit on new records |
+//! | `transfer` | the locks that a leader passes to its successor |
+//! | `redelivery` | how discarded records become new again |
+//! | `gaps` | the offsets without a record, as far as the log has been read |
 //! | `leader` | the leader's share partitions, and the entry that it proposes next |
 //!
 //! The leader changes a copy of the state at once, and proposes the same changes in the same order.
@@ -16,20 +19,26 @@
 mod acquisition;
 mod discarded;
 mod entry;
+mod gaps;
 mod leader;
 mod partition;
 mod range_map;
+mod redelivery;
 mod retry;
 mod state;
 #[cfg(test)]
 mod tests;
+mod transfer;
 mod window;
 
 pub use acquisition::{AcquiredRecords, Demand, LogBatch};
-pub use discarded::{Cause, Discarded, MAX_DISCARDED};
+pub use discarded::{Cause, Discarded};
 pub use entry::ShareGroups;
 pub(crate) use entry::{SHARE, ShareEntry};
+pub use gaps::GapIndex;
 pub use leader::{MAX_GROUPS, ShareLeader};
 pub use partition::{Action, InFlight, Now, Refusal, SharePartition, SharePolicy, ShareView};
+pub use redelivery::{OffsetOutcomes, OffsetRedelivery};
 pub use retry::RetryBackoff;
 pub use state::{Archiving, DeliveryState, ShareState, StateBatch};
+pub use transfer::TransferredLock;

@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::discarded::{Cause, Discarded, MAX_DISCARDED};
-use super::range_map::{RangeMap, length, overlap};
+use super::discarded::{Cause, Discarded};
+use super::range_map::{RangeMap, length};
 use super::retry::{Delay, RetryBackoff};
 use super::state::{Change, DeliveryState, ShareState, Unfinished};
 
@@ -40,6 +40,10 @@ pub struct SharePolicy {
     pub has_dead_letters: bool,
     /// The delay between the deliveries of a record.
     pub retry_backoff: RetryBackoff,
+    /// How long a leadership transfer waits for the members that hold records.
+    pub transfer_timeout: Duration,
+    /// Whether every node can read a long list of discarded records.
+    pub allows_long_list: bool,
 }
 
 impl SharePolicy {
@@ -50,7 +54,7 @@ impl SharePolicy {
 }
 
 /// What an acknowledgement does with its records.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Action {
     /// Finishes them: they were processed, or the offsets are a gap.
     Accept,
@@ -127,9 +131,11 @@ pub(super) struct Deliveries {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Lock {
-    member: Arc<str>,
-    expires: Instant,
-    deliveries: Deliveries,
+    pub(super) member: Arc<str>,
+    pub(super) expires: Instant,
+    pub(super) deliveries: Deliveries,
+    /// Whether an earlier leader has granted it.
+    pub(super) is_inherited: bool,
 }
 
 /// One share group at the partition's leader.
@@ -177,12 +183,12 @@ impl SharePartition {
         self.expire(now);
         acknowledgements.iter().try_for_each(|(offsets, _)| self.check_holder(member, offsets))?;
         for (offsets, action) in acknowledgements {
-            for (offsets, Lock { deliveries, .. }) in self.locks.cloned_within(offsets.clone()) {
+            for (offsets, lock) in self.locks.cloned_within(offsets.clone()) {
                 match action {
                     Action::Accept => self.finish(offsets),
-                    Action::Release => self.release(offsets, deliveries, now),
-                    Action::Reject => self.archive(offsets, Cause::Rejected, deliveries.count, now),
-                    Action::Renew => self.lock(offsets, member, deliveries, now),
+                    Action::Release => self.release(offsets, lock.deliveries, now),
+                    Action::Reject => self.archive(offsets, Cause::Rejected, lock.deliveries.count, now),
+                    Action::Renew => self.insert_lock(offsets, Lock { expires: self.lock_end(now), ..lock }),
                 }
             }
         }
@@ -210,15 +216,19 @@ impl SharePartition {
     pub fn withdraw(&mut self, member: &str, offsets: Range<i64>, delivery_count: i16) {
         for (part, lock) in self.locks.cloned_within(offsets) {
             if *lock.member == *member && lock.deliveries.count == delivery_count {
-                self.locks.remove(part.clone());
-                self.available.insert(part, Deliveries { count: delivery_count - 1, ..lock.deliveries });
+                self.unlock_uncounted(part, lock.deliveries);
             }
         }
     }
 
-    /// Releases the records that a member holds.
+    fn unlock_uncounted(&mut self, offsets: Range<i64>, Deliveries { count, first }: Deliveries) {
+        self.locks.remove(offsets.clone());
+        self.available.insert(offsets, Deliveries { count: count - 1, first });
+    }
+
+    /// Releases the records that a member has acquired from this leader.
     pub fn release_member(&mut self, member: &str, now: Now) {
-        self.release_if(|lock| *lock.member == *member, now);
+        self.release_if(|lock| *lock.member == *member && !lock.is_inherited, now);
     }
 
     pub(super) fn next_expiry(&self) -> Option<Instant> {
@@ -236,9 +246,14 @@ impl SharePartition {
 
     fn release_if(&mut self, has_ended: impl Fn(&Lock) -> bool, now: Now) {
         let ended = self.locks.iter().filter(|(_, lock)| has_ended(lock));
-        let ended: Vec<_> = ended.map(|(offsets, lock)| (offsets, lock.deliveries.clone())).collect();
-        for (offsets, deliveries) in ended {
-            self.release(offsets, deliveries, now);
+        let ended: Vec<_> = ended.map(|(offsets, lock)| (offsets, lock.clone())).collect();
+        for (offsets, lock) in ended {
+            if lock.is_inherited {
+                // Clients drop acknowledgements after a change of leader, so the record may not have failed.
+                self.unlock_uncounted(offsets, lock.deliveries);
+            } else {
+                self.release(offsets, lock.deliveries, now);
+            }
         }
         self.next_expiry = self.locks.iter().map(|(_, lock)| lock.expires).min();
         self.note_front(now);
@@ -272,6 +287,15 @@ impl SharePartition {
         skipped.iter().map(|(part, _)| part).collect()
     }
 
+    /// Finishes the available ones of these offsets, which have no record for the group.
+    pub fn finish_gaps(&mut self, gaps: &[Range<i64>]) {
+        for offsets in gaps {
+            for (part, _) in self.available.cloned_within(offsets.clone()) {
+                self.finish(part);
+            }
+        }
+    }
+
     /// Discards the archiving records among these offsets.
     pub fn finish_archiving(&mut self, offsets: &[Range<i64>], now: Now) {
         for offsets in offsets {
@@ -282,28 +306,6 @@ impl SharePartition {
             }
         }
         self.note_front(now);
-    }
-
-    /// Makes the listed records among these offsets new again, if the log has them. Returns their offsets.
-    /// At most [`MAX_DISCARDED`] ranges wait before the window.
-    pub fn redeliver(&mut self, offsets: &[Range<i64>], log: &Range<i64>) -> Vec<Range<i64>> {
-        let (mut wanted, mut listed) = (RangeMap::default(), RangeMap::default());
-        for offsets in offsets.iter().filter(|_| self.state.start_offset().is_some()) {
-            wanted.insert(overlap(offsets, log), ());
-        }
-        for (part, ()) in
-            self.state.discarded().flat_map(|discarded| wanted.within(discarded.offsets.clone()))
-        {
-            listed.insert(part, ());
-        }
-        let capacity =
-            MAX_DISCARDED.saturating_sub(self.state.unfinished.within(0..self.state.window_start).count());
-        let parts: Vec<_> = listed.iter().map(|(part, ())| part).take(capacity).collect();
-        for part in &parts {
-            self.change(part.clone(), Change::Redeliver(part.clone()));
-            self.available.insert(part.clone(), Deliveries::default());
-        }
-        parts
     }
 
     /// Stops or resumes acquisitions.
@@ -348,9 +350,17 @@ impl SharePartition {
     }
 
     pub(super) fn lock(&mut self, offsets: Range<i64>, member: &Arc<str>, deliveries: Deliveries, now: Now) {
-        let expires = now.instant + self.policy.lock_duration;
-        self.next_expiry = Some(self.next_expiry.map_or(expires, |next| next.min(expires)));
-        self.locks.insert(offsets, Lock { member: member.clone(), expires, deliveries });
+        let (member, expires) = (member.clone(), self.lock_end(now));
+        self.insert_lock(offsets, Lock { member, expires, deliveries, is_inherited: false });
+    }
+
+    fn lock_end(&self, now: Now) -> Instant {
+        now.instant + self.policy.lock_duration
+    }
+
+    pub(super) fn insert_lock(&mut self, offsets: Range<i64>, lock: Lock) {
+        self.next_expiry = Some(self.next_expiry.map_or(lock.expires, |next| next.min(lock.expires)));
+        self.locks.insert(offsets, lock);
     }
 
     pub(super) fn finish(&mut self, offsets: Range<i64>) {
@@ -377,11 +387,15 @@ impl SharePartition {
 
     fn discard(&mut self, offsets: Range<i64>, cause: Cause, delivery_count: i16, now: Now) {
         self.discards_until_join = self.discards_until_join.saturating_sub(1);
-        if self.state.discarded.ranges.len() >= MAX_DISCARDED && self.discards_until_join == 0 {
+        let list = &self.state.discarded;
+        let (capacity, is_full) = (list.capacity(), list.ranges.len() >= list.capacity());
+        if is_full && !list.is_long && self.policy.allows_long_list {
+            self.set_flags(|state| state.discarded.is_long = true);
+        } else if is_full && self.discards_until_join == 0 {
             // Several members finish their records out of order. Joining stores the whole state, so it must be rare.
-            self.discards_until_join = MAX_DISCARDED / 10;
-            let joined = self.state.discarded.joined();
-            if joined.len() < MAX_DISCARDED {
+            self.discards_until_join = capacity / 10;
+            let joined = list.joined();
+            if joined.len() < capacity {
                 self.set_flags(|state| state.discarded.ranges = joined);
             }
         }
@@ -403,7 +417,7 @@ impl SharePartition {
         }
     }
 
-    /// Changes the state in a way that affects no record.
+    /// Changes the state in a way that affects no lock.
     pub(super) fn set_flags(&mut self, set: impl FnOnce(&mut ShareState)) {
         set(&mut self.state);
         self.changes = vec![Change::Replace(Box::new(self.state.clone()))];

@@ -29,6 +29,16 @@ impl<V> Default for RangeMap<V> {
     }
 }
 
+impl FromIterator<Range<i64>> for RangeMap<()> {
+    fn from_iter<I: IntoIterator<Item = Range<i64>>>(ranges: I) -> Self {
+        let mut all = Self::default();
+        for offsets in ranges {
+            all.insert(offsets, ());
+        }
+        all
+    }
+}
+
 impl<V: Clone + PartialEq> RangeMap<V> {
     pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (Range<i64>, &V)> + ExactSizeIterator {
         self.by_end.iter().map(|(end, (start, value))| (*start..*end, value))
@@ -45,6 +55,19 @@ impl<V: Clone + PartialEq> RangeMap<V> {
     /// Like [`Self::within`], for a caller that changes the map meanwhile.
     pub(super) fn cloned_within(&self, offsets: Range<i64>) -> Vec<(Range<i64>, V)> {
         self.within(offsets).map(|(part, value)| (part, value.clone())).collect()
+    }
+
+    /// The parts of `offsets` that have no value, in ascending order.
+    pub(super) fn missing(&self, offsets: Range<i64>) -> impl Iterator<Item = Range<i64>> {
+        let Range { mut start, end } = offsets;
+        let present = self.within(offsets).map(|(part, _)| part).chain(std::iter::once(end..end));
+        present
+            .map(move |part| std::mem::replace(&mut start, part.end)..part.start)
+            .filter(|it| !it.is_empty())
+    }
+
+    pub(super) fn contains(&self, offset: i64) -> bool {
+        self.first_from(offset) == Some(offset)
     }
 
     /// The first offset from `offset` on that has a value.
@@ -107,6 +130,8 @@ mod tests {
             for (start, end, value) in steps {
                 let expected = (start..end).filter(|offset| model.contains_key(offset)).count();
                 prop_assert_eq!(map.count(start..end), expected as i64);
+                let missing = (start..end).filter(|offset| !model.contains_key(offset));
+                prop_assert!(map.missing(start..end).flatten().eq(missing));
                 if let Some(value) = value {
                     map.insert(start..end, value);
                     model.extend((start..end).map(|offset| (offset, value)));

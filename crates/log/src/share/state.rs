@@ -12,6 +12,8 @@ use super::range_map::{ALL, RangeMap, overlap};
 use crate::wire::{DecodeError, Reader, put_i64, put_offsets, put_u64};
 
 const VERSION: u8 = 1;
+/// The same layout, with a long list of discarded records. Feature level 18.
+const LONG_LIST_VERSION: u8 = 2;
 
 /// The state of a record. The numbers are Kafka's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -113,6 +115,11 @@ impl ShareState {
     /// The number of unfinished offsets in the log; `None` without a start offset.
     pub fn lag(&self, log: Range<i64>) -> Option<i64> {
         self.start_offset().map(|_| self.unfinished.count(log))
+    }
+
+    /// The unfinished ones of these offsets, in ascending order.
+    pub fn unfinished(&self, offsets: Range<i64>) -> impl Iterator<Item = Range<i64>> {
+        self.unfinished.within(offsets).map(|(part, _)| part)
     }
 
     /// A positive number that grows with every change, even if the state is deleted in between.
@@ -225,7 +232,7 @@ impl ShareState {
                 self.discarded.push(discarded.clone());
             }
             Change::Redeliver(offsets) => {
-                self.discarded.remove(offsets);
+                self.discarded.remove(&std::iter::once(offsets.clone()).collect());
                 self.unfinished.insert(offsets.clone(), Unfinished::default());
             }
         }
@@ -248,7 +255,7 @@ impl ShareState {
     }
 
     pub(super) fn encode(&self, out: &mut BytesMut) {
-        out.put_u8(VERSION);
+        out.put_u8(if self.discarded.is_long { LONG_LIST_VERSION } else { VERSION });
         put_u64(out, self.revision);
         put_i64(out, self.window_start);
         out.put_slice(&[self.is_paused, self.is_imported, self.is_at_auto_offset].map(u8::from));
@@ -262,17 +269,18 @@ impl ShareState {
 
     pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         reader.part("a share group");
-        match reader.u8()? {
-            VERSION => {}
+        let has_long_list = match reader.u8()? {
+            VERSION => false,
+            LONG_LIST_VERSION => true,
             version => return Err(DecodeError::Version(version)),
-        }
+        };
         let mut state = Self {
             revision: reader.u64()?,
             window_start: reader.i64()?,
             is_paused: reader.flag()?,
             is_imported: reader.flag()?,
             is_at_auto_offset: reader.flag()?,
-            discarded: DiscardList::decode(reader)?,
+            discarded: DiscardList::decode(reader, has_long_list)?,
             unfinished: RangeMap::default(),
         };
         for _ in 0..reader.u64()? {

@@ -212,7 +212,8 @@ fn the_list_of_discarded_records_is_bounded_and_counts_what_it_drops() {
         queue.ack("a", offsets.start + 1..offsets.end, Accept).unwrap();
     }
     let state = queue.commit();
-    assert_eq!((state.discarded().count(), state.unlisted()), (MAX_DISCARDED, 10));
+    assert_eq!((state.discarded().count(), state.unlisted()), (discarded::SHORT_LIST, 10));
+    assert_eq!(state.to_bytes()[0], 1, "older versions read it");
     assert_eq!(state.discarded_total(Cause::Rejected), 1_010);
 }
 
@@ -435,4 +436,78 @@ fn a_corrupt_entry_is_rejected_or_leaves_a_state_that_can_be_stored() {
             assert_eq!(PartitionState::decode(&state.encode()), Ok(state));
         }
     }
+}
+
+/// Rejects every second record.
+fn with_scattered_rejections(records: i64) -> Queue {
+    let mut queue = Queue::new(records, 2);
+    queue.policy.allows_long_list = true;
+    while let [(offsets, _)] = &queue.fetch("a", 2, false)[..] {
+        queue.ack("a", offsets.start..offsets.start + 1, Reject).unwrap();
+        queue.ack("a", offsets.start + 1..offsets.end, Accept).unwrap();
+    }
+    queue
+}
+
+#[test]
+fn a_long_list_is_bounded_too_and_is_redelivered_at_once_within_the_lock_limit() {
+    let mut queue = with_scattered_rejections(20_020);
+    let state = queue.commit();
+    assert_eq!((state.discarded().count(), state.unlisted()), (discarded::LONG_LIST, 10));
+    assert_eq!(queue.group().redeliver(&[0..20_020], &(0..20_020)).len(), discarded::LONG_LIST);
+    assert_eq!(queue.discarded(), []);
+    let acquired = [30, 500, 500, 500].map(|most| queue.fetch("a", most, true).len());
+    assert_eq!(acquired, [30, 50, 20, 0]);
+}
+
+#[test]
+fn a_named_record_is_redelivered_once_unless_unlisted_ones_are_included() {
+    let mut queue = with_scattered_rejections(10);
+    let mut request = OffsetRedelivery { offsets: vec![4, 0, 4, 5, 99], ..OffsetRedelivery::default() };
+    let mut send = |request: &OffsetRedelivery| {
+        let outcomes = queue.group().redeliver_offsets(request, |offset| offset >= 2);
+        queue.commit();
+        (outcomes.redelivered, outcomes.deleted, outcomes.unfinished, outcomes.unlisted)
+    };
+    assert_eq!(send(&request), (vec![4], vec![0], 1, 1));
+    request.forgets_deleted = true;
+    assert_eq!(send(&request), (vec![], vec![0], 2, 1));
+    assert_eq!(send(&request), (vec![], vec![], 2, 2));
+    request.includes_unlisted = true;
+    assert_eq!(send(&request), (vec![5], vec![0], 2, 0));
+}
+
+#[test]
+fn transferred_locks_hold_at_the_next_leader_and_their_expiry_is_no_delivery() {
+    let mut queue = Queue::new(40, 10);
+    queue.fetch("a", 30, false);
+    queue.pass(LOCK / 2);
+    let now = queue.now;
+    let locks = queue.group().export_locks(now);
+    queue.ack("a", 0..5, Accept).unwrap();
+    queue.ack("a", 5..10, Release).unwrap();
+    queue.commit();
+    queue.fail_over();
+    queue.leader.group("g").unwrap().inherit_locks(locks, now.instant, now);
+    queue.group().release_member("a", now);
+    assert_eq!(queue.fetch("a", 500, false), [(5..10, 2), (30..40, 1)]);
+    let mut forward = |member: &str, offsets, action| {
+        queue.group().acknowledge_forwarded(&member.into(), &[(offsets, action)], now)
+    };
+    assert_eq!(forward("a", 5..10, Release), Err(Refusal::NotHeld), "that is a later delivery");
+    assert_eq!(forward("b", 10..20, Accept), Err(Refusal::NotHeld));
+    assert_eq!([Renew, Accept].map(|action| forward("a", 10..20, action)), [Ok(()); 2]);
+    queue.pass(LOCK / 2);
+    assert_eq!(queue.fetch("b", 500, false), [(20..30, 1)]);
+}
+
+#[test]
+fn only_offsets_that_were_read_count_as_gaps() {
+    let (mut index, batch) =
+        (GapIndex::default(), |offsets, is_gap, removed| LogBatch { offsets, is_gap, removed });
+    index.note(&[batch(10..20, false, vec![12..15]), batch(20..21, true, vec![])]);
+    assert_eq!((index.records(&[0..13, 14..30]), index.unscanned(10..30)), (26, Some(21..30)));
+    index.invalidate();
+    index.forget_before(15);
+    assert_eq!((index.records(&[10..21]), index.unscanned(15..21)), (10, Some(15..21)));
 }

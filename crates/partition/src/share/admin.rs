@@ -4,7 +4,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use chronik_log::share::{Refusal, ShareLeader, SharePartition, ShareState, ShareView};
+use chronik_log::share::{
+    OffsetOutcomes, OffsetRedelivery, Refusal, ShareLeader, SharePartition, SharePolicy, ShareState,
+    ShareView,
+};
 
 use super::ShareError;
 use super::leader::now;
@@ -23,14 +26,29 @@ impl LivePartition {
 
     /// Describes a share group. A leader includes its locks, and the changes that it is committing.
     pub fn share_view(&self, group: &str, max_record_locks: u32) -> Option<ShareView> {
-        let leader = self.share_leader.lock().clone();
-        let mut share = match leader.filter(|leader| self.ready_term() == Some(leader.term)) {
+        let mut share = match self.share_leader_in_use() {
             Some(leader) => leader.inner.lock().core.group(group).ok()?.clone(),
             None => SharePartition::new(self.share_state(group)?),
         };
         share.policy.max_record_locks = max_record_locks;
         let (log_start, end) = self.bounds();
         Some(share.into_view(log_start..end, now()))
+    }
+
+    /// The first offset that a member could acquire now. Unlike a view, this copies nothing.
+    pub fn first_available(self: &Arc<Self>, group: &str, policy: SharePolicy) -> Option<i64> {
+        let (log_start, readable) = (self.bounds().0, self.readable_with(&policy));
+        let (start_offset, is_paused) =
+            self.state.lock().shares().get(group).map(|state| (state.start_offset(), state.is_paused()))?;
+        let Some(leader) = self.share_leader_in_use().filter(|_| start_offset.is_some()) else {
+            return Some(log_start.max(start_offset.unwrap_or(0)))
+                .filter(|first| *first < readable && !is_paused);
+        };
+        leader.update(self, |inner| {
+            let share = inner.core.group(group).ok()?;
+            share.set_policy(policy, now());
+            Some(share.next_read(readable, 1)?.start)
+        })
     }
 
     /// See [`ShareLeader::initialize`].
@@ -69,19 +87,21 @@ impl LivePartition {
 
     /// See [`SharePartition::pause`].
     pub async fn pause_share(self: &Arc<Self>, group: &str, is_paused: bool) -> Result<(), ShareError> {
-        self.change_shares(|shares| shares.group(group).map(|share| share.pause(is_paused))).await
+        self.change_share(group, |share| share.pause(is_paused)).await
     }
 
-    /// See [`SharePartition::skip`]. Offsets from the high watermark on are ignored.
+    /// See [`SharePartition::skip`]. Offsets from the high watermark on are ignored, and the `gaps` are not listed.
     pub async fn skip_share(
         self: &Arc<Self>,
         group: &str,
         offsets: Range<i64>,
+        gaps: &[Range<i64>],
     ) -> Result<Vec<Range<i64>>, ShareError> {
-        self.change_shares(|shares| {
-            let (share, (log_start, end)) = (shares.group(group)?, self.bounds());
+        self.change_share(group, |share| {
+            let (log_start, end) = self.bounds();
             share.follow_log_start(log_start, now());
-            Ok(share.skip(offsets.start..offsets.end.min(end), now()))
+            share.finish_gaps(gaps);
+            share.skip(offsets.start..offsets.end.min(end), now())
         })
         .await
     }
@@ -92,11 +112,21 @@ impl LivePartition {
         group: &str,
         offsets: &[Range<i64>],
     ) -> Result<Vec<Range<i64>>, ShareError> {
-        self.change_shares(|shares| {
+        self.change_share(group, |share| {
             let (log_start, end) = self.bounds();
-            Ok(shares.group(group)?.redeliver(offsets, &(log_start..end)))
+            share.redeliver(offsets, &(log_start..end))
         })
         .await
+    }
+
+    /// See [`SharePartition::redeliver_offsets`].
+    pub async fn redeliver_share_offsets(
+        self: &Arc<Self>,
+        group: &str,
+        request: &OffsetRedelivery,
+        has_record: impl Fn(i64) -> bool,
+    ) -> Result<OffsetOutcomes, ShareError> {
+        self.change_share(group, |share| share.redeliver_offsets(request, has_record)).await
     }
 
     /// See [`SharePartition::finish_archiving`].
@@ -105,8 +135,21 @@ impl LivePartition {
         group: &str,
         offsets: &[Range<i64>],
     ) -> Result<(), ShareError> {
-        self.change_shares(|shares| shares.group(group).map(|share| share.finish_archiving(offsets, now())))
-            .await
+        self.change_share(group, |share| share.finish_archiving(offsets, now())).await
+    }
+
+    /// Changes the state of one group, under its current settings.
+    pub(super) async fn change_share<T>(
+        self: &Arc<Self>,
+        group: &str,
+        change: impl FnOnce(&mut SharePartition) -> T,
+    ) -> Result<T, ShareError> {
+        self.change_shares(|shares| {
+            let share = shares.group(group)?;
+            share.set_policy(self.share_policy(group).unwrap_or(share.policy), now());
+            Ok(change(share))
+        })
+        .await
     }
 
     /// A refusal waits for the round too: it may rest on uncommitted changes, or come from a deposed leader.

@@ -59,6 +59,7 @@ impl LivePartition {
     /// Called after an entry without records, which may have changed the share state or begun a term.
     pub(crate) fn report_share_changes(&self, term: u64) {
         self.share_leader.lock().take_if(|leader| leader.term < term);
+        self.inherited_locks.lock().take_if(|locks| locks.has_expired());
         let state = self.state.lock();
         if state.shares().sequence() > 0 {
             self.node.share_changes.mark(self.id);

@@ -117,7 +117,11 @@ impl Turn<'_> {
             if let Some((batches, pieces)) = read.await? {
                 // The locks begin after the read, however long it took.
                 let mut inner = self.leader.inner.lock();
-                let Ok(share) = inner.core.group(group) else { break };
+                let is_suspended = inner.suspensions.is_some();
+                let Some(share) = inner.core.group(group).ok().filter(|_| !is_suspended) else {
+                    self.is_served = !is_suspended;
+                    break;
+                };
                 let now = now();
                 share.set_policy(*policy, now);
                 let acquired = share.acquire(member, &batches, *demand, now);
@@ -134,6 +138,9 @@ impl Turn<'_> {
 
     fn next_read(&self) -> Option<Range<i64>> {
         let mut inner = self.leader.inner.lock();
+        if inner.suspensions.is_some() {
+            return None;
+        }
         let share = inner.core.group(&self.fetch.group).ok()?;
         let now = now();
         share.set_policy(self.fetch.policy, now);
@@ -212,6 +219,18 @@ impl LivePartition {
             })
         });
         async { round?.wait().await }
+    }
+
+    /// Applies acknowledgements that an earlier leader has received for the locks that it has passed on.
+    pub async fn acknowledge_forwarded(
+        self: &Arc<Self>,
+        group: &str,
+        member: &Arc<str>,
+        acknowledgements: &[(Range<i64>, Action)],
+    ) -> Result<(), ShareError> {
+        self.change_share(group, |share| share.acknowledge_forwarded(member, acknowledgements, now()))
+            .await?
+            .map_err(ShareError::from)
     }
 
     /// Releases the records that a member holds.

@@ -23,6 +23,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::ShareError;
+use super::transfer::Suspensions;
 use super::turns::Turns;
 use crate::LivePartition;
 use crate::linger::Urgency;
@@ -61,6 +62,7 @@ pub(crate) struct Leader {
 
 pub(super) struct Inner {
     pub(super) core: ShareLeader,
+    pub(super) suspensions: Option<Suspensions>,
     /// The groups that have a fetch in progress.
     turns: BTreeMap<Arc<str>, Turns>,
     /// The entry that was proposed and is not known to be committed.
@@ -94,7 +96,7 @@ impl Inner {
         }
     }
 
-    fn needs_round(&self) -> bool {
+    pub(super) fn needs_round(&self) -> bool {
         self.entry.is_some() || !self.next_round.is_empty() || self.core.has_changes()
     }
 
@@ -127,8 +129,9 @@ impl Inner {
         let (now, mut next) = (Instant::now(), self.core.next_expiry().map(Instant::from_std));
         self.turns.retain(|group, turns| {
             let has_records = || {
-                let share = self.core.group(group);
-                share.is_ok_and(|share| share.next_read(partition.readable_with(&share.policy), 1).is_some())
+                let share = self.core.group(group).ok().filter(|_| self.suspensions.is_none());
+                share
+                    .is_some_and(|share| share.next_read(partition.readable_with(&share.policy), 1).is_some())
             };
             next = next.into_iter().chain(turns.offer(now, has_records)).min();
             !turns.is_idle()
@@ -252,8 +255,11 @@ impl LivePartition {
         let mut leader = self.share_leader.lock();
         leader.take_if(|leader| leader.term < term);
         let leader = leader.get_or_insert_with(|| {
+            let mut core = ShareLeader::new(self.state.lock().shares());
+            self.adopt_locks(term, &mut core);
             let inner = Mutex::new(Inner {
-                core: ShareLeader::new(self.state.lock().shares()),
+                core,
+                suspensions: None,
                 turns: BTreeMap::new(),
                 entry: None,
                 this_round: None,
@@ -265,6 +271,13 @@ impl LivePartition {
             Arc::new(Leader { term, inner, round_due: Notify::new(), timer_changed: Notify::new() })
         });
         Ok(leader.clone())
+    }
+
+    /// The share partitions of the term that this node leads, if they can have locks.
+    pub(super) fn share_leader_in_use(&self) -> Option<Arc<Leader>> {
+        let leader = self.share_leader.lock().clone().filter(|leader| self.ready_term() == Some(leader.term));
+        let has_inherited = self.inherited_locks.lock().is_some();
+        leader.or_else(|| has_inherited.then(|| self.lead_shares().ok())?)
     }
 
     /// Like [`Self::lead_shares`], and waits for a new leader to become ready.

@@ -3,14 +3,18 @@
 //! - [`leader`]: commits changes, confirms the leadership and expires locks;
 //! - [`delivery`]: acquires and acknowledges records for members; [`turns`]: the order of waiting fetches;
 //! - [`reader`]: reads the batches of a fetch;
+//! - [`gaps`]: finds the offsets without a record, so that counts omit them;
+//! - [`transfer`]: waits for held records before a leadership transfer, and passes the remaining locks on;
 //! - [`admin`]: reads and changes the state for coordinators and operators;
 //! - [`changed`]: reports changed partitions to the node's background tasks.
 
 mod admin;
 mod changed;
 mod delivery;
+mod gaps;
 mod leader;
 mod reader;
+mod transfer;
 mod turns;
 
 use chronik_log::share::{Refusal, SharePolicy};
@@ -19,8 +23,11 @@ use crate::ReadError;
 
 pub use changed::ChangedPartitions;
 pub use delivery::{AutoOffset, Delivery, ShareFetch, ShareWaiting};
+pub(crate) use gaps::GapIndexes;
 pub(crate) use leader::Leader;
 pub(crate) use reader::EntryCache;
+pub(crate) use transfer::InheritedLocks;
+pub use transfer::{LockSender, LockTransfer, Suspension};
 
 /// Returns the current settings of a share group; `None` while the node stops.
 pub type SharePolicies = Box<dyn Fn(&str) -> Option<SharePolicy> + Send + Sync>;

@@ -77,10 +77,21 @@ impl LivePartition {
         } else {
             self.read_shared_local(log, offsets, limits).await
         };
+        self.describe_batches(first, log.prefix_end, read, read_committed).await
+    }
+
+    /// Describes the result of a read from the offset `first`, which began when the prefix ended at `prefix_end`.
+    pub(super) async fn describe_batches(
+        &self,
+        first: i64,
+        prefix_end: i64,
+        read: Result<Slice, ReadError>,
+        read_committed: bool,
+    ) -> Result<Option<(Vec<LogBatch>, Vec<Bytes>)>, ReadError> {
         let (pieces, aborted) = {
             let state = self.state.lock();
             // The state may have forgotten which of the deleted or rewritten records were aborted.
-            if first < state.log_start_offset() || state.prefix().end() != log.prefix_end {
+            if first < state.log_start_offset() || state.prefix().end() != prefix_end {
                 return Ok(None);
             }
             let Slice { pieces, offsets, .. } = read?;

@@ -15,6 +15,8 @@ const POLICY: SharePolicy = SharePolicy {
     read_committed: true,
     has_dead_letters: true,
     retry_backoff: RetryBackoff { initial: Duration::ZERO, max: Duration::ZERO },
+    transfer_timeout: Duration::from_hours(1),
+    allows_long_list: true,
 };
 
 fn fetch(member: &str) -> ShareFetch {
@@ -181,4 +183,20 @@ async fn a_read_does_not_load_a_long_run_of_control_entries() {
     node.append(&batch(1)).await.unwrap();
     assert_eq!(node.acquire(fetch("a")).await, [(0..1, 1)]);
     assert_eq!(node.acquire(fetch("a")).await, [(1..2, 1)]);
+}
+
+#[tokio::test]
+async fn a_suspension_waits_for_held_records_and_delivers_nothing_until_it_ends() {
+    let node = Node::start().await;
+    node.append(&batch(10)).await.unwrap();
+    assert_eq!(node.acquire(fetch("a")).await, [(0..10, 1)]);
+    let suspension = node.partition.suspend_deliveries(Duration::MAX).unwrap();
+    node.append(&batch(10)).await.unwrap();
+    assert_eq!(node.acquire(fetch("b")).await, []);
+    assert!(futures::FutureExt::now_or_never(suspension.wait_for_members()).is_none());
+    node.ack(0..10, Action::Accept).await.unwrap();
+    soon(suspension.wait_for_members()).await;
+    drop(suspension);
+    assert_eq!(node.acquire(fetch("b")).await, [(10..20, 1)]);
+    soon(node.partition.suspend_deliveries(Duration::ZERO).unwrap().wait_for_members()).await;
 }

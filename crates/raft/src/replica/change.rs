@@ -97,14 +97,24 @@ impl Group {
             return false;
         }
         let others: Vec<RaftNodeId> = self.voters().into_iter().filter(|v| *v != self.me()).collect();
-        // With a stalled disk the group does not wake. It steps down instead.
-        let woken = tokio::select! { biased; woken = self.awake() => woken, () = self.steps_down(term) => return false };
-        let Ok(instance) = woken else { return true };
-        let candidates = if targets.is_empty() { &others } else { targets };
-        let targets = self.keeping_up(candidates.iter().filter(can_take_over).copied().collect()).await;
-        if targets.is_empty() {
-            return self.elected() != Some(term);
-        }
+        let (candidates, mut prepared) = (if targets.is_empty() { &others } else { targets }, None);
+        // The application prepares only for a target that keeps up. That takes time, so the checks are repeated.
+        let (instance, targets) = loop {
+            // With a stalled disk the group does not wake. It steps down instead.
+            let woken = tokio::select! { biased; woken = self.awake() => woken, () = self.steps_down(term) => return false };
+            let Ok(instance) = woken else { return true };
+            let targets = self.keeping_up(candidates.iter().filter(can_take_over).copied().collect()).await;
+            if targets.is_empty() || self.elected() != Some(term) {
+                return self.elected() != Some(term);
+            }
+            match prepared.is_none().then(|| self.machine.app.prepare_transfer(&targets)).flatten() {
+                Some(preparation) => {
+                    drop(instance);
+                    prepared = Some(preparation.await);
+                }
+                None => break (instance, targets),
+            }
+        };
         let offers = targets.iter().chain(&targets).chain(others.iter().cycle().take(others.len() * 2));
         let mut was_offered = false;
         for target in offers.filter(can_take_over) {

@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chronik_util::clock::system_ms;
+use futures::future::BoxFuture;
 use futures::{Stream, TryStreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftLogReader, RaftSnapshotBuilder};
@@ -76,6 +77,11 @@ pub trait StateMachine: Send + Sync + 'static {
     fn reset(&self);
     /// Replaces the state with one that [`StateMachine::encode`] has returned.
     fn restore(&self, state: &[u8]) -> io::Result<()>;
+    /// Called on the leader before it offers the leadership to one of `targets`. The offer waits for the future, while
+    /// proposals continue. Its output is dropped when the transfer has succeeded or failed.
+    fn prepare_transfer(&self, _targets: &[RaftNodeId]) -> Option<BoxFuture<'static, Box<dyn Send>>> {
+        None
+    }
 }
 
 #[derive(Default)]
@@ -97,7 +103,7 @@ pub(crate) struct Machine {
     position: Arc<Mutex<Position>>,
     learners: Learners,
     log: GroupLog,
-    app: Arc<dyn StateMachine>,
+    pub(crate) app: Arc<dyn StateMachine>,
     dirty: Arc<DirtyFlag>,
     /// See [`Machine::with_guard`].
     _guard: Option<Arc<DropGuard>>,

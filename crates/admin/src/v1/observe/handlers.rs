@@ -11,9 +11,9 @@ use axum::http::header::{ETAG, IF_NONE_MATCH};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::v1::{
-    BackupStatus, CAN_STOP_NODES, CanStop, CanStopNodes, FAULT_TOLERANCE, FaultTolerance, HealthReport,
-    LIST_NODES, NodeView, NodesWithForecast, PartitionView, Partitions, RaftGroups, RaftView, Scrubbed,
-    TopicConfigs, TopicDefinition, TopicDetail, Topics,
+    BackupStatus, CAN_STOP_NODES, CanStop, CanStopNodes, FAULT_TOLERANCE, FaultTolerance, GROUP_CONFIGS,
+    GroupConfigs, HealthReport, LIST_NODES, NodeView, NodesWithForecast, PartitionView, Partitions,
+    RaftGroups, RaftView, Scrubbed, TopicConfigs, TopicDefinition, TopicDetail, Topics,
 };
 use chronik_admin_types::{OperationView, Problem};
 use chronik_util::nearest;
@@ -78,6 +78,10 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("List the partition count, replication factor and overridden settings of all topics.")
             .query(&[STALE])
             .handler(topic_configs),
+        Route::read("consumer groups", &GROUP_CONFIGS)
+            .summary("List the settings that groups have set.")
+            .query(&[STALE])
+            .handler(group_configs),
         Route::json::<TopicDetail>("topics", "get", "/admin/v1/topics/{topic}")
             .summary("Describe a topic.")
             .query(&[STALE])
@@ -193,6 +197,11 @@ async fn topics(backend: Backend, uri: Uri) -> Result<Json<Topics>, ApiError> {
         topics.retain(|topic| !topic.internal);
     }
     Ok(Json(Topics { topics, missing_nodes: snapshot.missing.clone() }))
+}
+
+async fn group_configs(backend: Backend, uri: Uri) -> Result<Json<GroupConfigs>, ApiError> {
+    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+    Ok(Json(GroupConfigs { groups: snapshot.image.all_group_overrides() }))
 }
 
 async fn topic_configs(backend: Backend, uri: Uri) -> Result<Json<TopicConfigs>, ApiError> {

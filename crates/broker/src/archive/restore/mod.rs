@@ -16,9 +16,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{
-    AuditEntry, RestoreAnswer, RestoreReport, RestoreRequest, RestoredTopic, Right,
-};
+use chronik_common::admin::v1::{AuditEntry, RestoreAnswer, RestoreReport, RestoreRequest, RestoredTopic};
 use chronik_common::{CommandLine, nearest};
 use futures::{StreamExt, TryStreamExt};
 use tracing::warn;
@@ -27,7 +25,7 @@ use uuid::{Builder, Uuid};
 
 use super::Archive;
 use crate::base::errors::{ServiceError, conflict, failure, shortened, unavailable, unknown};
-use crate::data::group_config::dead_letter_rights;
+use crate::data::group_config::{self, dead_letter_rights};
 use chronik_admin::Requester;
 use chronik_archive::access::{self, Way};
 use chronik_archive::search::{Copies, Extent, Search};
@@ -363,15 +361,12 @@ impl Archive {
         by: &Requester,
     ) -> Vec<String> {
         let (image, mut warnings) = (self.context.metadata.image(), Vec::new());
-        let has_rights =
-            [Right::ReadRecords, Right::WriteRecords].iter().all(|right| by.rights.contains(right));
-        if has_rights || !self.context.config.acl.enabled {
+        if by.has_record_rights() || !self.context.config.acl.enabled {
             return warnings;
         }
         for command in commands {
             let Command::AlterGroupConfig { group, changes } = command else { continue };
-            let mut values = image.group_configs().get(group).cloned().unwrap_or_default();
-            values.extend(changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?))));
+            let values = group_config::changed(image.group_configs().get(group), changes);
             let Some(target) = dead_letter_rights::target(&values) else { continue };
             let is_new = restoring.contains(&target) && image.topic(target).is_none();
             if !is_new && changes.keys().any(|name| dead_letter_rights::is_setting(name)) {

@@ -71,6 +71,11 @@ impl Partitions {
         self.shared.set_share_policies(policies);
     }
 
+    /// See [`NodeWide::set_lock_sender`].
+    pub fn set_lock_sender(&self, sender: chronik_partition::LockSender) {
+        self.shared.set_lock_sender(sender);
+    }
+
     /// The partition of that group, if it runs on this node.
     pub fn get(&self, group: GroupId) -> Option<Arc<LivePartition>> {
         self.running.read().get(&group).cloned()

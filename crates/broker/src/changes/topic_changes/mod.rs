@@ -25,6 +25,7 @@ use crate::base::errors::{
     ServiceError, TIMEOUT, conflict, invalid, shortened, topic_named, unknown, unknown_topic,
 };
 use crate::coordinators::groups::ConsumerGroups;
+use crate::data::group_config::dead_letter_topic;
 use crate::data::records::{Records, Undeletion};
 use crate::data::topics::internal::check_deletion;
 use crate::data::topics::{NewTopic, Topics};
@@ -123,6 +124,9 @@ impl TopicChanges {
                     format!("{message}; the earlier deletion of {} becomes permanent", records(forfeited));
             }
             effect = Some(expected);
+        }
+        if let Some(warning) = dead_letter_topic::warning_after_change(&self.context, &image, &altered) {
+            message = format!("{message}. Warning: {warning}");
         }
         Ok(TopicAnswer { topic, partitions: altered.partitions.len() as u64, message, changes, effect })
     }

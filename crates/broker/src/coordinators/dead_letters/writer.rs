@@ -1,6 +1,6 @@
 //! Writes the dead letters of one share partition, and then finishes its records.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chronik_common::admin::v1::{IsolationLevel, ReadRecordsRequest, RecordView, WriteRecordsRequest};
@@ -8,6 +8,7 @@ use chronik_log::share::Archiving;
 use chronik_metadata::{DEAD_LETTERS_ENABLE, MetadataImage, Topic, max_message_bytes};
 use chronik_partition::LivePartition;
 use chronik_quota::{Allowance, Client, Key};
+use futures::future::BoxFuture;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
@@ -25,11 +26,15 @@ const MAX_LETTERS: usize = 1_000;
 const CLIENT_ID: &str = "dead-letters";
 const UNKNOWN_USER: &str = "ANONYMOUS";
 
+/// Returns the topics that a share group reads.
+type ShareTopics = Box<dyn Fn(String) -> BoxFuture<'static, BTreeSet<String>> + Send + Sync>;
+
 /// The services that dead letters need.
 pub(crate) struct Writer {
     pub context: Arc<Context>,
     pub topics: Arc<Topics>,
     pub records: Arc<RecordAccess>,
+    pub share_topics: ShareTopics,
 }
 
 impl Writer {
@@ -44,10 +49,15 @@ impl Writer {
         let mut pending: Vec<_> = each.take(MAX_LETTERS).collect();
         let image = self.context.metadata.image();
         let settings = share_settings(&self.context.config, &image, origin.group);
-        // A letter about a letter in the same topic would be delivered and rejected without end.
-        let Some(name) = settings.dead_letter_topic.as_deref().filter(|name| *name != origin.topic) else {
+        let Some(name) = settings.dead_letter_topic.as_deref() else {
             return finish(source, origin.group, &pending).await.map(|()| true);
         };
+        // The record is a letter itself, and its own letter would be delivered and rejected without end.
+        if dead_letter_topic::is_loop(&image, [origin.topic.to_owned()].into(), name, &self.share_topics)
+            .await
+        {
+            return finish(source, origin.group, &pending).await.map(|()| true);
+        }
         self.check_rights(&image, origin)?;
         let quota = self.quota(&image, origin.group);
         let is_throttled =

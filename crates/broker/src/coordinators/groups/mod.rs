@@ -4,9 +4,10 @@
 //! - [`reset`], [`offsets`]: where a reset takes their offsets; [`steering`]: changes to running groups;
 //! - [`restore`], [`linked`]: offsets from a backup or a link; [`share`]: share groups at their coordinator;
 //! - [`offset_changes`]: operators' changes of offsets; [`revisions`]: their execution at the coordinator;
-//! - [`lags`]: how far they are behind; [`share_ops`]: share groups for operators.
+//! - [`lags`]: how far they are behind; [`share_ops`]: share groups for operators; [`configs`]: changes of their settings.
 
 mod bounds;
+mod configs;
 mod lags;
 mod linked;
 mod offset_changes;
@@ -44,6 +45,7 @@ use chronik_metadata::CONSUMER_OFFSETS;
 use lags::Lags;
 pub(crate) use lags::{TopicLag, TopicLags, USABLE, expiring, share_findings, stuck_groups};
 pub(crate) use offsets::unread;
+pub(crate) use share_ops::UNATTENDED_POLL_INTERVAL;
 
 /// The service for consumer groups: this node's coordinator, and the way to the others.
 pub(crate) struct ConsumerGroups {

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chronik_cluster::calls::Timeouts;
 use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{
-    ChangedValue, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsAnswer, UndoAnswer,
+    ChangedValue, CopiedOffsets, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsAnswer, UndoAnswer,
 };
 use chronik_coordinator::GroupReport;
 use chronik_history::ExactChange;
@@ -92,13 +92,13 @@ impl ConsumerGroups {
         &self,
         group: String,
         CopyOffsetsRequest { source, topics, dry_run, .. }: CopyOffsetsRequest,
-    ) -> Result<OffsetsAnswer, ServiceError> {
+    ) -> Result<CopiedOffsets, ServiceError> {
         if source == group || group.is_empty() {
             let detail = "the target group must have a name, and must differ from the source";
             return Err(invalid("invalid_request", detail, "name another group to copy the offsets to"));
         }
         let image = self.context.metadata.image();
-        let (offsets, from_share_group) = self.offsets_to_copy(&image, &source, topics.clone()).await?;
+        let (offsets, finished) = self.offsets_to_copy(&image, &source, topics.clone()).await?;
         let existing = self.offsets_to_replace(&group, true, topics.as_deref()).await?;
         let committed: BTreeMap<(&str, i32), i64> = existing
             .iter()
@@ -120,19 +120,20 @@ impl ConsumerGroups {
             changes.push(OffsetChange { topic, partition, from, to, skipped, out_of_range: None });
         }
         if !dry_run {
-            let is_share_group = existing.as_ref().map_or(from_share_group, |report| report.is_share_group);
+            let is_share_group = existing.as_ref().map_or(finished.is_some(), |report| report.is_share_group);
             self.store_offsets(&group, offsets, is_share_group).await?;
         }
-        Ok(OffsetsAnswer { group, changes, creates_group: existing.is_none() })
+        let result = OffsetsAnswer { group, changes, creates_group: existing.is_none() };
+        Ok(CopiedOffsets { result, repeated: finished.unwrap_or(0) })
     }
 
-    /// Also returns whether the source is a share group.
+    /// If the source is a share group, this also returns the number of finished records after its start offsets.
     async fn offsets_to_copy(
         &self,
         image: &MetadataImage,
         source: &str,
         topics: Option<Vec<String>>,
-    ) -> Result<(Vec<Offset>, bool), ServiceError> {
+    ) -> Result<(Vec<Offset>, Option<u64>), ServiceError> {
         if !self.tracks_offsets() {
             let detail = format!(
                 "copying offsets needs feature level {REVISION_LEVEL}, and the cluster is at level {}",
@@ -144,9 +145,9 @@ impl ConsumerGroups {
                 "upgrade all nodes: see chronikctl status",
             ));
         }
-        let mut report = self.group_report(source).await?;
+        let (mut report, mut finished) = (self.group_report(source).await?, None);
         let mut offsets = if report.is_share_group {
-            self.add_start_offsets(&mut report, topics.as_deref()).await?;
+            finished = Some(self.add_start_offsets(&mut report, topics.as_deref()).await?);
             report.offsets.into_iter().map(|(topic, p, offset)| (topic, p, offset, String::new())).collect()
         } else if let OffsetsReply::Fetched(offsets) = self.call(source, OffsetsCall::Fetch).await? {
             offsets
@@ -165,7 +166,7 @@ impl ConsumerGroups {
                 return Err(nothing(&format!(" in topic {}", topic_named(image, missing)?.name)));
             }
         }
-        if offsets.is_empty() { Err(nothing("")) } else { Ok((offsets, report.is_share_group)) }
+        if offsets.is_empty() { Err(nothing("")) } else { Ok((offsets, finished)) }
     }
 
     /// Restores the offsets that a change replaced, unless one of them has changed since.

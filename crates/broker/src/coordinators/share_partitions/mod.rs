@@ -3,9 +3,11 @@
 //! A reset or deletion first reads the state's revision, and takes effect only if that is unchanged. A call that
 //! arrives after its sender has given up therefore undoes no later acknowledgement.
 //!
-//! - [`call`]: the call between nodes, and what a leader does with it.
+//! - [`call`]: the call between nodes, and what a leader does with it;
+//! - [`transfer`]: the calls that let locks outlast a leadership transfer.
 
 mod call;
+mod transfer;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,6 +22,7 @@ use crate::base::errors::from_code;
 use call::{Operation, Outcome, ShareStateCall};
 
 pub(crate) use call::{ShareOffsets, error_code};
+pub(crate) use transfer::ForwardedAcknowledgements;
 
 /// A response may take longer than the leader allows an operation.
 const TIMEOUTS: Timeouts = Timeouts { response: Duration::from_millis(2_500), retry: Duration::from_secs(3) };

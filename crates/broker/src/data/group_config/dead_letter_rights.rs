@@ -16,6 +16,7 @@ use chronik_kafka::backend::{Failure, Identity};
 use chronik_metadata::MetadataImage;
 use kafka_protocol::error::ResponseError;
 
+use super::changed;
 use super::definitions::{DEAD_LETTER_COPY, DEAD_LETTER_TOPIC, Values};
 
 const OWNER_PRINCIPAL: &str = "errors.deadletterqueue.owner.principal";
@@ -33,11 +34,33 @@ impl<'a> Route<'a> {
         let target = Some(DEAD_LETTER_TOPIC.get(values)).filter(|name| !name.is_empty())?;
         Some(Self { target, copies: DEAD_LETTER_COPY.get(values) == "true" })
     }
+
+    /// Whether the earlier settings have sent at least as much to the same topic.
+    fn is_within(self, before: Values<'_>) -> bool {
+        Route::of(before).is_some_and(|old| old.target == self.target && old.copies >= self.copies)
+    }
 }
 
 /// The dead-letter topic that these settings of a group name.
 pub(crate) fn target(values: &BTreeMap<String, String>) -> Option<&str> {
     Route::of(Some(values)).map(|route| route.target)
+}
+
+/// Whether dead letters under these settings of a group are copies of their records.
+pub(crate) fn copies(values: &BTreeMap<String, String>) -> bool {
+    Route::of(Some(values)).is_some_and(|route| route.copies)
+}
+
+/// For changes by an API key, which cannot be an owner. If they direct further records to a topic, this removes the
+/// owner from the settings and returns true: the key then needs the rights to all records.
+pub(crate) fn disown(before: Values<'_>, changes: &mut BTreeMap<String, Option<String>>) -> bool {
+    let after = changed(before, changes);
+    let route = Route::of(Some(&after));
+    let is_widened = route.is_some_and(|new| !new.is_within(before));
+    if is_widened || route.is_none() {
+        changes.extend([OWNER_PRINCIPAL, OWNER_HOST].map(|name| (name.to_owned(), None)));
+    }
+    is_widened
 }
 
 /// Whether a setting belongs to dead letters.
@@ -108,9 +131,7 @@ impl<'a> Rules<'a> {
             return Ok(());
         }
         let before = self.image.group_configs().get(group);
-        let mut after = before.cloned().unwrap_or_default();
-        after.retain(|name, _| !changes.contains_key(name));
-        after.extend(changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?))));
+        let after = changed(before, changes);
         let Some(new) = Route::of(Some(&after)) else {
             if changes.contains_key(DEAD_LETTER_TOPIC.name) {
                 changes.extend([OWNER_PRINCIPAL, OWNER_HOST].map(|name| (name.to_owned(), None)));
@@ -124,10 +145,7 @@ impl<'a> Rules<'a> {
                 changes.insert(OWNER_HOST.to_owned(), Some(who.host.to_owned()));
             }
             None => {}
-            Some(_)
-                if Route::of(before)
-                    .is_some_and(|old| old.target == new.target && old.copies >= new.copies) =>
-            {
+            Some(_) if new.is_within(before) => {
                 // Another client may have changed these values since this node saw them.
                 changes.remove(DEAD_LETTER_TOPIC.name);
                 changes.retain(|name, _| name != DEAD_LETTER_COPY.name || !new.copies);

@@ -1,13 +1,19 @@
 //! Decides whether a topic can take dead letters, both before and when one is due.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use chronik_common::CommandLine;
+use chronik_common::admin::units::count;
 use chronik_common::config::settings;
-use chronik_metadata::{DEAD_LETTERS_ENABLE, MetadataImage, compaction};
+use chronik_metadata::{DEAD_LETTERS_ENABLE, MetadataImage, Topic, compaction, max_message_bytes};
 
 use super::dead_letter_prefix;
-use super::dead_letter_rights::target;
+use super::dead_letter_rights::{copies, target};
 use crate::base::context::Context;
 use crate::base::errors::{ServiceError, conflict, shortened};
+
+/// A batch of this size holds a letter without a copy, whatever the names of its group and topic.
+const HEADERS_BYTES: usize = 1_024;
 
 /// The groups that have a dead-letter topic, with its name.
 pub(crate) fn configured(image: &MetadataImage) -> impl Iterator<Item = (&str, &str)> {
@@ -31,7 +37,7 @@ pub(crate) fn check(context: &Context, image: &MetadataImage, name: &str) -> Res
         return unusable(&format!("lacks the prefix '{prefix}'"), remedy);
     }
     match image.topic(name) {
-        Some(topic) if topic.config.get(DEAD_LETTERS_ENABLE).is_some_and(|value| value == "true") => Ok(()),
+        Some(topic) if accepts_letters(topic) => Ok(()),
         Some(_) => unusable("does not accept dead letters", run("chronikctl topic alter")),
         // Creating a topic that was just deleted would prevent its undeletion.
         None if context.config.get(&settings::AUTO_CREATE_DEAD_LETTER_TOPICS)
@@ -48,13 +54,84 @@ pub(crate) fn unusable<'a>(
     context: &Context,
     image: &'a MetadataImage,
 ) -> impl Iterator<Item = (&'a str, String)> {
-    let defaults = context.topic_defaults();
-    configured(image).filter_map(move |(group, name)| {
-        if let Err(error) = check(context, image, name) {
-            return Some((group, format!("{}; {}", error.message, error.remedy)));
-        }
-        compaction(image.topic(name)?, &defaults)?;
+    configured(image).filter_map(move |(group, name)| Some((group, flaw(context, image, name)?)))
+}
+
+/// Why a topic cannot take or keep every letter, with the remedy.
+pub(crate) fn flaw(context: &Context, image: &MetadataImage, name: &str) -> Option<String> {
+    match check(context, image, name) {
+        Err(error) => Some(format!("{}; {}", error.message, error.remedy)),
+        Ok(()) => flaw_in_settings(context, image.topic(name)?),
+    }
+}
+
+fn flaw_in_settings(context: &Context, topic: &Topic) -> Option<String> {
+    let (name, defaults) = (&topic.name, context.topic_defaults());
+    if !accepts_letters(topic) {
+        Some(format!("topic '{name}' does not accept dead letters; set {DEAD_LETTERS_ENABLE}=true"))
+    } else if compaction(topic, &defaults).is_some() {
         let effect = "so it rejects letters without a key and keeps only one for each key";
-        Some((group, format!("topic '{name}' is compacted, {effect}; set its cleanup.policy to delete")))
-    })
+        Some(format!("topic '{name}' is compacted, {effect}; set its cleanup.policy to delete"))
+    } else if (max_message_bytes(topic, &defaults) as usize) < HEADERS_BYTES {
+        Some(format!(
+            "topic '{name}' may reject a letter's headers; set its max.message.bytes to {HEADERS_BYTES} or more"
+        ))
+    } else {
+        None
+    }
+}
+
+fn accepts_letters(topic: &Topic) -> bool {
+    topic.config.get(DEAD_LETTERS_ENABLE).is_some_and(|value| value == "true")
+}
+
+/// The warning about a topic whose new settings do not suit the groups that send their dead letters to it.
+pub(crate) fn warning_after_change(
+    context: &Context,
+    image: &MetadataImage,
+    altered: &Topic,
+) -> Option<String> {
+    let mut groups = configured(image).filter(|(_, name)| *name == altered.name);
+    let (first, others) = (groups.next()?.0, groups.count());
+    let others = if others > 0 { format!(" and {}", count(others as u64, "other")) } else { String::new() };
+    let flaw = flaw_in_settings(context, altered)?;
+    Some(format!("group {}{others} cannot keep dead letters here: {flaw}", shortened(first)))
+}
+
+/// The warnings about the settings of a group that reads `sources`.
+pub(crate) fn warnings(
+    context: &Context,
+    image: &MetadataImage,
+    values: &BTreeMap<String, String>,
+    sources: &BTreeSet<String>,
+) -> Vec<String> {
+    let Some(name) = target(values) else { return Vec::new() };
+    let limit = |name: &str| Some(max_message_bytes(image.topic(name)?, &context.topic_defaults()));
+    let larger =
+        sources.iter().find(|source| copies(values) && limit(name).is_some() && limit(source) > limit(name));
+    let truncation = larger.map(|source| {
+        format!("topic '{name}' has a lower max.message.bytes than '{source}', so a letter may lack its copy; raise it")
+    });
+    flaw(context, image, name).into_iter().chain(truncation).collect()
+}
+
+/// Whether a letter in the topic `target` can become a record of one of `sources`, directly or as the letter of further
+/// groups. `topics_of` returns the topics that a group reads.
+pub(crate) async fn is_loop<F: Future<Output = BTreeSet<String>>>(
+    image: &MetadataImage,
+    sources: BTreeSet<String>,
+    target: &str,
+    topics_of: impl Fn(String) -> F,
+) -> bool {
+    let (mut pending, mut visited) = (Vec::from_iter(sources), BTreeSet::new());
+    while let Some(topic) = pending.pop() {
+        if topic == target {
+            return true;
+        }
+        let writers = configured(image).filter(|(_, name)| *name == topic).map(|(group, _)| group.to_owned());
+        for group in writers.filter(|group| visited.insert(group.clone())).collect::<Vec<_>>() {
+            pending.extend(topics_of(group).await);
+        }
+    }
+    false
 }

@@ -198,6 +198,15 @@ pub(super) const MAX_RETRY_BACKOFF: Text = backoff(
     "The delay beyond which share.retry.backoff.ms is not doubled.",
 );
 
+pub(super) const TRANSFER_TIMEOUT: Text = Text {
+    name: "share.transfer.timeout.ms",
+    kind: ConfigKind::Int,
+    default: "5000",
+    normalize: |value| value.parse::<u32>().ok().filter(|ms| *ms <= 60_000).map(|ms| ms.to_string()),
+    expected: "an integer from 0 to 60000",
+    documentation: "How long a leadership transfer waits for the members that hold records.",
+};
+
 pub(super) const NUMBERS: [&Number; 9] = [
     &CONSUMER.assignment_interval,
     &CONSUMER.heartbeat_interval,
@@ -210,7 +219,7 @@ pub(super) const NUMBERS: [&Number; 9] = [
     &LOCK_DURATION,
 ];
 
-pub(super) const TEXTS: [&Text; 7] = [
+pub(super) const TEXTS: [&Text; 8] = [
     &OFFSET_RESET,
     &ISOLATION_LEVEL,
     &RENEWAL,
@@ -218,6 +227,7 @@ pub(super) const TEXTS: [&Text; 7] = [
     &DEAD_LETTER_COPY,
     &RETRY_BACKOFF,
     &MAX_RETRY_BACKOFF,
+    &TRANSFER_TIMEOUT,
 ];
 
 pub(super) fn offset_reset(value: &str) -> Option<ShareOffsetReset> {

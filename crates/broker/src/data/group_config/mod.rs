@@ -14,7 +14,7 @@ use chronik_kafka::backend::{
     ConfigEntry, ConfigKind, ConfigSource, Failure, ShareOffsetReset, ShareSettings,
 };
 use chronik_log::share::{RetryBackoff, SharePolicy};
-use chronik_metadata::MetadataImage;
+use chronik_metadata::{JOB_QUEUE_LEVEL, MetadataImage};
 use chronik_partition::AutoOffset;
 use chronik_util::now_ms;
 use kafka_protocol::error::ResponseError;
@@ -22,7 +22,7 @@ use kafka_protocol::error::ResponseError;
 use self::definitions::{
     CONSUMER, DEAD_LETTER_COPY, DEAD_LETTER_TOPIC, DELIVERY_COUNT_LIMIT, ISOLATION_LEVEL, LOCK_DURATION,
     MAX_RECORD_LOCKS, MAX_RETRY_BACKOFF, NUMBERS, Number, OFFSET_RESET, RENEWAL, RETRY_BACKOFF, SHARE, TEXTS,
-    Text, Timing, Values, offset_reset,
+    TRANSFER_TIMEOUT, Text, Timing, Values, offset_reset,
 };
 use crate::base::errors::shortened;
 
@@ -67,6 +67,8 @@ pub(crate) fn share_settings(config: &NodeConfig, image: &MetadataImage, group: 
         copies_dead_letters: DEAD_LETTER_COPY.get(values) == "true",
         retry_backoff: millis(&RETRY_BACKOFF),
         max_retry_backoff: millis(&MAX_RETRY_BACKOFF),
+        transfer_timeout: millis(&TRANSFER_TIMEOUT),
+        allows_long_list: image.level() >= JOB_QUEUE_LEVEL,
     }
 }
 
@@ -79,6 +81,8 @@ pub(crate) fn share_policy(settings: &ShareSettings) -> SharePolicy {
         read_committed: settings.read_committed,
         has_dead_letters: settings.dead_letter_topic.is_some(),
         retry_backoff: RetryBackoff { initial: settings.retry_backoff, max: settings.max_retry_backoff },
+        transfer_timeout: settings.transfer_timeout,
+        allows_long_list: settings.allows_long_list,
     }
 }
 
@@ -129,7 +133,7 @@ pub(crate) fn describe(
     Ok(NUMBERS.map(number).into_iter().chain(TEXTS.map(text)).collect())
 }
 
-fn check_id(group: &str) -> Result<(), Failure> {
+pub(crate) fn check_id(group: &str) -> Result<(), Failure> {
     if (1..=MAX_ID_BYTES).contains(&group.len()) {
         return Ok(());
     }
@@ -137,6 +141,17 @@ fn check_id(group: &str) -> Result<(), Failure> {
         ResponseError::InvalidRequest,
         format!("only groups whose id has 1 to {MAX_ID_BYTES} bytes have settings"),
     ))
+}
+
+/// The values of a group after these changes.
+pub(crate) fn changed(
+    values: Values<'_>,
+    changes: &BTreeMap<String, Option<String>>,
+) -> BTreeMap<String, String> {
+    let mut after = values.cloned().unwrap_or_default();
+    after.retain(|name, _| !changes.contains_key(name));
+    after.extend(changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?))));
+    after
 }
 
 fn names() -> impl Iterator<Item = &'static str> {

@@ -2,8 +2,9 @@
 //!
 //! Must never: show a value that is not in force.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_cluster::ProposalError;
 use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 
@@ -67,7 +68,6 @@ impl Topics {
         self.change(command, validate_only, METADATA_TIMEOUT).await.map(drop).map_err(failure)
     }
 
-    /// Changes the settings of a group, and waits until this node knows of it.
     async fn alter_group(
         &self,
         by: &Identity,
@@ -89,9 +89,19 @@ impl Topics {
         )?;
         // The items of a request would each keep another version of all settings.
         drop(image);
+        self.store_group_config(group, changes, validate_only).await.map(drop).map_err(failure)
+    }
+
+    /// Stores validated changes of a group's settings, waits until this node knows of them, and returns all its values.
+    pub(crate) async fn store_group_config(
+        &self,
+        group: String,
+        changes: BTreeMap<String, Option<String>>,
+        validate_only: bool,
+    ) -> Result<BTreeMap<String, String>, ProposalError> {
         let command = Command::AlterGroupConfig { group: group.clone(), changes };
-        let outcome = self.carry_out(command, validate_only, METADATA_TIMEOUT).await.map_err(failure)?;
-        let Outcome::GroupConfigAltered { values } = outcome else { return Err(failure(another_outcome())) };
+        let outcome = self.carry_out(command, validate_only, METADATA_TIMEOUT).await?;
+        let Outcome::GroupConfigAltered { values } = outcome else { return Err(another_outcome()) };
         if !validate_only {
             let expected = Some(&values).filter(|values| !values.is_empty());
             let deadline = Instant::now() + METADATA_TIMEOUT;
@@ -100,7 +110,7 @@ impl Topics {
                 .wait_for(deadline, |image| image.group_configs().get(&group) == expected)
                 .await;
         }
-        Ok(())
+        Ok(values)
     }
 
     /// Changes a subscription to client metrics, and waits until this node knows of it.

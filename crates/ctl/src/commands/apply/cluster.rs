@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::v1::{Acls, TopicDefinition, TopicDetail};
+use chronik_common::admin::v1::{Acls, GROUP_CONFIGS, TopicDefinition, TopicDetail};
 use chronik_common::admin::{AdminClient, AdminError};
 use futures::{StreamExt, stream};
 
@@ -19,6 +19,7 @@ pub(super) const IN_FLIGHT: usize = 32;
 use crate::support::table::word;
 
 /// Reads these sections. On an older node the settings of each topic cost a request, so they are read only if `needs_details` says so.
+/// Such a node does not report the settings of groups, and that section stays `None`.
 pub(super) async fn read(
     client: &AdminClient,
     sections: &[Section],
@@ -40,6 +41,10 @@ pub(super) async fn read(
                     state.quotas =
                         Some(quotas.into_iter().map(|quota| (quota.entity, quota.limits)).collect());
                 }
+                Section::Groups => match client.fetch(&GROUP_CONFIGS, [], &[]).await {
+                    Err(AdminError::Refused { problem, .. }) if problem.status == 404 => {}
+                    configs => state.groups = Some(configs?.groups),
+                },
             }
             Ok(())
         };

@@ -12,9 +12,9 @@ use chronik_common::CommandLine;
 use chronik_common::admin::command::Console;
 use chronik_common::admin::units::grouped;
 use chronik_common::admin::v1::{
-    AclEntry, AclFilter, AclPattern, AlterQuotaRequest, AlterTopicRequest, CreateAclsRequest,
-    CreateTopicRequest, CreateUserRequest, DeleteAclsRequest, DeleteTopicRequest, DeleteUserRequest,
-    TopicAnswer,
+    ALTER_GROUP, AclEntry, AclFilter, AclPattern, AlterGroupRequest, AlterQuotaRequest, AlterTopicRequest,
+    AlteredGroup, CreateAclsRequest, CreateTopicRequest, CreateUserRequest, DeleteAclsRequest,
+    DeleteTopicRequest, DeleteUserRequest, TopicAnswer,
 };
 use chronik_common::admin::{AdminClient, AdminError};
 use futures::{FutureExt, StreamExt, future, stream};
@@ -39,7 +39,7 @@ pub(super) struct Sender<'s> {
 }
 
 impl Sender<'_> {
-    /// Dry-runs the changes of topics, and adds their effects and the nodes' objections to the plan. Of new topics that
+    /// Dry-runs the changes of topics and groups, and adds their effects and the nodes' objections to the plan. Of new topics that
     /// differ only in their names, one stands for all: the names are already validated.
     pub async fn dry_run(&self, plan: &mut Plan, file: &File) -> Result<(), AdminError> {
         let mut layouts = BTreeSet::new();
@@ -70,7 +70,37 @@ impl Sender<'_> {
                 Err(error) => return Err(error),
             }
         }
+        drop(responses);
+        for (group, response) in self.dry_run_groups(&plan.changes).await {
+            match response {
+                Err(AdminError::Refused { problem, .. }) if problem.status < 500 => {
+                    let message = format!("group {group}: {}; {}", problem.detail, problem.hint);
+                    plan.blockers.push(file.at_group(&group, message));
+                }
+                response => drop(response?),
+            }
+        }
         Ok(())
+    }
+
+    /// The nodes' warnings about the changed groups. They depend on the topics, so they hold only once those are applied.
+    pub async fn group_warnings(&self, changes: &[Change]) -> Vec<String> {
+        let each = self.dry_run_groups(changes).await.into_iter().flat_map(|(group, response)| {
+            response
+                .into_iter()
+                .flat_map(|it| it.warnings)
+                .map(move |warning| format!("group {group}: {warning}"))
+        });
+        each.collect()
+    }
+
+    async fn dry_run_groups(&self, changes: &[Change]) -> Vec<(String, Result<AlteredGroup, AdminError>)> {
+        let requests = changes.iter().filter_map(|change| {
+            let Step::AlterGroup(group, config) = change.step.clone() else { return None };
+            let request = AlterGroupRequest { config, dry_run: true, reason: self.reason.clone() };
+            Some(async move { (group.clone(), self.client.send(&ALTER_GROUP, [&group], &request).await) })
+        });
+        stream::iter(requests).buffered(IN_FLIGHT).collect().await
     }
 
     /// Sends one of [`batches`], and returns the password that it generated.
@@ -96,6 +126,11 @@ impl Sender<'_> {
             }
             Some(Step::AlterQuota(entity, limits)) => {
                 client.alter_quota(&AlterQuotaRequest { entity, limits, reason }).await?;
+            }
+            Some(Step::AlterGroup(group, config)) => {
+                client
+                    .send(&ALTER_GROUP, [&group], &AlterGroupRequest { config, dry_run: false, reason })
+                    .await?;
             }
             Some(step) => drop(self.change_topic(step, false).await?),
             None => {}

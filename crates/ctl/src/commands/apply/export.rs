@@ -96,6 +96,13 @@ pub(super) fn document(state: &State) -> Item {
         });
         quotas.collect()
     });
+    let groups = state.groups.as_ref().map(|groups| {
+        let groups = groups.iter().map(|(name, settings)| {
+            let config = settings.iter().map(|(name, value)| (name.as_str(), Some(text(value))));
+            map([("name", Some(text(name))), ("config", (!settings.is_empty()).then(|| map(config)))])
+        });
+        groups.collect()
+    });
     map([
         ("cluster_id", state.cluster_id.as_deref().map(text)),
         ("topics", topics.map(Item::List)),
@@ -105,10 +112,11 @@ pub(super) fn document(state: &State) -> Item {
         ),
         ("acls", acls.map(Item::List)),
         ("quotas", quotas.map(Item::List)),
+        ("groups", groups.map(Item::List)),
     ])
 }
 
-/// Renders a [`document`]. Each topic setting and each user has a line of its own, which keeps diffs small.
+/// Renders a [`document`]. Each setting and each user has a line of its own, which keeps diffs small.
 pub(super) fn render(document: &Item, format: Format) -> String {
     let Item::Map(sections) = document else { return String::new() };
     let mut lines = Vec::new();
@@ -234,5 +242,6 @@ pub(super) fn names(state: &State) -> Vec<String> {
     let quotas = state.quotas.iter().flatten();
     let quotas =
         quotas.map(|(entity, _)| format!("quota {}", chronik_common::admin::v1::quota_entity_text(entity)));
-    topics.chain(users).chain(acls).chain(quotas).collect()
+    let groups = state.groups.iter().flatten().map(|(name, _)| format!("group {name}"));
+    topics.chain(users).chain(acls).chain(quotas).chain(groups).collect()
 }

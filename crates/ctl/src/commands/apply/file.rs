@@ -15,7 +15,7 @@ use chronik_quota::{Entity, Key, QuotaChange};
 use chronik_util::validate_topic_name;
 use serde::Serialize;
 
-use super::state::{ENTITY_KEYS, KIND, Limits, State, Topic};
+use super::state::{ENTITY_KEYS, KIND, Limits, Settings, State, Topic};
 use super::syntax::{self, FileError, Format, Node, Value};
 use crate::support::input;
 use crate::support::table::word;
@@ -42,7 +42,8 @@ impl File {
     pub fn parse(name: &str, bytes: &[u8], format: Format) -> Result<Self, FileError> {
         let root = syntax::parse(bytes, format)?;
         let root = Field { node: &root, key: String::new() };
-        let fields = root.fields(&["cluster_id", "topics", "users", "acls", "quotas", "kind", "version"])?;
+        let fields =
+            root.fields(&["cluster_id", "topics", "users", "acls", "quotas", "groups", "kind", "version"])?;
         let mut file = Self { name: name.to_owned(), ..Self::default() };
         if let Some(kind) = fields.get("kind")
             && kind.text()? != KIND
@@ -57,8 +58,9 @@ impl File {
         file.state.users = fields.get("users").map(users).transpose()?;
         file.state.acls = fields.get("acls").map(acls).transpose()?;
         file.state.quotas = fields.get("quotas").map(quotas).transpose()?;
+        file.state.groups = fields.get("groups").map(|list| file.groups(list)).transpose()?;
         if file.state.sections().is_empty() {
-            return Err(root.error("the file manages nothing; add topics, users, acls or quotas"));
+            return Err(root.error("the file manages nothing; add topics, users, acls, quotas or groups"));
         }
         Ok(file)
     }
@@ -71,6 +73,11 @@ impl File {
     /// Renders a message about a key of a topic.
     pub fn at_topic(&self, topic: &str, key: &str, message: String) -> String {
         self.at(&format!("{topic}/{key}"), message)
+    }
+
+    /// Renders a message about a group.
+    pub fn at_group(&self, group: &str, message: String) -> String {
+        self.at(&format!("group {group}"), message)
     }
 
     fn at(&self, position: &str, message: String) -> String {
@@ -109,10 +116,30 @@ impl File {
         }
         Ok(topics)
     }
+
+    /// The nodes validate the settings, in the dry run of `apply`.
+    fn groups(&mut self, list: &Field<'_>) -> Result<BTreeMap<String, Settings>, FileError> {
+        let (mut groups, mut seen) = (BTreeMap::new(), Declarations::default());
+        for entry in list.items()? {
+            let fields = entry.fields(&["name", "config"])?;
+            let named = entry.required(&fields, "name")?;
+            let name = named.text()?;
+            seen.once(name, named, format_args!("group {name}"))?;
+            self.remember(format!("group {name}"), named);
+            let mut config = Settings::new();
+            for (name, text, field) in fields.get("config").map(settings).transpose()?.unwrap_or_default() {
+                let value = input::group_setting(&name, &text).map_err(|why| field.error(why))?;
+                config.insert(name, value);
+            }
+            groups.insert(name.to_owned(), config);
+        }
+        Ok(groups)
+    }
 }
 
-fn config(map: &Field<'_>) -> Result<BTreeMap<String, String>, FileError> {
-    let (mut config, mut seen) = (BTreeMap::new(), Declarations::default());
+/// Returns the name, the text and the field of each setting.
+fn settings<'n>(map: &Field<'n>) -> Result<Vec<(String, String, Field<'n>)>, FileError> {
+    let (mut settings, mut seen) = (Vec::new(), Declarations::default());
     let mut pending: Vec<_> =
         map.entries()?.into_iter().map(|(name, field)| (name.to_owned(), field)).collect();
     while let Some((name, field)) = pending.pop() {
@@ -130,6 +157,14 @@ fn config(map: &Field<'_>) -> Result<BTreeMap<String, String>, FileError> {
             _ => field.text()?.to_owned(),
         };
         seen.once(name.clone(), &field, "the setting")?;
+        settings.push((name, text, field));
+    }
+    Ok(settings)
+}
+
+fn config(map: &Field<'_>) -> Result<BTreeMap<String, String>, FileError> {
+    let mut config = BTreeMap::new();
+    for (name, text, field) in settings(map)? {
         let value = setting_value(&name, &text).map_err(|why| field.error(why))?;
         let setting = BTreeMap::from([(name, value)]);
         validate_config(&setting).map_err(|error| match &error {

@@ -1,4 +1,4 @@
-//! `export`, `diff` and `apply`: keep topics, users, ACLs and quotas in a file.
+//! `export`, `diff` and `apply`: keep topics, users, ACLs, quotas and the settings of groups in a file.
 //!
 //! The core is pure: `syntax` and `file` read a file, `export` writes one, `plan` compares it with the cluster, and
 //! `render` shows the result. `cluster` and `execute` call the admin API.
@@ -204,6 +204,9 @@ impl ApplyArgs {
         let exit_code = execute::apply(&mut plan.changes, console, send).await;
         for error in plan.changes.iter_mut().filter_map(|change| change.error.as_mut()) {
             call.address(error);
+        }
+        if exit_code == 0 {
+            rule_warnings::print(call, sender.group_warnings(&plan.changes).await);
         }
         if common.output == Output::Name && exit_code != 0 {
             // A list of names has no place for errors.

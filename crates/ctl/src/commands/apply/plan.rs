@@ -14,7 +14,7 @@ use chronik_metadata::is_internal;
 use serde::Serialize;
 
 use super::file::File;
-use super::state::{Limits, State, Topic};
+use super::state::{State, Topic};
 use crate::support::effect;
 
 /// What to request of the cluster.
@@ -33,6 +33,7 @@ pub(super) enum Step {
     DeleteAcl(Binding),
     /// A limit that is `None` is removed.
     AlterQuota(QuotaEntity, BTreeMap<String, Option<f64>>),
+    AlterGroup(String, Updates<String>),
 }
 
 /// The order of changes. A phase begins once all changes of the previous one have succeeded.
@@ -41,6 +42,8 @@ pub(super) enum Phase {
     /// First, because a client with new rights could auto-create a topic with the defaults.
     CreateTopics,
     SetQuotas,
+    /// Before the grants, because a group's first fetch fixes its start offsets.
+    SetGroups,
     /// Before the entries that allow, so that no client briefly has more rights than the file gives it.
     CreateDenials,
     CreateGrants,
@@ -51,6 +54,7 @@ pub(super) enum Phase {
     DeleteGrants,
     DeleteDenials,
     DeleteQuotas,
+    DeleteGroups,
     DeleteTopics,
 }
 
@@ -75,7 +79,7 @@ pub(super) enum Status {
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Change {
     pub action: Action,
-    /// `topic`, `user`, `acl` or `quota`.
+    /// `topic`, `user`, `acl`, `quota` or `group`.
     pub object: &'static str,
     pub name: String,
     pub values: Vec<ChangedValue>,
@@ -104,6 +108,7 @@ impl Change {
             Step::CreateUser(name) | Step::DeleteUser(name) => ("user", name.clone()),
             Step::CreateAcl(acl) | Step::DeleteAcl(acl) => ("acl", acl.to_string()),
             Step::AlterQuota(entity, _) => ("quota", quota_entity_text(entity)),
+            Step::AlterGroup(name, _) => ("group", name.clone()),
         };
         let status = Status::Planned;
         Self {
@@ -133,6 +138,8 @@ impl Change {
             Step::DeleteAcl(_) => Phase::DeleteGrants,
             Step::AlterQuota(..) if self.action == Action::Delete => Phase::DeleteQuotas,
             Step::AlterQuota(..) => Phase::SetQuotas,
+            Step::AlterGroup(..) if self.action == Action::Delete => Phase::DeleteGroups,
+            Step::AlterGroup(..) => Phase::SetGroups,
         }
     }
 
@@ -214,7 +221,15 @@ impl Plan {
             plan.members(&wanted.iter().map(stored).collect(), found, Step::CreateAcl, Step::DeleteAcl);
         }
         if let (Some(wanted), Some(found)) = (&wanted.quotas, &cluster.quotas) {
-            plan.quotas(wanted, found, prune);
+            plan.settings(wanted, found, prune, Step::AlterQuota);
+        }
+        match (&wanted.groups, &cluster.groups) {
+            (Some(wanted), Some(found)) => plan.settings(wanted, found, prune, Step::AlterGroup),
+            (Some(wanted), None) if !wanted.is_empty() => plan.blockers.push(
+                "this node's version cannot manage the settings of groups; upgrade it, or leave groups out with --only"
+                    .to_owned(),
+            ),
+            _ => {}
         }
         if prune {
             plan.changes.append(&mut plan.unlisted);
@@ -339,26 +354,27 @@ impl Plan {
         self.unlisted.extend(found.difference(wanted).map(|old| change(Action::Delete, delete(old.clone()))));
     }
 
-    fn quotas(
+    /// Plans the changes of objects that consist only of their values.
+    fn settings<K: Ord + Clone, T: Clone + PartialEq + Display>(
         &mut self,
-        wanted: &BTreeMap<QuotaEntity, Limits>,
-        found: &BTreeMap<QuotaEntity, Limits>,
+        wanted: &BTreeMap<K, BTreeMap<String, T>>,
+        found: &BTreeMap<K, BTreeMap<String, T>>,
         prune: bool,
+        step: fn(K, Updates<T>) -> Step,
     ) {
-        let none = Limits::new();
+        let none = BTreeMap::new();
         for entity in wanted.keys().chain(found.keys()).collect::<BTreeSet<_>>() {
             let (action, new, old) = match (wanted.get(entity), found.get(entity)) {
                 (Some(new), Some(old)) => (Action::Alter, new, old),
                 (Some(new), None) => (Action::Create, new, &none),
                 (None, old) => (Action::Delete, &none, old.unwrap_or(&none)),
             };
-            let alter = |limits: BTreeMap<String, Option<f64>>| {
-                let values = values(old, &limits);
-                (!values.is_empty())
-                    .then(|| Change::new(action, Step::AlterQuota(entity.clone(), limits), values))
+            let alter = |updates: Updates<T>| {
+                let values = values(old, &updates);
+                (!values.is_empty()).then(|| Change::new(action, step(entity.clone(), updates), values))
             };
-            let (limits, unlisted) = differences(new, old, prune);
-            self.changes.extend(alter(limits));
+            let (updates, unlisted) = differences(new, old, prune);
+            self.changes.extend(alter(updates));
             self.unlisted.extend(alter(unlisted));
         }
     }

@@ -24,10 +24,11 @@ pub enum Section {
     Users,
     Acls,
     Quotas,
+    Groups,
 }
 
 impl Section {
-    pub(super) const ALL: [Self; 4] = [Self::Topics, Self::Users, Self::Acls, Self::Quotas];
+    pub(super) const ALL: [Self; 5] = [Self::Topics, Self::Users, Self::Acls, Self::Quotas, Self::Groups];
 
     pub(super) fn key(self) -> &'static str {
         match self {
@@ -35,12 +36,16 @@ impl Section {
             Self::Users => "users",
             Self::Acls => "acls",
             Self::Quotas => "quotas",
+            Self::Groups => "groups",
         }
     }
 }
 
 /// The limits of a quota, by Kafka's names.
 pub(super) type Limits = BTreeMap<String, f64>;
+
+/// The overrides of a group.
+pub(super) type Settings = BTreeMap<String, String>;
 
 /// A section that is `None` is not managed, whereas an empty one says that there should be nothing.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -50,6 +55,7 @@ pub(super) struct State {
     pub users: Option<BTreeSet<String>>,
     pub acls: Option<BTreeSet<Binding>>,
     pub quotas: Option<BTreeMap<QuotaEntity, Limits>>,
+    pub groups: Option<BTreeMap<String, Settings>>,
 }
 
 /// A count that is `None` is not compared, and a new topic gets the node's default.
@@ -69,6 +75,7 @@ impl State {
             Section::Users => self.users.is_some(),
             Section::Acls => self.acls.is_some(),
             Section::Quotas => self.quotas.is_some(),
+            Section::Groups => self.groups.is_some(),
         };
         Section::ALL.into_iter().filter(is_managed).collect()
     }
@@ -79,5 +86,6 @@ impl State {
         self.users.take_if(|_| !sections.contains(&Section::Users));
         self.acls.take_if(|_| !sections.contains(&Section::Acls));
         self.quotas.take_if(|_| !sections.contains(&Section::Quotas));
+        self.groups.take_if(|_| !sections.contains(&Section::Groups));
     }
 }

@@ -1,6 +1,8 @@
 //! `group`: consumer groups and share groups, their lag and their offsets.
 
+mod alter;
 mod copy_offsets;
+mod dead_letters;
 mod discarded;
 mod offsets;
 mod pause;
@@ -21,6 +23,7 @@ use chronik_common::screen::line;
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
+use self::alter::AlterArgs;
 use self::copy_offsets::CopyArgs;
 use self::discarded::DiscardedArgs;
 use self::pause::PauseArgs;
@@ -42,6 +45,8 @@ pub enum GroupCommand {
     List(ListArgs),
     /// Show one group: members, the lag of every partition, and a share group's records in flight
     Describe(DescribeArgs),
+    /// Change the settings of a group, such as its retry delay or its dead-letter topic
+    Alter(AlterArgs),
     /// Set the committed offsets of a group, or create a group
     ResetOffsets(ResetArgs),
     /// Copy the committed offsets of one group to another
@@ -54,7 +59,7 @@ pub enum GroupCommand {
     Skip(SkipArgs),
     /// List or print the records that a share group has rejected, skipped or given up on
     Discarded(DiscardedArgs),
-    /// Deliver discarded records to their share group again
+    /// Deliver discarded records or dead letters to their share group again
     Redeliver(RedeliverArgs),
     /// Delete a group that has no members, and its offsets
     Delete(DeleteArgs),
@@ -126,6 +131,7 @@ impl GroupCommand {
         match self {
             Self::List(args) => args.run(call).await,
             Self::Describe(args) => args.run(call).await,
+            Self::Alter(args) => args.run(call).await,
             Self::ResetOffsets(args) => args.run(call).await,
             Self::CopyOffsets(args) => args.run(call).await,
             Self::Pause(args) => args.run(call, true).await,

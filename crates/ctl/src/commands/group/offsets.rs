@@ -8,16 +8,21 @@ use chronik_common::screen::{line, paragraph};
 use crate::support::call::render_response;
 use crate::support::table::{known, number, quantity, render, text};
 
-/// Renders the result of resetting or copying offsets.
+pub(super) const DRY_RUN_NOTE: &str = "\nNothing was changed: this was a dry run.\n";
+
+/// Renders the result of resetting offsets.
 pub(crate) fn offsets_report(
     common: &CommonArgs,
     kind: &str,
     set: &OffsetsAnswer,
     dry_run: bool,
 ) -> Result<Report, CommandError> {
-    let names = || set.changes.iter().map(|c| format!("{}-{}", c.topic, c.partition)).collect();
-    let note = if dry_run { "\nNothing was changed: this was a dry run.\n" } else { "" };
-    render_response(common, kind, set, |width| new_offsets(set, dry_run, width) + note, names)
+    let note = if dry_run { DRY_RUN_NOTE } else { "" };
+    render_response(common, kind, set, |width| new_offsets(set, dry_run, width) + note, || names(set))
+}
+
+pub(super) fn names(set: &OffsetsAnswer) -> Vec<String> {
+    set.changes.iter().map(|c| format!("{}-{}", c.topic, c.partition)).collect()
 }
 
 /// Renders the new offsets of a group, and says whether they create it.

@@ -8,6 +8,7 @@ use chronik_common::admin::v1::{
 use chronik_common::screen::{hanging, width};
 use clap::Args;
 
+use super::dead_letters::{self, DeadLetterArgs};
 use super::selection::SelectionArgs;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
@@ -20,11 +21,16 @@ use crate::support::table::{listed, prose, quantity, render, text};
     "group redeliver workers --dry-run",
     "group redeliver workers --cause delivery_limit --since 2h --reason 'the database is back'",
     "group redeliver workers jobs-3 --offsets 120-135",
+    "group redeliver workers --dead-letters --since 1d",
 ]))]
 pub struct RedeliverArgs {
     /// The records to deliver again.
     #[command(flatten)]
     pub selection: SelectionArgs,
+
+    /// The options for dead letters.
+    #[command(flatten)]
+    pub letters: DeadLetterArgs,
 
     /// Dry-run and confirmation options.
     #[command(flatten)]
@@ -37,6 +43,9 @@ pub struct RedeliverArgs {
 
 impl RedeliverArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        if self.letters.dead_letters {
+            return dead_letters::redeliver(call, &self).await;
+        }
         let (client, group) = (call.client(&self.common)?, &self.selection.group);
         let reason = self.change.intent.reason.clone();
         let mut request = RedeliverRequest { filter: self.selection.filter(), dry_run: true, reason };
@@ -93,7 +102,7 @@ fn table(
             format!("Still discarded: {records}. Repeat the command when the group has finished the others.")
         }),
         (*unlisted > 0).then(|| {
-            let remedy = "chronikctl group reset-offsets delivers them, along with the accepted records";
+            let remedy = "--dead-letters --include-unlisted delivers those that have a letter, and chronikctl group reset-offsets all, along with the accepted records";
             format!(
                 "No longer listed, and so not redelivered: up to {}. {remedy}.",
                 count(*unlisted, "older record")

@@ -5,6 +5,8 @@
 //! and a promoted cluster must have ([`checks`]).
 
 mod checks;
+mod job_audit;
+mod jobs;
 mod link;
 mod linked_archive;
 mod model;

@@ -21,19 +21,23 @@ use super::{TABLE, Workload};
 const MEMBERS: usize = 4;
 
 /// Members that are running.
-struct Consumers<'n> {
+pub(super) struct Consumers<'n> {
     tasks: JoinSet<()>,
     notes: &'n SharedNotes,
 }
 
 impl<'n> Consumers<'n> {
     fn start(session: &mut Session, notes: &'n SharedNotes) -> Self {
+        Self::start_in(&Group::ALL, session, notes)
+    }
+
+    pub(super) fn start_in(groups: &[Group], session: &mut Session, notes: &'n SharedNotes) -> Self {
         notes.lock().is_stopping = false;
-        let groups = Group::ALL.repeat(MEMBERS).into_iter();
+        let groups = groups.repeat(MEMBERS).into_iter();
         Self { tasks: groups.map(|group| consume(session.fork(), group, notes.clone())).collect(), notes }
     }
 
-    async fn stop(self) -> Result<(), String> {
+    pub(super) async fn stop(self) -> Result<(), String> {
         self.notes.lock().is_stopping = true;
         timeout(PATIENCE, self.tasks.join_all()).await.map_err(|_| "A share request has got no response.")?;
         self.notes.lock().finding.take().map_or(Ok(()), Err)
@@ -44,7 +48,7 @@ impl<'n> Consumers<'n> {
 pub(super) fn inherit(notes: Option<&SharedNotes>, earlier: Option<&Queues>, from: Uuid, to: Uuid) {
     let Some(mut notes) = notes.map(|notes| notes.lock()) else { return };
     for group in Group::ALL {
-        let queue = earlier.unwrap_or(&notes.queues).get(&(from, group)).cloned();
+        let queue = earlier.unwrap_or(&notes.queues).get(&((from, 0), group)).cloned();
         *notes.queue(to, group) = queue.unwrap_or_default();
     }
 }

@@ -66,8 +66,18 @@ impl Session {
         id: Option<Uuid>,
         question: impl FnOnce(Node, Connection, Arc<TopicInfo>) -> F + Send + 'static,
     ) -> Option<T> {
+        self.call_leader_of(name, 0, id, question).await
+    }
+
+    async fn call_leader_of<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+        &mut self,
+        name: &str,
+        index: i32,
+        id: Option<Uuid>,
+        question: impl FnOnce(Node, Connection, Arc<TopicInfo>) -> F + Send + 'static,
+    ) -> Option<T> {
         let topic = self.topic(name).await.filter(|topic| id.is_none_or(|id| topic.id == id))?;
-        let (_, endpoint, connection) = self.connect(Some(topic.partitions.first()?.leader?))?;
+        let (_, endpoint, connection) = self.connect(Some(topic.partition(index)?.leader?))?;
         self.call(&endpoint, move |node| question(node, connection, topic)).await
     }
 
@@ -107,15 +117,26 @@ impl Session {
         batch: Bytes,
         transaction: Option<InTransaction>,
     ) -> Option<Result<i64, ResponseError>> {
+        self.append_to(name, (id, 0), batch, transaction).await
+    }
+
+    /// The same, to any partition.
+    pub(super) async fn append_to(
+        &mut self,
+        name: &str,
+        (id, index): (Uuid, i32),
+        batch: Bytes,
+        transaction: Option<InTransaction>,
+    ) -> Option<Result<i64, ResponseError>> {
         let options = ProduceOptions {
             acks: -1,
             timeout: Duration::from_secs(10),
             transaction: transaction.map(Arc::new),
         };
         let produce = async move |node: Node, connection: Connection, topic| {
-            node.produce(&connection, topic, 0, batch, options).await
+            node.produce(&connection, topic, index, batch, options).await
         };
-        let outcome = self.call_leader(name, Some(id), produce).await?;
+        let outcome = self.call_leader_of(name, index, Some(id), produce).await?;
         Some(outcome.result.map(|appended| appended.base_offset).map_err(|failure| failure.error))
             .filter(is_final)
     }

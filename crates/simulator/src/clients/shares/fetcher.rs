@@ -21,13 +21,12 @@ use kafka_protocol::protocol::StrBytes;
 use parking_lot::Mutex;
 use rand::RngExt;
 use tokio::time::sleep;
-use uuid::Uuid;
 
 use super::super::archive::{Record, Records};
 use super::super::session::Session;
 use super::ledger::{Acknowledgement, Delivery, Holder, LOCK_MS, Outcome};
 use super::wire::Wire;
-use super::{Group, SharedNotes, TOPICS};
+use super::{Group, Partition, SharedNotes, TOPICS};
 use crate::machine::Endpoint;
 use crate::network::MachineId;
 
@@ -39,12 +38,12 @@ const POISON: u64 = 13;
 /// What the fetchers of a member share.
 pub struct Membership {
     pub group: Group,
-    pub assigned: Mutex<BTreeSet<Uuid>>,
+    pub assigned: Mutex<BTreeSet<Partition>>,
     pub notes: SharedNotes,
 }
 
-/// By topic and offset.
-type ByOffset<T> = BTreeMap<Uuid, BTreeMap<i64, T>>;
+/// By partition and offset.
+type ByOffset<T> = BTreeMap<Partition, BTreeMap<i64, T>>;
 type Acknowledgements = ByOffset<(Delivery, Acknowledgement)>;
 
 pub struct Fetcher {
@@ -54,8 +53,8 @@ pub struct Fetcher {
     endpoint: Endpoint,
     version: i16,
     epoch: i32,
-    /// The topics of the share session.
-    topics: BTreeSet<Uuid>,
+    /// The partitions of the share session.
+    partitions: BTreeSet<Partition>,
     /// An acquired offset without a record is a gap.
     acquired: ByOffset<(Delivery, Option<Record>)>,
 }
@@ -69,15 +68,15 @@ impl Fetcher {
     ) -> Self {
         let holder = Holder { member: session.name.clone(), node };
         let version = if session.random.random_ratio(1, 4) { 1 } else { 2 };
-        let (topics, acquired) = Default::default();
-        Self { session, membership, holder, endpoint, version, epoch: 0, topics, acquired }
+        let (partitions, acquired) = Default::default();
+        Self { session, membership, holder, endpoint, version, epoch: 0, partitions, acquired }
     }
 
     /// Runs one share session.
     pub async fn run(mut self) {
         let Some(mut wire) = Wire::open(&self.endpoint).await else { return };
         while !self.membership.notes.lock().is_stopping && self.poll(&mut wire).await.is_some() {}
-        self.unlock(&self.topics);
+        self.unlock(&self.partitions);
         self.session.trace(format_args!("ends its session with node {}", self.holder.node));
         if self.epoch > 0 && self.session.random.random() {
             self.epoch = CLOSE_EPOCH;
@@ -108,40 +107,43 @@ impl Fetcher {
         Some(())
     }
 
-    /// The topics that the node claims to lead, with their leader epochs.
-    async fn led(&self) -> Option<BTreeMap<Uuid, i32>> {
-        let led = |node: &Node, name| {
-            let topic = node.topic(name)?;
-            let partition = topic.partitions.first().filter(|it| it.leader == Some(node.id()))?;
-            Some((topic.id, partition.leader_epoch))
+    /// The partitions that the node claims to lead, with their leader epochs.
+    async fn led(&self) -> Option<BTreeMap<Partition, i32>> {
+        let led = |node: Node| {
+            let mut led = BTreeMap::new();
+            for topic in TOPICS.into_iter().filter_map(|name| node.topic(name)) {
+                let own = (0..).zip(topic.partitions.iter()).filter(|(_, it)| it.leader == Some(node.id()));
+                led.extend(own.map(|(index, partition)| ((topic.id, index), partition.leader_epoch)));
+            }
+            led
         };
-        self.endpoint
-            .call(async move |node| TOPICS.into_iter().filter_map(|it| led(&node, it)).collect())
-            .await
+        self.endpoint.call(async move |node| led(node)).await
     }
 
     async fn fetch(&mut self, wire: &mut Wire) -> Option<()> {
         let before = self.led().await?;
-        let mut topics = &*self.membership.assigned.lock() & &before.keys().copied().collect();
-        topics.extend(self.acquired.keys());
-        if topics.is_empty() {
+        let mut partitions = &*self.membership.assigned.lock() & &before.keys().copied().collect();
+        partitions.extend(self.acquired.keys());
+        if partitions.is_empty() {
             sleep(Duration::from_secs(1)).await;
             return Some(());
         }
-        let forgotten = &self.topics - &topics;
+        let forgotten = &self.partitions - &partitions;
         self.unlock(&forgotten);
-        self.topics = topics;
+        self.partitions = partitions;
         let (sent, acknowledgements) = (self.session.now(), self.decide(false));
         let request = self.fetch_request(&acknowledgements, &forgotten);
         let response = wire.call(self.version, &request).await.map(|response| response.base);
         let topics = response.iter().flat_map(|response| &response.responses);
-        let partitions: BTreeMap<_, _> =
-            topics.filter_map(|topic| Some((topic.topic_id, topic.partitions.first()?))).collect();
-        self.conclude(&acknowledgements, |topic| Some(partitions.get(topic)?.acknowledge_error_code));
+        let results: BTreeMap<_, _> = topics
+            .flat_map(|topic| topic.partitions.iter().map(|it| ((topic.topic_id, it.partition_index), it)))
+            .collect();
+        self.conclude(&acknowledgements, |partition| Some(results.get(partition)?.acknowledge_error_code));
         let after = self.led().await.unwrap_or_default();
-        for (topic, partition) in partitions {
-            let leader_epoch = before.get(&topic).filter(|epoch| after.get(&topic) == Some(epoch)).copied();
-            self.receive(topic, partition, leader_epoch, sent);
+        for (partition, data) in results {
+            let leader_epoch =
+                before.get(&partition).filter(|epoch| after.get(&partition) == Some(epoch)).copied();
+            self.receive(partition, data, leader_epoch, sent);
         }
         self.advance(response?.error_code)
     }
@@ -149,19 +151,22 @@ impl Fetcher {
     fn fetch_request(
         &mut self,
         acknowledgements: &Acknowledgements,
-        forgotten: &BTreeSet<Uuid>,
+        forgotten: &BTreeSet<Partition>,
     ) -> ShareFetch {
-        let topic = |id: &Uuid| {
+        let topic = |id: &Partition| {
             let batches = acknowledgements.get(id).into_iter().flat_map(runs).map(|(first, last, types)| {
                 share_fetch_request::AcknowledgementBatch::default()
                     .with_first_offset(first)
                     .with_last_offset(last)
                     .with_acknowledge_types(types)
             });
-            let partition = FetchPartition::default().with_acknowledgement_batches(batches.collect());
-            FetchTopic::default().with_topic_id(*id).with_partitions(vec![partition])
+            let partition = FetchPartition::default()
+                .with_partition_index(id.1)
+                .with_acknowledgement_batches(batches.collect());
+            FetchTopic::default().with_topic_id(id.0).with_partitions(vec![partition])
         };
-        let forget = |id: &Uuid| ForgottenTopic::default().with_topic_id(*id).with_partitions(vec![0]);
+        let forget =
+            |id: &Partition| ForgottenTopic::default().with_topic_id(id.0).with_partitions(vec![id.1]);
         let random = &mut self.session.random;
         let max_records = [1, 5, 20, 500][random.random_range(0..4)];
         let base = ShareFetchRequest::default()
@@ -173,7 +178,7 @@ impl Fetcher {
             .with_max_bytes(if random.random_ratio(1, 5) { 4_000 } else { 1 << 20 })
             .with_max_records(max_records)
             .with_batch_size(max_records)
-            .with_topics(self.topics.iter().map(topic).collect())
+            .with_topics(self.partitions.iter().map(topic).collect())
             .with_forgotten_topics_data(forgotten.iter().map(forget).collect());
         ShareFetch { base, acquire_mode: i8::from(self.version >= 2 && random.random()), is_renew_ack: false }
     }
@@ -187,8 +192,10 @@ impl Fetcher {
                     .with_last_offset(last)
                     .with_acknowledge_types(types)
             });
-            let partition = AcknowledgePartition::default().with_acknowledgement_batches(batches.collect());
-            AcknowledgeTopic::default().with_topic_id(*id).with_partitions(vec![partition])
+            let partition = AcknowledgePartition::default()
+                .with_partition_index(id.1)
+                .with_acknowledgement_batches(batches.collect());
+            AcknowledgeTopic::default().with_topic_id(id.0).with_partitions(vec![partition])
         });
         let base = ShareAcknowledgeRequest::default()
             .with_group_id(Some(GroupId(self.membership.group.id().into())))
@@ -197,8 +204,8 @@ impl Fetcher {
             .with_topics(topics.collect());
         let response = wire.call(self.version, &ShareAcknowledge { base, is_renew_ack: renews }).await;
         self.conclude(&acknowledgements, |id| {
-            let topic = response.as_ref()?.base.responses.iter().find(|topic| topic.topic_id == *id)?;
-            Some(topic.partitions.first()?.error_code)
+            let topic = response.as_ref()?.base.responses.iter().find(|topic| topic.topic_id == id.0)?;
+            Some(topic.partitions.iter().find(|it| it.partition_index == id.1)?.error_code)
         });
         self.advance(response?.base.error_code)
     }
@@ -210,9 +217,14 @@ impl Fetcher {
         None
     }
 
-    fn unlock(&self, topics: &BTreeSet<Uuid>) {
-        for topic in topics {
-            self.membership.notes.lock().queue(*topic, self.membership.group).ledger.unlock(&self.holder, ..);
+    fn unlock(&self, partitions: &BTreeSet<Partition>) {
+        for partition in partitions {
+            self.membership
+                .notes
+                .lock()
+                .queue_at(*partition, self.membership.group)
+                .ledger
+                .unlock(&self.holder, ..);
         }
     }
 
@@ -220,7 +232,7 @@ impl Fetcher {
     fn decide(&mut self, renews: bool) -> Acknowledgements {
         let acquired = if renews { self.acquired.clone() } else { std::mem::take(&mut self.acquired) };
         let (mut all, mut notes) = (Acknowledgements::new(), self.membership.notes.lock());
-        for (topic, offsets) in acquired {
+        for (partition, offsets) in acquired {
             for (offset, (delivery, record)) in offsets {
                 let kind = match (record.map(|record| record.value), self.session.random.random_range(0..20))
                 {
@@ -232,29 +244,32 @@ impl Fetcher {
                     _ => Acknowledgement::Accept,
                 };
                 if !renews {
-                    notes.queue(topic, self.membership.group).ledger.unlock(&self.holder, offset..=offset);
+                    notes
+                        .queue_at(partition, self.membership.group)
+                        .ledger
+                        .unlock(&self.holder, offset..=offset);
                 }
                 let delivery = Delivery { sent: self.session.now(), ..delivery };
-                all.entry(topic).or_default().insert(offset, (delivery, kind));
+                all.entry(partition).or_default().insert(offset, (delivery, kind));
             }
         }
         all
     }
 
-    /// Notes the outcome of acknowledgements, given the error code of each topic.
-    fn conclude(&self, acknowledgements: &Acknowledgements, code: impl Fn(&Uuid) -> Option<i16>) {
+    /// Notes the outcome of acknowledgements, given the error code of each partition.
+    fn conclude(&self, acknowledgements: &Acknowledgements, code: impl Fn(&Partition) -> Option<i16>) {
         let (mut notes, now, node) = (self.membership.notes.lock(), self.session.now(), self.holder.node);
-        for (topic, offsets) in acknowledgements {
-            let code = code(topic);
+        for (partition, offsets) in acknowledgements {
+            let code = code(partition);
             self.session
-                .trace(format_args!("acknowledges {:?} of {topic} at {node}: {code:?}", runs(offsets)));
+                .trace(format_args!("acknowledges {:?} of {partition:?} at {node}: {code:?}", runs(offsets)));
             let outcome = match code.map(ResponseError::try_from_code) {
                 Some(None) => Outcome::Confirmed,
                 Some(Some(ResponseError::InvalidRecordState)) => Outcome::Refused,
                 _ => Outcome::Unknown,
             };
             for (offset, (delivery, kind)) in offsets {
-                let ledger = &mut notes.queue(*topic, self.membership.group).ledger;
+                let ledger = &mut notes.queue_at(*partition, self.membership.group).ledger;
                 ledger.acknowledge(*offset, delivery, *kind, outcome, now);
                 let count = match kind {
                     Acknowledgement::Accept => &mut notes.counts.accepted,
@@ -268,42 +283,47 @@ impl Fetcher {
         }
     }
 
-    fn receive(&mut self, topic: Uuid, partition: &PartitionData, leader_epoch: Option<i32>, sent: u64) {
+    fn receive(&mut self, partition: Partition, data: &PartitionData, leader_epoch: Option<i32>, sent: u64) {
         let (mut notes, group, node) =
             (self.membership.notes.lock(), self.membership.group, self.holder.node);
-        if let Some(error) = ResponseError::try_from_code(partition.error_code) {
-            return self.session.trace(format_args!("gets {error:?} for {topic} at {node}"));
+        if let Some(error) = ResponseError::try_from_code(data.error_code) {
+            return self.session.trace(format_args!("gets {error:?} for {partition:?} at {node}"));
         }
-        let bytes = partition.records.as_deref().unwrap_or_default();
+        let bytes = data.records.as_deref().unwrap_or_default();
         let records = records_in(bytes);
         for (header, _) in batches(bytes).flatten() {
             let offsets = header.base_offset..=header.base_offset + i64::from(header.last_offset_delta);
-            notes.queue(topic, group).gaps.extend(offsets.filter(|offset| !records.contains_key(offset)));
+            notes
+                .queue_at(partition, group)
+                .gaps
+                .extend(offsets.filter(|offset| !records.contains_key(offset)));
         }
-        for range in &partition.acquired_records {
+        for range in &data.acquired_records {
             let (offsets, count) = (range.first_offset..=range.last_offset, range.delivery_count);
             self.session.trace(format_args!(
-                "acquires {offsets:?} of {topic} at {node} in epoch {leader_epoch:?}, delivery {count}"
+                "acquires {offsets:?} of {partition:?} at {node} in epoch {leader_epoch:?}, delivery {count}"
             ));
             let delivery = Delivery { holder: self.holder.clone(), leader_epoch, count, sent };
             for offset in offsets {
                 let record = records.get(&offset).copied();
-                self.acquired.entry(topic).or_default().insert(offset, (delivery.clone(), record));
+                self.acquired.entry(partition).or_default().insert(offset, (delivery.clone(), record));
                 let Some(record) = record else {
-                    notes
-                        .finding
-                        .get_or_insert(format!("Offset {offset} of {topic} is acquired without a record."));
+                    notes.finding.get_or_insert(format!(
+                        "Offset {offset} of {partition:?} is acquired without a record."
+                    ));
                     continue;
                 };
-                let queue = notes.queue(topic, group);
+                let queue = notes.queue_at(partition, group);
                 queue.delivered.insert(offset, record);
                 if group == Group::Committed && queue.ledger.is_early(offset, &delivery, self.session.now()) {
                     notes.finding.get_or_insert(format!(
-                        "Offset {offset} of {topic} is delivered during its retry delay."
+                        "Offset {offset} of {partition:?} is delivered during its retry delay."
                     ));
                 } else if let Err(wrong) = queue.ledger.deliver(offset, delivery.clone(), self.session.now())
                 {
-                    notes.finding.get_or_insert(format!("In group {group:?} and topic {topic}, {wrong}."));
+                    notes
+                        .finding
+                        .get_or_insert(format!("In group {group:?} and partition {partition:?}, {wrong}."));
                 }
             }
         }

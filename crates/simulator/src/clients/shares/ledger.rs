@@ -59,9 +59,11 @@ struct RecordHistory {
     /// The deliveries that their consumers have not given up.
     locks: Vec<Delivery>,
     greatest_count: i16,
-    /// Whether an acceptance or a rejection was sent, and not refused.
-    may_be_finished: bool,
-    /// When one was first confirmed.
+    /// Whether an acceptance was sent, and not refused.
+    may_be_accepted: bool,
+    /// The same for a rejection.
+    may_be_rejected: bool,
+    /// When either was first confirmed.
     finished: Option<u64>,
     /// When a release was last confirmed, and its delivery count.
     released: Option<(u64, i16)>,
@@ -76,6 +78,16 @@ pub enum Outcome {
     /// The member did not hold the lock.
     Refused,
     Unknown,
+}
+
+/// What the consumers know about a record since it was last new.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Fate {
+    pub deliveries: i16,
+    pub may_be_accepted: bool,
+    pub may_be_rejected: bool,
+    /// Whether an acceptance or a rejection was confirmed.
+    pub is_finished: bool,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -147,7 +159,8 @@ impl Ledger {
         let Some(history) = self.records.get_mut(&offset) else { return };
         match (kind, outcome) {
             (Acknowledgement::Accept | Acknowledgement::Reject, Outcome::Confirmed | Outcome::Unknown) => {
-                history.may_be_finished = true;
+                history.may_be_accepted |= kind == Acknowledgement::Accept;
+                history.may_be_rejected |= kind == Acknowledgement::Reject;
                 history.finished = history.finished.or((outcome == Outcome::Confirmed).then_some(now));
             }
             (Acknowledgement::Release, Outcome::Confirmed) => {
@@ -168,7 +181,7 @@ impl Ledger {
         let mut over_limit = 0;
         for offset in offsets.filter(|offset| self.first.is_some_and(|first| first <= *offset)) {
             match self.records.get(&offset) {
-                Some(history) if history.may_be_finished => {}
+                Some(history) if history.may_be_accepted || history.may_be_rejected => {}
                 Some(history) if history.greatest_count == DELIVERY_LIMIT => {
                     over_limit += u64::from(offset >= self.passed);
                 }
@@ -180,6 +193,20 @@ impl Ledger {
         }
         self.passed = end;
         Ok(over_limit)
+    }
+
+    pub fn fate(&self, offset: i64) -> Fate {
+        self.records.get(&offset).map_or_else(Fate::default, |history| Fate {
+            deliveries: history.greatest_count,
+            may_be_accepted: history.may_be_accepted,
+            may_be_rejected: history.may_be_rejected,
+            is_finished: history.finished.is_some(),
+        })
+    }
+
+    /// Notes that an operator has made a discarded record new again.
+    pub fn redeliver(&mut self, offset: i64) {
+        self.records.remove(&offset);
     }
 
     /// Notes that the start offset was moved back.

@@ -11,12 +11,11 @@ use parking_lot::Mutex;
 use rand::RngExt;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
-use uuid::Uuid;
 
 use super::super::session::Session;
 use super::fetcher::{Fetcher, Membership};
 use super::wire::Wire;
-use super::{Group, SharedNotes, TOPICS};
+use super::{Group, Partition, SharedNotes, TOPICS};
 use crate::network::MachineId;
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
@@ -51,8 +50,8 @@ pub async fn consume(mut session: Session, group: Group, notes: SharedNotes) {
     drop(timeout(HEARTBEAT_TIMEOUT, heartbeat(&mut session, group, &mut epoch)).await);
 }
 
-/// Returns the assigned topics, if the response has an assignment.
-async fn heartbeat(session: &mut Session, group: Group, epoch: &mut i32) -> Option<BTreeSet<Uuid>> {
+/// Returns the assigned partitions, if the response has an assignment.
+async fn heartbeat(session: &mut Session, group: Group, epoch: &mut i32) -> Option<BTreeSet<Partition>> {
     let request = ShareGroupHeartbeatRequest::default()
         .with_group_id(GroupId(group.id().into()))
         .with_member_id(StrBytes::from_string(session.name.to_string()))
@@ -68,5 +67,5 @@ async fn heartbeat(session: &mut Session, group: Group, epoch: &mut i32) -> Opti
     }
     *epoch = response.member_epoch;
     let topics = response.assignment?.topic_partitions.into_iter();
-    Some(topics.filter(|topic| !topic.partitions.is_empty()).map(|topic| topic.topic_id).collect())
+    Some(topics.flat_map(|it| it.partitions.into_iter().map(move |index| (it.topic_id, index))).collect())
 }

@@ -17,8 +17,8 @@ use parking_lot::Mutex;
 use uuid::Uuid;
 
 use super::archive::Records;
-pub use ledger::Acknowledgement;
 use ledger::Ledger;
+pub use ledger::{Acknowledgement, DELIVERY_LIMIT, Fate, LOCK_MS, RETRY_BACKOFF_MS};
 pub use member::consume;
 
 /// The topics that all members subscribe to.
@@ -35,7 +35,7 @@ pub enum Group {
 impl Group {
     pub const ALL: [Self; 2] = [Self::Committed, Self::Latest];
 
-    fn id(self) -> &'static str {
+    pub fn id(self) -> &'static str {
         match self {
             Self::Committed => "committed",
             Self::Latest => "latest",
@@ -43,7 +43,7 @@ impl Group {
     }
 }
 
-/// One group in one topic.
+/// One group in one partition.
 #[derive(Debug, Clone, Default)]
 pub struct Queue {
     pub ledger: Ledger,
@@ -53,8 +53,10 @@ pub struct Queue {
     pub gaps: BTreeSet<i64>,
 }
 
-/// By topic id and group.
-pub type Queues = BTreeMap<(Uuid, Group), Queue>;
+/// A topic id and an index.
+pub type Partition = (Uuid, i32);
+
+pub type Queues = BTreeMap<(Partition, Group), Queue>;
 
 /// What the consumers of a run share.
 #[derive(Default)]
@@ -69,8 +71,13 @@ pub struct Notes {
 pub type SharedNotes = Arc<Mutex<Notes>>;
 
 impl Notes {
+    /// The queue of a topic's first partition.
     pub fn queue(&mut self, topic: Uuid, group: Group) -> &mut Queue {
-        self.queues.entry((topic, group)).or_default()
+        self.queue_at((topic, 0), group)
+    }
+
+    pub fn queue_at(&mut self, partition: Partition, group: Group) -> &mut Queue {
+        self.queues.entry((partition, group)).or_default()
     }
 }
 

@@ -196,7 +196,10 @@ fn pause_of(report: &GroupReport, shares: &GroupShares, paused: &BTreeSet<&(Stri
     }
 }
 
-fn confirm(partitions: &[(String, i32)], replies: &[Option<ShareReply>]) -> Result<(), ServiceError> {
+pub(super) fn confirm(
+    partitions: &[(String, i32)],
+    replies: &[Option<ShareReply>],
+) -> Result<(), ServiceError> {
     let mut silent =
         partitions.iter().zip(replies).filter(|(_, reply)| reply.is_none()).map(|(at, _)| name(at));
     let mut names: Vec<_> = silent.by_ref().take(MAX_NAMED).collect();

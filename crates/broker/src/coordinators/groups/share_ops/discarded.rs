@@ -3,12 +3,15 @@
 use std::cmp::Reverse;
 
 use chronik_common::admin::v1::{
-    DiscardFilter, DiscardedRange, DiscardedRecords, PartitionRedelivery, RedeliverRequest, Redelivery,
-    RedeliveryReport,
+    DiscardFilter, DiscardedRange, DiscardedRecords, OffsetsRedelivered, PartitionRedelivery,
+    RedeliverOffsetsRequest, RedeliverRequest, Redelivery, RedeliveryReport,
 };
+use chronik_log::share::{OffsetOutcomes, OffsetRedelivery};
+use chronik_metadata::JOB_QUEUE_LEVEL;
 
+use super::changes::confirm;
 use super::leader::{Action, ShareReply};
-use super::ranges::discard_cause;
+use super::ranges::{discard_cause, render};
 use crate::base::errors::{ServiceError, conflict, invalid, shortened};
 use crate::coordinators::groups::ConsumerGroups;
 
@@ -89,6 +92,57 @@ impl ConsumerGroups {
             }
         }
         Ok(RedeliveryReport { redelivery, unlisted })
+    }
+
+    pub(crate) async fn redeliver_offsets(
+        &self,
+        group: String,
+        request: RedeliverOffsetsRequest,
+    ) -> Result<OffsetsRedelivered, ServiceError> {
+        let RedeliverOffsetsRequest {
+            topic,
+            partition,
+            offsets,
+            include_unlisted,
+            forget_deleted,
+            dry_run,
+            ..
+        } = request;
+        if self.context.metadata.image().level() < JOB_QUEUE_LEVEL {
+            let detail = format!("redelivering single offsets needs feature level {JOB_QUEUE_LEVEL}");
+            return Err(conflict(
+                "feature_level_too_low",
+                detail,
+                "upgrade all nodes: see chronikctl status",
+            ));
+        }
+        if offsets.iter().any(|offset| !(0..i64::MAX).contains(offset)) {
+            return Err(invalid(
+                "invalid_request",
+                "an offset is negative or too large",
+                "specify offsets of records",
+            ));
+        }
+        let filter =
+            DiscardFilter { topic: Some(topic), partition: Some(partition), ..DiscardFilter::default() };
+        let partitions = self.filtered_partitions(&group, &filter).await?;
+        self.check_not_restoring(&partitions)?;
+        let request = OffsetRedelivery {
+            offsets,
+            includes_unlisted: include_unlisted,
+            forgets_deleted: forget_deleted,
+        };
+        let mut replies =
+            self.at_each_leader(&group, &partitions, Action::RedeliverOffsets { request, dry_run }).await;
+        confirm(&partitions, &replies)?;
+        let OffsetOutcomes { redelivered, deleted, deferred, unfinished, unlisted } =
+            match replies.pop().flatten() {
+                Some(ShareReply::OffsetsRedelivered(outcomes)) => outcomes,
+                _ => OffsetOutcomes::default(),
+            };
+        let (records, offsets) =
+            (redelivered.len() as u64, render(redelivered.iter().map(|at| *at..at + 1).collect()));
+        Ok(OffsetsRedelivered { records, offsets, deleted, deferred, unfinished, unlisted })
     }
 
     async fn filtered_partitions(

@@ -5,25 +5,34 @@
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
 use chronik_common::admin::v1::{DiscardFilter, InFlightRecords, InFlightState, SharePartition};
-use chronik_log::share::{Cause, DeliveryState, Discarded, InFlight, ShareView};
+use chronik_kafka::backend::ShareSettings;
+use chronik_log::share::{
+    Cause, DeliveryState, Discarded, GapIndex, InFlight, OffsetOutcomes, OffsetRedelivery, ShareView,
+};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 
 use super::ranges::{self, discard_cause};
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::groups::bounds::raft_group;
 use crate::coordinators::groups::queries::{GroupQuery, GroupReply};
-use crate::data::group_config::{auto_offset, share_settings};
+use crate::data::group_config::{auto_offset, share_policy, share_settings};
 
 /// The most share partitions in [`QuietTimes`].
 const MAX_QUIET: usize = 20_000;
+/// How long the tasks of one request search for gaps.
+const GAP_SCAN_TIMEOUT: Duration = Duration::from_millis(200);
+/// A skip lists its records without the gaps between them only up to this number, since each gap adds a range.
+const MAX_SKIPPED_GAPS: usize = 500;
 
 /// A request about one group in one partition.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -37,11 +46,12 @@ pub(crate) struct ShareTask {
 
 impl ShareTask {
     pub(crate) fn is_read(&self) -> bool {
-        use Action::{Discarded, Redeliver, Skip, Status};
-        matches!(
-            self.action,
-            Status(_) | Discarded(_) | Redeliver { dry_run: true, .. } | Skip { dry_run: true, .. }
-        )
+        use Action::{Discarded, FirstAvailable, Pause, Redeliver, RedeliverOffsets, Reset, Skip, Status};
+        match self.action {
+            Status(_) | FirstAvailable | Discarded(_) => true,
+            Redeliver { dry_run, .. } | RedeliverOffsets { dry_run, .. } | Skip { dry_run, .. } => dry_run,
+            Pause(_) | Reset(_) => false,
+        }
     }
 }
 
@@ -54,6 +64,13 @@ pub(super) enum Action {
         filter: DiscardFilter,
         dry_run: bool,
     },
+    /// Needs feature level 18.
+    RedeliverOffsets {
+        request: OffsetRedelivery,
+        dry_run: bool,
+    },
+    /// Report the first offset that a member could acquire. Needs feature level 18.
+    FirstAvailable,
     Pause(bool),
     Skip {
         offsets: Range<i64>,
@@ -80,6 +97,8 @@ pub(crate) enum ShareReply {
         #[serde(default)]
         unlisted: u64,
     },
+    OffsetsRedelivered(OffsetOutcomes),
+    FirstAvailable(Option<i64>),
     Skipped(u64),
     Changed,
 }
@@ -98,6 +117,12 @@ pub(crate) struct ShareStatus {
     #[serde(default)]
     pub(super) delayed: u64,
     pub(super) lag: Option<i64>,
+    /// The unfinished offsets that `lag` omits because they have no record.
+    #[serde(default)]
+    pub(super) gaps: i64,
+    /// The finished records after the start offset.
+    #[serde(default)]
+    pub(super) finished: u64,
     /// The start offset has not moved since this time.
     pub(super) since_ms: Option<i64>,
     /// The caller fills in the topic and the number.
@@ -153,61 +178,76 @@ impl ConsumerGroups {
         &self,
         tasks: Vec<ShareTask>,
     ) -> Vec<(usize, ShareReply)> {
-        let each =
-            tasks.into_iter().map(|task| async move { Some((task.index, self.share_task(task).await?)) });
+        let deadline = Instant::now() + GAP_SCAN_TIMEOUT;
+        let each = tasks
+            .into_iter()
+            .map(|task| async move { Some((task.index, self.share_task(task, deadline).await?)) });
         join_all(each).await.into_iter().flatten().collect()
     }
 
+    /// The search for gaps ends at `deadline`.
     async fn share_task(
         &self,
         ShareTask { partition: id, group, action, .. }: ShareTask,
+        deadline: Instant,
     ) -> Option<ShareReply> {
         let partition = match action {
-            Action::Status(_) => self.context.partitions.get(id).filter(|it| it.ready_term().is_some())?,
+            Action::Status(_) | Action::FirstAvailable => {
+                self.context.partitions.get(id).filter(|it| it.ready_term().is_some())?
+            }
             _ => self.context.confirmed_leader(id).await?,
         };
         let settings = share_settings(&self.context.config, &self.context.metadata.image(), &group);
-        let view = partition.share_view(&group, settings.max_record_locks);
-        let log_start = view.as_ref().map_or(0, |view| view.log.start);
-        let select =
-            |filter| ranges::select(view.iter().flat_map(|view| view.state.discarded()), &filter, log_start);
+        let share = LedShare { partition, group, settings, deadline };
+        let LedShare { partition, group, settings, .. } = &share;
         Some(match action {
-            Action::Status(most) => {
-                let mut status = view.map(|view| self.status(id, &group, &view, most)).unwrap_or_default();
-                if status.start_offset.is_none() {
-                    let end = partition.bounds().1;
-                    let offset = partition.auto_offset(auto_offset(settings.offset_reset)).await.ok()?;
-                    status.auto_offset = (offset < end).then_some(offset);
-                }
-                ShareReply::Status(Box::new(status))
+            Action::Status(most) => ShareReply::Status(Box::new(self.counted_status(&share, most).await?)),
+            Action::FirstAvailable => {
+                ShareReply::FirstAvailable(partition.first_available(group, share_policy(settings)))
             }
             Action::Discarded(filter) => {
-                let ranges = select(filter);
-                ShareReply::Discarded {
-                    ranges,
-                    log_start,
-                    unlisted: view.map_or(0, |view| view.state.unlisted()),
-                }
+                let (state, log_start) = share.view().map(|it| (it.state, it.log.start)).unwrap_or_default();
+                let ranges = ranges::select(state.discarded(), &filter, log_start);
+                ShareReply::Discarded { ranges, log_start, unlisted: state.unlisted() }
             }
-            Action::Redeliver { filter, dry_run } => {
-                let selected = select(filter.clone());
-                let unlisted =
-                    view.as_ref().map_or(0, |view| ranges::unlisted(&view.state, &filter, &selected));
-                redeliver(&partition, &group, selected, unlisted, log_start, dry_run).await?
+            Action::Redeliver { filter, dry_run } => share.redeliver(&filter, dry_run).await?,
+            Action::RedeliverOffsets { request, dry_run } => {
+                share.redeliver_offsets(&request, dry_run).await?
             }
             Action::Pause(pauses) => {
-                partition.pause_share(&group, pauses).await.map(|()| ShareReply::Changed).ok()?
+                partition.pause_share(group, pauses).await.map(|()| ShareReply::Changed).ok()?
             }
-            Action::Skip { offsets, dry_run: true } => {
-                ShareReply::Skipped(view?.state.lag(offsets)?.unsigned_abs())
-            }
-            Action::Skip { offsets, dry_run: false } => {
-                ShareReply::Skipped(ranges::count(&partition.skip_share(&group, offsets).await.ok()?))
-            }
+            Action::Skip { offsets, dry_run } => ShareReply::Skipped(share.skip(offsets, dry_run).await?),
             Action::Reset(offset) => {
-                partition.reset_share(&group, offset, None).await.map(|()| ShareReply::Changed).ok()?
+                partition.reset_share(group, offset, None).await.map(|()| ShareReply::Changed).ok()?
             }
         })
+    }
+
+    /// The status, with a backlog that counts records instead of offsets.
+    async fn counted_status(&self, share: &LedShare, max_ranges: usize) -> Option<ShareStatus> {
+        let LedShare { partition, group, settings, .. } = share;
+        let view = share.view();
+        let mut status = view
+            .as_ref()
+            .map(|view| self.status(partition.id(), group, view, max_ranges))
+            .unwrap_or_default();
+        let (unfinished, end): (Vec<_>, _) =
+            if let Some(view) = view.filter(|_| status.start_offset.is_some()) {
+                (view.state.unfinished(view.log.clone()).collect(), view.log.end)
+            } else {
+                let end = partition.bounds().1;
+                let offset = partition.auto_offset(auto_offset(settings.offset_reset)).await.ok()?;
+                status.auto_offset = (offset < end).then_some(offset);
+                (status.auto_offset.map(|offset| offset..end).into_iter().collect(), end)
+            };
+        let Some(first) = unfinished.first() else { return Some(status) };
+        let span = first.start..end;
+        let span = std::slice::from_ref(&span);
+        let (lag, all) = share.with_gaps(span, |gaps| (gaps.records(&unfinished), gaps.records(span))).await;
+        (status.lag, status.finished) = (Some(lag), (all - lag).unsigned_abs());
+        status.gaps = ranges::count(&unfinished) as i64 - lag;
+        Some(status)
     }
 
     fn status(&self, id: GroupId, group: &str, view: &ShareView, max_ranges: usize) -> ShareStatus {
@@ -239,38 +279,48 @@ impl ConsumerGroups {
         ShareStatus {
             start_offset: state.start_offset(),
             lag,
-            auto_offset: None,
             window_start: Some(view.window_start),
             delayed: ranges::count(delayed.map(|it| &it.offsets)),
             since_ms: stalled_since.or(quiet_since),
             partition,
+            ..ShareStatus::default()
         }
     }
 }
 
-async fn redeliver(
-    partition: &Arc<LivePartition>,
-    group: &str,
-    selected: Vec<Discarded>,
-    unlisted: u64,
-    log_start: i64,
-    dry_run: bool,
-) -> Option<ShareReply> {
-    let (deleted, mut offsets): (Vec<_>, Vec<_>) =
-        selected.into_iter().map(|range| range.offsets).partition(|range| range.start < log_start);
-    let requested = ranges::count(&offsets);
-    if !dry_run && requested > 0 {
-        offsets.sort_by_key(|range| range.start);
-        offsets = partition.redeliver_share(group, &offsets).await.ok()?;
+/// A share group in a partition that this node leads.
+pub(super) struct LedShare {
+    pub(super) partition: Arc<LivePartition>,
+    pub(super) group: String,
+    settings: ShareSettings,
+    deadline: Instant,
+}
+
+impl LedShare {
+    pub(super) fn view(&self) -> Option<ShareView> {
+        self.partition.share_view(&self.group, self.settings.max_record_locks)
     }
-    let records = ranges::count(&offsets);
-    Some(ShareReply::Redelivered {
-        records,
-        offsets: ranges::render(offsets),
-        deleted: ranges::count(&deleted),
-        deferred: requested.saturating_sub(records),
-        unlisted,
-    })
+
+    /// See [`LivePartition::with_gaps`].
+    pub(super) async fn with_gaps<T>(&self, ranges: &[Range<i64>], query: impl FnOnce(&GapIndex) -> T) -> T {
+        self.partition.with_gaps(ranges, self.settings.read_committed, self.deadline, query).await
+    }
+
+    pub(super) async fn count_records(&self, ranges: &[Range<i64>]) -> u64 {
+        self.with_gaps(ranges, |gaps| gaps.records(ranges).unsigned_abs()).await
+    }
+
+    async fn skip(&self, offsets: Range<i64>, dry_run: bool) -> Option<u64> {
+        let view = self.view().filter(|view| view.state.start_offset().is_some())?;
+        let unfinished: Vec<_> = view.state.unfinished(offsets.clone()).collect();
+        if dry_run {
+            return Some(self.count_records(&unfinished).await);
+        }
+        let gaps: Vec<_> = self.with_gaps(&unfinished, |index| index.gaps(offsets.clone()).collect()).await;
+        let omitted = if gaps.len() <= MAX_SKIPPED_GAPS { &gaps[..] } else { &[] };
+        let skipped = self.partition.skip_share(&self.group, offsets, omitted).await.ok()?;
+        Some(self.count_records(&skipped).await)
+    }
 }
 
 fn in_flight(range: &InFlight) -> InFlightRecords {

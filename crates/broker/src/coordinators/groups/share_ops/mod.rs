@@ -2,14 +2,18 @@
 //! has its delivery state.
 //!
 //! - [`leader`]: what a leader reports and changes; [`states`]: its reports, gathered for whole groups;
-//! - [`changes`]: pausing, skipping and resetting; [`discarded`]: listing and redelivering; [`ranges`]: their arithmetic.
+//! - [`changes`]: pausing, skipping and resetting; [`discarded`]: listing and redelivering; [`ranges`]: their arithmetic;
+//! - [`redelivery`]: a leader's part in it; [`unattended`]: the poll for partitions that no member fetches.
 
 mod changes;
 mod discarded;
 mod leader;
 mod ranges;
+mod redelivery;
 mod states;
+mod unattended;
 
 pub(super) use leader::QuietTimes;
 pub(crate) use leader::{ShareReply, ShareTask};
 pub(super) use states::{GroupShares, MAX_IN_FLIGHT, SharesByGroup};
+pub(crate) use unattended::UNATTENDED_POLL_INTERVAL;

@@ -73,18 +73,19 @@ impl ConsumerGroups {
         self.gather_shares(vec![report], max_in_flight, Timeouts::DEFAULT).await.into_values().next()
     }
 
-    /// Adds a share group's start offsets to its report, or fails if one in these topics is unknown.
+    /// Adds a share group's start offsets to its report, or fails if one in these topics is unknown. Returns the number of
+    /// finished records after them.
     pub(in crate::coordinators::groups) async fn add_start_offsets(
         &self,
         report: &mut GroupReport,
         topics: Option<&[String]>,
-    ) -> Result<(), ServiceError> {
+    ) -> Result<u64, ServiceError> {
         for partitions in [&mut report.share_partitions, &mut report.added_partitions] {
             partitions.retain(|(topic, _)| topics.is_none_or(|topics| topics.contains(topic)));
         }
-        let Some(shares) = self.shares_of(report, 0).await else { return Ok(()) };
+        let Some(shares) = self.shares_of(report, 0).await else { return Ok(0) };
         report.offsets = shares.offsets(|status| status.start_offset);
-        shares.require_all()
+        shares.require_all().map(|()| shares.0.values().flatten().map(|status| status.finished).sum())
     }
 }
 
@@ -113,8 +114,11 @@ impl GroupShares {
     /// An added partition gets its state at a member's next heartbeat. Its whole log is the backlog until then.
     fn start_at_zero(&mut self, added: &[(String, i32)]) {
         for at in added {
-            if let Some(Some(status)) = self.0.get_mut(at) {
-                status.start_offset.get_or_insert(0);
+            if let Some(Some(status)) = self.0.get_mut(at)
+                && status.start_offset.is_none()
+            {
+                (status.start_offset, status.lag) =
+                    (Some(0), status.lag.filter(|_| status.auto_offset == Some(0)));
             }
         }
     }
@@ -141,8 +145,9 @@ impl GroupShares {
         markers: i64,
     ) -> GroupPartition {
         let status = self.status(&position);
-        // Only the first of those offsets is known to be unfinished.
-        let unfinished = |status: &ShareStatus| status.lag.map(|lag| (lag - markers.min(1)).max(0));
+        // Only the first of those offsets is known to be unfinished, and the leader may have omitted it.
+        let unfinished =
+            |status: &ShareStatus| status.lag.map(|lag| (lag - (markers.min(1) - status.gaps).max(0)).max(0));
         let lag = status.and_then(|status| unfinished(status).into_iter().chain(position.lag).min());
         GroupPartition {
             lag,

@@ -1,0 +1,103 @@
+//! Changes of a group's settings that depend on the topics that it reads.
+//!
+//! Must never: let an API key without the rights to records direct records to a dead-letter topic, if ACLs are enabled.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chronik_common::admin::v1::{AlterGroupRequest, AlteredGroup, ChangedValue};
+use chronik_kafka::backend::{ConfigChange, ConfigOp, Failure};
+use chronik_metadata::group_overrides;
+use kafka_protocol::error::ResponseError;
+
+use super::ConsumerGroups;
+use crate::base::errors::{ServiceError, conflict, invalid};
+use crate::data::group_config::{self, dead_letter_rights, dead_letter_topic};
+
+const LOOP_REMEDY: &str = "choose a topic that does not lead back to the group";
+
+impl ConsumerGroups {
+    /// Checks a Kafka client's change for a loop. Returns the topics that the group reads, if the change concerns dead letters.
+    pub(crate) async fn check_change(
+        &self,
+        group: &str,
+        change: &ConfigChange,
+    ) -> Result<BTreeSet<String>, Failure> {
+        let values: BTreeMap<_, _> = match change {
+            ConfigChange::Replace(values) => values.iter().cloned().collect(),
+            ConfigChange::Incremental(operations) => {
+                let value =
+                    |op: &ConfigOp| if let ConfigOp::Set(value) = op { value.clone() } else { String::new() };
+                operations.iter().map(|(name, op)| (name.clone(), value(op))).collect()
+            }
+        };
+        if !values.keys().any(|name| dead_letter_rights::is_setting(name)) {
+            return Ok(BTreeSet::new());
+        }
+        let sources = self.share_topics(group).await;
+        match self.new_loop(group, &values, &sources).await {
+            Some(cause) => Err(Failure::new(ResponseError::InvalidConfig, format!("{cause}; {LOOP_REMEDY}"))),
+            None => Ok(sources),
+        }
+    }
+
+    /// Describes the loop that these values would close.
+    async fn new_loop(
+        &self,
+        group: &str,
+        values: &BTreeMap<String, String>,
+        sources: &BTreeSet<String>,
+    ) -> Option<String> {
+        let image = self.context.metadata.image();
+        let present = image.group_configs().get(group).and_then(dead_letter_rights::target);
+        let target = dead_letter_rights::target(values).map(str::trim).filter(|new| Some(*new) != present)?;
+        let topics_of = |other: String| async move { self.share_topics(&other).await };
+        dead_letter_topic::is_loop(&image, sources.clone(), target, topics_of).await.then(|| {
+            format!(
+                "the letters in topic '{target}' would return to the group, directly or through other groups"
+            )
+        })
+    }
+
+    /// Changes a group's settings for an API key.
+    pub(crate) async fn alter_group(
+        &self,
+        group: String,
+        AlterGroupRequest { config, dry_run, .. }: AlterGroupRequest,
+        has_record_rights: bool,
+    ) -> Result<AlteredGroup, ServiceError> {
+        let rejected = |failure: Failure| {
+            invalid(
+                "invalid_config",
+                failure.message.unwrap_or_default(),
+                "see chronikctl group alter --help",
+            )
+        };
+        group_config::check_id(&group).map_err(rejected)?;
+        let image = self.context.current_image().await?;
+        let before = image.group_configs().get(&group);
+        let mut changes =
+            group_config::validated(&self.context.config, &image, &group, config).map_err(rejected)?;
+        if dead_letter_rights::disown(before, &mut changes)
+            && self.context.config.acl.enabled
+            && !has_record_rights
+        {
+            let cause = "with ACLs, a key needs records:read and records:write to configure dead letters";
+            return Err(conflict("dead_letter_rights", cause, "use such a key, or kafka-configs"));
+        }
+        let (after, mut sources) = (group_config::changed(before, &changes), BTreeSet::new());
+        if dead_letter_rights::target(&after).is_some() {
+            sources = self.share_topics(&group).await;
+        }
+        if let Some(cause) = self.new_loop(&group, &after, &sources).await {
+            return Err(conflict("dead_letter_loop", cause, LOOP_REMEDY));
+        }
+        let after = self.topics.store_group_config(group.clone(), changes, dry_run).await?;
+        let warnings = dead_letter_topic::warnings(&self.context, &image, &after, &sources);
+        let (old, new) = (before.map(group_overrides).unwrap_or_default(), group_overrides(&after));
+        let names: BTreeSet<_> = old.keys().chain(new.keys()).collect();
+        let changes = names.into_iter().filter(|name| old.get(*name) != new.get(*name)).map(|name| {
+            ChangedValue { name: name.clone(), old: old.get(name).cloned(), new: new.get(name).cloned() }
+        });
+        Ok(AlteredGroup { group, changes: changes.collect(), warnings })
+    }
+}
