@@ -8,11 +8,13 @@
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     sync::{Arc, Weak},
+    time::Duration,
 };
 
 use chronik_util::limits::{self, Usage};
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
@@ -27,6 +29,9 @@ pub(crate) const OPEN: i32 = 0;
 pub(crate) const CLOSE: i32 = -1;
 /// The approximate size of a session without its partitions, in bytes.
 const SESSION_BYTES: usize = 1_000;
+
+/// The shortest wait of a fetch whose member holds records.
+const MIN_HOLDER_WAIT: Duration = Duration::from_millis(10);
 
 /// A topic id and a partition.
 pub(crate) type PartitionId = (Uuid, i32);
@@ -57,6 +62,9 @@ struct State {
     /// How many fetches there were.
     fetches: usize,
     partitions: BTreeMap<PartitionId, Slot>,
+    /// The delivered offsets minus the acknowledged ones, and the time of the last delivery.
+    unacknowledged: u64,
+    delivered_at: Option<Instant>,
     memory: Share,
 }
 
@@ -193,6 +201,27 @@ impl ShareSession {
         fetched.rotate_left(front);
         state.fetches = state.fetches.wrapping_add(1);
         fetched
+    }
+
+    /// Notes that a response delivers so many offsets.
+    pub(crate) fn note_delivered(&self, offsets: u64) {
+        let mut state = self.state.lock();
+        state.unacknowledged = state.unacknowledged.saturating_add(offsets);
+        state.delivered_at = Some(Instant::now());
+    }
+
+    /// Notes that a request acknowledges so many offsets.
+    pub(crate) fn note_acknowledged(&self, offsets: u64) {
+        let mut state = self.state.lock();
+        state.unacknowledged = state.unacknowledged.saturating_sub(offsets);
+    }
+
+    /// How long a fetch may wait. A client that fetches ahead sends no acknowledgement until that fetch returns, and its
+    /// records meanwhile keep the window from moving for the whole group. The wait doubles while it holds them.
+    pub(crate) fn limit_wait(&self, requested: Duration) -> Duration {
+        let state = self.state.lock();
+        let held_since = state.delivered_at.filter(|_| state.unacknowledged > 0);
+        held_since.map_or(requested, |since| requested.min(since.elapsed().max(MIN_HOLDER_WAIT)))
     }
 
     /// Notes the result of a fetch in a partition. Returns whether the response must contain the partition.

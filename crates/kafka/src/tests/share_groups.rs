@@ -66,6 +66,20 @@ async fn a_fetch_waits_for_records() {
 }
 
 #[tokio::test]
+async fn a_fetch_returns_early_only_while_its_member_holds_records() {
+    let running = Running::new().await;
+    let mut c = running.connect().await;
+    running.node.append(batch(b"a"));
+    c.call(1, &fetching(0, &[0])).await;
+    let began = tokio::time::Instant::now();
+    assert_eq!(acquired(&c.call(1, &fetching(1, &[]).with_max_wait_ms(30_000)).await), []);
+    assert!(began.elapsed() < Duration::from_secs(20));
+    let began = tokio::time::Instant::now();
+    c.call(1, &acknowledging(2, 1).with_max_wait_ms(300)).await;
+    assert!(began.elapsed() >= Duration::from_millis(300));
+}
+
+#[tokio::test]
 async fn record_bytes_are_counted_once_by_request_and_outlive_their_connection() {
     let running = Running::new().await;
     let mut c = running.connect().await;

@@ -14,11 +14,11 @@ use super::{access::TopicLookup, frame::Results};
 use crate::{
     backend::{
         AcknowledgeType::{self, Accept, Gap, Reject, Release, Renew},
-        Acknowledgement, Backend, Failure, ShareFailure, ShareMember, ShareSettings,
+        Acknowledgement, Backend, Failure, ShareFailure, ShareSettings,
     },
     rights::Rights,
     schema::MAX_ELEMENTS,
-    share_sessions::PartitionId,
+    share_sessions::{PartitionId, ShareSession},
 };
 
 /// A first and a last offset, with one type for all offsets or one for each.
@@ -36,7 +36,7 @@ impl Acknowledgements {
         self,
         node: &B,
         rights: &Rights,
-        member: &ShareMember,
+        session: &ShareSession,
         settings: &ShareSettings,
     ) -> BoxFuture<'static, Results<()>> {
         let (mut topics, mut capacity) = (TopicLookup::default(), MAX_ELEMENTS as usize);
@@ -48,7 +48,11 @@ impl Acknowledgements {
                 let message = "the group does not allow renewals; set share.renew.acknowledge.enable=true";
                 return Err(Failure::new(ResponseError::InvalidRecordState, message).into());
             }
-            Ok((!runs.is_empty()).then(|| node.acknowledge(member, settings, &topic, id.1, runs).boxed()))
+            for run in runs.iter().filter(|run| run.kind != Renew) {
+                session.note_acknowledged(run.last_offset.abs_diff(run.first_offset).saturating_add(1));
+            }
+            Ok((!runs.is_empty())
+                .then(|| node.acknowledge(&session.member, settings, &topic, id.1, runs).boxed()))
         };
         let (mut results, mut commits) = (Results::new(), Vec::new());
         for (id, batches) in self.by_partition {

@@ -99,6 +99,9 @@ impl<B: Backend> Fetch<'_, B> {
         let share = self.acquire_or_wait(&ids, &topics, &mut results).await;
         results.retain(|id, result| {
             let has_records = result.as_ref().is_ok_and(|acquired| !acquired.ranges.is_empty());
+            if let Some(acquired) = result.as_ref().ok().filter(|_| has_records) {
+                self.session.note_delivered(acquired.count().into());
+            }
             self.session.note_result(*id, has_records, result.is_err())
         });
         if self.session.ended.is_cancelled() {
@@ -144,7 +147,7 @@ impl<B: Backend> Fetch<'_, B> {
         topics: &[Arc<TopicInfo>],
         results: &mut Results<Acquisition>,
     ) -> Option<Share> {
-        let deadline = self.limits.total.received + self.limits.max_wait;
+        let deadline = self.limits.total.received + self.session.limit_wait(self.limits.max_wait);
         let (mut due, mut watch): (Vec<_>, Option<B::ShareWatch>) = ((0..ids.len()).collect(), None);
         loop {
             let share = self.acquire(ids, topics, &due, results).await;

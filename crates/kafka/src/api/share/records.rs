@@ -75,7 +75,7 @@ pub(super) fn acknowledge<B: Backend>(
         Err(failure) => return now(rejected(envelope, &failure)),
     };
     let settings = node.share_settings(&session.member.group);
-    let commits = acknowledgements!(request).apply(&*node, rights, &session.member, &settings);
+    let commits = acknowledgements!(request).apply(&*node, rights, &session, &settings);
     if epoch == CLOSE {
         node.share_sessions().close(&*node, &session);
     }
@@ -116,7 +116,7 @@ pub(in crate::api) fn fetch<B: Backend>(
     }
     acknowledgements.by_partition.retain(|_, batches| !batches.is_empty());
     let settings = node.share_settings(&session.member.group);
-    let commits = acknowledgements.apply(node, &rights, &session.member, &settings);
+    let commits = acknowledgements.apply(node, &rights, &session, &settings);
     let closes = body.base.share_session_epoch == CLOSE;
     if closes {
         node.share_sessions().close(node, &session);
