@@ -138,7 +138,7 @@ def test_a_key_needs_the_rights_to_records_to_configure_dead_letters(nodes, tmp_
     client, node = team(nodes, "keyed"), nodes.any_node()
     acl(nodes, "create", "keyed", "write", "--topic", "dlq.keyed")
     queues.configure(client, "keyed", {TOPIC_NAME: "dlq.keyed"})
-    (tmp_path / "key").write_text(json.loads(ctl(nodes, "key", "create", "plain", "--role", "operator", "-o", "json"))["key"])
+    (tmp_path / "key").write_text(json.loads(ctl(nodes, "key", "create", "plain", "--role", "operator", "-o", "json"))["secret"])
 
     def alter(setting):
         return node.ctl("group", "alter", "keyed", "--set", setting, "--api-key-file", tmp_path / "key")

@@ -149,14 +149,14 @@ def test_a_rolling_restart_runs_no_job_twice(topic, worker, drains):
             node.start()
             cluster.wait_ready(node)
             if drains:
-                ctl(cluster, "node", "undrain", node.id)
+                until(lambda node=node: node.ctl("node", "undrain", node.id).returncode == 0, "the node is undrained", SECONDS)
             cluster.wait_in_sync(topic)
         wait_for_progress()
         ctl(cluster, "group", "pause", topic, "--yes")
         until(lambda: not any(it["acquired"] for it in describe(cluster, topic)["share"]["partitions"]), "all locks end", SECONDS)
         ctl(cluster, "group", "resume", topic)
         wait_for_progress()
-    counts = collections.Counter(sum(runs, []))
+    counts = collections.Counter(job for own in runs for job in own)
     assert counts.total() - len(counts) == 0, f"duplicates among {len(counts)} jobs"
 
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use chronik_metadata::SHARE_GROUPS_LEVEL;
+use chronik_metadata::{LEVELS, SHARE_GROUPS_LEVEL};
 
 use crate::clients::Clients;
 use crate::clients::archive::Workload;
@@ -22,7 +22,10 @@ pub fn run(plan: Plan, trace: &Trace, is_job_queue: bool) -> (String, Vec<String
     let store = SharedStore::new(plan.seed);
     let mut cluster =
         Cluster::new(plan.nodes, plan.seed, trace.clone(), (!is_job_queue).then(|| store.clone()));
-    if plan.seed.is_multiple_of(3) && !is_job_queue {
+    if is_job_queue {
+        // The run would otherwise be spent waiting for the feature level.
+        cluster.machines.values_mut().for_each(|machine| machine.reinstall(LEVELS.newest));
+    } else if plan.seed.is_multiple_of(3) {
         cluster.machines.values_mut().for_each(|machine| machine.reinstall(SHARE_GROUPS_LEVEL - 1));
     }
     let mut nemesis = plan.faults_every.map(|pause| Nemesis::new(plan.seed, pause));
