@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Installs what the tests of real clients need, by package name and only what is missing:
 # Debian packages, and in tests/ a Python environment, kafkajs, franz-go, and Kafka's own tools and programs.
-# install.sh --all: also Kafka 3.9, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, MinIO, container tools and
-# Kubernetes, for the slow tests.
+# install.sh --all: also Kafka 3.9, old clients, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, MinIO, container
+# tools and Kubernetes, for the slow tests.
 # install.sh kafka-suites: only Apache Kafka's integration tests and their adapter; --all includes them.
 # install.sh python: only the Python environment and openssl, which the first tier of tests/run.sh needs.
 # install.sh release: only the tools of deploy/release.sh and tests/lint-project.sh; --all includes them.
@@ -52,7 +52,7 @@ have_python() {
 debian_packages() { # [--all]
     have_python
     have curl curl
-    have javac openjdk-17-jdk-headless
+    have javac default-jdk-headless
     have kcat kcat
     have mvn maven
     have node nodejs
@@ -141,6 +141,19 @@ faust() {
     .deps/faust/bin/pip install --quiet --disable-pip-version-check -r clients/faust/requirements.txt
 }
 
+old_clients() {
+    local name version
+    rm -rf .deps/old-clients
+    grep -v '^#' clients/old-versions.txt | while read -r name version; do
+        if [ "$name" = kafka-clients ]; then
+            mvn --quiet --batch-mode -Dstyle.color=never dependency:copy "-Dartifact=org.apache.kafka:$name:$version" \
+                "-DoutputDirectory=$PWD/.deps/old-clients/$name-$version" </dev/null
+        else
+            .venv/bin/pip install --quiet --disable-pip-version-check --target ".deps/old-clients/$name-$version" "$name==$version"
+        fi
+    done
+}
+
 java_packages() { # POM TARGET
     once "$2" "$1" -- copy_java_packages "$1" "$2"
 }
@@ -224,6 +237,7 @@ if [ "${1:-}" = --all ]; then
     once .deps/operations install.sh -- conda_packages .deps/operations consul kubernetes-client
     once .deps/minio install.sh -- conda_packages .deps/minio minio-server
     once .deps/kubernetes install.sh -- conda_packages .deps/kubernetes docker-compose etcd kubernetes-helm kubernetes-server
+    once .deps/old-clients clients/old-versions.txt -- old_clients
     once .deps/faust clients/faust/requirements.txt -- faust
     release_tools
 fi

@@ -124,8 +124,8 @@ impl Subscriptions {
             |it: &&Subscription| it.conditions.iter().all(|(at, regex)| regex.is_match(values[*at]));
         let matching: Vec<_> = self.0.values().filter(is_match).collect();
         let mut metrics: BTreeSet<String> = matching.iter().flat_map(|it| &it.metrics).cloned().collect();
-        if metrics.contains(ALL_METRICS) {
-            metrics.retain(|prefix| prefix == ALL_METRICS);
+        if metrics.contains(ALL_METRICS) || !metrics.is_empty() && mishandles_prefixes(client.software) {
+            metrics = [ALL_METRICS.to_owned()].into();
         }
         let interval = matching.iter().map(|it| it.interval).min().unwrap_or(UNSUBSCRIBED_INTERVAL);
         let mut checksum = flate2::Crc::new();
@@ -135,6 +135,16 @@ impl Subscriptions {
         }
         Requested { id: checksum.sum() as i32, metrics, interval }
     }
+}
+
+/// Whether a client has librdkafka before 2.10.1, which matches only the last of several prefixes. Without a match,
+/// 2.5.0 aborts the process and later versions send an invalid push. They have few metrics, so all are requested.
+fn mishandles_prefixes((name, version): (&str, &str)) -> bool {
+    // Bindings append the library's version to their own, as in `2.5.0-rdkafka-2.5.0`.
+    let embedded = version.rsplit_once("rdkafka-").map(|(_, library)| library);
+    let is_librdkafka = embedded.is_some() || name.contains("rdkafka") || name.starts_with("confluent-kafka");
+    let numbers = embedded.unwrap_or(version).trim_start_matches('v').split(['.', '-']);
+    is_librdkafka && numbers.map_while(|number| number.parse::<u32>().ok()).lt([2, 10, 1])
 }
 
 /// Compiles the subscriptions once per change.
@@ -222,12 +232,26 @@ mod tests {
         for (client_id, metrics, interval) in
             [("billing", "abc", 900), ("billing2", "ab", 5000), ("bills", "*", 5000), ("other", "", 60_000)]
         {
-            let (instance_id, software) = (Uuid::from_u128(1), ("librdkafka", "2.6"));
+            let (instance_id, software) = (Uuid::from_u128(1), ("librdkafka", "2.12"));
             let client = ClientAttributes { instance_id, client_id, software, host: "10.0.0.1", port: 22 };
             let requested = subscriptions.requested_from(&client);
             assert_eq!(requested.interval.as_millis(), interval);
             assert_eq!(String::from_iter(requested.metrics), metrics);
             assert!(ids.insert(requested.id));
+        }
+    }
+
+    #[test]
+    fn old_versions_of_librdkafka_are_recognised_in_its_bindings() {
+        for (software, expected) in [
+            (("librdkafka", "2.5.0"), true),
+            (("confluent-kafka-python", "2.10.0-rdkafka-2.10.0"), true),
+            (("confluent-kafka-go", "v2.8.0"), true),
+            (("other", "4.1.0-librdkafka-2.6.1"), true),
+            (("confluent-kafka-javascript", "1.4.0-librdkafka-2.10.1"), false),
+            (("apache-kafka-java", "2.8.0"), false),
+        ] {
+            assert_eq!(mishandles_prefixes(software), expected, "{software:?}");
         }
     }
 
