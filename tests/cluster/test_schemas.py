@@ -321,6 +321,12 @@ def test_undecodable_records_stay_and_all_are_written_back_unchanged(single, cli
     assert original == copied and original.count(b"|") == len(values)
 
 
+def test_names_that_the_usual_avro_library_writes_are_decoded(single, client, run):
+    schema = {"type": "record", "name": "Outer$Value", "namespace": "shop-db.2024", "fields": [{"name": "größe", "type": "int"}]}
+    topic = write(single, value(AvroSerializer(client, json.dumps(schema)), {"größe": 7}))
+    assert lines(run("topic", "consume", topic, "--format", "value")) == [{"größe": 7}]
+
+
 def test_search_matches_the_raw_bytes(single, client, run):
     serializer = AvroSerializer(client, '{"type": "record", "name": "R", "fields": [{"name": "city", "type": "string"}]}')
     topic = write(single, value(serializer, {"city": "Oslo"}), value(serializer, {"city": "Rome"}))

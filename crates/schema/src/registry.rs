@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use reqwest::header::ACCEPT;
 use reqwest::{Certificate, Client, StatusCode, Url, redirect};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 use crate::schema::{Format, Source};
 use crate::{SchemaId, protobuf};
@@ -21,6 +22,9 @@ const MAX_BYTES: usize = 4 << 20;
 const MAX_REFERENCES: usize = 256;
 /// How long no request is sent after all addresses have failed. Otherwise each schema id would wait for its own timeout.
 const PAUSE: Duration = Duration::from_secs(30);
+
+/// Records outlive the soft deletion of their schemas.
+const DELETED: (&str, &str) = ("deleted", "true");
 
 /// How to reach a registry.
 #[derive(Clone)]
@@ -52,6 +56,11 @@ struct Response {
     subject: Option<String>,
     schema_type: Option<String>,
     references: Option<Vec<Reference>>,
+}
+
+#[derive(Deserialize)]
+struct SubjectVersion {
+    subject: String,
 }
 
 #[derive(Deserialize)]
@@ -116,17 +125,10 @@ impl Registry {
     /// Fetches a schema and those that it refers to. Each source follows its references, so the schema itself is the last.
     pub async fn fetch(&self, id: SchemaId, subject: &str) -> Result<(Format, Vec<Source>), String> {
         let root = match id {
-            SchemaId::Guid(guid) => self.get(&["schemas", "guids", &guid.to_string()], None).await?,
-            SchemaId::Number(number) => {
-                let path = ["schemas", "ids", &number.to_string()];
-                match self.get(&path, Some(("subject", subject))).await? {
-                    // The producer may name its subjects after records instead of topics.
-                    None => self.get(&path, None).await?,
-                    found => found,
-                }
-            }
+            SchemaId::Guid(guid) => self.get(&["schemas", "guids", &guid.to_string()], &[]).await?,
+            SchemaId::Number(number) => self.get_by_id(&number.to_string(), subject).await?,
         };
-        let root = root.ok_or_else(|| format!("the schema registry has no schema {id}"))?;
+        let root: Response = root.ok_or_else(|| format!("the schema registry has no schema {id}"))?;
         let format = match root.schema_type.as_deref() {
             None | Some("AVRO") => Format::Avro,
             Some("PROTOBUF") => Format::Protobuf,
@@ -148,9 +150,8 @@ impl Registry {
                 return Err(format!("the schema has more than {MAX_REFERENCES} references"));
             }
             let version = if version == -1 { "latest".to_owned() } else { version.to_string() };
-            // Records outlive the soft deletion of their schemas.
-            let found =
-                self.get(&["subjects", &subject, "versions", &version], Some(("deleted", "true"))).await?;
+            let found: Option<Response> =
+                self.get(&["subjects", &subject, "versions", &version], &[DELETED]).await?;
             let found = found.ok_or_else(|| {
                 format!("the schema refers to version {version} of subject {subject}, which the registry does not have")
             })?;
@@ -163,8 +164,45 @@ impl Registry {
         Ok((format, sources))
     }
 
+    async fn get_by_id(&self, id: &str, subject: &str) -> Result<Option<Response>, String> {
+        let (path, query) = (["schemas", "ids", id], ("subject", subject));
+        let Some(mut schema): Option<Response> = self.get(&path, &[query]).await? else {
+            // The producer may name its subjects after records instead of topics.
+            return self.get(&path, &[]).await;
+        };
+        // Before version 8.0, Confluent's registry does not say in which context it has found the schema.
+        if schema.subject.is_none()
+            && schema.references.iter().flatten().any(|it| !it.subject.starts_with(":."))
+        {
+            match self
+                .get::<Vec<SubjectVersion>>(&["schemas", "ids", id, "versions"], &[query, DELETED])
+                .await
+            {
+                Ok(versions) => schema.subject = versions.into_iter().flatten().next().map(|it| it.subject),
+                // The route may be missing or forbidden. That matters only if there are contexts.
+                Err(error) => {
+                    let contexts = self.get::<Vec<String>>(&["contexts"], &[]).await;
+                    if self.is_down()
+                        || contexts.is_ok_and(|all| all.into_iter().flatten().any(|name| name != "."))
+                    {
+                        return Err(format!("the context of its references is unknown: {error}"));
+                    }
+                }
+            }
+        }
+        Ok(Some(schema))
+    }
+
+    fn is_down(&self) -> bool {
+        self.outage.lock().as_ref().is_some_and(|(_, since)| since.elapsed() < PAUSE)
+    }
+
     /// Returns `None` for status 404.
-    async fn get(&self, path: &[&str], query: Option<(&str, &str)>) -> Result<Option<Response>, String> {
+    async fn get<T: DeserializeOwned>(
+        &self,
+        path: &[&str],
+        query: &[(&str, &str)],
+    ) -> Result<Option<T>, String> {
         if let Some((error, since)) = &*self.outage.lock()
             && since.elapsed() < PAUSE
         {
@@ -176,7 +214,7 @@ impl Registry {
             if let Ok(mut segments) = url.path_segments_mut() {
                 segments.pop_if_empty().extend(path);
             }
-            if let Some((name, value)) = query {
+            for (name, value) in query {
                 url.query_pairs_mut().append_pair(name, value);
             }
             let failure = |why: &str| format!("the schema registry at {base} {why}");
@@ -190,7 +228,7 @@ impl Registry {
         Err(error)
     }
 
-    async fn request(&self, url: Url) -> Result<Option<Response>, Failure> {
+    async fn request<T: DeserializeOwned>(&self, url: Url) -> Result<Option<T>, Failure> {
         let mut request =
             self.http.get(url).header(ACCEPT, "application/vnd.schemaregistry.v1+json, application/json");
         if let Some(Credentials { user, password }) = &self.credentials {

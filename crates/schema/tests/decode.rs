@@ -368,3 +368,36 @@ fn no_payload_makes_a_library_panic() {
         }
     });
 }
+
+#[tokio::test]
+async fn names_that_other_libraries_accept_are_decoded() {
+    let state = json!({"type": "enum", "name": "Outer$State", "symbols": ["in-progress"]});
+    let fields = json!([{"name": "größe", "type": state}, {"name": "1", "type": "shop-db.2024.Outer$State"}]);
+    let avro =
+        Mock::avro(json!({"type": "error", "name": "Value", "namespace": "shop-db.2024", "fields": fields}));
+    assert_eq!(avro.decode(1, &[0, 0]).await, r#"{"größe":"in-progress","1":"in-progress"}"#);
+    let protobuf = Mock::protobuf("message M { int32 user_id = 1; int32 userid = 2; }");
+    assert_eq!(protobuf.decode(1, &[0, 8, 1, 16, 2]).await, r#"{"user_id":1,"userid":2}"#);
+}
+
+#[tokio::test]
+async fn references_are_resolved_in_a_context_that_the_schema_does_not_name() {
+    let registry = |versions_status| {
+        Mock::new(move |path| {
+            let price = |field: &str| json!({"type": "record", "name": "Price", "fields": [{"name": field, "type": "int"}]});
+            let references = json!([{"name": "Price", "subject": "price", "version": 1}]);
+            let (status, body) = match path.split('?').next().unwrap() {
+                "/contexts" => (200, json!([".", ".eu"])),
+                "/schemas/ids/1" => (200, json!({"schema": "\"Price\"", "references": references})),
+                "/schemas/ids/1/versions" => {
+                    (versions_status, json!([{"subject": ":.eu:t-value", "version": 1}]))
+                }
+                "/subjects/:.eu:price/versions/1" => (200, json!({"schema": price("net").to_string()})),
+                _ => (200, json!({"schema": price("tax").to_string()})),
+            };
+            (status, body.to_string())
+        })
+    };
+    assert_eq!(registry(200).decode(1, &[2]).await, r#"{"net":1}"#);
+    registry(403).rejects(&[2], "the context of its references is unknown").await;
+}

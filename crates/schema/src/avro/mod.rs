@@ -1,5 +1,6 @@
 //! Avro, read by `apache-avro` with the writer's schema.
 
+mod names;
 mod render;
 mod simplify;
 
@@ -44,7 +45,8 @@ struct Reader<'s> {
 
 impl Avro {
     pub fn compile(sources: &[Source]) -> Result<Self, String> {
-        // Both are process-wide, and fixed by their first use.
+        // These settings are process-wide, and fixed by their first use.
+        names::accept_all();
         apache_avro::util::max_allocation_bytes(MAX_ALLOCATION);
         apache_avro::util::max_decode_recursion_depth(MAX_RECURSION);
 

@@ -39,6 +39,10 @@ impl Simplifier {
                     "logicalType" => value.is_string() && !is_string,
                     _ => false,
                 });
+                // An error is a record, but the library does not know the type.
+                if object.contains_key("fields") && object.get("type").is_some_and(|name| name == "error") {
+                    object.insert("type".into(), "record".into());
+                }
                 let is_copied = object.contains_key("fields") || object.contains_key("logicalType");
                 object
                     .iter_mut()

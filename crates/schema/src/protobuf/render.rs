@@ -41,7 +41,8 @@ fn plain(message: &DynamicMessage, json: &mut Json) -> Outcome {
 fn fields(message: &DynamicMessage, json: &mut Json) -> Outcome {
     for field in message.descriptor().fields() {
         if !field.supports_presence() || message.has_field(&field) {
-            value(&message.get_field(&field), &field.kind(), json.key(field.name())?)?;
+            let name = field.name().split(super::simplify::SUFFIX_SEPARATOR).next().unwrap_or_default();
+            value(&message.get_field(&field), &field.kind(), json.key(name)?)?;
         }
     }
     for (extension, found) in message.extensions() {

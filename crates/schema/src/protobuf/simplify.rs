@@ -3,6 +3,8 @@
 //! Options go, because the library parses their values with unlimited recursion, and because their definitions are often
 //! not in the registry. Map entries are checked, because the library panics on a malformed one.
 
+use std::collections::HashSet;
+
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{
     DescriptorProto, EnumDescriptorProto, EnumOptions, FieldDescriptorProto, FileDescriptorProto,
@@ -68,6 +70,7 @@ impl Simplifier {
         }
         self.extensions(&mut message.extension)?;
         message.field.iter_mut().try_for_each(|field| self.field(field))?;
+        distinguish_names(&mut message.field);
         message.enum_type.iter_mut().try_for_each(|enumeration| self.enumeration(enumeration))?;
         message.nested_type.iter_mut().try_for_each(|nested| self.message(nested, scope))
     }
@@ -100,6 +103,19 @@ impl Simplifier {
             return Err("it has too many types and fields".into());
         }
         check_name(name)
+    }
+}
+
+/// Separates a field's name from the suffix that [`distinguish_names`] adds.
+pub(super) const SUFFIX_SEPARATOR: char = '#';
+
+/// The library rejects names that differ only in case or underscores, such as `userid` and `user_id`. protoc accepts them.
+fn distinguish_names(fields: &mut [FieldDescriptorProto]) {
+    let mut folded = HashSet::new();
+    for field in fields {
+        if !folded.insert(field.name().replace('_', "").to_ascii_lowercase()) {
+            field.name = Some(format!("{}{SUFFIX_SEPARATOR}{}", field.name(), field.number()));
+        }
     }
 }
 
