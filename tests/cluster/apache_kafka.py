@@ -51,10 +51,10 @@ class ApacheKafka(Server):
 
     services = ("kafka", "secured", "login", "controller")
 
-    def __init__(self, directory, packages="kafka"):
+    def __init__(self, directory, packages="kafka", properties=""):
         """`packages` is "kafka" for Kafka 4.4, or "kafka3" for Kafka 3.9."""
         super().__init__(1, directory)
-        self.packages = packages
+        self.packages, self.properties = packages, properties
         self.secured, self.login = self.at("secured"), self.at("login")
         self.certificate, self.config = directory / "certificate.pem", directory / "server.properties"
 
@@ -70,7 +70,8 @@ class ApacheKafka(Server):
 
     def __enter__(self):
         self.certify()
-        self.config.write_text(PROPERTIES.format(directory=self.directory, user=USER, password=PASSWORD, **self.ports))
+        usual = PROPERTIES.format(directory=self.directory, user=USER, password=PASSWORD, **self.ports)
+        self.config.write_text(usual + self.properties)
         scram = f"SCRAM-SHA-512=[name={USER},password={PASSWORD}]"
         arguments = ["format", "--cluster-id", "cluster-of-the-tests--", "--config", self.config, "--add-scram", scram]
         command = [RUN, "kafka.tools.StorageTool", *arguments]
@@ -87,9 +88,9 @@ class ApacheKafka(Server):
         self.kill()
 
     def certify(self):
-        """A certificate that is its own authority."""
+        """A self-signed certificate, which openssl marks as a CA."""
         key = self.directory / "key.pem"
-        made = ["-subj", "/CN=kafka", "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=critical,CA:FALSE"]
+        made = ["-subj", "/CN=kafka", "-addext", "subjectAltName=IP:127.0.0.1"]
         kind = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "30"]
         command = ["openssl", "req", "-x509", *kind, *made, "-keyout", key, "-out", self.certificate]
         subprocess.run(command, check=True, capture_output=True, timeout=30)

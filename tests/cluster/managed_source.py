@@ -49,6 +49,8 @@ def serving(server: TlsServer) -> Iterator[Any]:
 class TokenEndpoint(TlsServer):
     """The client credentials grant of RFC 6749 at /token. Any other path redirects there."""
 
+    decode: Callable[[str], str] = staticmethod(urllib.parse.unquote_plus)
+
     def __init__(self, authority: Any, client: tuple[str, str], issue: Callable[[], str], seconds: int) -> None:
         super().__init__(TokenRequest, authority)
         self.client, self.issue, self.seconds = client, issue, seconds
@@ -63,7 +65,7 @@ class TokenRequest(http.server.BaseHTTPRequestHandler):
         basic = base64.b64decode(self.headers["Authorization"].removeprefix("Basic ")).decode()
         if self.path != "/token":
             self.respond(307, {})
-        elif tuple(map(urllib.parse.unquote_plus, basic.split(":", 1))) != self.server.client:
+        elif tuple(map(self.server.decode, basic.split(":", 1))) != self.server.client:
             self.respond(401, {"error": "invalid_client", "error_description": f"{basic} is wrong"})
         elif (self.headers["Content-Type"], form["grant_type"]) != ("application/x-www-form-urlencoded", "client_credentials"):
             self.respond(400, {"error": "invalid_request"})

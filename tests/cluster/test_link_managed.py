@@ -115,6 +115,21 @@ def test_oauth_tokens_are_renewed_and_come_with_their_extensions(source, here, w
             assert set(endpoint.scopes) == {"kafka read"}
 
 
+def test_a_secret_is_sent_unencoded_on_request(source, here, write_entry, topic):
+    filled(source, topic)
+    authority = source.server.authority
+    with (
+        serving(TokenEndpoint(authority, ("link", SECRET), lambda: "token", 600)) as endpoint,
+        serving(Gateway(authority, source.bootstrap, lambda token, _: token)) as gateway,
+    ):
+        endpoint.decode = str
+        write_entry(gateway.address, oauth(source, endpoint))
+        assert "invalid_client" in refusal(here, gateway.address)
+        write_entry(gateway.address, oauth(source, endpoint) | {"header_urlencode": False})
+        tried = ctl(here, "link", "create", "tried", "--bootstrap", gateway.address, "--credentials", "old", "--dry-run")
+        assert topic in tried["topics"]
+
+
 def test_a_real_broker_accepts_a_token_a_password_and_a_certificate_from_the_file(source, here, write_entry, topic):
     node = source.server
     source.create([topic])

@@ -15,9 +15,9 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 use ring::rand::{SecureRandom, SystemRandom};
+use rustls::ClientConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use rustls::{ClientConfig, RootCertStore};
 use rustls_platform_verifier::BuilderVerifierExt;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
@@ -83,14 +83,18 @@ impl Tls {
     /// # Errors
     /// What is wrong with the certificates or the key.
     pub fn new(
-        authorities: Option<RootCertStore>,
+        authorities: Option<Vec<CertificateDer<'static>>>,
         identity: Option<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>)>,
     ) -> Result<Self, String> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let builder = builder.map_err(|error| error.to_string())?;
         let builder = match authorities {
-            Some(roots) => builder.with_root_certificates(roots),
+            Some(trusted) => {
+                let verifier = chronik_tls::broker_verifier(trusted);
+                let verifier = verifier.map_err(|error| format!("the CA certificate is invalid: {error}"))?;
+                builder.dangerous().with_custom_certificate_verifier(verifier)
+            }
             None => builder
                 .with_platform_verifier()
                 .map_err(|error| format!("the system's CA certificates: {error}"))?,
@@ -109,13 +113,7 @@ impl Tls {
     /// # Errors
     /// What is wrong with the certificates or the key.
     pub fn from_pem(authorities: Option<&str>, identity: Option<(&str, &str)>) -> Result<Self, String> {
-        let roots = |pem| {
-            let mut roots = RootCertStore::empty();
-            for certificate in certificates(pem, "CA certificate")? {
-                roots.add(certificate).map_err(|error| format!("the CA certificate is invalid: {error}"))?;
-            }
-            Ok::<_, String>(roots)
-        };
+        let roots = |pem| certificates(pem, "CA certificate");
         let pair = |(certificate, key): (&str, &str)| {
             let key = PrivateKeyDer::from_pem_slice(key.as_bytes());
             let key = key.map_err(|_| "the private key is not in PEM format".to_owned())?;
@@ -170,7 +168,10 @@ impl Security {
                         .map_err(|error| Failure::Untrusted(error.to_string()))?;
                     let shaken = timeout(caller.patience, tls.connect(name, stream)).await;
                     let stream = shaken.map_err(|_| Failure::Late(caller.patience))?;
-                    let stream = stream.map_err(|error| Failure::Untrusted(error.to_string()))?;
+                    let stream = stream.map_err(|error| {
+                        let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
+                        Failure::Untrusted(cause.map_or_else(|| error.to_string(), chronik_tls::explain))
+                    })?;
                     Connection::over(Box::new(stream), caller)
                 }
                 None => Connection::over(stream, caller),

@@ -1,12 +1,14 @@
 //! TLS for the ports of a node. Certificates can be renewed while the node runs.
 //!
 //! - [`Tls`]: for the admin API and Kafka clients. [`NodeTls`]: between nodes.
+//! - [`broker_verifier`]: for connections to another cluster's brokers.
 //! - `authority`: creates certificates for users without their own CA. Nodes never do that.
 //!
 //! Must never: fall back to a connection without TLS, or accept clients without a certificate where one is required.
 
 #[cfg(any(test, feature = "authority"))]
 pub mod authority;
+mod brokers;
 mod certificate;
 mod clients;
 mod formats;
@@ -36,9 +38,11 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
+pub use brokers::broker_verifier;
 pub use certificate::{Certificate, hosts};
 use clients::ClientVerifier;
 pub use nodes::{NodeStream, NodeTls, shown};
+pub use rejection::explain;
 use renewal::Renewed;
 use validity::Validity;
 use version1::Version1;
@@ -153,7 +157,7 @@ fn in_plain_words(error: io::Error) -> io::Error {
             error.kind(),
             "invalid signature: it is by an untrusted CA, the wrong key, or an RSA key of fewer than 2048 bits",
         ),
-        Some(cause) => io::Error::new(error.kind(), rejection::explain(cause)),
+        Some(cause) => io::Error::new(error.kind(), explain(cause)),
         None => error,
     }
 }

@@ -6,7 +6,7 @@ const ALGORITHM: &str = "the certificate uses an unsupported algorithm, such as 
                          again with openssl x509 -sha256, using RSA, P-256, P-384 or Ed25519 keys";
 
 /// Returns the cause of a failed handshake, with its remedy where there is one.
-pub(crate) fn explain(error: &Error) -> String {
+pub fn explain(error: &Error) -> String {
     match error {
         Error::NoCertificatesPresented => "no certificate was presented".into(),
         Error::InvalidCertificate(CertificateError::NotValidForNameContext { expected, .. }) => {
@@ -37,8 +37,8 @@ fn of_certificate(error: &CertificateError) -> Option<&'static str> {
             webpki::Error::UnsupportedSignatureAlgorithmContext(_)
             | webpki::Error::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => ALGORITHM,
             webpki::Error::CaUsedAsEndEntity => {
-                "the certificate is marked as a CA, as by openssl req -x509; have a trusted CA issue one, or add a \
-                 client's certificate to client_ca_file"
+                "the certificate is marked as a CA, as by openssl req -x509; have a trusted CA issue one, or add it \
+                 to the file of trusted certificates, such as client_ca_file"
             }
             webpki::Error::UnsupportedCertVersion => {
                 "the chain has an issuer of X.509 version 1; issue that certificate again with basicConstraints=CA:TRUE"

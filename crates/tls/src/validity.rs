@@ -1,6 +1,7 @@
 //! The period in which a certificate chain is valid.
 
-use rustls::pki_types::CertificateDer;
+use rustls::CertificateError;
+use rustls::pki_types::{CertificateDer, UnixTime};
 use x509_cert::Certificate as Parsed;
 use x509_cert::der::{self, Decode};
 use x509_cert::time::Time;
@@ -23,5 +24,15 @@ impl Validity {
                 expires_ms: common.expires_ms.min(ms(own.not_after)),
             })
         })
+    }
+}
+
+pub(crate) fn check_dates(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), CertificateError> {
+    let validity =
+        Validity::of(std::slice::from_ref(certificate)).map_err(|_| CertificateError::BadEncoding)?;
+    match i64::try_from(now.as_secs().saturating_mul(1000)).unwrap_or(i64::MAX) {
+        now_ms if now_ms < validity.begins_ms => Err(CertificateError::NotValidYet),
+        now_ms if now_ms > validity.expires_ms => Err(CertificateError::Expired),
+        _ => Ok(()),
     }
 }

@@ -45,9 +45,10 @@ impl Version1 {
         Some(Self { signed, converted, copy })
     }
 
-    /// Validates the chain of a client.
+    /// Validates the chain.
     pub fn verify(
         &self,
+        usage: KeyUsage,
         intermediates: &[CertificateDer<'_>],
         roots: &RootCertStore,
         algorithms: &[&dyn SignatureVerificationAlgorithm],
@@ -58,7 +59,6 @@ impl Version1 {
         let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
             adapters.iter().map(|it| it as _).collect();
         let verified = EndEntityCert::try_from(&self.copy).and_then(|own| {
-            let usage = KeyUsage::client_auth();
             own.verify_for_usage(&algorithms, &roots.roots, intermediates, now, usage, None, None).map(drop)
         });
         verified.map_err(|error| match error {

@@ -76,10 +76,9 @@ fn parse(text: &str, name: &str, directory: &Path) -> Result<Entry, String> {
         return Err(format!("the file has no table [{name}]"));
     };
     let mut fields = Fields { table, directory };
-    let tls = fields.table.remove("tls").map_or(Some(true), |tls| tls.as_bool());
     let entry = Entry {
         brokers: fields.brokers()?,
-        tls: tls.ok_or("tls must be true or false")?,
+        tls: fields.is_enabled("tls")?,
         ca: fields.optional("ca")?,
         certificate: fields.optional("certificate")?,
         key: fields.optional("key")?,
@@ -124,6 +123,7 @@ impl Fields<'_> {
                 ca: self.optional("token_ca")?,
                 id: self.required("client_id")?,
                 secret: self.required("client_secret")?,
+                url_encodes: self.is_enabled("header_urlencode")?,
                 scope: self.optional("scope")?,
                 audience: self.optional("audience")?,
                 extensions: self.extensions().ok_or("extensions must be a table of strings")?,
@@ -146,6 +146,12 @@ impl Fields<'_> {
     fn extensions(&mut self) -> Option<Vec<(String, String)>> {
         let Some(all) = self.table.remove("extensions") else { return Some(Vec::new()) };
         all.as_table()?.iter().map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned()))).collect()
+    }
+
+    /// Reads a boolean whose default is true.
+    fn is_enabled(&mut self, key: &str) -> Result<bool, String> {
+        let value = self.table.remove(key).map_or(Some(true), |value| value.as_bool());
+        value.ok_or_else(|| format!("{key} must be true or false"))
     }
 
     fn required(&mut self, key: &str) -> Result<String, String> {

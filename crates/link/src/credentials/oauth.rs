@@ -44,6 +44,8 @@ pub(super) struct OAuthClient {
     pub(super) ca: Option<String>,
     pub(super) id: String,
     pub(super) secret: String,
+    /// Whether both are URL-encoded for Basic authentication, as RFC 6749 requires and Kafka by default does not.
+    pub(super) url_encodes: bool,
     pub(super) scope: Option<String>,
     pub(super) audience: Option<String>,
     /// The SASL extensions (KIP-342) that brokers get with the token.
@@ -98,7 +100,10 @@ impl OAuthClient {
             .extend_pairs(self.scope.iter().map(|scope| ("scope", scope)))
             .extend_pairs(self.audience.iter().map(|audience| ("audience", audience)))
             .finish();
-        let [id, secret] = [&self.id, &self.secret].map(|text| utf8_percent_encode(text, RESERVED));
+        let encode = |text: &String| {
+            if self.url_encodes { utf8_percent_encode(text, RESERVED).to_string() } else { text.clone() }
+        };
+        let [id, secret] = [&self.id, &self.secret].map(encode);
         let request = client.build()?.post(self.endpoint.clone()).basic_auth(id, Some(secret)).body(form);
         Ok(request
             .header(CONTENT_TYPE, "application/x-www-form-urlencoded")

@@ -80,7 +80,7 @@ impl SourceError {
             Failure::Tls => "give --tls",
             Failure::Credentials(_) => "check the link's entry in the link_credentials_file of every node",
             Failure::Untrusted(_) => {
-                "check the port, and that --source-ca-file has the CA of the brokers' certificates"
+                "check the port, that the brokers' certificates name their hosts, and that --source-ca-file has their CA"
             }
             Failure::Login | Failure::AuthenticationFailed(_) => "check --user, --sasl and the password",
             Failure::Closed | Failure::Strange(_) => {

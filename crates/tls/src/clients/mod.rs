@@ -14,11 +14,10 @@ use rustls::client::danger::HandshakeSignatureValid;
 use rustls::pki_types::{CertificateDer, SignatureVerificationAlgorithm, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{
-    CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme,
-};
+use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
+use webpki::KeyUsage;
 
-use crate::validity::Validity;
+use crate::validity::check_dates;
 use crate::version1::{Version1, parsable};
 use crate::{TlsError, authorities, pem};
 
@@ -55,7 +54,7 @@ impl ClientCertVerifier for ClientVerifier {
         if self.trusted.contains(own) {
             check_dates(own, now)?;
         } else if let Some(old) = Version1::parse(own) {
-            old.verify(intermediates, &self.roots, self.algorithms, now)?;
+            old.verify(KeyUsage::client_auth(), intermediates, &self.roots, self.algorithms, now)?;
         } else {
             self.standard.verify_client_cert(own, intermediates, now)?;
         }
@@ -90,15 +89,5 @@ impl ClientCertVerifier for ClientVerifier {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.standard.supported_verify_schemes()
-    }
-}
-
-fn check_dates(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), CertificateError> {
-    let validity =
-        Validity::of(std::slice::from_ref(certificate)).map_err(|_| CertificateError::BadEncoding)?;
-    match i64::try_from(now.as_secs().saturating_mul(1000)).unwrap_or(i64::MAX) {
-        now_ms if now_ms < validity.begins_ms => Err(CertificateError::NotValidYet),
-        now_ms if now_ms > validity.expires_ms => Err(CertificateError::Expired),
-        _ => Ok(()),
     }
 }

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use chronik_client::{Login, Security, Tls};
 use chronik_common::pem;
 use clap::{Args, ValueEnum};
-use rustls::RootCertStore;
 
 use crate::support::input::password_file;
 
@@ -91,19 +90,12 @@ impl SecurityArgs {
     }
 
     fn read_tls(&self) -> Result<Tls, String> {
-        let roots = self.ca_file.as_deref().map(authorities).transpose()?;
+        let roots =
+            self.ca_file.as_deref().map(pem::certificates).transpose().map_err(|error| error.to_string())?;
         let files = self.cert_file.as_deref().zip(self.key_file.as_deref());
         let identity = files.map(|(cert, key)| pem::pair(cert, key)).transpose();
         Tls::new(roots, identity.map_err(|error| error.to_string())?)
     }
-}
-
-fn authorities(path: &Path) -> Result<RootCertStore, String> {
-    let mut roots = RootCertStore::empty();
-    for certificate in pem::certificates(path).map_err(|error| error.to_string())? {
-        roots.add(certificate).map_err(|error| format!("{}: {error}", path.display()))?;
-    }
-    Ok(roots)
 }
 
 /// Reads the password from the file, or else takes the value of the variable.
