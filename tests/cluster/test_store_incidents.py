@@ -167,6 +167,37 @@ def test_a_versioned_bucket_is_reported_and_no_purge_counts_as_erased(minio, top
         until(lambda: finding(cluster, "archive_versioned") == [f"s3 {s3.BUCKET}"], "health reports the bucket")
 
 
+def test_a_purge_finds_the_versions_in_a_bucket_whose_versioning_is_suspended(minio, topic):
+    def set_versioning(status):
+        body = f"<VersioningConfiguration><Status>{status}</Status></VersioningConfiguration>"
+        assert minio.put(f"{s3.BUCKET}?versioning=", "--data-binary", body)
+
+    def purge(node, name):
+        assert node.ctl("topic", "delete", name, "--yes").returncode == 0
+        return node.ctl("topic", "purge", name, "--yes")
+
+    with single(endpoint=f"http://{minio.at('s3')}") as cluster:
+        (node,) = cluster.nodes
+        wait_archived(cluster, write(cluster, "unversioned"))
+        done = purge(node, "unversioned")
+        assert done.returncode == 0 and "soft deletion" in done.stdout
+        set_versioning("Enabled")
+        wait_archived(cluster, write(cluster, topic))
+        set_versioning("Suspended")
+        node.stop()
+        node.start()
+        cluster.wait_ready(node)
+        done = purge(node, topic)
+        assert done.returncode == 10 and "Not erased: noncurrent versions" in done.stdout
+
+
+def test_configured_keys_are_not_sent_with_the_session_token_of_others(minio, topic, monkeypatch):
+    for name in ("ACCESS_KEY_ID", "SECRET_ACCESS_KEY", "SESSION_TOKEN"):
+        monkeypatch.setenv(f"AWS_{name}", "of-another-key")
+    with single(endpoint=f"http://{minio.at('s3')}") as cluster:
+        wait_archived(cluster, write(cluster, topic))
+
+
 @pytest.mark.parametrize("follows", [False, True])
 def test_a_producer_that_has_reconnected_does_not_block_the_restore(topic, follows):
     with s3.Store() as store:

@@ -51,6 +51,7 @@ pub mod shared_task;
 pub mod standby;
 pub mod store;
 pub mod verify;
+mod versions;
 
 pub use coverage::{Coverage, Part};
 pub use history::{Bounds, End, History, PartitionKey, Start, Starts};

@@ -8,13 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_config::{ObjectStoreConfig, Secret, StoreKind};
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, AwsCredential, Checksum};
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::local::LocalFileSystem;
-use object_store::{BackoffConfig, ObjectStore, RetryConfig};
+use object_store::{BackoffConfig, ObjectStore, RetryConfig, StaticCredentialProvider};
 
 use crate::http::{self, Connector};
+use crate::versions::VersionLister;
 
 /// How long requests that fail are repeated before the caller gets an error.
 const RETRIES: RetryConfig = RetryConfig {
@@ -28,8 +29,11 @@ const RETRIES: RetryConfig = RetryConfig {
 };
 const GCS_ENDPOINT: &str = "https://storage.googleapis.com";
 
-/// Returns the client. No request is sent, but a directory is looked for, which may block the thread.
-pub(crate) fn client(config: &ObjectStoreConfig) -> object_store::Result<Arc<dyn ObjectStore>> {
+/// The client of a store and, for S3, that of its versions.
+type Clients = (Arc<dyn ObjectStore>, Option<Arc<VersionLister>>);
+
+/// Returns the clients. No request is sent, but a directory is looked for, which may block the thread.
+pub(crate) fn clients(config: &ObjectStoreConfig) -> object_store::Result<Clients> {
     // The HTTP client is built without a crypto provider. One that the process has installed already stays.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let ObjectStoreConfig { bucket, endpoint, .. } = config;
@@ -48,12 +52,15 @@ pub(crate) fn client(config: &ObjectStoreConfig) -> object_store::Result<Arc<dyn
             .with_client_options(options.clone())
             .with_http_connector(Connector)
             .with_retry(RETRIES);
-        match keys {
-            Some((id, key)) => builder.with_access_key_id(id).with_secret_access_key(key),
-            None => builder,
-        }
+        let Some((id, key)) = keys else { return builder };
+        // AWS_SESSION_TOKEN belongs to the environment's keys, which may be the configured ones.
+        let token =
+            variable("SESSION_TOKEN").filter(|_| variable("ACCESS_KEY_ID").is_none_or(|other| other == id));
+        let token = token.filter(|_| config.backend == StoreKind::S3);
+        let credential = AwsCredential { key_id: id.to_owned(), secret_key: key.to_owned(), token };
+        builder.with_credentials(Arc::new(StaticCredentialProvider::new(credential)))
     };
-    Ok(match config.backend {
+    let store: Arc<dyn ObjectStore> = match config.backend {
         StoreKind::S3 => {
             // Buckets with Object Lock reject uploads without a checksum.
             let mut store = s3(AmazonS3Builder::from_env())
@@ -67,7 +74,9 @@ pub(crate) fn client(config: &ObjectStoreConfig) -> object_store::Result<Arc<dyn
                     if config.path_style { endpoint.clone() } else { with_bucket(endpoint, bucket) },
                 );
             }
-            Arc::new(store.build()?)
+            let store = store.build()?;
+            let versions = VersionLister::new(store.clone(), config.region.clone(), options);
+            return Ok((Arc::new(store), Some(Arc::new(versions))));
         }
         // The keys of Google Cloud Storage are HMAC keys for its S3 protocol, which deletes one object per request.
         StoreKind::Gcs if keys.is_some() => Arc::new(
@@ -108,7 +117,15 @@ pub(crate) fn client(config: &ObjectStoreConfig) -> object_store::Result<Arc<dyn
             )
         }
         StoreKind::Local => Arc::new(LocalFileSystem::new_with_prefix(bucket)?.with_fsync(true)),
-    })
+    };
+    Ok((store, None))
+}
+
+/// Whether the response to an upload has a version id only if the bucket keeps versions. Google and Cloudflare R2
+/// return one for every object.
+pub(crate) fn shows_versioning(backend: StoreKind, endpoint: Option<&str>) -> bool {
+    let is_r2 = endpoint.is_some_and(|it| it.to_ascii_lowercase().contains(".r2.cloudflarestorage.com"));
+    matches!(backend, StoreKind::S3 | StoreKind::Azure) && !is_r2
 }
 
 /// Replaces the library's parse error for a valid credentials file of a type that it does not support.
@@ -183,6 +200,12 @@ mod tests {
         ] {
             assert_eq!(with_bucket(endpoint, "backups"), expected);
         }
+    }
+
+    #[test]
+    fn the_version_ids_of_r2_do_not_show_versioning() {
+        let endpoints = [None, Some("https://account.eu.r2.cloudflarestorage.com")];
+        assert_eq!(endpoints.map(|endpoint| shows_versioning(StoreKind::S3, endpoint)), [true, false]);
     }
 
     #[test]

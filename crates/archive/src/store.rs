@@ -25,6 +25,7 @@ use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt};
 use thiserror::Error;
 
 use crate::object::{Footer, FooterError, Run, read_footer};
+use crate::versions::VersionLister;
 use crate::{mounts, providers};
 
 /// How many objects a store lists or deletes in one request.
@@ -120,6 +121,7 @@ pub struct Store {
     marker: Option<Arc<str>>,
     /// Whether an upload has returned a version id; `None` if the store's responses do not show versioning.
     is_versioned: Option<Arc<AtomicBool>>,
+    versions: Option<Arc<VersionLister>>,
 }
 
 impl Store {
@@ -131,16 +133,18 @@ impl Store {
     /// disk that is not mounted, so it is not created.
     pub fn open(config: &ObjectStoreConfig) -> Result<Self, StoreError> {
         let prefix = config.prefix.as_deref().unwrap_or_default().trim_matches('/');
+        let (inner, versions) = providers::clients(config).map_err(request_failed)?;
         Ok(Self {
-            inner: providers::client(config).map_err(request_failed)?,
+            inner,
+            versions,
             prefix: Path::parse(prefix).map_err(request_failed)?,
             name: format!("{} {}", config.backend, config.bucket),
             directory: (config.backend == StoreKind::Local).then(|| config.bucket.clone().into()),
             link: None,
             usage: Arc::default(),
             marker: None,
-            // Google returns a generation for every object.
-            is_versioned: matches!(config.backend, StoreKind::S3 | StoreKind::Azure).then(Arc::default),
+            is_versioned: providers::shows_versioning(config.backend, config.endpoint.as_deref())
+                .then(Arc::default),
         })
     }
 
@@ -156,6 +160,7 @@ impl Store {
             usage: Arc::default(),
             marker: None,
             is_versioned: None,
+            versions: None,
         }
     }
 
@@ -218,6 +223,21 @@ impl Store {
     /// Whether an upload has shown that the bucket keeps deleted objects as noncurrent versions.
     pub fn is_versioned(&self) -> bool {
         self.is_versioned.as_ref().is_some_and(|flag| flag.load(Ordering::Relaxed))
+    }
+
+    /// Whether the bucket is known to keep deleted or overwritten objects of these folders. Where versions cannot be
+    /// listed, this is [`Self::is_versioned`].
+    pub fn keeps_versions(&self, folders: Vec<String>) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let Some(versions) = &self.versions else { return self.is_versioned() };
+            for folder in folders {
+                self.usage.lists.fetch_add(1, Ordering::Relaxed);
+                if versions.has_noncurrent(&self.path(&folder)).await.unwrap_or(self.is_versioned()) {
+                    return true;
+                }
+            }
+            false
+        })
     }
 
     /// The requests so far.

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 use super::Archive;
-use chronik_archive::StoreError;
 use chronik_archive::gc::erase::{erase, topics_named, with_segments};
 use chronik_archive::gc::expired::store_time_ms;
+use chronik_archive::{StoreError, names};
 use chronik_metadata::MetadataImage;
 
 impl Archive {
@@ -34,7 +34,10 @@ impl Archive {
             let of_corrupt = corrupt.first().map(|name| {
                 format!("the archive has corrupt shared objects, such as {name} ({} in all)", corrupt.len())
             });
-            let of_versions = store.is_versioned().then(|| {
+            let folders =
+                image.unfinished_erasures().map(|(id, _)| format!("{}/{id}", names::log_folder(cluster)));
+            let folders = [names::tail_folder(cluster)].into_iter().chain(folders).collect();
+            let of_versions = store.keeps_versions(folders).await.then(|| {
                 format!("noncurrent versions in {}, until a lifecycle rule expires them", store.name())
             });
             Ok::<_, StoreError>(of_corrupt.into_iter().chain(of_versions).reduce(|a, b| format!("{a}; {b}")))

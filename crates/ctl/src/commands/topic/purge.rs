@@ -107,6 +107,11 @@ fn describe(erasures: &TopicErasures, width: Option<u16>) -> String {
             hanging(&mut out, "  Not erased: ", place, width);
         }
     }
+    if erasures.has_archive && erasures.topics.iter().any(|topic| topic.state == ErasureState::Erased) {
+        let caveat = "the nodes cannot see whether the object store keeps deleted objects by soft deletion, \
+                      replication or snapshots, or in versions that they may not list. Check the bucket.";
+        hanging(&mut out, "Note: ", caveat, width);
+    }
     if erasures.name_in_use {
         hanging(&mut out, "Note: ", "an existing topic has the same name, and keeps its records.", width);
     }
