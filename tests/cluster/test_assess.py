@@ -134,6 +134,21 @@ def test_the_request_log_of_kafka_3_9_shows_the_clients_that_would_fail(tmp_path
     assert 'Fetch version 2 from client "old"' in done.stdout
 
 
+@pytest.mark.slow
+def test_kerberos_and_delegation_tokens_are_named(tmp_path):
+    kerberos = "listener.name.sasl_plaintext.gssapi.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required;"
+    properties = f"""
+        delegation.token.secret.key=secret
+        listener.name.sasl_plaintext.sasl.enabled.mechanisms=GSSAPI
+        sasl.kerberos.service.name=kafka
+        {kerberos}
+    """
+    with ApacheKafka(tmp_path, properties=properties) as old:
+        done = assess(old.address, "-o", "json")
+    blockers = [one["objects"] for one in json.loads(done.stdout)["findings"] if "can log in" in one["message"]]
+    assert (done.returncode, blockers) == (10, [["SASL_PLAINTEXT"], ["SASL_SSL"]])
+
+
 def test_all_of_a_chronik_would_work_on_chronik(cluster, topic):
     done = cluster.nodes[0].ctl("topic", "create", topic)
     assert done.returncode == 0, done.stderr

@@ -21,7 +21,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::facts::{Fact, Facts, Group, Protocol, Settings, Topic};
-use super::listeners;
+use super::listeners::{self, Listener};
 
 const CALLER: Caller = Caller {
     client_id: "chronikctl assess",
@@ -39,6 +39,8 @@ const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
 /// The source that `DescribeConfigs` reports for a setting that was made on the topic itself.
 const SET_ON_TOPIC: i8 = 1;
+/// The source of a setting that has its default.
+const DEFAULT: i8 = 5;
 /// Matches everything, in filters for ACLs.
 const ANY: i8 = 1;
 const TRANSACTION_LOG: &str = "__transaction_state";
@@ -69,7 +71,7 @@ pub async fn collect(address: &str, security: &Security) -> Result<Facts, Failur
         transaction_log: internal.iter().any(|topic| name(topic) == TRANSACTION_LOG),
         acls: acls(&mut first).await.map_err(String::from),
         quotas: quotas(&mut first).await.map_err(String::from),
-        protocols: Ok(Vec::new()),
+        listeners: Ok(Vec::new()),
     };
     facts.topics.sort_by(|a, b| a.name.cmp(&b.name));
     settings(&mut first, &mut facts).await?;
@@ -93,7 +95,7 @@ pub async fn collect(address: &str, security: &Security) -> Result<Facts, Failur
         facts.bytes = Err("not all brokers reported theirs".into());
     }
     facts.groups.iter_mut().for_each(|groups| groups.sort_by(|a, b| a.id.cmp(&b.id)));
-    for names in [&mut facts.transactional_ids, &mut facts.protocols].into_iter().flatten() {
+    if let Ok(names) = &mut facts.transactional_ids {
         names.sort();
         names.dedup();
     }
@@ -168,7 +170,7 @@ struct Share {
     bytes: Result<u64, Failure>,
     groups: Result<Vec<Group>, Failure>,
     transactional_ids: Result<Vec<String>, Failure>,
-    protocols: Result<Vec<String>, Failure>,
+    listeners: Result<Vec<Listener>, Failure>,
 }
 
 async fn one_broker(address: &str, id: i32, topics: &[Topic], security: &Security) -> Result<Share, Failure> {
@@ -177,7 +179,7 @@ async fn one_broker(address: &str, id: i32, topics: &[Topic], security: &Securit
         bytes: sizes(&mut broker, topics).await,
         groups: groups(&mut broker).await,
         transactional_ids: transactional_ids(&mut broker).await,
-        protocols: protocols(&mut broker, id).await,
+        listeners: listeners(&mut broker, id).await,
     })
 }
 
@@ -186,7 +188,7 @@ impl Share {
         gather(&mut facts.bytes, self.bytes, |all, more| *all += more);
         gather(&mut facts.groups, self.groups, Extend::extend);
         gather(&mut facts.transactional_ids, self.transactional_ids, Extend::extend);
-        gather(&mut facts.protocols, self.protocols, Extend::extend);
+        gather(&mut facts.listeners, self.listeners, Extend::extend);
     }
 }
 
@@ -238,11 +240,11 @@ async fn transactional_ids(broker: &mut Broker) -> Result<Vec<String>, Failure> 
     Ok(response.transaction_states.iter().map(|state| state.transactional_id.to_string()).collect())
 }
 
-async fn protocols(broker: &mut Broker, id: i32) -> Result<Vec<String>, Failure> {
+async fn listeners(broker: &mut Broker, id: i32) -> Result<Vec<Listener>, Failure> {
     let resources = vec![resource(BROKER, &id.to_string())];
     let response = broker.request(&DescribeConfigsRequest::default().with_resources(resources)).await?;
     let reported =
         response.results.first().ok_or_else(|| Failure::Refused("the broker returned no settings".into()))?;
     checked(reported.error_code)?;
-    Ok(listeners::protocols(&set(reported, |_| true)))
+    Ok(listeners::listeners(&set(reported, |_| true), &set(reported, |source| source != DEFAULT)))
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::listeners::Listener;
 use super::request_log::LoggedRequests;
 
 /// Settings by name.
@@ -34,8 +35,7 @@ pub struct Facts {
     pub transaction_log: bool,
     pub acls: Fact<usize>,
     pub quotas: Fact<usize>,
-    /// The security protocols of listeners for clients, such as `SASL_SSL`.
-    pub protocols: Fact<Vec<String>>,
+    pub listeners: Fact<Vec<Listener>>,
 }
 
 /// A topic.

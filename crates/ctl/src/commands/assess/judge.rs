@@ -5,12 +5,15 @@
 //!
 //! Must never: send a request.
 
+use std::collections::BTreeSet;
+
 use chronik_kafka::served_versions;
 use kafka_protocol::messages::ApiKey;
 use serde::Serialize;
 
 use super::facts::{Fact, Facts, Protocol};
 use super::finding::{Finding, Verdict};
+use super::listeners::Listener;
 use super::needs::{Needs, needs};
 use super::request_log::STREAMS_GROUP_HEARTBEAT;
 use super::topics::{TopicView, defaults, topics};
@@ -57,6 +60,7 @@ pub fn assess(facts: &Facts) -> Assessment {
     findings.extend(transactions(facts));
     findings.extend(groups(facts));
     findings.extend(unsupported_requests(facts));
+    findings.extend(unsupported_logins(facts));
     findings.extend(security(facts));
     findings.extend(two_replicas(facts));
     findings.extend(defaults(facts));
@@ -119,11 +123,34 @@ fn unsupported_requests(facts: &Facts) -> Option<Finding> {
     (!requests.is_empty()).then(|| finding.about("requests", requests))
 }
 
+/// Returns a property of the listeners of all brokers, without repetitions.
+fn of_listeners(facts: &Facts, property: impl Fn(&Listener) -> Option<&String>) -> Vec<String> {
+    let distinct: BTreeSet<_> = facts.listeners.iter().flatten().filter_map(property).collect();
+    distinct.into_iter().cloned().collect()
+}
+
+/// The brokers report which logins they offer, and not which ones are used.
+fn unsupported_logins(facts: &Facts) -> impl Iterator<Item = Finding> {
+    let kerberos =
+        of_listeners(facts, |it| it.mechanisms.iter().any(|one| one == "GSSAPI").then_some(&it.name));
+    let tokens = of_listeners(facts, |it| it.accepts_tokens.then_some(&it.name));
+    [
+        ("clients can log in with Kerberos, which Chronik does not support", kerberos),
+        ("clients can log in with delegation tokens, which Chronik does not support", tokens),
+    ]
+    .into_iter()
+    .filter(|(_, listeners)| !listeners.is_empty())
+    .map(|(message, listeners)| {
+        let instead = "switch such clients to SCRAM with a password, OAUTHBEARER or client certificates";
+        Finding::new(Verdict::Change, message).about("listeners", listeners).instead(instead)
+    })
+}
+
 /// Assesses authentication, ACLs and quotas.
 fn security(facts: &Facts) -> Vec<Finding> {
     let count = |fact: &Fact<usize>| fact.as_ref().ok().copied().filter(|count| *count > 0);
-    let logins: Vec<_> =
-        facts.protocols.iter().flatten().filter(|name| name.starts_with("SASL")).cloned().collect();
+    let logins =
+        of_listeners(facts, |listener| listener.protocol.starts_with("SASL").then_some(&listener.protocol));
     let users = (!logins.is_empty()).then(|| {
         Finding::new(Verdict::Note, "users are not copied: Kafka does not store recoverable passwords")
             .about("listeners", logins)
@@ -165,7 +192,7 @@ fn unseen(facts: &Facts) -> Vec<Unseen> {
     add("transactional ids", facts.transactional_ids.as_ref().err());
     add("ACLs", facts.acls.as_ref().err());
     add("quotas", facts.quotas.as_ref().err());
-    add("listeners", facts.protocols.as_ref().err());
+    add("listeners", facts.listeners.as_ref().err());
     unseen
 }
 

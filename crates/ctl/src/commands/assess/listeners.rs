@@ -2,18 +2,45 @@
 
 use super::facts::Settings;
 
-/// Returns the security protocols of all listeners except the controllers'.
-pub fn protocols(broker: &Settings) -> Vec<String> {
+/// A listener for clients.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Listener {
+    pub name: String,
+    /// Its security protocol, such as `SASL_SSL`.
+    pub protocol: String,
+    /// Its SASL mechanisms.
+    pub mechanisms: Vec<String>,
+    /// Whether clients can log in with delegation tokens.
+    pub accepts_tokens: bool,
+}
+
+/// The key that enables delegation tokens, and its name before Kafka 2.8.
+const TOKEN_KEYS: [&str; 2] = ["delegation.token.secret.key", "delegation.token.master.key"];
+
+/// Returns all listeners except the controllers'. `configured` has the settings that do not have their default:
+/// the value of a secret is not reported.
+pub fn listeners(broker: &Settings, configured: &Settings) -> Vec<Listener> {
     let setting = |name: &str| broker.get(name).map(String::as_str).unwrap_or_default();
     let controllers: Vec<_> = setting("controller.listener.names").split(',').map(str::trim).collect();
-    let map = setting("listener.security.protocol.map");
-    let protocol = |listener: &str| {
-        let mut pairs = map.split(',').filter_map(|pair| pair.trim().split_once(':'));
+    let has_token_key = TOKEN_KEYS.iter().any(|key| configured.contains_key(*key));
+    let listener = |name: &str| {
+        let mut pairs = setting("listener.security.protocol.map")
+            .split(',')
+            .filter_map(|pair| pair.trim().split_once(':'));
         // A listener that the map does not have is named after its protocol.
-        pairs.find(|(name, _)| *name == listener).map_or(listener, |(_, protocol)| protocol).to_owned()
+        let protocol = pairs.find(|(other, _)| *other == name).map_or(name, |(_, protocol)| protocol);
+        let own = broker.get(&format!("listener.name.{}.sasl.enabled.mechanisms", name.to_ascii_lowercase()));
+        let enabled = own.or(broker.get("sasl.enabled.mechanisms")).filter(|_| protocol.starts_with("SASL"));
+        let mechanisms: Vec<_> = enabled
+            .iter()
+            .flat_map(|all| all.split(','))
+            .map(|one| one.trim().to_ascii_uppercase())
+            .collect();
+        let accepts_tokens = has_token_key && mechanisms.iter().any(|one| one.starts_with("SCRAM"));
+        Listener { name: name.to_owned(), protocol: protocol.to_owned(), mechanisms, accepts_tokens }
     };
     let listeners = setting("listeners").split(',').filter_map(|listener| listener.trim().split_once("://"));
-    listeners.map(|(name, _)| name).filter(|name| !controllers.contains(name)).map(protocol).collect()
+    listeners.map(|(name, _)| name).filter(|name| !controllers.contains(name)).map(listener).collect()
 }
 
 #[cfg(test)]
@@ -21,7 +48,8 @@ mod tests {
     use super::*;
 
     fn of(settings: &[(&str, &str)]) -> Vec<String> {
-        protocols(&settings.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect())
+        let settings = settings.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
+        listeners(&settings, &settings).into_iter().map(|listener| listener.protocol).collect()
     }
 
     #[test]

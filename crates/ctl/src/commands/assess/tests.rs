@@ -29,7 +29,7 @@ fn plain() -> Facts {
         transaction_log: false,
         acls: Ok(0),
         quotas: Ok(0),
-        protocols: Ok(vec!["PLAINTEXT".into()]),
+        listeners: Ok(listeners(&[("listeners", "PLAINTEXT://:1")])),
     }
 }
 
@@ -63,7 +63,7 @@ fn rich() -> Facts {
         transaction_log: true,
         acls: Ok(24),
         quotas: Ok(1),
-        protocols: Ok(vec!["PLAINTEXT".into(), "SASL_SSL".into()]),
+        listeners: Ok(listeners(&[("listeners", "PLAINTEXT://:1,SASL_SSL://:2")])),
         ..plain()
     }
 }
@@ -119,4 +119,23 @@ fn a_topic_without_a_policy_has_that_of_the_brokers() {
     let facts = Facts { defaults: compacted, topics: vec![said, silent], ..plain() };
     let page = render(&assess(&facts), None);
     assert!(page.contains("ignores\n           settings: segment.bytes\n"), "{page}");
+}
+
+fn listeners(broker: &[(&str, &str)]) -> Vec<super::listeners::Listener> {
+    let broker = broker.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
+    super::listeners::listeners(&broker, &broker)
+}
+
+#[test]
+fn kerberos_and_delegation_tokens_are_blockers_on_the_listeners_that_offer_them() {
+    let listeners = Ok(listeners(&[
+        ("listeners", "PLAINTEXT://:1,SASL_SSL://:2,SASL_PLAINTEXT://:3"),
+        ("sasl.enabled.mechanisms", "PLAIN, GSSAPI"),
+        ("listener.name.sasl_ssl.sasl.enabled.mechanisms", "SCRAM-SHA-256"),
+        ("delegation.token.secret.key", ""),
+    ]));
+    let assessment = super::judge::assess(&Facts { listeners, ..plain() });
+    let about = |word| &assessment.findings.iter().find(|it| it.message.contains(word)).unwrap().objects;
+    assert_eq!([about("Kerberos"), about("delegation")], [&["SASL_PLAINTEXT"], &["SASL_SSL"]]);
+    assert!(!assessment.is_clear());
 }
