@@ -7,8 +7,9 @@
 # (target/package). The same commit and binaries produce byte-identical files.
 set -euo pipefail
 
-# The newest glibc that the programs may require. It is in Debian 12, Ubuntu 22.04, RHEL 9 and Amazon Linux 2023.
+# The newest glibc that the programs of a release may require. It is in Debian 12, Ubuntu 22.04, RHEL 9 and Amazon Linux 2023.
 GLIBC=2.34
+required=$GLIBC
 
 programs=$(realpath -m "${1:-$(dirname "$0")/../target/release}")
 cd "$(dirname "$0")/.."
@@ -23,9 +24,12 @@ deploy/replace-trial.sh "$programs"
 for program in chronik-server chronikctl; do
     [ -x "$programs/$program" ] || fail "there is no $programs/$program; make it by: cargo build --release --bin $program"
     newest=$(objdump -T "$programs/$program" | grep -o 'GLIBC_[0-9.]*' | cut -d _ -f 2 | sort -V | tail -n 1)
-    printf '%s\n' "$newest" $GLIBC | sort -VC ||
-        fail "$program wants glibc $newest, and $GLIBC is promised: build it on an older system"
+    required=$(printf '%s\n' "$newest" "$required" | sort -V | tail -n 1)
 done
+if [ "$required" != $GLIBC ]; then
+    [ -z "${FOR_RELEASE:-}" ] || fail "the programs require glibc $required, and a release promises $GLIBC: build them on Debian 12"
+    echo "warning: the programs require glibc $required, so they do not run on systems older than this one" >&2
+fi
 
 version=$("$programs/chronikctl" --version | cut -d ' ' -f 2)
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
@@ -108,7 +112,7 @@ tar_file() {
     cp deploy/profiles/production.toml "$folder/chronik.toml"
     cp deploy/systemd/chronik.service "$folder"
     cp deploy/logrotate/chronik "$folder/chronik.logrotate"
-    sed "s/@glibc@/$GLIBC/" deploy/README.txt >"$folder/README.txt"
+    sed "s/@glibc@/$required/" deploy/README.txt >"$folder/README.txt"
     tar --create --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner -C "$work" "chronik-$version" |
         gzip -4n >"$output/$name.tar.gz"
     echo "$output/$name.tar.gz"

@@ -48,7 +48,7 @@ trap 'rm -rf "$work"' EXIT
 artifacts=$work/artifacts
 name=chronik-$version-$(uname -m)
 
-deploy/package.sh "$programs" "$artifacts" >/dev/null
+FOR_RELEASE=1 deploy/package.sh "$programs" "$artifacts" >/dev/null
 deploy/image/build.sh "$programs" "$artifacts/$name-image.tar" >/dev/null
 helm package deploy/helm/chronik --destination "$artifacts" >/dev/null
 

@@ -44,3 +44,17 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: rustup toolchain install
       - run: tests/lint-project.sh
+
+  platforms:
+    strategy:
+      matrix:
+        os: [macos-15, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install
+      - run: cargo build --locked --bin chronik-server --bin chronikctl
+      - run: cargo test --locked -p chronik-wal --lib

@@ -9,9 +9,9 @@
 
 use std::io::{self, IoSlice};
 
-use memmap2::{Advice, MmapMut};
+use memmap2::MmapMut;
 
-use super::disk::DiskFile;
+use super::disk::{DiskFile, system};
 use super::disk_pressure::is_out_of_space;
 use super::file::{self, WalFile};
 
@@ -105,26 +105,18 @@ fn needs_fallback(error: &io::Error) -> bool {
 /// The buffer for direct writes, which is mapped on first use. It lies in one huge page if the kernel provides one.
 /// The disk then gets one piece of memory instead of one for each page, which a virtual disk writes much faster.
 fn aligned(buffer: &mut Option<MmapMut>) -> io::Result<&mut [u8]> {
+    let start_of = |map: &MmapMut| map.as_ptr().addr().wrapping_neg() % HUGE_PAGE;
     let map = if let Some(map) = buffer {
         map
     } else {
         let mut map = MmapMut::map_anon(2 * HUGE_PAGE)?;
+        let start = start_of(&map);
         // This fails on a kernel without huge pages.
-        drop(allocate_huge_page(&mut map));
+        drop(system::allocate_huge_page(&mut map, start));
         buffer.insert(map)
     };
-    let start = map.as_ptr().addr().wrapping_neg() % HUGE_PAGE;
+    let start = start_of(map);
     Ok(&mut map[start..start + BUFFER])
-}
-
-/// The process may have disabled huge pages. One that is allocated in between stays.
-fn allocate_huge_page(map: &mut MmapMut) -> io::Result<()> {
-    map.advise(Advice::HugePage)?;
-    let were_disabled = rustix::thread::transparent_huge_pages_are_disabled()?;
-    rustix::thread::disable_transparent_huge_pages(false)?;
-    let start = map.as_ptr().addr().wrapping_neg() % HUGE_PAGE;
-    map[start] = 1;
-    Ok(rustix::thread::disable_transparent_huge_pages(were_disabled)?)
 }
 
 /// Writes the parts from the page at `offset` on, and zeros up to the next page. Returns the bytes of the parts

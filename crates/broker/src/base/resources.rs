@@ -9,6 +9,8 @@ use tracing::warn;
 use crate::base::machine;
 
 const MIB: usize = 1 << 20;
+/// macOS reports no hard limit of open files, and may reject a soft limit above this.
+const MACOS_OPEN_MAX: u64 = 10_240;
 
 /// What the process may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +34,8 @@ impl Resources {
     /// Raises the soft limit of file descriptors to the hard limit, and returns what this process may use.
     pub fn claim() -> Self {
         let maximum = getrlimit(Resource::Nofile).maximum;
-        if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
+        let raise = |current| setrlimit(Resource::Nofile, Rlimit { current, maximum });
+        if let Err(error) = raise(maximum.or(Some(MACOS_OPEN_MAX))) {
             warn!(%error, "cannot raise the soft limit of open files");
         }
         let size = |limit: u64| usize::try_from(limit).unwrap_or(usize::MAX);

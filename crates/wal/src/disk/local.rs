@@ -1,17 +1,16 @@
 //! The file system of this machine.
 
 use std::fs::{self, File, Permissions};
-use std::io::{self, IoSlice, IoSliceMut};
+use std::io::{self, IoSlice};
 use std::num::NonZeroU64;
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{self, Path};
 
-use nix::sys::resource::{UsageWho, getrusage};
 use rustix::buffer::spare_capacity;
-use rustix::fs::{Advice, FallocateFlags, FlockOperation, Mode, OFlags, SeekFrom};
-use rustix::io::{Errno, ReadWriteFlags};
+use rustix::fs::FlockOperation;
+use rustix::io::Errno;
 
-use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata, ThreadReads};
+use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata, ThreadReads, system};
 
 /// The file system of this machine.
 #[derive(Clone, Copy, Debug, Default)]
@@ -33,8 +32,7 @@ impl Disk for LocalDisk {
     }
 
     fn open_direct(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
-        let file = rustix::fs::open(path, OFlags::WRONLY | OFlags::DIRECT | OFlags::CLOEXEC, Mode::empty())?;
-        Ok(Box::new(LocalFile(file.into())))
+        Ok(Box::new(LocalFile(system::open_direct(path)?)))
     }
 
     fn metadata(&self, path: &Path) -> io::Result<Metadata> {
@@ -86,10 +84,9 @@ impl Disk for LocalDisk {
         })
     }
 
-    /// The kernel counts the sectors that it requests for a thread, including its read-ahead.
     fn thread_reads(&self) -> ThreadReads {
-        let sectors = getrusage(UsageWho::RUSAGE_THREAD).map_or(0, |usage| usage.block_reads());
-        ThreadReads { bytes: 512 * sectors.unsigned_abs(), ..ThreadReads::counted() }
+        let counted = ThreadReads::counted();
+        ThreadReads { bytes: system::bytes_read_by_thread().unwrap_or(counted.bytes), ..counted }
     }
 }
 
@@ -139,10 +136,7 @@ impl DiskFile for LocalFile {
     }
 
     fn allocate(&self, size: u64) -> io::Result<()> {
-        match rustix::fs::fallocate(&self.0, FallocateFlags::empty(), 0, size) {
-            Err(Errno::OPNOTSUPP) => self.0.set_len(size),
-            allocated => Ok(allocated?),
-        }
+        system::allocate(&self.0, size)
     }
 
     fn set_size(&self, size: u64) -> io::Result<()> {
@@ -157,46 +151,36 @@ impl DiskFile for LocalFile {
         self.0.sync_all()
     }
 
-    /// Zeros that a read has brought into the page cache count as written.
     fn written_end(&self, from: u64) -> io::Result<u64> {
-        let mut end = from;
-        loop {
-            end = match rustix::fs::seek(&self.0, SeekFrom::Data(end)) {
-                Ok(data) => rustix::fs::seek(&self.0, SeekFrom::Hole(data))?,
-                Err(Errno::NXIO) => return Ok(end),
-                Err(_) => return self.size(),
-            };
-        }
+        system::written_end(&self.0, from).map_or_else(|| Ok(self.size()?.max(from)), Ok)
     }
 
     /// If all of it is in the page cache, it is in use, and it stays there. Otherwise it is dropped again.
     fn read_once_at(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {
-        let cached =
-            rustix::io::preadv2(&self.0, &mut [IoSliceMut::new(buf)], offset, ReadWriteFlags::NOWAIT);
-        let Some(length) = NonZeroU64::new(buf.len() as u64).filter(|_| cached != Ok(buf.len())) else {
+        if buf.is_empty() || system::read_cached(&self.0, buf, offset) {
             return Ok(());
-        };
+        }
         DiskFile::read_exact_at(self, buf, offset)?;
-        Ok(rustix::fs::fadvise(&self.0, offset, Some(length), Advice::DontNeed)?)
+        system::drop_pages(&self.0, offset, NonZeroU64::new(buf.len() as u64))
     }
 
     fn prefetch(&self, offset: u64, len: u64) {
         if let Some(len) = NonZeroU64::new(len) {
             ThreadReads::count_prefetch();
             // It is only advice. The read that follows reports what is wrong.
-            let _ = rustix::fs::fadvise(&self.0, offset, Some(len), Advice::WillNeed);
+            let _ = system::prefetch(&self.0, offset, len);
         }
     }
 
     fn start_writeback(&self, offset: u64, len: u64) {
-        if let Some(len) = NonZeroU64::new(len) {
-            // Linux begins to write the dirty pages that it is advised to drop. The sync reports any error.
-            let _ = rustix::fs::fadvise(&self.0, offset, Some(len), Advice::DontNeed);
+        if len > 0 {
+            // The sync reports any error.
+            let _ = system::drop_pages(&self.0, offset, NonZeroU64::new(len));
         }
     }
 
     fn drop_cache(&self) -> io::Result<()> {
-        Ok(rustix::fs::fadvise(&self.0, 0, None, Advice::DontNeed)?)
+        system::drop_pages(&self.0, 0, None)
     }
 }
 

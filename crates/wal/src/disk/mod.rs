@@ -6,6 +6,7 @@
 mod content;
 mod local;
 mod memory;
+pub(crate) mod system;
 mod traffic;
 
 use std::fmt;
@@ -16,6 +17,7 @@ use rustix::io::Errno;
 
 pub use local::LocalDisk;
 pub use memory::MemoryDisk;
+pub use system::disable_huge_pages;
 pub use traffic::{ThreadReads, Traffic};
 
 /// The disk on which a node has its files.

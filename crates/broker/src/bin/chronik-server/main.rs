@@ -100,8 +100,8 @@ struct StartArgs {
 
 fn main() -> ExitCode {
     // Raft groups preallocate queues of megabytes that they hardly touch, and a huge page would make all of that
-    // resident. Only a kernel without huge pages rejects this.
-    let _ = rustix::thread::disable_transparent_huge_pages(true);
+    // resident.
+    chronik_wal::disk::disable_huge_pages();
     match Cli::parse().command {
         Command::Version { commit: true } => {
             println!("{COMMIT}");

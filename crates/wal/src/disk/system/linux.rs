@@ -1,0 +1,67 @@
+//! Direct I/O, preallocation, control of the page cache and huge pages on Linux.
+
+use std::fs::File;
+use std::io::{self, IoSliceMut};
+use std::num::NonZeroU64;
+use std::path::Path;
+
+use memmap2::MmapMut;
+use nix::sys::resource::{UsageWho, getrusage};
+use rustix::fs::{Advice, FallocateFlags, Mode, OFlags, SeekFrom};
+use rustix::io::{Errno, ReadWriteFlags};
+
+pub fn open_direct(path: &Path) -> io::Result<File> {
+    Ok(rustix::fs::open(path, OFlags::WRONLY | OFlags::DIRECT | OFlags::CLOEXEC, Mode::empty())?.into())
+}
+
+/// The kernel counts the sectors that it requests for a thread, including its read-ahead.
+pub fn bytes_read_by_thread() -> Option<u64> {
+    getrusage(UsageWho::RUSAGE_THREAD).ok().map(|usage| 512 * usage.block_reads().unsigned_abs())
+}
+
+pub fn allocate(file: &File, size: u64) -> io::Result<()> {
+    match rustix::fs::fallocate(file, FallocateFlags::empty(), 0, size) {
+        Err(Errno::OPNOTSUPP) => file.set_len(size),
+        allocated => Ok(allocated?),
+    }
+}
+
+/// Zeros that a read has brought into the page cache count as written.
+pub fn written_end(file: &File, from: u64) -> Option<u64> {
+    let mut end = from;
+    loop {
+        end = match rustix::fs::seek(file, SeekFrom::Data(end)) {
+            Ok(data) => rustix::fs::seek(file, SeekFrom::Hole(data)).ok()?,
+            Err(error) => return (error == Errno::NXIO).then_some(end),
+        };
+    }
+}
+
+/// Fills `buf` if all of it is in the page cache.
+pub fn read_cached(file: &File, buf: &mut [u8], offset: u64) -> bool {
+    rustix::io::preadv2(file, &mut [IoSliceMut::new(buf)], offset, ReadWriteFlags::NOWAIT) == Ok(buf.len())
+}
+
+pub fn prefetch(file: &File, offset: u64, len: NonZeroU64) -> io::Result<()> {
+    Ok(rustix::fs::fadvise(file, offset, Some(len), Advice::WillNeed)?)
+}
+
+/// Drops clean pages from the cache and begins to write dirty ones. Without `len`, up to the end of the file.
+pub fn drop_pages(file: &File, offset: u64, len: Option<NonZeroU64>) -> io::Result<()> {
+    Ok(rustix::fs::fadvise(file, offset, len, Advice::DontNeed)?)
+}
+
+/// Keeps the kernel from giving this process huge pages that it has not requested.
+pub fn disable_huge_pages() {
+    // Only a kernel without huge pages rejects this.
+    let _ = rustix::thread::disable_transparent_huge_pages(true);
+}
+
+/// Allocates the huge page at `start`, even if the process has disabled them.
+pub fn allocate_huge_page(map: &mut MmapMut, start: usize) -> io::Result<()> {
+    map.advise(memmap2::Advice::HugePage)?;
+    let were_disabled = rustix::thread::transparent_huge_pages_are_disabled()?;
+    rustix::thread::disable_transparent_huge_pages(false)?;
+    map[start] = 1;
+    Ok(rustix::thread::disable_transparent_huge_pages(were_disabled)?)
+}
