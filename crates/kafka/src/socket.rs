@@ -42,9 +42,23 @@ impl Socket {
     /// Waits until the client closes its side, even if there are bytes that have not been read.
     pub(crate) async fn hung_up(&self) -> io::Result<()> {
         let Some(stream) = &self.stream else { return std::future::pending().await };
-        // The socket is not registered for priority data, so only the end of the stream makes this ready.
-        stream.ready(Interest::PRIORITY).await.map(drop)
+        read_closed(stream).await
     }
+}
+
+/// The socket is not registered for priority data, so only the end of the stream makes this ready.
+#[cfg(target_os = "linux")]
+async fn read_closed(stream: &TcpStream) -> io::Result<()> {
+    stream.ready(Interest::PRIORITY).await.map(drop)
+}
+
+/// Unread bytes keep the socket ready, so it is polled.
+#[cfg(not(target_os = "linux"))]
+async fn read_closed(stream: &TcpStream) -> io::Result<()> {
+    while !stream.ready(Interest::READABLE).await?.is_read_closed() {
+        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+    }
+    Ok(())
 }
 
 impl AsyncRead for Socket {

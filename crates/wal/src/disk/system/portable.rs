@@ -34,7 +34,7 @@ pub fn prefetch(_: &File, _offset: u64, _len: NonZeroU64) -> io::Result<()> {
 }
 
 /// Recovery needs this only where pages stay in the cache, marked as clean, after their write has failed. According to
-/// PostgreSQL's survey "Fsync Errors", macOS discards such pages and FreeBSD keeps them dirty.
+/// <https://wiki.postgresql.org/wiki/Fsync_Errors>, macOS discards such pages and FreeBSD keeps them dirty.
 pub fn drop_pages(_: &File, _offset: u64, _len: Option<NonZeroU64>) -> io::Result<()> {
     Ok(())
 }
