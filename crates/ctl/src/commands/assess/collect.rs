@@ -20,8 +20,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::facts::{Fact, Facts, Group, Protocol, Settings, Topic};
-use super::listeners::{self, Listener};
+use super::facts::{Fact, Facts, Group, Listener, Protocol, Settings, Topic};
+use super::listeners;
 
 const CALLER: Caller = Caller {
     client_id: "chronikctl assess",

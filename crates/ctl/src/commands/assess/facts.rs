@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::listeners::Listener;
 use super::request_log::LoggedRequests;
 
 /// Settings by name.
@@ -36,6 +35,18 @@ pub struct Facts {
     pub acls: Fact<usize>,
     pub quotas: Fact<usize>,
     pub listeners: Fact<Vec<Listener>>,
+}
+
+/// A listener for clients.
+#[derive(Debug, Clone)]
+pub struct Listener {
+    pub name: String,
+    /// Its security protocol, such as `SASL_SSL`.
+    pub protocol: String,
+    /// Its SASL mechanisms.
+    pub mechanisms: Vec<String>,
+    /// Whether clients can log in with delegation tokens.
+    pub accepts_tokens: bool,
 }
 
 /// A topic.

@@ -11,9 +11,8 @@ use chronik_kafka::served_versions;
 use kafka_protocol::messages::ApiKey;
 use serde::Serialize;
 
-use super::facts::{Fact, Facts, Protocol};
+use super::facts::{Fact, Facts, Listener, Protocol};
 use super::finding::{Finding, Verdict};
-use super::listeners::Listener;
 use super::needs::{Needs, needs};
 use super::request_log::STREAMS_GROUP_HEARTBEAT;
 use super::topics::{TopicView, defaults, topics};

@@ -1,18 +1,6 @@
 //! Finds out how clients connect, from the configuration of a broker.
 
-use super::facts::Settings;
-
-/// A listener for clients.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Listener {
-    pub name: String,
-    /// Its security protocol, such as `SASL_SSL`.
-    pub protocol: String,
-    /// Its SASL mechanisms.
-    pub mechanisms: Vec<String>,
-    /// Whether clients can log in with delegation tokens.
-    pub accepts_tokens: bool,
-}
+use super::facts::{Listener, Settings};
 
 /// The key that enables delegation tokens, and its name before Kafka 2.8.
 const TOKEN_KEYS: [&str; 2] = ["delegation.token.secret.key", "delegation.token.master.key"];

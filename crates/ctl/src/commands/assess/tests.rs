@@ -121,7 +121,7 @@ fn a_topic_without_a_policy_has_that_of_the_brokers() {
     assert!(page.contains("ignores\n           settings: segment.bytes\n"), "{page}");
 }
 
-fn listeners(broker: &[(&str, &str)]) -> Vec<super::listeners::Listener> {
+fn listeners(broker: &[(&str, &str)]) -> Vec<super::facts::Listener> {
     let broker = broker.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
     super::listeners::listeners(&broker, &broker)
 }

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-use chronik_common::admin::command::{CommandError, Report};
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{
     DiscardCause, DiscardFilter, GROUP_CONFIGS, NewRecord, REDELIVER_OFFSETS, ReadRecordsRequest,
@@ -20,9 +20,9 @@ use clap::Args;
 use serde::Serialize;
 
 use super::offsets::DRY_RUN_NOTE;
-use super::redeliver::RedeliverArgs;
+use super::selection::SelectionArgs;
 use crate::support::call::{Call, render_response};
-use crate::support::confirm::Risk;
+use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::records::scan::INCOMPLETE;
 use crate::support::table::listed;
 
@@ -81,30 +81,39 @@ impl Summary {
 /// The letters of a page, by the topic, the partition and the offset of their records.
 type Letters = BTreeMap<(String, i32), BTreeMap<i64, RecordView>>;
 
-pub(super) async fn redeliver(call: &Call<'_>, args: &RedeliverArgs) -> Result<Report, CommandError> {
-    let (client, group) = (&call.client(&args.common)?, &args.selection.group);
+pub(super) async fn redeliver(
+    call: &Call<'_>,
+    selection: &SelectionArgs,
+    letters: &DeadLetterArgs,
+    change: &ChangeArgs,
+    common: &CommonArgs,
+) -> Result<Report, CommandError> {
+    let (client, group) = (&call.client(common)?, &selection.group);
     let mut values = client.fetch(&GROUP_CONFIGS, [], &[]).await?.groups.remove(group).unwrap_or_default();
     let Some(topic) = values.remove(TOPIC_SETTING).filter(|name| !name.is_empty()) else {
         let text = format!("group '{}' has no dead-letter topic; omit --dead-letters", visible(group));
         return Err(CommandError::Foreign { text, code: "no_dead_letter_topic", exit_code: 1 });
     };
-    let pass = |dry_run| Pass { client, args, topic: &topic, dry_run, summary: Summary::default() }.run();
-    if call.decides(&args.change) {
+    let pass = |dry_run| {
+        Pass { client, selection, letters, change, topic: &topic, dry_run, summary: Summary::default() }.run()
+    };
+    if call.decides(change) {
         call.session.console.note(&describe(&pass(true).await?, true, width()));
     }
-    call.pass(&args.change, &format!("send dead letters back to group {group}"), Risk::Destructive)?;
-    let dry_run = args.change.dry_run;
+    call.pass(change, &format!("send dead letters back to group {group}"), Risk::Destructive)?;
+    let dry_run = change.dry_run;
     let summary = pass(dry_run).await?;
     let text = |width| describe(&summary, dry_run, width) + if dry_run { DRY_RUN_NOTE } else { "" };
-    let report =
-        render_response(&args.common, "DeadLettersRedelivered", &summary, text, || vec![group.clone()])?;
+    let report = render_response(common, "DeadLettersRedelivered", &summary, text, || vec![group.clone()])?;
     Ok(Report { exit_code: if summary.is_complete() { 0 } else { INCOMPLETE }, ..report })
 }
 
 /// One read of the dead-letter topic, up to the letters that it has at the beginning.
 struct Pass<'a> {
     client: &'a AdminClient,
-    args: &'a RedeliverArgs,
+    selection: &'a SelectionArgs,
+    letters: &'a DeadLetterArgs,
+    change: &'a ChangeArgs,
     topic: &'a str,
     dry_run: bool,
     summary: Summary,
@@ -112,7 +121,7 @@ struct Pass<'a> {
 
 impl Pass<'_> {
     async fn run(mut self) -> Result<Summary, AdminError> {
-        let (client, group, filter) = (self.client, &self.args.selection.group, self.args.selection.filter());
+        let (client, group, filter) = (self.client, &self.selection.group, self.selection.filter());
         let list = client.discarded_records(group, &filter, 1).await?;
         self.summary.lists_incomplete = list.unlisted > 0 || !list.unavailable.is_empty();
         let request = RecordOffsetsRequest { at_ms: filter.since_ms, ..RecordOffsetsRequest::default() };
@@ -161,12 +170,12 @@ impl Pass<'_> {
             topic,
             partition,
             offsets: letters.keys().copied().collect(),
-            include_unlisted: self.args.letters.include_unlisted,
+            include_unlisted: self.letters.include_unlisted,
             forget_deleted: false,
             dry_run: self.dry_run,
-            reason: self.args.change.intent.reason.clone(),
+            reason: self.change.intent.reason.clone(),
         };
-        let (group, summary) = (&self.args.selection.group, &mut self.summary);
+        let (group, summary) = (&self.selection.group, &mut self.summary);
         let response = match self.client.send(&REDELIVER_OFFSETS, [group], &request).await {
             Err(AdminError::Refused { problem, .. })
                 if matches!(&*problem.code, "unknown_topic" | "unknown_partition" | "not_subscribed") =>
@@ -182,7 +191,7 @@ impl Pass<'_> {
         summary.deferred += response.deferred;
         let copies =
             response.deleted.iter().filter_map(|offset| Some((*offset, copy(letters.remove(offset)?)?)));
-        let mut copies: Vec<_> = copies.filter(|_| self.args.letters.republish).collect();
+        let mut copies: Vec<_> = copies.filter(|_| self.letters.republish).collect();
         summary.republished += copies.len() as u64;
         summary.deleted += (response.deleted.len() - copies.len()) as u64;
         while !self.dry_run && !copies.is_empty() {

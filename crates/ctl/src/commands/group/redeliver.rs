@@ -44,7 +44,8 @@ pub struct RedeliverArgs {
 impl RedeliverArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         if self.letters.dead_letters {
-            return dead_letters::redeliver(call, &self).await;
+            return dead_letters::redeliver(call, &self.selection, &self.letters, &self.change, &self.common)
+                .await;
         }
         let (client, group) = (call.client(&self.common)?, &self.selection.group);
         let reason = self.change.intent.reason.clone();
