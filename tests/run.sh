@@ -89,7 +89,10 @@ release_check() {
     # The simulator runs in virtual time, so it can take the CPU time that the other tests leave.
     if selected simulator; then start simulator 19 tests/simulate.sh; fi
     if selected rust; then step "Rust tests" cargo test --workspace --locked; fi
-    if selected rust; then step "WAL without Linux's calls" cargo test --locked -p chronik-wal --features portable; fi
+    if selected rust; then
+        # The portable calls reserve no space, so no allocation fails.
+        step "portable WAL" cargo test --locked -p chronik-wal --features portable -- --skip a_file_that_cannot_be_allocated
+    fi
     # Not beside the cluster tests, since it builds the last release first.
     if selected upgrade; then step "rolling upgrade" pytest tests/compat/test_rolling_upgrade.py; fi
     if selected cluster; then

@@ -57,4 +57,5 @@ jobs:
           persist-credentials: false
       - run: rustup toolchain install
       - run: cargo build --locked --bin chronik-server --bin chronikctl
-      - run: cargo test --locked -p chronik-wal --lib
+      # On macOS no space is reserved, so no allocation fails.
+      - run: cargo test --locked -p chronik-wal --lib -- --skip a_file_that_cannot_be_allocated
