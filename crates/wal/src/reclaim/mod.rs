@@ -145,7 +145,8 @@ impl Reclaimer {
 
     /// A failure does not stop the reclaimer, which may have to free the space for the manifest.
     fn update_manifest(&mut self) {
-        if let Err(error) = self.manifest.update(&self.shared) {
+        // A killed process may have left segments whose names a power cut would still undo.
+        if let Err(error) = self.settle().and_then(|()| self.manifest.update(&self.shared)) {
             self.warn(&error);
         }
     }

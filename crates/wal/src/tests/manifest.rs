@@ -3,6 +3,7 @@
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -11,8 +12,10 @@ use tempfile::TempDir;
 use super::corruption::flip;
 use super::relocation::{churn, write};
 use super::support::*;
+use crate::disk::MemoryDisk;
 use crate::manifest::{self, tail};
-use crate::{Wal, WalError};
+use crate::reclaim::Step;
+use crate::{Options, Threads, Wal, WalError};
 
 fn newest(dir: &Path) -> PathBuf {
     files(dir).pop().unwrap()
@@ -240,4 +243,30 @@ fn a_file_that_is_shortened_while_it_is_open_is_found_without_a_read() {
         raw(&files(dir.path())[position]).set_len(9000).unwrap();
         work_until(&wal, || wal.damaged() == [2]);
     }
+}
+
+#[test]
+fn a_power_cut_after_a_kill_loses_no_listed_segment() {
+    let open_on = |disk: &MemoryDisk, watch_reclaim| {
+        let options =
+            Options { disk: Arc::new(disk.clone()), threads: Threads::Writer, watch_reclaim, ..tiny() };
+        Wal::open(Path::new("/wal"), options).unwrap()
+    };
+    let (disk, killed) = (MemoryDisk::default(), Arc::new(OnceLock::new()));
+    let (running, snapshot) = (disk.clone(), killed.clone());
+    let kill = move |step| {
+        if step == Step::Named {
+            snapshot.get_or_init(|| running.kill());
+        }
+    };
+    let (wal, _) = open_on(&disk, Some(Arc::new(kill)));
+    write(&wal.group(1), 100);
+    seal(&wal);
+    wal.rewrite(1, 0..u64::MAX, &mut |_, _| None).unwrap();
+
+    let restarted = killed.get().unwrap();
+    let _running = open_on(restarted, None);
+    let (wal, recovered) = open_on(&restarted.crash(|| false), None);
+    assert_eq!(recovered.corruptions, []);
+    assert_eq!(contents(&wal.group(1)).len(), 1);
 }
