@@ -8,6 +8,7 @@ from collections import Counter
 import checker
 import clients
 import hosts
+import linking
 import pytest
 import server
 import transactional
@@ -15,7 +16,7 @@ from apache_kafka import RUN
 from confluent_kafka import Producer
 from waiting import until
 
-pytestmark = [pytest.mark.slow, pytest.mark.root, pytest.mark.kills, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.slow, pytest.mark.root, pytest.mark.kills, pytest.mark.timeout(600)]
 
 SECONDS = 120
 PARTITIONS = 2
@@ -27,9 +28,17 @@ class WordCount(server.Server):
 
     services = ()
 
-    def __init__(self, directory, cluster, lines, counts):
-        super().__init__(1, directory)
-        self.arguments = [cluster.bootstrap, f"counting-{lines}", self.data, lines, counts]
+    def __init__(self, directory, cluster, topic, *settings, number=1):
+        super().__init__(number, directory / str(number))
+        self.directory.mkdir()
+        self.arguments = [cluster.bootstrap, topic, self.data, f"{topic}-lines", f"{topic}-counts", *settings]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        if self.is_running():
+            self.kill()
 
     def command(self):
         return [RUN, clients.TESTS / "clients" / "java" / "WordCount.java", *self.arguments]
@@ -41,48 +50,93 @@ def cluster():
         yield running
 
 
-@pytest.fixture
-def application(cluster, topic, tmp_path):
-    lines, counts = (checker.create(cluster, f"{topic}-{name}", PARTITIONS, 3) for name in ("lines", "counts"))
-    application = WordCount(tmp_path, cluster, lines, counts)
-    yield application
-    if application.is_running():
-        application.kill()
+class Words:
+    """Writes lines, and compares the counts with them."""
 
+    def __init__(self, cluster, topic, reader, applications):
+        self.producer = Producer(transactional.LIBRDKAFKA | {"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True})
+        self.topic, self.reader, self.applications, self.written = topic, reader, applications, Counter()
 
-def test_each_word_counts_once_though_nodes_die_and_the_application_loses_its_disk(cluster, topic, application):
-    producer = Producer(transactional.LIBRDKAFKA | {"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True})
-    written = Counter()
-
-    def write():
+    def write(self):
         words = random.choices(WORDS, k=5)
-        producer.produce(f"{topic}-lines", " ".join(words), partition=random.randrange(PARTITIONS))
-        written.update(words)
+        self.producer.produce(f"{self.topic}-lines", " ".join(words), partition=random.randrange(PARTITIONS))
+        self.written.update(words)
 
-    def counted():
-        reader.poll()
-        counts = Counter({record.key: int(record.value) for record in reader.records})
-        assert counts <= written, "no word is counted twice"
+    def counted(self):
+        self.reader.poll()
+        counts = Counter({record.key: int(record.value) for record in self.reader.records})
+        assert counts <= self.written, "no word is counted twice"
         return counts
 
-    def goes_on():
-        """Writes all the time, so that a transaction is open whenever somebody dies."""
-        before = written.total()
-        until(lambda: write() or counted().total() > before, lambda: f"new words are counted\n{application.log_tail()}", SECONDS, 0)
+    def logs(self):
+        return "\n".join(application.log_tail() for application in self.applications)
 
-    def finish():
-        until(lambda: counted() == written, lambda: f"{counted()} is {written}\n{application.log_tail()}", SECONDS)
-        application.signal(signal.SIGTERM)
-        application.ended(SECONDS)
-        reader.read_all()
-        assert counted() == written
+    def go_on(self):
+        """Writes all the time, so that a transaction is open whenever a process dies."""
+        before = self.written.total()
+        until(lambda: self.write() or self.counted().total() > before, lambda: f"words are counted\n{self.logs()}", SECONDS, 0)
 
-    with transactional.Reader(cluster, f"{topic}-counts", PARTITIONS) as reader:
+    def finish(self):
+        until(lambda: self.counted() == self.written, lambda: f"{self.counted()} is {self.written}\n{self.logs()}", SECONDS)
+        for application in self.applications:
+            application.signal(signal.SIGTERM)
+            application.ended(SECONDS)
+        self.reader.read_all()
+        assert self.counted() == self.written
+
+
+@pytest.fixture
+def reader(cluster, topic):
+    for name in ("lines", "counts"):
+        checker.create(cluster, f"{topic}-{name}", PARTITIONS, 3)
+    with transactional.Reader(cluster, f"{topic}-counts", PARTITIONS) as reading:
+        yield reading
+
+
+@pytest.mark.parametrize("protocol", ["classic", "streams"])
+def test_each_word_counts_once_though_nodes_die_and_the_application_loses_its_disk(cluster, topic, reader, tmp_path, protocol):
+    with WordCount(tmp_path, cluster, topic, f"group.protocol={protocol}") as application:
+        words = Words(cluster, topic, reader, [application])
         application.start()
-        goes_on()
-        transactional.fail_each_node(cluster, f"{topic}-counts", goes_on)
-        finish()
+        words.go_on()
+        transactional.fail_each_node(cluster, f"{topic}-counts", words.go_on)
+        words.finish()
         shutil.rmtree(application.data)
         application.start()
-        goes_on()
-        finish()
+        words.go_on()
+        words.finish()
+
+
+def test_a_streams_group_counts_exactly_though_its_instances_and_its_coordinator_die(cluster, topic, reader, tmp_path):
+    settings = ["streams.num.standby.replicas=1", "streams.session.timeout.ms=10000", "streams.heartbeat.interval.ms=500"]
+    linking.ctl(cluster, "group", "alter", topic, *(f"--set={setting}" for setting in settings))
+
+    def describe():
+        return linking.ctl(cluster, "group", "describe", topic)
+
+    def is_stable():
+        words.write()
+        group = describe()
+        tasks = [(len(member["active"]), len(member["standby"])) for member in group["streams"]["members"]]
+        return group["state"] == "Stable" and tasks == [(2, 1)] * 2
+
+    # The transaction of a killed instance holds back its successor until it times out.
+    own = ["group.protocol=streams", "transaction.timeout.ms=20000"]
+    with WordCount(tmp_path, cluster, topic, *own) as first, WordCount(tmp_path, cluster, topic, *own, number=2) as second:
+        words = Words(cluster, topic, reader, [first, second])
+        first.start()
+        second.start()
+        words.go_on()
+        for victim, with_coordinator in ((first, False), (second, True), (None, True), (first, True)):
+            until(is_stable, lambda: f"both instances have tasks and standbys: {describe()}", SECONDS)
+            coordinator = cluster.node(describe()["coordinator"])
+            words.go_on()
+            for process in filter(None, [victim, with_coordinator and coordinator]):
+                process.kill()
+            words.go_on()
+            cluster.start()
+            cluster.wait_in_sync(f"{topic}-counts")
+            if victim:
+                victim.start()
+        until(is_stable, lambda: f"both instances have tasks and standbys: {describe()}", SECONDS)
+        words.finish()

@@ -1,4 +1,4 @@
-"""The differences from Kafka that are intended, by their name in docs/compatibility.md, which gives the reasons.
+"""The differences from Kafka that are intended, by their name in docs/applications/compatibility.md, which gives the reasons.
 
 Each pattern matches lines of the form `API vN case: title .path: Kafka value, Chronik value`.
 """
@@ -25,7 +25,11 @@ KNOWN: dict[str, list[str]] = {
         r"^Fetch v\d+ random\d+: .*\.last_stable_offset: Kafka (0, Chronik 2|12, Chronik 13)$",
         r"^ListOffsets v\d+ random0: step 8 .*\.offset: Kafka 0, Chronik 2$",
     ],
-    "repeated-assignment": [r"^ConsumerGroupHeartbeat .*\.assignment: Kafka None, "],
+    "repeated-assignment": [
+        r"^ConsumerGroupHeartbeat .*\.assignment: Kafka None, ",
+        r"^StreamsGroupHeartbeat .*\.(active|standby|warmup)_tasks: Kafka None, ",
+    ],
+    "topology-sizes": [r"^StreamsGroupDescribe .*: after a (joins|has its tasks) .*_topics\.partitions: Kafka 0, Chronik 2$"],
     "former-member": [r"^ConsumerGroupHeartbeat .*epoch of a classic group \.error_code: Kafka 69, Chronik 25$"],
     "share-group-id": [r"^ShareGroupHeartbeat .*long group id \.error_code: Kafka 0, Chronik 24$"],
     "share-heartbeat": [r"^ShareGroupHeartbeat .*: first \.heartbeat_interval_ms: Kafka 5000, Chronik 500$"],

@@ -17,6 +17,7 @@ import pytest
 import random_cases
 import record_cases
 import share_cases
+import streams_cases
 import telemetry_cases
 import wire
 from apache_kafka import ApacheKafka
@@ -28,8 +29,8 @@ from transcript import Client, differences
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 CASES = [*group_cases.CASES, *consumer_cases.CASES, *record_cases.CASES, *admin_cases.CASES, *random_cases.CASES]
-CASES += [*edge_cases.CASES, telemetry_cases.client_metrics, *share_cases.CASES]
-PAGE = TESTS.parent / "docs" / "compatibility.md"
+CASES += [*edge_cases.CASES, telemetry_cases.client_metrics, *share_cases.CASES, *streams_cases.CASES]
+PAGE = TESTS.parent / "docs" / "applications" / "compatibility.md"
 # The settings that the Kafka of the tests has.
 SETTINGS = {
     "acl": {"enabled": True, "super_users": ["User:ANONYMOUS"]},
@@ -122,5 +123,5 @@ def test_the_versions_of_kafka_3_9_that_are_not_served_are_the_documented_ones(c
 
 def test_the_versions_of_kafka_4_that_are_not_served_are_the_documented_ones(comparison):
     missing = {api for api, versions in comparison.kafka["kafka"].items() if versions[-1] not in comparison.chronik.get(api, [])}
-    missing = {api for api in missing if not re.search("ShareGroupState|Streams", api)}
-    assert missing == {"AddPartitionsToTxn", "UnregisterController"}
+    missing = {api for api in missing if "ShareGroupState" not in api}
+    assert missing == {"AddPartitionsToTxn", "StreamsGroupTopologyDescriptionUpdate", "UnregisterController"}

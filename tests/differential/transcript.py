@@ -17,7 +17,7 @@ TRANSIENT = {14, 15, 16, 51}
 CLOSED = {"connection": "closed"}
 # Free text, addresses, and what belongs to one installation.
 IGNORED = {"error_message", "batch_index_error_message", "documentation", "host", "port", "cluster_id", "log_dir"}
-IGNORED |= {"total_bytes", "usable_bytes", "client_host", "replica_directory_id", "acknowledge_error_message"}
+IGNORED |= {"total_bytes", "usable_bytes", "client_host", "replica_directory_id", "acknowledge_error_message", "status_detail"}
 # The APIs whose cases name topics by name, although the newest version needs their ids.
 OFFSET_APIS = {"OffsetCommit", "OffsetFetch", "TxnOffsetCommit"}
 # Arrays whose order means something.

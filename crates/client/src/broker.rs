@@ -68,7 +68,11 @@ impl Broker {
 
     /// Returns the newest version of an API that both sides know.
     pub fn version<R: Request>(&self) -> Result<i16, Failure> {
-        let common = self.offers.get(&R::KEY).map(|offered| offered.intersect(&R::VERSIONS));
+        let known = VersionRange {
+            max: R::VERSIONS.max.min(chronik_kafka::newest_sent_version(R::KEY)),
+            ..R::VERSIONS
+        };
+        let common = self.offers.get(&R::KEY).map(|offered| offered.intersect(&known));
         common.filter(|common| !common.is_empty()).map(|common| common.max).ok_or_else(|| {
             let api = ApiKey::try_from(R::KEY).map_or_else(|()| R::KEY.to_string(), |api| format!("{api:?}"));
             Failure::Refused(format!("the broker does not support {api}"))

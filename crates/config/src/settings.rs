@@ -158,7 +158,7 @@ declare! {
     /// Maximum number of members in a group that uses the classic protocol.
     GROUP_MAX_SIZE: usize = ("broker.group_max_size", "CHRONIK_GROUP_MAX_SIZE", integer(1, 10_000, 10_000));
 
-    /// Maximum number of members in a group that uses the consumer protocol.
+    /// Maximum number of members in a group that uses the consumer protocol, and in a Streams group.
     GROUP_CONSUMER_MAX_SIZE: usize = ("broker.group_consumer_max_size", "CHRONIK_GROUP_CONSUMER_MAX_SIZE", integer(1, 10_000, 10_000));
 
     /// Minimum time between two assignments of such a group, in ms. A group can override it with
@@ -202,6 +202,26 @@ declare! {
     /// How long a share group's member may be silent before it is removed, in ms. A group can override it with
     /// `share.session.timeout.ms`.
     GROUP_SHARE_SESSION_TIMEOUT_MS: u64 = ("broker.group_share_session_timeout_ms", "CHRONIK_GROUP_SHARE_SESSION_TIMEOUT_MS", integer(1_000, 1_800_000, 45_000));
+
+    /// Minimum time between two assignments of a Streams group, in ms. A group can override it with
+    /// `streams.assignment.interval.ms`.
+    GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS: u64 = ("broker.group_streams_assignment_interval_ms", "CHRONIK_GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS", integer(0, 15_000, 1_000));
+
+    /// Interval between the heartbeats of a Streams group's member, in ms. A group can override it with
+    /// `streams.heartbeat.interval.ms`.
+    GROUP_STREAMS_HEARTBEAT_INTERVAL_MS: u64 = ("broker.group_streams_heartbeat_interval_ms", "CHRONIK_GROUP_STREAMS_HEARTBEAT_INTERVAL_MS", integer(100, 600_000, 5_000));
+
+    /// How long an empty Streams group waits for more members, in ms. A group can override it with
+    /// `streams.initial.rebalance.delay.ms`.
+    GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS: u64 = ("broker.group_streams_initial_rebalance_delay_ms", "CHRONIK_GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS", integer(0, 600_000, 3_000));
+
+    /// Number of standby tasks for each stateful task of a Streams group. A group can override it with
+    /// `streams.num.standby.replicas`.
+    GROUP_STREAMS_NUM_STANDBY_REPLICAS: u64 = ("broker.group_streams_num_standby_replicas", "CHRONIK_GROUP_STREAMS_NUM_STANDBY_REPLICAS", integer(0, 10, 0));
+
+    /// How long a Streams group's member may be silent before it is removed, in ms. A group can override it with
+    /// `streams.session.timeout.ms`.
+    GROUP_STREAMS_SESSION_TIMEOUT_MS: u64 = ("broker.group_streams_session_timeout_ms", "CHRONIK_GROUP_STREAMS_SESSION_TIMEOUT_MS", integer(1_000, 1_800_000, 45_000));
 
     /// How long a Kafka client's session lasts before it must re-authenticate on its connection, in ms; 0: no
     /// limit. See security.md.

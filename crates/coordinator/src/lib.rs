@@ -3,8 +3,8 @@
 //!
 //! There are three layers, the lowest one first; none of them knows those above it:
 //!
-//! - [`group`] is one group of the classic protocol as a pure state machine, [`consumer`] one of the consumer protocol, and
-//!   [`share`] a share group;
+//! - [`group`] is one group of the classic protocol as a pure state machine, [`consumer`] one of the consumer protocol,
+//!   [`share`] a share group, and [`streams`] a Streams group;
 //! - `shard` is one partition of `__consumer_offsets`: a task that owns its groups, drives their timers and appends
 //!   their records;
 //! - [`Coordinator`] routes each request to the shard of its group, and speaks Kafka's request and response structs.
@@ -28,16 +28,20 @@ mod shard;
 pub mod share;
 pub mod share_snapshot;
 mod store;
+pub mod streams;
 pub mod transactions;
 mod wire;
 
 use std::time::Duration;
 
-pub use service::{Client, Coordinator, GroupReport, GroupRequest, MayDescribe, MemberReport, partition_for};
+pub use service::{
+    Client, Coordinator, GroupReport, GroupRequest, MayDescribe, MemberReport, StreamsReport,
+    SubtopologyReport, TasksReport, partition_for,
+};
 pub use shard::{LiveOffset, SteeringError, is_copy};
 pub use store::{
     Catalog, GroupSettings, KnownTopic, LogRecovery, Logged, OffsetStore, SharePartitions, StateLog,
-    StateRecord, TransactionStep,
+    StateRecord, StreamsSettings, TransactionStep,
 };
 
 /// The coordinator's settings.
@@ -51,7 +55,7 @@ pub struct CoordinatorConfig {
     pub max_session_timeout: Duration,
     /// `group.max.size`. Kafka's default is no limit; here a group is always bounded.
     pub group_max_size: usize,
-    /// `group.consumer.max.size`: the same for groups of the consumer protocol.
+    /// `group.consumer.max.size`: the same for groups of the consumer protocol, and for Streams groups.
     pub consumer_group_max_size: usize,
     /// `group.share.max.size`: the same for share groups.
     pub share_group_max_size: usize,

@@ -2,7 +2,7 @@
 //! `GroupMetadataKey` 2 with `GroupMetadataValue` 0–4. This broker writes key 1 with the value that [`OffsetFormat`]
 //! names (value 1 if the client set a retention time), and key 2 with value 3. A record without a value is a tombstone.
 //! The records of the consumer protocol are in [`crate::consumer::records`], those of share groups in
-//! [`crate::share::records`].
+//! [`crate::share::records`], and those of Streams groups in `streams/records`.
 //!
 //! Must never panic on what it reads, and must never take a record that it does not understand for one that it does.
 
@@ -45,7 +45,7 @@ pub enum Key {
         /// The group.
         group: StrBytes,
     },
-    /// A part of a group of the consumer protocol.
+    /// A part of a group of the consumer protocol, or of a Streams group.
     Consumer {
         /// The group.
         group: StrBytes,

@@ -59,6 +59,19 @@ impl Default for GroupSettings {
     }
 }
 
+/// The settings of a Streams group.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct StreamsSettings {
+    /// Its timing.
+    pub timing: GroupSettings,
+    /// `streams.initial.rebalance.delay.ms`: how long an empty group waits for more members.
+    pub initial_delay_ms: u64,
+    /// `streams.num.standby.replicas`: the standby tasks of each stateful task.
+    pub standby_replicas: usize,
+    /// `streams.rack.aware.assignment.tags`: the client tags in which the holders of a task should differ.
+    pub rack_tags: Vec<String>,
+}
+
 /// The cluster metadata that groups depend on, as far as this node knows it.
 pub trait Catalog: Send + Sync + 'static {
     /// Returns the topic that has the name now.
@@ -85,6 +98,11 @@ pub trait Catalog: Send + Sync + 'static {
     /// The same for a share group.
     fn share_group_settings(&self, group: &str) -> GroupSettings {
         self.group_settings(group)
+    }
+
+    /// The same for a Streams group.
+    fn streams_group_settings(&self, group: &str) -> StreamsSettings {
+        StreamsSettings { timing: self.group_settings(group), ..StreamsSettings::default() }
     }
 }
 

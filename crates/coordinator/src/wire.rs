@@ -27,6 +27,12 @@ pub enum WireError {
     TooLong(&'static str),
 }
 
+/// Copies a string out of the request that it was decoded from: a string that is kept for hours must not pin the
+/// bytes of the whole request.
+pub fn detached(text: &StrBytes) -> StrBytes {
+    StrBytes::from_string(text.as_str().to_owned())
+}
+
 /// Reads fields one after another. Every method takes the name of the field, for its error.
 #[derive(Clone)]
 pub struct Reader {

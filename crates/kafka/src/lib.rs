@@ -58,5 +58,5 @@ pub use record_bytes::{ClientBytes, RecordApi};
 pub use share_sessions::ShareSessions;
 pub use traffic::{Traffic, TrafficReport};
 pub use unsupported::{Unsupported, UnsupportedCount};
-pub use versions::served_versions;
+pub use versions::{newest_sent_version, served_versions};
 pub use vitals::Vitals;

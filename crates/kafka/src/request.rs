@@ -161,7 +161,7 @@ impl Request {
         self.elements.saturating_add(u32::try_from(copied / ELEMENT_BYTES).unwrap_or(u32::MAX))
     }
 
-    /// Returns a reader of the body, for fields that `kafka-protocol` lacks.
+    /// Returns a reader of the body, for fields that the native version lacks.
     pub(crate) fn reader(&self) -> Reader<'_> {
         Reader::new(&self.body)
     }

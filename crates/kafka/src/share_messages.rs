@@ -1,6 +1,6 @@
 //! `ShareFetch` and `ShareAcknowledge` in versions 1 and 2.
 //!
-//! `kafka-protocol` has only version 1. Version 2 adds a few bytes at one place of a message, so each type here is the
+//! The handlers use the structs of version 1. Version 2 adds a few bytes at one place of a message, so each type here is the
 //! library's message and those fields. Decoding consumes the whole buffer.
 
 use anyhow::Result;

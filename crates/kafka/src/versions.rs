@@ -11,7 +11,8 @@ use kafka_protocol::messages::ApiKey;
 
 use self::Access::{ByHandler, Cluster, Everybody};
 use super::schema::{
-    Schema, admin, cluster, data, groups, login, newer, quotas, responses, share, telemetry, transactions,
+    Schema, admin, cluster, data, groups, login, newer, quotas, responses, share, streams, telemetry,
+    transactions,
 };
 
 /// One API and its versions.
@@ -26,7 +27,7 @@ pub(crate) struct Served {
     pub(crate) old_response: Option<&'static Schema>,
     /// Highest version that is served.
     pub(crate) max: i16,
-    /// Highest version that `kafka-protocol` has. Higher ones are transcoded too.
+    /// Highest version whose fields the handlers and the client use. Higher ones are transcoded too.
     pub(crate) max_native: i16,
     /// The fields of its response, if they differ between `max_native` and `max`.
     pub(crate) new_response: Option<&'static Schema>,
@@ -163,6 +164,8 @@ pub(crate) const SERVED: &[Served] = &[
     serve(ApiKey::ShareAcknowledge, 1, 1, &share::ACKNOWLEDGE, ByHandler).and_newer(2, None),
     serve(ApiKey::AddRaftVoter, 0, 0, &cluster::ADD_RAFT_VOTER, Cluster(Alter)).and_newer(1, None),
     serve(ApiKey::RemoveRaftVoter, 0, 0, &cluster::REMOVE_RAFT_VOTER, Cluster(Alter)),
+    serve(ApiKey::StreamsGroupHeartbeat, 0, 1, &streams::HEARTBEAT, ByHandler),
+    serve(ApiKey::StreamsGroupDescribe, 0, 1, &streams::DESCRIBE, ByHandler),
     serve(ApiKey::DescribeShareGroupOffsets, 0, 0, &share::DESCRIBE_OFFSETS, ByHandler).and_newer(1, None),
     serve(ApiKey::AlterShareGroupOffsets, 0, 0, &share::ALTER_OFFSETS, ByHandler),
     serve(ApiKey::DeleteShareGroupOffsets, 0, 0, &share::DELETE_OFFSETS, ByHandler),
@@ -174,12 +177,12 @@ impl Served {
         Self { min: 0, old_response, ..self }
     }
 
-    /// Also serves the versions up to `max`, which `kafka-protocol` lacks.
+    /// Also serves the versions up to `max`, with the handler of the highest native one.
     const fn and_newer(self, max: i16, new_response: Option<&'static Schema>) -> Self {
         Self { max, new_response, ..self }
     }
 
-    /// Returns the nearest version that `kafka-protocol` has.
+    /// Returns the nearest version that needs no transcoding.
     pub(crate) fn native(&self, version: i16) -> i16 {
         version.clamp(self.min_native, self.max_native)
     }
@@ -193,6 +196,12 @@ impl Served {
 /// Returns the versions of an API that a node serves, by API key; `None` if it does not serve the API.
 pub fn served_versions(api_key: i16) -> Option<RangeInclusive<i16>> {
     served(api_key).map(|served| served.min..=served.max)
+}
+
+/// Returns the newest version of an API that a node or `chronikctl` may send. [`check_response`](crate::schema::check_response)
+/// knows no later one.
+pub fn newest_sent_version(api_key: i16) -> i16 {
+    served(api_key).map_or(i16::MAX, |served| served.max_native)
 }
 
 /// Returns the table's entry for an API key from the wire.

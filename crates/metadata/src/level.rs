@@ -67,6 +67,7 @@ pub const FIRST_LEVEL: Level = 1;
 /// 18: nodes sort old records by partition, into segments of format version 5.
 /// API keys can expire, and every node records the last uses of topics, users and keys.
 /// A share partition can list more discarded records, and leaders report the records that wait for a member.
+/// `__consumer_offsets` can have Streams groups.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 18 };
 
 /// The level from which every node records the last uses of topics, users and keys.
@@ -74,6 +75,8 @@ pub const USAGE_LEVEL: Level = 18;
 /// The level from which every node reads long lists of discarded records, and knows the requests about single offsets
 /// and waiting records of share partitions.
 pub const JOB_QUEUE_LEVEL: Level = 18;
+/// The level from which every coordinator can load Streams groups.
+pub const STREAMS_GROUPS_LEVEL: Level = 18;
 /// The level from which every node rejects an expired API key.
 const KEY_EXPIRY_LEVEL: Level = 18;
 /// The level from which nodes write segments that older versions cannot read.

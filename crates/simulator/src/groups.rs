@@ -1,4 +1,4 @@
-//! A run that checks the readers and positions of consumer groups, with [these clients](crate::clients::groups).
+//! A run that checks the readers and positions of consumer groups, and the tasks of a Streams group, with [these clients](crate::clients::groups).
 //!
 //! In each round the groups change for a while, and must then settle. In two rounds of three, nodes only stall, and no
 //! member may be fenced. The third has the random faults, and members that crash.
@@ -9,7 +9,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use crate::clients::groups::Library::{Java, Librdkafka};
-use crate::clients::groups::{Group, Library, Phase, consume, operator};
+use crate::clients::groups::{Group, Library, Phase, consume, operator, streams};
 use crate::clients::{Clients, patient};
 use crate::cluster::{Cluster, STEP};
 use crate::nemesis::{Fault, Nemesis};
@@ -36,6 +36,7 @@ struct Run {
     cluster: Cluster,
     clients: Clients,
     groups: [Arc<Group>; GROUPS.len()],
+    streams: Arc<Mutex<streams::Model>>,
     /// The longest time that the groups took to settle.
     slowest: Duration,
 }
@@ -47,7 +48,8 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
     let groups = GROUPS.map(|(id, libraries, is_transactional)| {
         Arc::new(Group { id, libraries, is_transactional, model: Mutex::default() })
     });
-    let mut run = Run { cluster, clients: Clients::new(), groups, slowest: Duration::ZERO };
+    let mut run =
+        Run { cluster, clients: Clients::new(), groups, streams: Arc::default(), slowest: Duration::ZERO };
     let result = run.start().and_then(|()| run.rounds(plan));
     let mut findings: Vec<String> = result.err().into_iter().chain(run.cluster.findings.drain(..)).collect();
     let resets: u64 = run.groups.iter().map(|group| group.model.lock().resets).sum();
@@ -80,6 +82,12 @@ impl Run {
             }
             self.clients.keep(operator::steer(session("operator"), group.clone()));
             self.clients.keep(operator::monitor(session("monitor"), group.clone()));
+        }
+        let session = self.clients.session_in(&mut self.cluster, "streams-operator".into());
+        self.clients.keep(streams::configure(session));
+        for (n, process) in streams::PROCESSES.into_iter().enumerate() {
+            let session = self.clients.session_in(&mut self.cluster, format!("streams-{n}"));
+            self.clients.keep(streams::run(session, self.streams.clone(), process));
         }
         self.settle(SETTLES_WITHIN)
     }
@@ -150,6 +158,7 @@ impl Run {
         for group in &self.groups {
             group.model.lock().phase = phase;
         }
+        self.streams.lock().phase = phase;
     }
 
     fn settle(&mut self, within: Duration) -> Result<(), String> {
@@ -164,7 +173,9 @@ impl Run {
                     group.model.lock().unsettled(since.as_micros() as u64, now.as_micros() as u64)?,
                 ))
             });
-            let Some((id, state)) = unsettled else { return Ok(()) };
+            let of_streams =
+                || Some((streams::GROUP, self.streams.lock().unsettled(since.as_micros() as u64)?));
+            let Some((id, state)) = unsettled.or_else(of_streams) else { return Ok(()) };
             if now >= since + within {
                 return Err(format!("Group {id} has not settled within {within:?}: {state}."));
             }
@@ -183,7 +194,8 @@ impl Run {
         let finding = |group: &Arc<Group>| {
             Some(format!("In group {}, {}.", group.id, group.model.lock().finding.take()?))
         };
-        self.groups.iter().find_map(finding).map_or(Ok(()), Err)
+        let of_streams = || Some(format!("In the Streams group, {}.", self.streams.lock().finding.take()?));
+        self.groups.iter().find_map(finding).or_else(of_streams).map_or(Ok(()), Err)
     }
 
     fn complete<T: Send + 'static>(

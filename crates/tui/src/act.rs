@@ -119,7 +119,7 @@ impl Acts for AdminClient {
         async move {
             match question {
                 Question::Group(name) => {
-                    self.group_description(&name).await.ok().map(|group| QueryResult::Group(Box::new(group)))
+                    self.group_with_tasks(&name).await.ok().map(|group| QueryResult::Group(Box::new(group)))
                 }
                 Question::CanStop(node) => self.can_stop(node).await.ok().map(QueryResult::CanStop),
                 Question::Clients => Some(QueryResult::Clients(list_clients(self, None).await)),

@@ -62,7 +62,7 @@ pub enum Question {
 #[serde(rename_all = "snake_case")]
 pub enum QueryResult {
     /// The response to [`Question::Group`].
-    Group(Box<v1::GroupDescription>),
+    Group(Box<v1::GroupWithTasks>),
     /// The response to [`Question::CanStop`].
     CanStop(v1::CanStop),
     /// The response to [`Question::Clients`], or why there is none.

@@ -1,6 +1,6 @@
 // The example with which introductions to Kafka Streams begin: it counts words, exactly once.
 //
-// java WordCount.java BROKERS APPLICATION STATE_DIRECTORY LINES COUNTS
+// java WordCount.java BROKERS APPLICATION STATE_DIRECTORY LINES COUNTS [SETTING=VALUE...]
 // It reads lines from one topic and writes each word's count to another one, until it is told to end.
 
 import java.util.Arrays;
@@ -24,6 +24,7 @@ public class WordCount {
         // The default of ten seconds is little on a busy machine.
         settings.put("transaction.timeout.ms", 60_000);
         settings.put("auto.offset.reset", "earliest");
+        Arrays.stream(arguments).skip(5).map(setting -> setting.split("=", 2)).forEach(pair -> settings.put(pair[0], pair[1]));
 
         var builder = new StreamsBuilder();
         builder.<String, String>stream(arguments[3])

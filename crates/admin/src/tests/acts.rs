@@ -3,11 +3,11 @@
 use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CopiedOffsets,
     CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
-    EraseTopicRequest, GroupAnswer, GroupDescription, GroupDetail, GroupListing, GroupSummary, Groups,
-    LeadershipMove, MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted, RecoveryAnswer,
-    RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport, RestoreRequest, TopicAnswer, TopicClients,
-    TopicErasures, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions,
-    VerifiedLog,
+    EraseTopicRequest, GroupAnswer, GroupDescription, GroupDetail, GroupListing, GroupSummary,
+    GroupWithTasks, Groups, LeadershipMove, MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted,
+    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport, RestoreRequest,
+    TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest, TypedGroupListing,
+    UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 use chronik_admin_types::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -142,19 +142,21 @@ impl NodeAdmin for FakeNode {
 }
 
 impl GroupAdmin for FakeNode {
-    fn list_groups(&self) -> ResponseFuture<GroupListing> {
+    fn list_groups(&self) -> ResponseFuture<TypedGroupListing> {
         let groups = Groups { groups: vec![group("billing")], missing_nodes: vec![3] };
-        Box::pin(std::future::ready(Ok(GroupListing { all: groups, share_groups: vec![] })))
+        let listing = GroupListing { all: groups, share_groups: vec![] };
+        Box::pin(std::future::ready(Ok(TypedGroupListing { listing, streams_groups: vec![] })))
     }
 
-    fn describe_group(&self, name: String) -> ResponseFuture<GroupDescription> {
+    fn describe_group(&self, name: String) -> ResponseFuture<GroupWithTasks> {
         let detail = GroupDetail {
             summary: group(&name),
             protocol: "range".into(),
             members_detail: vec![],
             partitions: vec![],
         };
-        self.changes(&name, name != "9", GroupDescription { detail, share: None })
+        let description = GroupDescription { detail, share: None };
+        self.changes(&name, name != "9", GroupWithTasks { description, streams: None })
     }
 
     fn reset_offsets(&self, name: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {

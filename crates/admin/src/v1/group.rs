@@ -4,9 +4,9 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use chronik_admin_types::v1::{
-    COPY_OFFSETS_WITH_REPORT, ChangedValue, CopiedOffsets, CopyOffsetsRequest, DELETE_GROUP, DESCRIBE_GROUP,
-    DeleteGroupRequest, GroupAnswer, GroupDescription, GroupListing, LIST_GROUPS, OffsetsAnswer,
-    RESET_OFFSETS, ResetOffsetsRequest,
+    COPY_OFFSETS_WITH_REPORT, ChangedValue, CopiedOffsets, CopyOffsetsRequest, DELETE_GROUP,
+    DESCRIBE_GROUP_WITH_TASKS, DeleteGroupRequest, GroupAnswer, GroupWithTasks, LIST_GROUPS_WITH_TYPES,
+    OffsetsAnswer, RESET_OFFSETS, ResetOffsetsRequest, TypedGroupListing,
 };
 
 use crate::ResponseFuture;
@@ -19,9 +19,9 @@ use crate::route::{Backend, NAME, Route};
 /// The operations on consumer groups and share groups.
 pub trait GroupAdmin {
     /// The consumer groups of all coordinators.
-    fn list_groups(&self) -> ResponseFuture<GroupListing>;
+    fn list_groups(&self) -> ResponseFuture<TypedGroupListing>;
     /// Describes one group. Problems: `coordinator_unavailable` (503).
-    fn describe_group(&self, group: String) -> ResponseFuture<GroupDescription>;
+    fn describe_group(&self, group: String) -> ResponseFuture<GroupWithTasks>;
     /// Sets committed offsets of a group without members. Problems: `group_not_empty`, `nothing_committed` (409),
     /// `leaderless`, `coordinator_unavailable` (503).
     fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer>;
@@ -46,11 +46,11 @@ impl RequestBody for ResetOffsetsRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::read("consumer groups", &LIST_GROUPS)
-            .summary("List consumer groups and share groups with their lag.")
+        Route::read("consumer groups", &LIST_GROUPS_WITH_TYPES)
+            .summary("List consumer groups, share groups and Streams groups with their lag.")
             .handler(list),
-        Route::read("consumer groups", &DESCRIBE_GROUP)
-            .summary("Describe a consumer group or a share group.")
+        Route::read("consumer groups", &DESCRIBE_GROUP_WITH_TASKS)
+            .summary("Describe a consumer group, a share group or a Streams group.")
             .query(&[NAME])
             .handler(describe),
         Route::change("consumer groups", &DELETE_GROUP)
@@ -68,11 +68,11 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn list(State(backend): Backend) -> Result<Json<GroupListing>, ApiError> {
+async fn list(State(backend): Backend) -> Result<Json<TypedGroupListing>, ApiError> {
     Ok(Json(backend.list_groups().await?))
 }
 
-async fn describe(State(backend): Backend, Name(group): Name) -> Result<Json<GroupDescription>, ApiError> {
+async fn describe(State(backend): Backend, Name(group): Name) -> Result<Json<GroupWithTasks>, ApiError> {
     Ok(Json(backend.describe_group(group).await?))
 }
 

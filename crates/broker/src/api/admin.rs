@@ -9,11 +9,11 @@ use bytes::Bytes;
 use chronik_common::admin::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ClientFilter,
     ClientList, ConfigView, CopiedOffsets, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
-    DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance, GroupAnswer,
-    GroupDescription, GroupListing, HealthReport, MoveReplicasRequest, NodeReplacement, PromoteRequest,
-    Promoted, RackTraffic, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreReport,
-    RestoreRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter, TransferLeaderAnswer,
-    TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
+    DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance, GroupAnswer, GroupWithTasks,
+    HealthReport, MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted, RackTraffic,
+    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreReport, RestoreRequest, TopicAnswer,
+    TopicClients, TopicErasures, TrafficFilter, TransferLeaderAnswer, TransferLeaderRequest,
+    TypedGroupListing, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 use chronik_common::admin::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -139,13 +139,13 @@ impl NodeAdmin for Node {
 }
 
 impl GroupAdmin for Node {
-    fn list_groups(&self) -> ResponseFuture<GroupListing> {
+    fn list_groups(&self) -> ResponseFuture<TypedGroupListing> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { Ok(groups.list_groups().await) })
     }
 
-    fn describe_group(&self, group: String) -> ResponseFuture<GroupDescription> {
-        respond(&self.consumer_groups, async move |groups| groups.describe_group(&group).await)
+    fn describe_group(&self, group: String) -> ResponseFuture<GroupWithTasks> {
+        respond(&self.consumer_groups, async move |groups| groups.describe_with_tasks(&group).await)
     }
 
     fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {

@@ -18,4 +18,5 @@ mod settings;
 mod share_groups;
 mod share_records;
 mod steering;
+mod streams_groups;
 mod transactions;

@@ -126,6 +126,10 @@ impl Catalog for StateTopic {
     fn share_group_settings(&self, group: &str) -> GroupSettings {
         group_config::share_timing(&self.config, &self.metadata.image(), group)
     }
+
+    fn streams_group_settings(&self, group: &str) -> chronik_coordinator::StreamsSettings {
+        group_config::streams_settings(&self.config, &self.metadata.image(), group)
+    }
 }
 
 impl OffsetStore for StateTopic {

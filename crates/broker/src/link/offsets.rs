@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use chronik_common::admin::units::{count, grouped};
 use chronik_link::inventory::{OffsetDifference, offset_difference};
+use chronik_link::omission::Omission;
 use chronik_link::selection::matches;
 use chronik_link::source::{Offset, Source, SourceError, SourceGroup, Topology};
 use chronik_link::views::Round;
@@ -20,11 +21,12 @@ use tokio::time::{Instant, sleep};
 
 use super::runs::Gauge;
 use super::{Links, share_groups};
+use crate::data::group_config;
 
 /// How many groups one request to the source names, and how many such requests are in flight.
 const GROUPS_PER_REQUEST: usize = 250;
 const REQUESTS_AT_ONCE: usize = 2;
-/// Each share group takes requests of its own.
+/// Each share group, and the settings of each Streams group, take requests of their own.
 const SHARE_GROUPS_AT_ONCE: usize = 16;
 /// How many groups are stored or read here at the same time. After as many failures, the others are not tried.
 const AT_ONCE: usize = 64;
@@ -178,10 +180,28 @@ impl Links {
         }
         let ends =
             self.gather(link.id).await.reports.values().map(|report| (report.group, report.end)).collect();
-        for group in self.store_offsets(&committed, &ends, false, &gauge, round).await {
+        let begun = self.store_offsets(&committed, &ends, false, &gauge, round).await;
+        let streams = committed.iter().map(|(group, _)| group);
+        let streams = streams.filter(|group| group.is_streams_group && !begun.contains(&group.name));
+        let copies: Vec<_> = streams.map(|group| self.copy_streams_settings(source, group)).collect();
+        let mut copies = stream::iter(copies).buffered(SHARE_GROUPS_AT_ONCE);
+        while let Some(omission) = copies.next().await {
+            round.not_copied.extend(omission);
+        }
+        for group in begun {
             let reason = "it has members or offsets of its own here, which a link never replaces";
             round.not_copied.push(not_copied(format_args!("group {group}"), reason));
         }
+    }
+
+    /// Copies the settings of a Streams group that exist here. Its offsets do not depend on them, so a failure is only listed.
+    async fn copy_streams_settings(&self, source: &Source, group: &SourceGroup) -> Option<Omission> {
+        let copy = async {
+            let mut settings = source.group_settings(group).await.map_err(|error| error.to_string())?;
+            settings.retain(|name, _| group_config::names().any(|known| known == name));
+            self.store_group_settings(&group.name, &settings).await
+        };
+        copy.await.err().map(|reason| not_copied(format_args!("settings of group {}", group.name), reason))
     }
 
     /// Limits offsets to the `ends`. Leaves out other partitions, those that were promoted in the meantime, and those

@@ -26,7 +26,7 @@ pub(super) async fn read(
 ) -> Result<(SourceGroup, Vec<Offset>), SourceError> {
     let mut offsets = source.start_offsets(&group, topics).await?;
     if !offsets.is_empty() {
-        group.settings = source.share_settings(&group).await?;
+        group.settings = source.group_settings(&group).await?;
     }
     // Such a group gets the end of the copy, or it would skip what is written here before its first fetch.
     if is_promotion && group.settings.get("share.auto.offset.reset").is_none_or(|reset| reset == "latest") {
@@ -59,7 +59,7 @@ impl Links {
         if has_begun || imported.contains(&false) {
             return Ok(false);
         }
-        self.store_share_settings(group).await.map(|()| true)
+        self.store_group_settings(&group.name, &group.settings).await.map(|()| true)
     }
 
     /// Returns the group's start offsets here, in the partitions of these `offsets`.
@@ -98,9 +98,10 @@ impl Links {
         Ok(offsets.into_iter().zip(described).collect())
     }
 
-    async fn store_share_settings(
+    pub(super) async fn store_group_settings(
         &self,
-        SourceGroup { name, settings, .. }: &SourceGroup,
+        name: &str,
+        settings: &BTreeMap<String, String>,
     ) -> Result<(), String> {
         let image = self.context.metadata.image();
         let theirs: BTreeMap<_, _> =
@@ -117,7 +118,7 @@ impl Links {
         if changes.is_empty() {
             return Ok(());
         }
-        let command = Command::AlterGroupConfig { group: name.clone(), changes };
+        let command = Command::AlterGroupConfig { group: name.to_owned(), changes };
         self.context.metadata.propose(command, METADATA_TIMEOUT).await.map(drop).map_err(|e| e.to_string())
     }
 }

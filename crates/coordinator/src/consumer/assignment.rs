@@ -170,7 +170,7 @@ impl ConsumerGroup {
 }
 
 /// Returns FNV-1a of the topics' ids and sizes. The value is stored, so it must not depend on the build.
-fn hash(topics: &BTreeMap<StrBytes, KnownTopic>) -> i64 {
+pub(crate) fn hash(topics: &BTreeMap<StrBytes, KnownTopic>) -> i64 {
     let bytes = |topic: &KnownTopic| topic.id.into_bytes().into_iter().chain(topic.partitions.to_be_bytes());
     let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
     topics.values().flat_map(bytes).fold(0xcbf2_9ce4_8422_2325, step) as i64

@@ -6,11 +6,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{Environment, Heartbeat, Member, MemberState, Partition};
+use kafka_protocol::ResponseError;
+
+use super::{Environment, Member, MemberState, Rejection};
 
 /// How far a member's view may differ from the coordinator's.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Delivery {
+pub(crate) struct Delivery {
     /// The member has reported its present assignment.
     is_acknowledged: bool,
     /// Its last report had partitions that are not assigned to it.
@@ -23,7 +25,7 @@ pub(super) struct Delivery {
 
 impl Delivery {
     /// The state of a member that was loaded from the log.
-    pub(super) fn unknown() -> Self {
+    pub(crate) fn unknown() -> Self {
         Self { is_uncertain: true, ..Self::default() }
     }
 
@@ -39,7 +41,7 @@ impl Delivery {
     }
 
     /// Whether the next response must contain the assignment.
-    pub(super) fn is_pending(&self) -> bool {
+    pub(crate) fn is_pending(&self) -> bool {
         !self.is_acknowledged || self.is_uncertain
     }
 
@@ -49,36 +51,41 @@ impl Delivery {
     }
 }
 
-impl Member {
+impl<T: Ord, P> Member<T, P> {
     /// Notes what a heartbeat proves, before the member's next step.
-    pub(super) fn note_heartbeat(&mut self, heartbeat: &Heartbeat) {
-        if heartbeat.epoch != self.epoch {
+    pub(crate) fn note_heartbeat(&mut self, epoch: i32, owned: Option<&[T]>) {
+        if epoch != self.epoch {
             self.delivery.is_uncertain = true;
         } else if self.state != MemberState::Revoking {
             // The epoch after an uncertain revocation is only ever sent with the assignment.
             self.delivery.is_uncertain = false;
         }
-        if let Some(owned) = &heartbeat.owned {
+        if let Some(owned) = owned {
             self.note_report(owned);
         }
     }
 
     /// Compares the partitions that the member reports with its assignment.
-    pub(super) fn note_report(&mut self, owned: &[Partition]) {
+    pub(super) fn note_report(&mut self, owned: &[T]) {
         let owns_more = owned.iter().any(|partition| !self.assigned.contains_key(partition));
         let is_acknowledged = !owns_more && BTreeSet::from_iter(owned).len() == self.assigned.len();
         self.delivery = Delivery { is_acknowledged, owns_more, report_deadline: None, ..self.delivery };
     }
 
-    /// Whether the member must be made to report its partitions now. One that never received a partition sees no
-    /// change when it is revoked, and would block it until its rebalance timeout.
-    pub(super) fn is_report_due(&mut self, env: &Environment<'_>) -> bool {
+    /// Returns the error that makes the member report its partitions, if that is due. One that never received a
+    /// partition sees no change when it is revoked, and would block it until its rebalance timeout.
+    pub(crate) fn demand_report(
+        &mut self,
+        env: &Environment<'_>,
+        rebalance_timeout_ms: u64,
+    ) -> Option<Rejection> {
         if self.state != MemberState::Revoking || !self.delivery.is_uncertain {
-            return false;
+            return None;
         }
-        let patience_ms = (env.settings.session_timeout_ms / 3).min(self.profile.rebalance_timeout_ms / 2);
+        let patience_ms = (env.settings.session_timeout_ms / 3).min(rebalance_timeout_ms / 2);
         let is_due = self.delivery.report_deadline.take_if(|at| *at <= env.now.monotonic_ms).is_some();
         self.delivery.report_deadline.get_or_insert(env.now.after(patience_ms));
-        is_due
+        let message = "The coordinator needs a full heartbeat to learn which partitions the member holds.";
+        is_due.then(|| Rejection::new(ResponseError::CoordinatorNotAvailable, message))
     }
 }

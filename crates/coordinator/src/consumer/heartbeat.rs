@@ -4,8 +4,8 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
 use super::fences::PositionSource;
-use super::member::distinct;
-use super::{Assignor, ConsumerGroup, Environment, Member, MemberState, Partition, Profile, Resolution};
+use super::member::{distinct, find_member};
+use super::{Assignor, ConsumerGroup, Environment, Member, Partition, Profile, Resolution};
 
 /// The epoch with which a member leaves.
 pub const LEAVE: i32 = -1;
@@ -152,12 +152,11 @@ impl ConsumerGroup {
         let replaced =
             if heartbeat.epoch == 0 { self.check_join(&heartbeat)? } else { self.check_epoch(&heartbeat)? };
         if heartbeat.owned.is_none()
-            && self.members.get_mut(&id).is_some_and(|member| member.is_report_due(env))
+            && let Some(member) = self.members.get_mut(&id)
+            && let Some(demand) = member.demand_report(env, member.profile.rebalance_timeout_ms)
         {
             self.restart_session(&id, env);
-            let message =
-                "The coordinator needs a full heartbeat to learn which partitions the member holds.";
-            return Err(Rejection::new(ResponseError::CoordinatorNotAvailable, message));
+            return Err(demand);
         }
         let known = self.members.get(&replaced).map(|member| &member.profile);
         let is_same = |profile: &Profile| id == replaced && known == Some(profile);
@@ -180,23 +179,17 @@ impl ConsumerGroup {
         if member.epoch == 0 {
             member.position_source = PositionSource::Undecided;
         }
-        member.note_heartbeat(&heartbeat);
-        let has_changed = self.reconcile(&id, heartbeat.owned.as_deref());
+        let owned = heartbeat.owned.as_deref();
+        member.note_heartbeat(heartbeat.epoch, owned);
+        let step = self.reconcile(&id, owned);
         self.schedule_fences(env.now);
 
         let member = self.members.get_mut(&id).ok_or(ResponseError::UnknownMemberId)?;
-        if has_changed && let Some(owned) = &heartbeat.owned {
-            member.note_report(owned);
-        }
-        if heartbeat.epoch != member.epoch && heartbeat.epoch != member.previous_epoch {
-            // The member may repeat this epoch however many responses are lost.
-            member.previous_epoch = heartbeat.epoch;
+        let deadline = env.now.after(member.profile.rebalance_timeout_ms);
+        if member.end_heartbeat(heartbeat.epoch, owned, step, deadline) {
             self.outdated.members.insert(id.clone());
         }
-        if member.state == MemberState::Revoking {
-            member.rebalance_deadline.get_or_insert(env.now.after(member.profile.rebalance_timeout_ms));
-        }
-        let sends_assignment = member.delivery.is_pending() || has_changed || heartbeat.is_full();
+        let sends_assignment = member.delivery.is_pending() || step.has_new_assignment || heartbeat.is_full();
         let reply = HeartbeatReply {
             epoch: member.epoch,
             interval_ms: env.settings.heartbeat_interval_ms,
@@ -209,39 +202,17 @@ impl ConsumerGroup {
     /// Checks a heartbeat with epoch 0. Returns the id of the member whose place it takes, which need not exist.
     fn check_join(&self, heartbeat: &Heartbeat) -> Result<StrBytes, Rejection> {
         let holder = heartbeat.instance_id.as_ref().and_then(|id| self.members.get(self.static_ids.get(id)?));
-        match holder {
-            Some(holder)
-                if holder.id == heartbeat.member_id
-                    || holder.epoch == LEAVE_TEMPORARILY
-                    || holder.is_classic() =>
-            {
-                Ok(holder.id.clone())
-            }
-            Some(holder) => {
-                let message = format!(
-                    "Member {:?} has this instance id and has not left the group.",
-                    holder.id.as_str()
-                );
-                Err(Rejection::new(ResponseError::UnreleasedInstanceId, message))
-            }
-            None => Ok(heartbeat.member_id.clone()),
+        if let Some(holder) = holder.filter(|holder| !holder.is_classic()) {
+            holder.check_successor(&heartbeat.member_id)?;
         }
+        Ok(holder.map_or(&heartbeat.member_id, |holder| &holder.id).clone())
     }
 
     /// Checks the heartbeat of a known member, and returns its id.
     fn check_epoch(&self, heartbeat: &Heartbeat) -> Result<StrBytes, Rejection> {
         let member = self.member(&heartbeat.member_id, heartbeat.instance_id.as_ref())?;
-        // A member gets a new epoch only after it has given up partitions, so one that reports no change holds no more.
-        let missed_response = (member.previous_epoch..member.epoch).contains(&heartbeat.epoch)
-            && heartbeat.owned.iter().flatten().all(|partition| member.holds(partition));
-        if heartbeat.epoch == member.epoch || missed_response {
-            return Ok(member.id.clone());
-        }
-        let message = format!(
-            "The member has epoch {}, but the coordinator expects {}. It must give up its partitions and rejoin.",
-            heartbeat.epoch, member.epoch
-        );
-        Err(Rejection::new(ResponseError::FencedMemberEpoch, message))
+        member.check_epoch(heartbeat.epoch, heartbeat.owned.as_deref())?;
+        Ok(member.id.clone())
     }
 
     /// Returns the member that a request names.
@@ -250,12 +221,7 @@ impl ConsumerGroup {
         id: &StrBytes,
         instance_id: Option<&StrBytes>,
     ) -> Result<&Member, ResponseError> {
-        if let Some(instance_id) = instance_id
-            && self.static_ids.get(instance_id).ok_or(ResponseError::UnknownMemberId)? != id
-        {
-            return Err(ResponseError::FencedInstanceId);
-        }
-        self.members.get(id).ok_or(ResponseError::UnknownMemberId)
+        find_member(&self.members, &self.static_ids, id, instance_id)
     }
 
     fn leave(&mut self, heartbeat: &Heartbeat, env: &Environment<'_>) -> Result<HeartbeatReply, Rejection> {
@@ -263,9 +229,7 @@ impl ConsumerGroup {
         if heartbeat.epoch == LEAVE {
             self.remove_member(&id, env.now);
         } else if let Some(mut member) = self.take(&id) {
-            member.revoking.clear();
-            (member.epoch, member.state, member.rebalance_deadline) =
-                (LEAVE_TEMPORARILY, MemberState::Stable, None);
+            member.leave_temporarily();
             self.insert(member);
         }
         Ok(HeartbeatReply { epoch: heartbeat.epoch, interval_ms: 0, assignment: None })

@@ -1,7 +1,8 @@
 //! A member of a consumer group.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
 use super::delivery::Delivery;
@@ -77,13 +78,13 @@ pub enum MemberState {
     Waiting = 2,
 }
 
-/// A member.
+/// A member with the profile `P`, which is assigned items of type `T`. In a Streams group these are tasks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Member {
+pub struct Member<T = Partition, P = Profile> {
     /// The member id.
     pub id: StrBytes,
     /// What the member has said about itself.
-    pub profile: Profile,
+    pub profile: P,
     /// The member epoch; for a classic member, its generation.
     pub epoch: i32,
     /// The earliest epoch that the member may still have, if responses were lost.
@@ -91,15 +92,15 @@ pub struct Member {
     /// How far the member has come towards `target`.
     pub state: MemberState,
     /// The partitions that it may read, each with the epoch in which it got the partition (KIP-1251).
-    pub assigned: BTreeMap<Partition, i32>,
+    pub assigned: BTreeMap<T, i32>,
     /// The partitions that it must give up, with the same epochs.
-    pub revoking: BTreeMap<Partition, i32>,
+    pub revoking: BTreeMap<T, i32>,
     /// Its part of the target assignment.
-    pub target: BTreeSet<Partition>,
-    pub(super) session_deadline: u64,
+    pub target: BTreeSet<T>,
+    pub(crate) session_deadline: u64,
     /// When the member is removed unless it has given up `revoking`, or has rejoined or synchronised.
-    pub(super) rebalance_deadline: Option<u64>,
-    pub(super) delivery: Delivery,
+    pub(crate) rebalance_deadline: Option<u64>,
+    pub(crate) delivery: Delivery,
     pub(super) position_source: PositionSource,
 }
 
@@ -108,23 +109,45 @@ impl Member {
     pub fn is_classic(&self) -> bool {
         self.profile.classic.is_some()
     }
+}
 
-    /// The partitions that no other member may get.
-    pub fn held(&self) -> impl Iterator<Item = &Partition> {
+impl<T: Ord, P> Member<T, P> {
+    /// The items that no other member may get.
+    pub fn held(&self) -> impl Iterator<Item = &T> {
         self.assigned.keys().chain(self.revoking.keys())
     }
 
-    pub(super) fn holds(&self, partition: &Partition) -> bool {
-        self.assigned.contains_key(partition) || self.revoking.contains_key(partition)
+    pub(crate) fn holds(&self, item: &T) -> bool {
+        self.assigned.contains_key(item) || self.revoking.contains_key(item)
     }
 
-    pub(super) fn has_reached(&self, assignment_epoch: i32) -> bool {
+    /// Whether the member has held the item without a break since `epoch`.
+    pub(crate) fn has_held(&self, item: &T, epoch: i32) -> bool {
+        self.assigned.get(item).or_else(|| self.revoking.get(item)).is_some_and(|since| *since <= epoch)
+    }
+
+    pub(crate) fn has_reached(&self, assignment_epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == assignment_epoch
     }
 
-    pub(super) fn deadline(&self) -> u64 {
+    pub(crate) fn deadline(&self) -> u64 {
         self.rebalance_deadline.map_or(self.session_deadline, |at| at.min(self.session_deadline))
     }
+}
+
+/// Returns the member that a request names. `static_ids` has the member id of each instance id.
+pub(crate) fn find_member<'a, M>(
+    members: &'a BTreeMap<StrBytes, M>,
+    static_ids: &HashMap<StrBytes, StrBytes>,
+    id: &StrBytes,
+    instance_id: Option<&StrBytes>,
+) -> Result<&'a M, ResponseError> {
+    if let Some(instance_id) = instance_id
+        && static_ids.get(instance_id).ok_or(ResponseError::UnknownMemberId)? != id
+    {
+        return Err(ResponseError::FencedInstanceId);
+    }
+    members.get(id).ok_or(ResponseError::UnknownMemberId)
 }
 
 /// Sorts topic names and drops repetitions.

@@ -8,6 +8,7 @@
 //!
 //! Must never: give a partition to a member while another one holds it, read a clock or do I/O.
 
+mod admission;
 mod assignment;
 mod assignors;
 mod classic;
@@ -16,6 +17,7 @@ mod delivery;
 mod embedded;
 mod fences;
 mod heartbeat;
+mod holders;
 mod member;
 mod offsets;
 pub mod pattern;
@@ -32,13 +34,16 @@ use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
 pub use assignment::Resolution;
+pub(crate) use assignment::hash as topics_hash;
 pub use assignors::Assignor;
+pub(crate) use delivery::Delivery;
 pub use embedded::CONSUMER;
 pub use fences::{Fetcher, SteeringObstacle};
 pub use heartbeat::{Heartbeat, HeartbeatReply, LEAVE, LEAVE_TEMPORARILY, Rejection};
-pub(crate) use member::distinct;
 pub use member::{ClassicMetadata, Member, MemberState, Profile, Subscription};
+pub(crate) use member::{distinct, find_member};
 pub use offsets::Committer;
+pub(crate) use reconciliation::{Holders, Step};
 pub use steering::Paused;
 pub use storage::{RecordChanges, StoredRecords};
 

@@ -37,10 +37,7 @@ impl ConsumerGroup {
         if !(by.knows_epochs || by.in_transaction || member.is_classic()) {
             return Err(ResponseError::UnsupportedVersion);
         }
-        let has_held = |partition: Partition| {
-            let since = member.assigned.get(&partition).or_else(|| member.revoking.get(&partition));
-            since.is_some_and(|since| *since <= by.epoch)
-        };
+        let has_held = |partition: Partition| member.has_held(&partition, by.epoch);
         if by.epoch == member.epoch
             || (!member.is_classic() && by.epoch < member.epoch && partitions.all(has_held))
         {

@@ -13,6 +13,7 @@ use super::{
 };
 use crate::group::Protocol;
 use crate::records::RecordError;
+use crate::streams::StreamsKey;
 use crate::wire::{Reader, WireError, Writer};
 
 /// The tag of Chronik's own field in `ConsumerGroupMetadataValue`, far from those that Kafka assigns.
@@ -35,6 +36,8 @@ pub enum ConsumerKey {
     AssignmentEpoch,
     /// `ConsumerGroupCurrentMemberAssignmentKey`: a member's epoch and partitions.
     Assignment(StrBytes),
+    /// A record of a Streams group. One append replaces the records of one kind of group by those of another.
+    Streams(StreamsKey),
 }
 
 impl ConsumerKey {
@@ -46,6 +49,7 @@ impl ConsumerKey {
             Self::Target(member) => (7, Some(member)),
             Self::Assignment(member) => (8, Some(member)),
             Self::Regex(regex) => (16, Some(regex)),
+            Self::Streams(key) => key.fields(),
         };
         writer.i16(version);
         writer.string(group, "groupId")?;
@@ -61,7 +65,7 @@ impl ConsumerKey {
             7 => Self::Target,
             8 => Self::Assignment,
             16 => Self::Regex,
-            _ => return Err(RecordError::UnknownKey(version)),
+            _ => return StreamsKey::read(version, reader).map(|(group, key)| (group, Self::Streams(key))),
         };
         Ok((reader.string("groupId")?, named(reader.string("memberId")?)))
     }
@@ -78,7 +82,7 @@ pub(super) struct EpochRecord {
 }
 
 /// Begins a nested, flexible struct.
-fn compact() -> Writer {
+pub(crate) fn compact() -> Writer {
     let mut writer = Writer::default();
     writer.set_compact();
     writer
@@ -91,7 +95,7 @@ pub(crate) fn value() -> Writer {
     writer
 }
 
-fn nested(bytes: Bytes) -> Reader {
+pub(crate) fn nested(bytes: Bytes) -> Reader {
     let mut reader = Reader::new(bytes);
     reader.set_compact(true);
     reader
@@ -110,11 +114,11 @@ fn tagged_i64(reader: &mut Reader, field: &'static str) -> Result<i64, WireError
     reader.tagged(Some(0), field)?.map_or(Ok(0), |bytes| nested(bytes).i64(field))
 }
 
-fn milliseconds(reader: &mut Reader, field: &'static str) -> Result<u64, WireError> {
+pub(crate) fn milliseconds(reader: &mut Reader, field: &'static str) -> Result<u64, WireError> {
     Ok(u64::try_from(reader.i32(field)?).unwrap_or(0))
 }
 
-fn write_milliseconds(writer: &mut Writer, milliseconds: u64) {
+pub(crate) fn write_milliseconds(writer: &mut Writer, milliseconds: u64) {
     writer.i32(i32::try_from(milliseconds).unwrap_or(i32::MAX));
 }
 
@@ -213,14 +217,14 @@ impl EpochRecord {
     }
 }
 
-pub(super) fn encode_assignment_epoch(epoch: i32, assigned_at_ms: i64) -> Bytes {
+pub(crate) fn encode_assignment_epoch(epoch: i32, assigned_at_ms: i64) -> Bytes {
     let mut writer = value();
     writer.i32(epoch);
     writer.tags(&[(0, &assigned_at_ms.to_be_bytes())]);
     writer.finish()
 }
 
-pub(super) fn decode_assignment_epoch(bytes: &Bytes) -> Result<(i32, i64), RecordError> {
+pub(crate) fn decode_assignment_epoch(bytes: &Bytes) -> Result<(i32, i64), RecordError> {
     let mut reader = open(bytes)?;
     Ok((reader.i32("assignmentEpoch")?, tagged_i64(&mut reader, "assignmentTimestamp")?))
 }

@@ -120,7 +120,7 @@ impl ConsumerGroup {
                     group.insert(restore_member(id, value, stored)?);
                     group.restart_session(id, env);
                 }
-                ConsumerKey::Target(_) | ConsumerKey::Assignment(_) => {}
+                ConsumerKey::Target(_) | ConsumerKey::Assignment(_) | ConsumerKey::Streams(_) => {}
             }
         }
         group.schedule_fences(env.now);

@@ -18,6 +18,7 @@ use crate::consumer::CONSUMER;
 use crate::group::{Group, Member, State};
 use crate::shard::{Entry, Shard};
 use crate::share::SHARE;
+use crate::streams::STREAMS;
 
 /// The type of groups that use the classic protocol.
 const CLASSIC: &str = "classic";
@@ -32,7 +33,7 @@ impl<S: OffsetStore> GroupRequest<S> for DescribeGroupsRequest {
                 .read_group(&confirmed, &id, |shard, id| {
                     shard
                         .group(id)
-                        .filter(|entry| entry.consumer.is_none() && entry.share_group.is_none())
+                        .filter(|entry| entry.is_classic())
                         .map(|entry| described(&entry.group))
                         .ok_or(ResponseError::GroupIdNotFound)
                 })
@@ -46,8 +47,10 @@ impl<S: OffsetStore> GroupRequest<S> for DescribeGroupsRequest {
 impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
     /// The groups of every partition that this node leads.
     async fn handled_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ListGroupsResponse {
-        let types: Vec<_> =
-            [CLASSIC, CONSUMER, SHARE].into_iter().filter(|name| passes(&self.types_filter, name)).collect();
+        let types: Vec<_> = [CLASSIC, CONSUMER, SHARE, STREAMS]
+            .into_iter()
+            .filter(|name| passes(&self.types_filter, name))
+            .collect();
         if types.is_empty() {
             return ListGroupsResponse::default();
         }
@@ -128,11 +131,14 @@ fn passes(filter: &[StrBytes], value: &str) -> bool {
     filter.is_empty() || filter.iter().any(|wanted| wanted.eq_ignore_ascii_case(value))
 }
 
-fn listed(Entry { group, consumer, share_group, .. }: &Entry) -> ListedGroup {
-    let (protocol_type, state, group_type) = match (consumer, share_group) {
-        (_, Some(share)) => (StrBytes::from_static_str(SHARE), share.state(), SHARE),
-        (Some(consumer), None) => (StrBytes::from_static_str(CONSUMER), consumer.state().name(), CONSUMER),
-        (None, None) => (group.protocol_type().cloned().unwrap_or_default(), group.state().name(), CLASSIC),
+fn listed(Entry { group, consumer, share_group, streams, .. }: &Entry) -> ListedGroup {
+    let (protocol_type, state, group_type) = match (consumer, share_group, streams) {
+        (_, Some(share), _) => (StrBytes::from_static_str(SHARE), share.state(), SHARE),
+        (_, _, Some(streams)) => (StrBytes::from_static_str(STREAMS), streams.state(), STREAMS),
+        (Some(consumer), ..) => (StrBytes::from_static_str(CONSUMER), consumer.state().name(), CONSUMER),
+        (None, None, None) => {
+            (group.protocol_type().cloned().unwrap_or_default(), group.state().name(), CLASSIC)
+        }
     };
     ListedGroup::default()
         .with_group_id(GroupId(group.id().clone()))

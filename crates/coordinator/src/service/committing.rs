@@ -205,6 +205,9 @@ impl<S: OffsetStore> Coordinator<S> {
                 if let Some(consumer) = shard.group(id).and_then(|entry| entry.consumer.as_ref()) {
                     consumer.validate_fetch(by.member_id.as_ref(), group.member_epoch)?;
                 }
+                if let Some(streams) = shard.group(id).and_then(|entry| entry.streams.as_ref()) {
+                    streams.validate_fetch(by.member_id.as_ref(), group.member_epoch)?;
+                }
                 current?;
                 shard.note_fetch(id, &by, &selection, stored);
                 Ok(shard.fetch(id, selection, request.require_stable, &topics))

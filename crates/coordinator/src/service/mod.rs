@@ -12,6 +12,7 @@ mod pending;
 mod reporting;
 mod share_state;
 mod shares;
+mod streams;
 #[cfg(test)]
 mod tests;
 
@@ -28,12 +29,13 @@ use tokio::sync::{mpsc, oneshot};
 use uuid::Uuid;
 
 pub use self::consumers::MayDescribe;
-pub use self::reporting::{GroupReport, MemberReport};
+pub use self::reporting::{GroupReport, MemberReport, StreamsReport, SubtopologyReport, TasksReport};
 use super::group::Ticket;
 use super::memory_budget::GroupMemory;
 use super::offsets::is_kept;
 use super::records::CommittedOffset;
 use super::shard::{self, Operation, Responder, Shard};
+use super::wire::detached;
 use super::{CoordinatorConfig, OffsetStore, SharePartitions};
 
 /// How many operations may wait for one shard. Further senders wait for a free slot.
@@ -233,12 +235,6 @@ fn java_hash(text: &str) -> u32 {
     let hash =
         text.encode_utf16().fold(0i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)));
     if hash == i32::MIN { 0 } else { hash.unsigned_abs() }
-}
-
-/// Copies a string out of the request that it was decoded from: a string that is kept for hours must not pin the
-/// bytes of the whole request.
-fn detached(text: &StrBytes) -> StrBytes {
-    StrBytes::from_string(text.as_str().to_owned())
 }
 
 fn detached_option(text: Option<&StrBytes>) -> Option<StrBytes> {

@@ -32,7 +32,7 @@ impl<S: OffsetStore> Coordinator<S> {
         let commit = Commit {
             member_id: detached(&request.member_id),
             instance_id: detached_option(request.group_instance_id.as_ref()),
-            generation: request.generation_id,
+            generation: request.generation_id_or_member_epoch,
             knows_group_id_not_found: api_version >= 6,
             offsets,
             retention_ms: -1,

@@ -12,6 +12,7 @@ use crate::offsets::Topics;
 use crate::records::assigned_partitions;
 use crate::shard::Entry;
 use crate::share::{ASSIGNOR, ShareGroup, ShareMember};
+use crate::streams::{self, Role, StreamsGroup, StreamsMember};
 use crate::{Catalog, OffsetStore};
 
 /// A group as its coordinator knows it.
@@ -55,6 +56,44 @@ pub struct GroupReport {
     /// The other partitions of those topics that it will read from their start; ordered.
     #[serde(default)]
     pub added_partitions: Vec<(String, i32)>,
+    /// The topology and the tasks of a Streams group.
+    #[serde(default)]
+    pub streams: Option<StreamsReport>,
+}
+
+/// What only a Streams group has.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StreamsReport {
+    /// Why no task can be assigned.
+    pub problem: Option<String>,
+    /// The subtopologies.
+    pub subtopologies: Vec<SubtopologyReport>,
+    /// The tasks of each member, in the order of [`GroupReport::members`].
+    pub members: Vec<TasksReport>,
+}
+
+/// A part of a topology.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SubtopologyReport {
+    /// Its id.
+    pub id: String,
+    /// The number of its tasks; 0 while the group has a problem.
+    pub tasks: i32,
+    /// The topics that it reads.
+    pub inputs: Vec<String>,
+    /// The changelog topics of its state stores.
+    pub changelogs: Vec<String>,
+}
+
+/// The tasks of a member, as subtopology id and partition.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TasksReport {
+    /// The instance of the application in which the member is a thread.
+    pub process_id: String,
+    /// The active tasks.
+    pub active: Vec<(String, i32)>,
+    /// The standby tasks.
+    pub standby: Vec<(String, i32)>,
 }
 
 /// A member of a group.
@@ -113,7 +152,7 @@ impl<S: OffsetStore> Coordinator<S> {
 }
 
 fn reported(entry: &Entry, catalog: &dyn Catalog) -> GroupReport {
-    let Entry { group, consumer, offsets, .. } = entry;
+    let Entry { group, consumer, streams, offsets, .. } = entry;
     if let Some(share) = &entry.share_group {
         return GroupReport { group: group.id().to_string(), ..share_group(share, catalog) };
     }
@@ -127,8 +166,11 @@ fn reported(entry: &Entry, catalog: &dyn Catalog) -> GroupReport {
         })
     });
     let (offsets, since_ms) = offsets.unzip();
-    let membership =
-        consumer.as_deref().map_or_else(|| classic_group(group), |group| consumer_group(group, catalog));
+    let membership = match (consumer, streams) {
+        (Some(consumer), _) => consumer_group(consumer, catalog),
+        (None, Some(streams)) => streams_group(streams),
+        (None, None) => classic_group(group),
+    };
     GroupReport { group: group.id().to_string(), offsets, since_ms, ..membership }
 }
 
@@ -161,6 +203,49 @@ fn consumer_group(group: &ConsumerGroup, catalog: &dyn Catalog) -> GroupReport {
         },
         steering_obstacle: group.steering_obstacle(),
         revoking: named(group.members().flat_map(|member| member.revoking.keys()), catalog),
+        ..GroupReport::default()
+    }
+}
+
+fn streams_group(group: &StreamsGroup) -> GroupReport {
+    let topology = group.topology();
+    let member = |member: &StreamsMember| MemberReport {
+        member_id: member.id.to_string(),
+        instance_id: member.profile.instance_id.as_ref().map(ToString::to_string),
+        client_id: member.profile.client_id.to_string(),
+        host: member.profile.client_host.to_string(),
+        assignment: group
+            .input_partitions(member, Role::Active)
+            .into_iter()
+            .flat_map(|it| it.partitions.into_iter().map(move |partition| (it.topic.to_string(), partition)))
+            .collect(),
+    };
+    let named = |member: &StreamsMember, role| {
+        let tasks = topology.task_ids(member.assigned.keys(), role).into_iter();
+        tasks
+            .flat_map(|(id, all)| all.into_iter().map(move |partition| (id.to_string(), partition)))
+            .collect()
+    };
+    let tasks = |member: &StreamsMember| TasksReport {
+        process_id: member.profile.process_id.to_string(),
+        active: named(member, Role::Active),
+        standby: named(member, Role::Standby),
+    };
+    let subtopologies = topology.subtopologies().iter().enumerate().map(|(index, it)| SubtopologyReport {
+        id: it.subtopology_id.to_string(),
+        tasks: group.layout().tasks(index),
+        inputs: streams::inputs(it).map(ToString::to_string).collect(),
+        changelogs: it.state_changelog_topics.iter().map(|topic| topic.name.to_string()).collect(),
+    });
+    GroupReport {
+        state: group.state().to_owned(),
+        protocol: streams::ASSIGNOR.to_owned(),
+        members: group.members().map(member).collect(),
+        streams: Some(StreamsReport {
+            problem: group.layout().problem().map(|status| status.status_detail.to_string()),
+            subtopologies: subtopologies.collect(),
+            members: group.members().map(tasks).collect(),
+        }),
         ..GroupReport::default()
     }
 }

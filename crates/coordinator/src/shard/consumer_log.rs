@@ -1,4 +1,4 @@
-//! Stores the changes of consumer groups and share groups.
+//! Stores the changes of consumer groups, Streams groups and share groups.
 //!
 //! The records are made when an append begins, from the difference between the group and what the log holds. Every
 //! append that concerns a group carries all of that difference, including the tombstones of the other protocol's
@@ -36,8 +36,18 @@ enum ClassicWrite {
 
 impl Entry {
     fn has_consumer_changes(&self) -> bool {
-        self.consumer.as_ref().map_or(!self.consumer_records.is_empty(), |consumer| consumer.has_changes())
-            || self.share_group.as_ref().is_some_and(|share| share.has_changes())
+        let has_changes = match (&self.consumer, &self.streams) {
+            (Some(consumer), _) => consumer.has_changes(),
+            (None, Some(streams)) => streams.has_changes(),
+            (None, None) => !self.consumer_records.is_empty(),
+        };
+        has_changes || self.share_group.as_ref().is_some_and(|share| share.has_changes())
+    }
+
+    /// Notes that changes were taken and not stored.
+    fn changes_failed(&mut self) {
+        self.consumer.iter_mut().for_each(|consumer| consumer.changes_failed());
+        self.streams.iter_mut().for_each(|streams| streams.changes_failed());
     }
 
     /// Returns what brings the log up to date; `None` if it is.
@@ -47,10 +57,16 @@ impl Entry {
             return Ok(None);
         }
         let tombstones = || self.consumer_records.keys().map(|key| (key.clone(), None)).collect();
-        let Some(consumer) = self.consumer.as_mut().filter(|_| self.group.state() != State::Dead) else {
+        let is_alive = self.group.state() != State::Dead;
+        let classic = if self.stored.is_some() { ClassicWrite::Tombstone } else { ClassicWrite::Nothing };
+        if let Some(streams) = self.streams.as_mut().filter(|_| is_alive) {
+            return Ok(Some(GroupWrite { records: streams.take_changes(&self.consumer_records)?, classic }));
+        }
+        let Some(consumer) = self.consumer.as_mut().filter(|_| is_alive) else {
+            let records = tombstones();
             // If the deletion fails, the group has to be stored again.
-            self.consumer.iter_mut().for_each(|consumer| consumer.changes_failed());
-            return Ok(Some(GroupWrite { records: tombstones(), classic: ClassicWrite::Nothing }));
+            self.changes_failed();
+            return Ok(Some(GroupWrite { records, classic: ClassicWrite::Nothing }));
         };
         let records = consumer.take_changes(&self.consumer_records)?;
         Ok(Some(match consumer.downgraded(env) {
@@ -58,8 +74,7 @@ impl Entry {
                 let value = metadata.encode()?;
                 GroupWrite { records: tombstones(), classic: ClassicWrite::Downgrade(metadata, value) }
             }
-            None if self.stored.is_some() => GroupWrite { records, classic: ClassicWrite::Tombstone },
-            None => GroupWrite { records, classic: ClassicWrite::Nothing },
+            None => GroupWrite { records, classic },
         }))
     }
 }
@@ -110,7 +125,7 @@ impl Shard {
                     },
                 );
             }
-            if entry.consumer.is_none() && entry.consumer_records.is_empty() {
+            if entry.is_classic() && entry.consumer_records.is_empty() {
                 return Ok(Vec::new());
             }
             let env = Environment { now, catalog: &**catalog, settings: catalog.group_settings(group) };
@@ -122,7 +137,7 @@ impl Shard {
             });
             encoded.map_err(|error| {
                 tracing::error!(?group, %error, "the group cannot be stored");
-                entry.consumer.iter_mut().for_each(|consumer| consumer.changes_failed());
+                entry.changes_failed();
                 kafka_protocol::ResponseError::UnknownServerError
             })
         })
@@ -135,7 +150,7 @@ impl Shard {
             let entry = self.entry(&group);
             entry.share_group.iter_mut().for_each(|share| share.append_ended(is_stored));
             if !is_stored {
-                entry.consumer.iter_mut().for_each(|consumer| consumer.changes_failed());
+                entry.changes_failed();
                 self.reschedule(&group);
                 continue;
             }

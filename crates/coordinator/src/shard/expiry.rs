@@ -25,18 +25,17 @@ use crate::consumer::ConsumerGroup;
 use crate::group::{Group, State};
 use crate::offsets::{Offsets, TopicPartition};
 
-/// Returns the partitions of a group whose offsets have expired by `now_ms` (milliseconds since 1970).
+/// Returns the partitions of a group whose offsets have expired by `now_ms` (milliseconds since 1970). A group that is
+/// not classic has a `usage`: since when it is empty, and its subscribed topics.
 fn expired(
     group: &Group,
-    consumer: Option<&ConsumerGroup>,
+    usage: Option<(Option<i64>, BTreeSet<StrBytes>)>,
     offsets: &Offsets,
     now_ms: i64,
     retention_ms: i64,
 ) -> Vec<TopicPartition> {
-    let (empty_since, subscribed) = match (group.state(), consumer) {
-        (State::Empty, Some(consumer)) => {
-            (consumer.empty_since_ms().unwrap_or(i64::MIN), consumer.subscribed_topics())
-        }
+    let (empty_since, subscribed) = match (group.state(), usage) {
+        (State::Empty, Some((empty_since, subscribed))) => (empty_since.unwrap_or(i64::MIN), subscribed),
         (State::Empty, None) => (group.state_since_ms().unwrap_or(i64::MIN), BTreeSet::new()),
         (State::Stable, _) => match subscriptions(group) {
             Some(topics) => (i64::MIN, topics),
@@ -71,7 +70,11 @@ impl Shard {
             if entry.share_group.is_some() || consumer.is_some_and(|consumer| !consumer.paused().is_empty()) {
                 continue;
             }
-            let expired = expired(&entry.group, consumer, &entry.offsets, now_ms, retention_ms);
+            let empty_since = consumer
+                .and_then(ConsumerGroup::empty_since_ms)
+                .or_else(|| entry.streams.as_ref()?.empty_since_ms());
+            let usage = entry.subscribed_topics().map(|topics| (empty_since, topics));
+            let expired = expired(&entry.group, usage, &entry.offsets, now_ms, retention_ms);
             let no_receiver = oneshot::channel().0;
             if expired.len() == entry.offsets.len() && entry.group.has_no_members() && !entry.has_members() {
                 if entry.group.begin_delete().is_ok() {

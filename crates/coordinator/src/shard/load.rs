@@ -9,15 +9,17 @@ use bytes::Bytes;
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
-use super::Shard;
 use super::pending::PendingOffsets;
 use super::rewriting::Rewriting;
+use super::{Entry, Shard};
+use crate::consumer::records::ConsumerKey;
 use crate::consumer::{ConsumerGroup, Environment, StoredRecords};
-use crate::group::Group;
+use crate::group::{Group, GroupLimits, Now};
 use crate::memory_budget::GroupMemory;
 use crate::offsets::{Offsets, TopicPartition, is_kept};
 use crate::records::{CommittedOffset, GroupMetadata, Key, RecordError};
 use crate::share::{ShareGroup, ShareRecords};
+use crate::streams::StreamsGroup;
 use crate::{Catalog, CoordinatorConfig, Logged, OffsetStore};
 
 /// The groups and offsets that the records add up to.
@@ -25,7 +27,7 @@ use crate::{Catalog, CoordinatorConfig, Logged, OffsetStore};
 pub struct Loaded {
     /// The metadata of each group, decoded and as it is stored.
     pub groups: HashMap<StrBytes, (GroupMetadata, Bytes)>,
-    /// The records of each group of the consumer protocol.
+    /// The records of each group of the consumer protocol, and of each Streams group.
     pub consumers: HashMap<StrBytes, StoredRecords>,
     /// The records of each share group.
     shares: HashMap<StrBytes, ShareRecords>,
@@ -126,17 +128,11 @@ impl Loaded {
             shard.carry_out(&id, effects);
         }
         for (id, records) in self.consumers {
-            let env = Environment { now, catalog: &*catalog, settings: catalog.group_settings(&id) };
-            let restored = ConsumerGroup::restore(id.clone(), config.limits(), &records, &env);
             let entry = shard.entry(&id);
             entry.consumer_records = records;
-            match restored {
-                Ok(consumer) if entry.stored.is_none() => entry.consumer = Some(Box::new(consumer)),
-                Ok(_) => {}
-                Err(error) => {
-                    tracing::warn!(group = ?id, %error, "could not load a consumer group; its members must rejoin");
-                    has_read_all = false;
-                }
+            if let Err(error) = entry.restore(config.limits(), now, &*catalog) {
+                tracing::warn!(group = ?id, %error, "could not load a consumer group; its members must rejoin");
+                has_read_all = false;
             }
         }
         for (id, records) in self.shares {
@@ -156,6 +152,23 @@ impl Loaded {
             shard.reschedule(&id);
         }
         shard
+    }
+}
+
+impl Entry {
+    /// Restores the consumer group or the Streams group from its records, unless a classic group is stored too.
+    fn restore(&mut self, limits: GroupLimits, now: Now, catalog: &dyn Catalog) -> Result<(), RecordError> {
+        let (id, records) = (self.group.id().clone(), &self.consumer_records);
+        if records.keys().any(|key| matches!(key, ConsumerKey::Streams(_))) {
+            let env = Environment { now, catalog, settings: catalog.streams_group_settings(&id).timing };
+            let streams = StreamsGroup::restore(id, limits, records, &env)?;
+            self.streams = self.stored.is_none().then(|| Box::new(streams));
+        } else {
+            let env = Environment { now, catalog, settings: catalog.group_settings(&id) };
+            let consumer = ConsumerGroup::restore(id, limits, records, &env)?;
+            self.consumer = self.stored.is_none().then(|| Box::new(consumer));
+        }
+        Ok(())
     }
 }
 

@@ -18,6 +18,7 @@ mod queue;
 mod rewriting;
 mod shares;
 mod steering;
+mod streams;
 mod task;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -41,12 +42,14 @@ use super::memory_budget::{GroupMemory, Share};
 use super::offsets::Offsets;
 use super::records::{Key, OffsetFormat};
 use super::share::ShareGroup;
+use super::streams::StreamsGroup;
 use crate::{Catalog, CoordinatorConfig, StateRecord};
 pub use consumers::HeartbeatOutcome;
 pub use copied::{COPIED_AT_PROMOTION, COPIED_EARLIER, is_copy, visible_epoch};
 pub use offsets::{Commit, FencedOffsets, FetchedTopic};
 pub use shares::{ShareOutcome, StateOperation};
 pub use steering::{LiveOffset, SteeringError};
+pub use streams::StreamsOutcome;
 pub use task::{Operation, coordinator_error, run};
 
 /// Where a response goes. A dropped receiver (the client went away) is no error.
@@ -54,11 +57,13 @@ pub type Responder<T> = oneshot::Sender<Result<T, ResponseError>>;
 
 /// A group with its offsets.
 pub struct Entry {
-    /// The classic group. It is blank while `consumer` or `share_group` is set, except that it is dead during a deletion.
+    /// The classic group. It is blank while a group of another kind is set, except that it is dead during a deletion.
     pub group: Group,
     /// The group, if it uses the consumer protocol.
     pub consumer: Option<Box<ConsumerGroup>>,
-    /// The records of the consumer protocol that are in the log.
+    /// The group, if it is a Streams group.
+    pub streams: Option<Box<StreamsGroup>>,
+    /// The records of the consumer protocol, or of a Streams group, that are in the log.
     consumer_records: StoredRecords,
     /// The group, if it is a share group.
     pub share_group: Option<Box<ShareGroup>>,
@@ -81,14 +86,17 @@ impl Entry {
         !self.group.members().is_empty()
             || self.consumer.as_ref().is_some_and(|consumer| !consumer.is_empty())
             || self.share_group.as_ref().is_some_and(|share| !share.members().is_empty())
+            || self.streams.as_ref().is_some_and(|streams| !streams.is_empty())
+    }
+
+    /// Whether the group is classic, or only stores offsets.
+    pub fn is_classic(&self) -> bool {
+        self.consumer.is_none() && self.share_group.is_none() && self.streams.is_none()
     }
 
     /// Whether the group holds nothing but offsets.
     fn is_blank(&self) -> bool {
-        self.group.is_blank()
-            && self.consumer.is_none()
-            && self.consumer_records.is_empty()
-            && self.share_group.is_none()
+        self.group.is_blank() && self.is_classic() && self.consumer_records.is_empty()
     }
 }
 
@@ -165,6 +173,7 @@ impl Shard {
         self.groups.entry(id.clone()).or_insert_with(|| Entry {
             group: Group::new(id.clone(), limits),
             consumer: None,
+            streams: None,
             consumer_records: StoredRecords::new(),
             share_group: None,
             state_operation: Weak::new(),
@@ -178,7 +187,7 @@ impl Shard {
 
     /// Handles `JoinGroup`. Only a newcomer creates a group.
     pub fn join(&mut self, group: &StrBytes, join: Join, responder: Responder<JoinReply>) {
-        if self.share_group(group).is_some() {
+        if self.share_group(group).is_some() || self.joins_streams_group(group, &join) {
             let _ = responder.send(Err(ResponseError::InconsistentGroupProtocol));
             return;
         }
@@ -316,17 +325,19 @@ impl Shard {
         let own = entry.group.bytes()
             + entry.stored.as_ref().map_or(0, Bytes::len)
             + consumer.map_or(0, ConsumerGroup::bytes)
-            + share.map_or(0, ShareGroup::bytes);
+            + share.map_or(0, ShareGroup::bytes)
+            + entry.streams.as_deref().map_or(0, StreamsGroup::bytes);
         // A group that only stores offsets takes nothing from the members of others.
         let only_stores = entry.is_blank() || share.is_some_and(|share| share.members().is_empty());
         let (of_members, of_offsets) = if only_stores { (0, own) } else { (own, 0) };
         entry.share.set(of_members);
         entry.offsets_share.set(of_offsets + entry.offsets.bytes(group));
         let gone = entry.is_blank() && entry.offsets.is_empty();
-        let wake_at = match share {
+        let wake_at = match (share, &entry.streams) {
             _ if gone => None,
-            Some(share) => share.wake_at(),
-            None => consumer.map_or(entry.group.wake_at(), ConsumerGroup::wake_at),
+            (Some(share), _) => share.wake_at(),
+            (None, Some(streams)) => streams.wake_at(),
+            (None, None) => consumer.map_or(entry.group.wake_at(), ConsumerGroup::wake_at),
         };
         if entry.scheduled != wake_at {
             if let Some(at) = entry.scheduled {
@@ -362,6 +373,9 @@ impl Shard {
                     self.store_changes(&group);
                 } else if let Some(share) = &mut entry.share_group {
                     share.tick(now);
+                    self.store_changes(&group);
+                } else if let Some(streams) = &mut entry.streams {
+                    streams.tick(now);
                     self.store_changes(&group);
                 } else {
                     let effects = entry.group.tick(now);

@@ -7,7 +7,7 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
 use super::queue::{OffsetChange, OnStored};
-use super::{Responder, Shard};
+use super::{Entry, Responder, Shard};
 use crate::StateRecord;
 use crate::consumer::{CONSUMER, Committer, Fetcher};
 use crate::group::{Group, State};
@@ -44,6 +44,14 @@ pub type FencedOffsets = BTreeMap<TopicPartition, ResponseError>;
 pub type Selection = Option<Vec<(StrBytes, Vec<i32>)>>;
 /// A topic's partitions with their offsets; `None`: nothing is committed.
 pub type FetchedTopic = (StrBytes, Vec<(i32, Result<Option<CommittedOffset>, ResponseError>)>);
+
+impl Entry {
+    /// Returns the topics that the members of a consumer group or a Streams group read; `None` for other groups.
+    pub(super) fn subscribed_topics(&self) -> Option<BTreeSet<StrBytes>> {
+        let of_streams = || self.streams.as_ref().map(|streams| streams.subscribed_topics());
+        self.consumer.as_ref().map(|consumer| consumer.subscribed_topics()).or_else(of_streams)
+    }
+}
 
 impl Shard {
     /// Handles `OffsetCommit`. Returns the fenced offsets at once, and responds once the others are stored.
@@ -88,6 +96,15 @@ impl Shard {
         let entry = self.entry(group);
         let fenced = if entry.consumer.is_some() && entry.group.state() != State::Dead {
             self.validate_consumer_commit(group, &mut commit, in_transaction)?
+        } else if let Some(streams) = entry.streams.as_ref().filter(|_| entry.group.state() != State::Dead) {
+            let by = Committer {
+                member_id: &commit.member_id,
+                epoch: commit.generation,
+                in_transaction,
+                knows_epochs: commit.knows_group_id_not_found,
+            };
+            streams.validate_commit(by, commit.offsets.iter().map(|(partition, _)| partition))?;
+            FencedOffsets::new()
         } else {
             let validate =
                 if in_transaction { Group::validate_pending_commit } else { Group::validate_commit };
@@ -149,7 +166,7 @@ impl Shard {
         if new > 0 && long_part * (offsets.len() + new) > MAX_REPEATED_ID_BYTES {
             return Err(ResponseError::InvalidCommitOffsetSize);
         }
-        let has_members = entry.is_some_and(super::Entry::has_members);
+        let has_members = entry.is_some_and(Entry::has_members);
         let may_use_reserve = has_members || bytes == 0;
         if in_transaction {
             // Pending offsets exist beside those that they replace.
@@ -319,9 +336,7 @@ impl Shard {
             .ok_or(ResponseError::GroupIdNotFound)?;
         let subscribed: BTreeSet<StrBytes> = match entry.group.state() {
             State::Dead => return Err(ResponseError::GroupIdNotFound),
-            State::Empty => {
-                entry.consumer.as_ref().map(|consumer| consumer.subscribed_topics()).unwrap_or_default()
-            }
+            State::Empty => entry.subscribed_topics().unwrap_or_default(),
             _ if !is_of_consumers(&entry.group) => return Err(ResponseError::NonEmptyGroup),
             // If a subscription cannot be read, the members may be subscribed to anything.
             _ => subscriptions(&entry.group)

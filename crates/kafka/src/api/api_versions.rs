@@ -4,7 +4,8 @@
 //! available: without it they replace whole configurations instead of changing one setting. Its level is that
 //! of Kafka 4.0, whose requests are served. `transaction.version` 2 lets producers speak the protocol of
 //! KIP-890, and `group.version` 1 stands for the consumer protocol of KIP-848.
-//! `share.version` 2 stands for share groups with dead letters, and is finalized once every node supports them.
+//! `share.version` 2 stands for share groups with dead letters, and `streams.version` 1 for Streams groups. Each is finalized
+//! once every node supports it.
 //!
 //! Must never: send a finalized epoch of -1. librdkafka before 2.2 misreads the rest of the response after it.
 
@@ -27,13 +28,23 @@ use super::super::{
 };
 
 /// The features and their levels. 25 is what Kafka 4.0 calls 4.0-IV3.
-const FEATURES: [(&str, i16); 4] =
-    [("group.version", 1), ("metadata.version", 25), (SHARE_VERSION, 2), ("transaction.version", 2)];
+const FEATURES: [(&str, i16); 5] = [
+    ("group.version", 1),
+    ("metadata.version", 25),
+    (SHARE_VERSION, 2),
+    (STREAMS_VERSION, 1),
+    ("transaction.version", 2),
+];
 const SHARE_VERSION: &str = "share.version";
+const STREAMS_VERSION: &str = "streams.version";
 
 /// The features that clients can use now.
 pub(super) fn finalized_features(node: &impl Backend) -> impl Iterator<Item = (&'static str, i16)> {
-    FEATURES.into_iter().filter(|(name, _)| *name != SHARE_VERSION || node.has_share_groups())
+    FEATURES.into_iter().filter(|(name, _)| match *name {
+        SHARE_VERSION => node.has_share_groups(),
+        STREAMS_VERSION => node.has_streams_groups(),
+        _ => true,
+    })
 }
 
 pub(super) fn handle(node: &impl Backend, request: &Request) -> Result<Response, Malformed> {
@@ -96,7 +107,9 @@ fn success(node: &impl Backend) -> ApiVersionsResponse {
     ApiVersionsResponse::default()
         .with_api_keys(served())
         .with_supported_features(FEATURES.map(supported).into())
-        .with_finalized_features_epoch(i64::from(node.has_share_groups()))
+        .with_finalized_features_epoch(
+            i64::from(node.has_share_groups()) + i64::from(node.has_streams_groups()),
+        )
         .with_finalized_features(finalized_features(node).map(finalized).collect())
 }
 

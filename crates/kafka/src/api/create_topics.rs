@@ -74,7 +74,7 @@ pub(super) fn start<B: Backend>(
 }
 
 /// Returns how many partitions the topic will have.
-fn partitions(topic: &NewTopic, usual: i32) -> usize {
+pub(super) fn partitions(topic: &NewTopic, usual: i32) -> usize {
     match topic.assignments.len() {
         0 => topic.partitions.unwrap_or(usual) as usize,
         placed => placed,
@@ -82,7 +82,7 @@ fn partitions(topic: &NewTopic, usual: i32) -> usize {
 }
 
 /// Checks everything that does not depend on the state of the cluster.
-fn check(topic: CreatableTopic, is_repeated: bool, may_create: bool) -> Result<NewTopic, Failure> {
+pub(super) fn check(topic: CreatableTopic, is_repeated: bool, may_create: bool) -> Result<NewTopic, Failure> {
     let invalid = |message: &str| Failure::new(ResponseError::InvalidRequest, message);
     if is_repeated {
         return Err(invalid("Duplicate topic name: name each topic once per request"));

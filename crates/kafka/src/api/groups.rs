@@ -27,7 +27,7 @@ use super::{
     Pending,
     budgeted::before_encoding,
     consumer_groups, group_administration as administration, group_offsets as offsets, later, now, query,
-    share,
+    share, streams_groups,
 };
 
 const DENIED: i16 = ResponseError::GroupAuthorizationFailed.code();
@@ -84,6 +84,13 @@ pub(super) fn start<B: Backend>(
             let decoded = request.decode()?;
             query::run(session, move |session| {
                 consumer_groups::describe(session, rights, client, envelope, decoded)
+            })
+        }
+        ApiKey::StreamsGroupHeartbeat => streams_groups::heartbeat(session, rights, client, request)?,
+        ApiKey::StreamsGroupDescribe => {
+            let decoded = request.decode()?;
+            query::run(session, move |session| {
+                streams_groups::describe(session, rights, client, envelope, decoded)
             })
         }
         ApiKey::OffsetCommit => offsets::commit(session, &rights, client, envelope, request.decode()?),

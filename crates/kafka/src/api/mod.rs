@@ -43,6 +43,7 @@ mod query;
 mod raft_voters;
 mod sasl;
 mod share;
+mod streams_groups;
 mod telemetry;
 mod topic_ids;
 mod topic_lookup;

@@ -1,5 +1,7 @@
 //! Requests to the group coordinator.
 
+use kafka_protocol::messages::create_topics_request::CreatableTopic;
+use kafka_protocol::messages::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
 use kafka_protocol::protocol::Request;
 
 use super::Identity;
@@ -25,6 +27,19 @@ pub trait GroupApi<R: Request> {
         client: Client,
         request: R,
     ) -> impl Future<Output = R::Response> + Send + 'static;
+}
+
+/// The members of Streams groups.
+pub trait StreamsGroupApi {
+    /// Whether every node of the cluster supports Streams groups. Called for every request, so it must be cheap.
+    fn has_streams_groups(&self) -> bool;
+
+    /// Passes a heartbeat to the group coordinator. Resolves with the response, and the internal topics that the group lacks.
+    fn streams_heartbeat(
+        &self,
+        client: Client,
+        request: StreamsGroupHeartbeatRequest,
+    ) -> impl Future<Output = (StreamsGroupHeartbeatResponse, Vec<CreatableTopic>)> + Send + 'static;
 }
 
 /// What has a coordinator.

@@ -36,7 +36,7 @@ use kafka_protocol::{
         ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, DeleteGroupsRequest,
         DescribeGroupsRequest, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest,
         OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, ShareGroupDescribeRequest,
-        ShareGroupHeartbeatRequest, SyncGroupRequest, TxnOffsetCommitRequest,
+        ShareGroupHeartbeatRequest, StreamsGroupDescribeRequest, SyncGroupRequest, TxnOffsetCommitRequest,
     },
 };
 use uuid::Uuid;
@@ -46,7 +46,7 @@ pub use admin::{CreatedTopic, DeletedTopic, MorePartitions, NewTopic, TopicRef};
 pub use configs::{
     AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigOp, ConfigResource, ConfigSource,
 };
-pub use groups::{Client, Coordinated, GroupApi};
+pub use groups::{Client, Coordinated, GroupApi, StreamsGroupApi};
 pub use log_dir::{HeldReplica, LogDir};
 pub use quorum::{Quorum, QuorumMember};
 pub use reassignment::{Reassign, Reassignment};
@@ -105,6 +105,8 @@ pub trait Backend:
     + GroupApi<TxnOffsetCommitRequest>
     + GroupApi<ShareGroupHeartbeatRequest>
     + GroupApi<ShareGroupDescribeRequest>
+    + GroupApi<StreamsGroupDescribeRequest>
+    + StreamsGroupApi
     + ShareApi
     + ShareGroupApi
     + TransactionApi

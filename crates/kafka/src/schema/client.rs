@@ -1,7 +1,7 @@
 //! Schemas of the responses that a node reads as the client of another cluster. The decoder trusts the lengths in a
 //! response as it does those in a request.
 //!
-//! They follow Kafka's message definitions, in the versions that `kafka-protocol` has.
+//! They follow Kafka's message definitions, up to [`newest_sent_version`](crate::newest_sent_version).
 
 use bytes::Bytes;
 use kafka_protocol::messages::ApiKey;

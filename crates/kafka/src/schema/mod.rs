@@ -1,7 +1,7 @@
 //! Checks every length in a request body before the body is decoded.
 //!
-//! `kafka-protocol` allocates as many array elements as the request announces before it reads the first one,
-//! so that a request of five bytes can abort the process. Therefore nothing is decoded before
+//! A decoded element takes far more memory than it does on the wire, and `kafka-protocol` does not limit their
+//! number. Therefore nothing is decoded before
 //! [`Schema::check`] has walked every announced element and every byte of every string. The walk goes no
 //! deeper than the schema, which is constant. It checks lengths only: nulls and values are left to the
 //! decoder and the handlers.
@@ -31,6 +31,8 @@ mod reader;
 pub(crate) mod responses;
 #[rustfmt::skip]
 pub(crate) mod share;
+#[rustfmt::skip]
+pub(crate) mod streams;
 #[rustfmt::skip]
 pub(crate) mod telemetry;
 #[rustfmt::skip]

@@ -1,4 +1,4 @@
-//! Schemas of the responses that differ between the newest version of `kafka-protocol` and that of Kafka 4.4.
+//! Schemas of the responses that differ between the newest native version and that of Kafka 4.4.
 //!
 //! Each covers only those two versions.
 

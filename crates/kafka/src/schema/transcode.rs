@@ -1,6 +1,6 @@
 //! Rewrites a message from one version to another, by its schema.
 //!
-//! `kafka-protocol` lacks the versions that Kafka 4 removed, and the newest ones. Such a request is rewritten to the
+//! `kafka-protocol` lacks the versions that Kafka 4 removed, and the handlers do not use its newest ones. Such a request is rewritten to the
 //! nearest version that the library has, and its response is rewritten back. The versions differ only in
 //! fields that one of them lacks, and in the few fields that have a [`Field::converted`] function.
 

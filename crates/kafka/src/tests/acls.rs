@@ -164,6 +164,13 @@ async fn each_api_responds_according_to_the_clients_rights() {
         ("DESCRIBE GROUP group, DESCRIBE TOPIC topic", &[GROUP]),
     ];
     spec.expect_errors(1, consumer_group_describe(1), observer).await;
+    spec.expect_errors(1, streams_group_heartbeat(1), member).await;
+    let of_one_group: &[(&str, &[i16])] = &[
+        ("", &[GROUP]),
+        ("DESCRIBE GROUP group", &[TOPIC]),
+        ("DESCRIBE GROUP group, DESCRIBE TOPIC topic", &[]),
+    ];
+    spec.expect_errors(1, streams_group_describe(1), of_one_group).await;
     spec.expect_errors(4, heartbeat(4), &[("", &[GROUP]), ("READ GROUP group", &[REBALANCE_IN_PROGRESS])])
         .await;
     spec.expect_errors(5, leave_group(5), &[("", &[GROUP]), ("READ GROUP group", &[UNKNOWN_MEMBER])]).await;

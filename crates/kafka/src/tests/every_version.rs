@@ -130,6 +130,8 @@ async fn call_every_api(running: &Running) {
     in_every_version(&mut c, describe_delegation_token, &mut requests).await;
     in_every_version(&mut c, share_group_heartbeat, &mut requests).await;
     in_every_version(&mut c, share_group_describe, &mut requests).await;
+    in_every_version(&mut c, streams_group_heartbeat, &mut requests).await;
+    in_every_version(&mut c, streams_group_describe, &mut requests).await;
     in_every_version(&mut c, share_fetch, &mut requests).await;
     in_every_version(&mut c, share_acknowledge, &mut requests).await;
     in_every_version(&mut c, describe_share_group_offsets, &mut requests).await;

@@ -1,4 +1,4 @@
-//! The versions that are newer than those of `kafka-protocol`.
+//! The versions that are newer than the native ones.
 
 use std::sync::Arc;
 

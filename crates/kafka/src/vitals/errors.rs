@@ -164,6 +164,8 @@ error_codes! {
     SaslHandshakeResponse { code }
     ShareGroupDescribeResponse { groups(group_id)[message] }
     ShareGroupHeartbeatResponse { message }
+    StreamsGroupDescribeResponse { groups(group_id)[message] }
+    StreamsGroupHeartbeatResponse { message }
     SyncGroupResponse { code }
     TxnOffsetCommitResponse { topics(name)[partitions[code]] }
     UnregisterBrokerResponse { message }

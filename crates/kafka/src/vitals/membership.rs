@@ -18,7 +18,7 @@ pub(crate) enum Intent {
 }
 
 impl Intent {
-    /// The purpose of a heartbeat in the consumer and share protocols. A static member returns without a rebalance.
+    /// The purpose of a heartbeat in the consumer, share and Streams protocols. A static member returns without a rebalance.
     pub(crate) fn of_epoch(member_epoch: i32, is_static: bool) -> Self {
         match member_epoch {
             0 if !is_static => Self::Join,

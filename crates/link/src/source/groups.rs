@@ -30,6 +30,8 @@ pub struct SourceGroup {
     pub is_active: bool,
     /// Whether it is a share group, which has start offsets in place of committed ones.
     pub is_share_group: bool,
+    /// Whether it is a Streams group.
+    pub is_streams_group: bool,
     /// The settings of a share group, once they are read.
     pub settings: BTreeMap<String, String>,
 }
@@ -50,6 +52,7 @@ impl Source {
                 coordinator: broker,
                 is_active: !matches!(group.group_state.as_str(), "" | "Empty" | "Dead"),
                 is_share_group: group.group_type.eq_ignore_ascii_case("share"),
+                is_streams_group: group.group_type.eq_ignore_ascii_case("streams"),
                 settings: BTreeMap::new(),
             });
             Ok(groups.collect())

@@ -12,8 +12,9 @@ use super::{Offset, Source, SourceError, SourceFuture, SourceGroup, text};
 /// The resource type of groups in `DescribeConfigs`, and the source of a setting that is made on the group.
 const GROUP: i8 = 32;
 const SET_ON_GROUP: i8 = 8;
-/// How the names of a share group's settings begin.
-const PREFIXES: [&str; 2] = ["share.", "errors."];
+/// How the names of a share group's settings begin, and those of a Streams group.
+const SHARE_PREFIXES: &[&str] = &["share.", "errors."];
+const STREAMS_PREFIXES: &[&str] = &["streams."];
 
 fn left_out() -> SourceError {
     SourceError::new("the source left out the group")
@@ -49,8 +50,8 @@ impl Source {
         })
     }
 
-    /// Returns the settings that are made on a share group.
-    pub fn share_settings<'a>(
+    /// Returns the settings that are made on a share group or a Streams group.
+    pub fn group_settings<'a>(
         &'a self,
         group: &'a SourceGroup,
     ) -> SourceFuture<'a, BTreeMap<String, String>> {
@@ -66,9 +67,10 @@ impl Source {
             let described = response.results.first().ok_or_else(left_out)?;
             SourceError::check(described.error_code)
                 .map_err(|error| SourceError { message: format!("DescribeConfigs: {error}"), ..error })?;
+            let prefixes = if group.is_streams_group { STREAMS_PREFIXES } else { SHARE_PREFIXES };
             let own = described.configs.iter().filter(|config| {
                 config.config_source == SET_ON_GROUP
-                    && PREFIXES.iter().any(|prefix| config.name.starts_with(prefix))
+                    && prefixes.iter().any(|prefix| config.name.starts_with(prefix))
             });
             Ok(own
                 .filter_map(|config| Some((config.name.to_string(), config.value.as_ref()?.to_string())))

@@ -1,12 +1,13 @@
 //! The details of a consumer group: what holds it up and at which member, how much is left to read in each partition,
-//! the members, and a share group's records in flight.
+//! the members, a share group's records in flight, and a Streams group's tasks.
 
 use std::collections::HashMap;
 
 use chronik_common::admin::names::shorten_one;
 use chronik_common::admin::units::{count, duration, grouped, seconds_between};
 use chronik_common::admin::v1::{
-    GroupDescription, GroupDetail, GroupPartition, GroupSummary, ShareDetail, SharePartition,
+    GroupDescription, GroupDetail, GroupPartition, GroupSummary, GroupWithTasks, ShareDetail, SharePartition,
+    StreamsDetail,
 };
 use chronik_common::admin::{explain_share, explain_stuck, holder, in_flight, offset_range, stuck_partition};
 use chronik_common::screen::visible;
@@ -40,7 +41,7 @@ pub(crate) enum Part {
     Partitions,
 }
 
-fn get(look: Look<'_>, index: usize) -> Option<(&GroupSummary, Option<&GroupDescription>)> {
+fn get(look: Look<'_>, index: usize) -> Option<(&GroupSummary, Option<&GroupWithTasks>)> {
     let group = look.data.groups().get(index)?;
     // For a past moment only the lag is known.
     Some((group, look.data.queries.group(&group.group).filter(|_| look.state.is_present())))
@@ -85,8 +86,16 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
         }
         (Part::Lag, _) => lag(look, group, buffer, area),
         (Part::Unread, Some(detail)) => unread(detail, buffer, area),
-        (Part::InFlight, Some(GroupDescription { detail, share: Some(share) })) => {
+        (
+            Part::InFlight,
+            Some(GroupWithTasks { description: GroupDescription { detail, share: Some(share) }, .. }),
+        ) => {
             records_in_flight(detail, share, buffer, area);
+        }
+        (Part::Members, Some(GroupWithTasks { description, streams: Some(streams) }))
+            if !streams.members.is_empty() =>
+        {
+            tasks(description, streams, buffer, area);
         }
         (Part::Members, Some(detail)) => members(detail, buffer, area),
         (Part::Partitions, Some(detail)) => partitions(detail, look.data.now_ms, buffer, area),
@@ -104,13 +113,19 @@ fn worst(detail: &GroupDetail) -> Option<&GroupPartition> {
 }
 
 /// Says what holds the group up, if anything does.
-fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupDescription>) -> Vec<Paragraph> {
+fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupWithTasks>) -> Vec<Paragraph> {
     let said = |mark, marked, text: String| Paragraph {
         mark,
         marked,
         text: visible(&text).into_owned(),
         style: INK,
     };
+    if let Some(problem) =
+        detail.and_then(|it| it.streams.as_ref()?.problem.as_ref()).filter(|_| group.members > 0)
+    {
+        return vec![said("!", WARNING, format!("No task is assigned. {problem}"))];
+    }
+    let detail = detail.map(|detail| &detail.description);
     if let Some(GroupDescription { detail, share: Some(share) }) = detail {
         let problems = explain_share(detail, share, look.data.now_ms);
         if !problems.is_empty() {
@@ -209,6 +224,14 @@ const PARTITIONS: [Heading; 6] = [
 const MEMBERS: [Heading; 4] =
     [("client", 24, false), ("host", 18, false), ("partitions", 10, true), ("lag (records)", 15, true)];
 
+const TASKS: [Heading; 5] = [
+    ("client", 22, false),
+    ("lag (records)", 13, true),
+    ("active tasks", 18, false),
+    ("standby tasks", 18, false),
+    ("host", 18, false),
+];
+
 const IN_FLIGHT: [Heading; 5] = [
     ("partition", 14, false),
     ("offsets", 17, true),
@@ -275,6 +298,31 @@ fn members(detail: &GroupDescription, buffer: &mut Buffer, area: Rect) {
         ]
     });
     table(headings, rows, buffer, area);
+}
+
+/// Draws the members of a Streams group with their tasks. Those with the most to read come first.
+fn tasks(detail: &GroupDescription, streams: &StreamsDetail, buffer: &mut Buffer, area: Rect) {
+    let (active, standby) =
+        streams.members.iter().fold((0, 0), |sum, it| (sum.0 + it.active.len(), sum.1 + it.standby.len()));
+    let all: i64 = streams.subtopologies.iter().map(|it| i64::from(it.tasks)).sum();
+    rule(buffer, area, "members", &format!("{active} of {all} tasks active · {standby} standby"), false);
+    let records = records_by_member(detail);
+    let clients: HashMap<_, _> = detail.members_detail.iter().map(|it| (&it.member_id, it)).collect();
+    let lag = |member: &str| records.get(&Some(member)).copied().unwrap_or(0);
+    let mut members: Vec<_> = streams.members.iter().collect();
+    members.sort_by_key(|member| -lag(&member.member_id));
+    let listed = |tasks: &[String]| (!tasks.is_empty()).then(|| tasks.join(" "));
+    let rows = members.into_iter().map(|member| {
+        let client = clients.get(&member.member_id);
+        [
+            client.map(|it| it.client_id.clone()),
+            Some(grouped(lag(&member.member_id).max(0) as u64)),
+            listed(&member.active),
+            listed(&member.standby),
+            client.map(|it| it.host.trim_start_matches('/').to_owned()),
+        ]
+    });
+    table(TASKS, rows, buffer, area);
 }
 
 /// Draws the group's position in each partition: the stuck one first, then those with the highest lag.

@@ -2,7 +2,7 @@
 //! node can be stopped, a topic's settings, and the clients.
 
 use chronik_common::admin::units::{duration, seconds_between};
-use chronik_common::admin::v1::{CanStop, ClientList, GroupDescription};
+use chronik_common::admin::v1::{CanStop, ClientList, GroupWithTasks};
 
 use super::State;
 use crate::event::{QueryResult, Question, TopicReport};
@@ -43,7 +43,7 @@ impl QueryCache {
     }
 
     /// Returns the partitions and members of a group, if the last response was about that group.
-    pub fn group(&self, name: &str) -> Option<&GroupDescription> {
+    pub fn group(&self, name: &str) -> Option<&GroupWithTasks> {
         match &self.received {
             Some(QueryResult::Group(group)) if group.summary.group == name => Some(group),
             _ => None,

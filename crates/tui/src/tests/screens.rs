@@ -206,7 +206,7 @@ fn a_share_group_shows_its_records_in_flight() {
     state.on(Event::Key(Key::Enter));
     story::stuck(&mut state, story::CATCHING_UP);
     let mut group = state.data().queries.group("billing").unwrap().clone();
-    group.share = serde_json::from_value(serde_json::json!({
+    group.description.share = serde_json::from_value(serde_json::json!({
         "delivery_count_limit": 5, "lock_duration_ms": 30_000, "max_record_locks": 2000,
         "partitions": [{
             "topic": "orders", "partition": 17, "window_full": true, "acquired": 1, "discarded": 12,
@@ -220,6 +220,26 @@ fn a_share_group_shows_its_records_in_flight() {
     .unwrap();
     state.on(Event::QueryFinished(crate::event::QueryResult::Group(Box::new(group))));
     insta::assert_snapshot!("share_group", screen(&state, 120, 36));
+}
+
+#[test]
+fn a_streams_group_shows_its_tasks() {
+    let mut state = story::at(View::Groups, story::CATCHING_UP);
+    types(&mut state, "/billing");
+    state.on(Event::Key(Key::Enter));
+    story::stuck(&mut state, story::CATCHING_UP);
+    let mut group = state.data().queries.group("billing").unwrap().clone();
+    let ids: Vec<_> = group.members_detail.iter().map(|member| member.member_id.clone()).collect();
+    group.streams = serde_json::from_value(serde_json::json!({
+        "subtopologies": [{ "id": "0", "tasks": 4, "inputs": ["orders"], "changelogs": ["billing-sums-changelog"] }],
+        "members": [
+            { "member_id": ids[0], "process_id": "p", "active": ["0_0", "0_1"], "standby": ["0_2"] },
+            { "member_id": ids[1], "process_id": "q", "active": ["0_2"], "standby": ["0_0", "0_1"] },
+        ]
+    }))
+    .unwrap();
+    state.on(Event::QueryFinished(crate::event::QueryResult::Group(Box::new(group))));
+    insta::assert_snapshot!("streams_group", screen(&state, 120, 36));
 }
 
 #[test]

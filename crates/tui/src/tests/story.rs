@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use chronik_common::admin::v1::{
     CanStop, Delta, Event as JournalEvent, EventKind, Finding, Follower, GroupDescription, GroupDetail,
-    GroupMember, GroupPartition, GroupSummary, HealthReport, NodePast, NodeView, PartitionState,
-    PartitionView, Past, RaftView, Severity, Snapshot, Verdict, VerdictFrom,
+    GroupMember, GroupPartition, GroupSummary, GroupWithTasks, HealthReport, NodePast, NodeView,
+    PartitionState, PartitionView, Past, RaftView, Severity, Snapshot, Verdict, VerdictFrom,
 };
 use chronik_common::admin::{BlockedOn, NodeState, OperationKind, OperationState, OperationView};
 
@@ -106,7 +106,8 @@ pub(super) fn stuck(state: &mut State, moment: i64) {
         members_detail: members.into_iter().enumerate().map(member).collect(),
         partitions: (0..48).map(partition).collect(),
     };
-    state.on(Event::QueryFinished(QueryResult::Group(Box::new(GroupDescription { detail, share: None }))));
+    let group = GroupWithTasks { description: GroupDescription { detail, share: None }, streams: None };
+    state.on(Event::QueryFinished(QueryResult::Group(Box::new(group))));
 }
 
 /// Adds what the cluster says about stopping node 1.

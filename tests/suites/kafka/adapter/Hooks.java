@@ -1,6 +1,5 @@
 package chronik.adapter;
 
-import static net.bytebuddy.matcher.ElementMatchers.nameStartsWith;
 import static net.bytebuddy.matcher.ElementMatchers.named;
 import static net.bytebuddy.matcher.ElementMatchers.takesArguments;
 
@@ -9,7 +8,6 @@ import java.io.IOException;
 import java.util.Set;
 import net.bytebuddy.ByteBuddy;
 import net.bytebuddy.asm.Advice;
-import net.bytebuddy.implementation.StubMethod;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.Message;
 import org.apache.kafka.common.protocol.SendBuilder;
@@ -27,8 +25,6 @@ public final class Hooks {
             .visit(Advice.to(OnResponse.class).on(named("parseResponse").and(takesArguments(3))))
             .make().saveIn(directory);
         new ByteBuddy().redefine(EmbeddedKafkaCluster.class)
-            // These configure Streams groups. The tests also call them for classic groups, on which they have no effect.
-            .method(nameStartsWith("setGroup")).intercept(StubMethod.INSTANCE)
             .visit(Advice.to(OnTopicList.class).on(named("getAllTopicsInCluster")))
             .make().saveIn(directory);
     }

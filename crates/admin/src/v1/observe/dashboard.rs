@@ -160,7 +160,7 @@ async fn keep_looking(dashboards: Arc<Dashboards>, backend: Arc<dyn AdminBackend
         next = begun + PERIOD;
         if begun >= groups_due {
             groups_due = begun + GROUPS_PERIOD;
-            groups = backend.list_groups().await.map_or(groups, |listing| listing.all);
+            groups = backend.list_groups().await.map_or(groups, |typed| typed.listing.all);
         }
         let Some((state, looking)) = dashboard_state(&backend, groups.clone(), board.clone()).await else {
             continue;

@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
 use chronik_common::admin::v1::{
-    GroupDescription, GroupDetail, GroupListing, GroupMember, GroupPartition, GroupSummary, Groups,
+    GroupDescription, GroupDetail, GroupListing, GroupMember, GroupPartition, GroupSummary, GroupWithTasks,
+    Groups, MemberTasks, StreamsDetail, Subtopology, TypedGroupListing,
 };
 use chronik_common::nearest;
-use chronik_coordinator::{GroupReport, MemberReport};
+use chronik_coordinator::{GroupReport, MemberReport, StreamsReport, SubtopologyReport, TasksReport};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage};
 use chronik_raft::GroupId;
 
@@ -24,7 +25,7 @@ use crate::data::group_config::share_settings;
 
 impl ConsumerGroups {
     /// The groups of all coordinators that answer, with their lags.
-    pub(crate) async fn list_groups(&self) -> GroupListing {
+    pub(crate) async fn list_groups(&self) -> TypedGroupListing {
         let image = self.context.metadata.image();
         let (mut found, missing_nodes) = self.coordinator_reports().await;
         let shares =
@@ -38,7 +39,11 @@ impl ConsumerGroups {
         groups.sort_by(|a, b| a.group.cmp(&b.group));
         let mut share_groups: Vec<_> = shares.into_keys().collect();
         share_groups.sort();
-        GroupListing { all: Groups { groups, missing_nodes }, share_groups }
+        let streams = found.into_iter().filter(|(_, report)| report.streams.is_some());
+        let mut streams_groups: Vec<_> = streams.map(|(_, report)| report.group).collect();
+        streams_groups.sort();
+        let listing = GroupListing { all: Groups { groups, missing_nodes }, share_groups };
+        TypedGroupListing { listing, streams_groups }
     }
 
     /// Like [`Self::coordinator_reports`], with the start offsets of share groups as their offsets. The missing
@@ -93,18 +98,25 @@ impl ConsumerGroups {
     }
 
     pub(crate) async fn describe_group(&self, group: &str) -> Result<GroupDescription, ServiceError> {
+        Ok(self.describe_with_tasks(group).await?.description)
+    }
+
+    pub(crate) async fn describe_with_tasks(&self, group: &str) -> Result<GroupWithTasks, ServiceError> {
         let image = self.context.metadata.image();
         let mut report = self.group_report(group).await?;
         let coordinator = self.coordinator_of(group).ok_or_else(no_coordinator)?;
         let shares = self.shares_of(&mut report, MAX_IN_FLIGHT).await;
         let states = self.partition_states(&image, [&report]).await;
         let partitions = partitions(&image, &report, &states, shares.as_ref());
+        let streams = report.streams.take().map(|streams| streams_detail(streams, &report.members));
         let detail = GroupDetail {
             summary: summary(&report, coordinator, &partitions, shares.as_ref()),
             protocol: if report.is_share_group {
                 "share".to_owned()
             } else if report.is_consumer_group {
                 format!("consumer:{}", report.protocol)
+            } else if streams.is_some() {
+                format!("streams:{}", report.protocol)
             } else {
                 report.protocol
             },
@@ -113,7 +125,7 @@ impl ConsumerGroups {
         };
         let share =
             shares.map(|shares| shares.into_detail(&share_settings(&self.context.config, &image, group)));
-        Ok(GroupDescription { detail, share })
+        Ok(GroupWithTasks { description: GroupDescription { detail, share }, streams })
     }
 
     /// The partitions in which the groups that this node coordinates have committed offsets, by group. `None` while they are not
@@ -141,7 +153,7 @@ impl ConsumerGroups {
     }
 
     pub(super) async fn unknown_group(&self, group: &str) -> ServiceError {
-        let known = self.list_groups().await.all;
+        let known = self.list_groups().await.listing.all;
         let names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
         let detail = format!("group '{}' does not exist", shortened(group));
         unknown("unknown_group", detail, nearest(group, &names), "chronikctl group list")
@@ -208,6 +220,24 @@ fn summary(
                 now_ms(),
             ),
         },
+    }
+}
+
+fn streams_detail(report: StreamsReport, members: &[MemberReport]) -> StreamsDetail {
+    let named =
+        |tasks: Vec<(String, i32)>| tasks.iter().map(|(id, partition)| format!("{id}_{partition}")).collect();
+    let member = |(tasks, member): (TasksReport, &MemberReport)| MemberTasks {
+        member_id: member.member_id.clone(),
+        process_id: tasks.process_id,
+        active: named(tasks.active),
+        standby: named(tasks.standby),
+    };
+    let subtopology =
+        |SubtopologyReport { id, tasks, inputs, changelogs }| Subtopology { id, tasks, inputs, changelogs };
+    StreamsDetail {
+        problem: report.problem,
+        subtopologies: report.subtopologies.into_iter().map(subtopology).collect(),
+        members: report.members.into_iter().zip(members).map(member).collect(),
     }
 }
 

@@ -79,7 +79,7 @@ impl ConsumerGroups {
             return self.pause_shares(report, request, pauses).await;
         }
         if !report.is_consumer_group {
-            return Err(rejection(group, SteeringError::ClassicGroup));
+            return Err(unsteerable(&report));
         }
         let partitions = match (request.topics.as_deref(), request.partitions.as_deref()) {
             (None, None) => None,
@@ -288,7 +288,7 @@ async fn first_record(
 
 fn check_offsets_can_change(report: &GroupReport) -> Result<(), ServiceError> {
     if !report.is_consumer_group && !report.is_share_group && !report.members.is_empty() {
-        return Err(rejection(&report.group, SteeringError::ClassicGroup));
+        return Err(unsteerable(report));
     }
     let (cause, remedy) = match &report.steering_obstacle {
         None => return Ok(()),
@@ -303,6 +303,17 @@ fn check_offsets_can_change(report: &GroupReport) -> Result<(), ServiceError> {
     };
     let detail = format!("group '{}' cannot be moved while it runs: {cause}", shortened(&report.group));
     Err(conflict("unsteerable_client", detail, remedy))
+}
+
+/// The error for a classic group or a Streams group.
+fn unsteerable(report: &GroupReport) -> ServiceError {
+    if report.streams.is_none() {
+        return rejection(&report.group, SteeringError::ClassicGroup);
+    }
+    let group = shortened(&report.group);
+    let detail =
+        format!("group '{group}' is a Streams group, whose tasks cannot be paused or moved while they run");
+    conflict("streams_group", detail, "stop the application instead")
 }
 
 fn unconfirmed() -> ServiceError {

@@ -1,9 +1,10 @@
 //! The names, ranges and defaults of the settings of groups.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use chronik_common::config::{Key, NodeConfig, settings};
+use chronik_coordinator::streams::ASSIGNOR;
 use chronik_kafka::backend::{ConfigKind, ShareOffsetReset};
 use chronik_util::validate_topic_name;
 
@@ -123,6 +124,59 @@ pub(super) const SHARE: Timing = Timing {
     session_timeout: session_timeout("share.session.timeout.ms", &settings::GROUP_SHARE_SESSION_TIMEOUT_MS),
 };
 
+pub(super) const STREAMS: Timing = Timing {
+    assignment_interval: assignment_interval(
+        "streams.assignment.interval.ms",
+        &settings::GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS,
+    ),
+    heartbeat_interval: heartbeat_interval(
+        "streams.heartbeat.interval.ms",
+        &settings::GROUP_STREAMS_HEARTBEAT_INTERVAL_MS,
+    ),
+    session_timeout: session_timeout(
+        "streams.session.timeout.ms",
+        &settings::GROUP_STREAMS_SESSION_TIMEOUT_MS,
+    ),
+};
+
+pub(super) const INITIAL_DELAY: Number = Number {
+    name: "streams.initial.rebalance.delay.ms",
+    range: 0..=600_000,
+    of_node: &settings::GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS,
+    built_in: 3_000,
+    documentation: "How long an empty Streams group waits for more members.",
+};
+
+pub(super) const STANDBY_REPLICAS: Number = Number {
+    name: "streams.num.standby.replicas",
+    range: 0..=10,
+    of_node: &settings::GROUP_STREAMS_NUM_STANDBY_REPLICAS,
+    built_in: 0,
+    documentation: "The number of standby tasks for each stateful task.",
+};
+
+pub(super) const RACK_TAGS: Text = Text {
+    name: "streams.rack.aware.assignment.tags",
+    kind: ConfigKind::List,
+    default: "",
+    normalize: |value| {
+        let tags: Vec<_> = value.split_terminator(',').map(str::trim).collect();
+        let distinct: BTreeSet<_> = tags.iter().filter(|tag| !tag.is_empty()).collect();
+        (distinct.len() == tags.len() && tags.len() <= 10 && value.len() <= 1_000).then(|| tags.join(","))
+    },
+    expected: "up to 10 different names of client tags, separated by commas",
+    documentation: "The client tags in which a task and its standby tasks should differ.",
+};
+
+const STREAMS_ASSIGNOR: Text = Text {
+    name: "streams.assignor.name",
+    kind: ConfigKind::String,
+    default: ASSIGNOR,
+    normalize: |value| (value == ASSIGNOR).then(|| value.to_owned()),
+    expected: ASSIGNOR,
+    documentation: "The assignor of a Streams group.",
+};
+
 pub(super) const DELIVERY_COUNT_LIMIT: Number = Number {
     name: "share.delivery.count.limit",
     range: 2..=25,
@@ -207,7 +261,7 @@ pub(super) const TRANSFER_TIMEOUT: Text = Text {
     documentation: "How long a leadership transfer waits for the members that hold records.",
 };
 
-pub(super) const NUMBERS: [&Number; 9] = [
+pub(super) const NUMBERS: [&Number; 14] = [
     &CONSUMER.assignment_interval,
     &CONSUMER.heartbeat_interval,
     &CONSUMER.session_timeout,
@@ -217,9 +271,14 @@ pub(super) const NUMBERS: [&Number; 9] = [
     &DELIVERY_COUNT_LIMIT,
     &MAX_RECORD_LOCKS,
     &LOCK_DURATION,
+    &STREAMS.assignment_interval,
+    &STREAMS.heartbeat_interval,
+    &STREAMS.session_timeout,
+    &INITIAL_DELAY,
+    &STANDBY_REPLICAS,
 ];
 
-pub(super) const TEXTS: [&Text; 8] = [
+pub(super) const TEXTS: [&Text; 10] = [
     &OFFSET_RESET,
     &ISOLATION_LEVEL,
     &RENEWAL,
@@ -228,6 +287,8 @@ pub(super) const TEXTS: [&Text; 8] = [
     &RETRY_BACKOFF,
     &MAX_RETRY_BACKOFF,
     &TRANSFER_TIMEOUT,
+    &RACK_TAGS,
+    &STREAMS_ASSIGNOR,
 ];
 
 pub(super) fn offset_reset(value: &str) -> Option<ShareOffsetReset> {

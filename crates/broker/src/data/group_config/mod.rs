@@ -1,4 +1,4 @@
-//! The settings of share groups and of groups that use the consumer protocol: reading, describing and validating them.
+//! The settings of groups: reading, describing and validating them.
 
 pub(crate) mod dead_letter_rights;
 pub(crate) mod dead_letter_topic;
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chronik_common::config::{NodeConfig, settings};
-use chronik_coordinator::GroupSettings;
+use chronik_coordinator::{GroupSettings, StreamsSettings};
 use chronik_kafka::backend::{
     ConfigEntry, ConfigKind, ConfigSource, Failure, ShareOffsetReset, ShareSettings,
 };
@@ -20,9 +20,10 @@ use chronik_util::now_ms;
 use kafka_protocol::error::ResponseError;
 
 use self::definitions::{
-    CONSUMER, DEAD_LETTER_COPY, DEAD_LETTER_TOPIC, DELIVERY_COUNT_LIMIT, ISOLATION_LEVEL, LOCK_DURATION,
-    MAX_RECORD_LOCKS, MAX_RETRY_BACKOFF, NUMBERS, Number, OFFSET_RESET, RENEWAL, RETRY_BACKOFF, SHARE, TEXTS,
-    TRANSFER_TIMEOUT, Text, Timing, Values, offset_reset,
+    CONSUMER, DEAD_LETTER_COPY, DEAD_LETTER_TOPIC, DELIVERY_COUNT_LIMIT, INITIAL_DELAY, ISOLATION_LEVEL,
+    LOCK_DURATION, MAX_RECORD_LOCKS, MAX_RETRY_BACKOFF, NUMBERS, Number, OFFSET_RESET, RACK_TAGS, RENEWAL,
+    RETRY_BACKOFF, SHARE, STANDBY_REPLICAS, STREAMS, TEXTS, TRANSFER_TIMEOUT, Text, Timing, Values,
+    offset_reset,
 };
 use crate::base::errors::shortened;
 
@@ -48,6 +49,17 @@ pub(crate) fn consumer_timing(config: &NodeConfig, image: &MetadataImage, group:
 /// Returns the timing of a share group.
 pub(crate) fn share_timing(config: &NodeConfig, image: &MetadataImage, group: &str) -> GroupSettings {
     timing(&SHARE, config, image.group_configs().get(group))
+}
+
+/// Returns the settings of a Streams group.
+pub(crate) fn streams_settings(config: &NodeConfig, image: &MetadataImage, group: &str) -> StreamsSettings {
+    let values = image.group_configs().get(group);
+    StreamsSettings {
+        timing: timing(&STREAMS, config, values),
+        initial_delay_ms: INITIAL_DELAY.get(config, values),
+        standby_replicas: STANDBY_REPLICAS.get(config, values) as usize,
+        rack_tags: RACK_TAGS.get(values).split_terminator(',').map(Into::into).collect(),
+    }
 }
 
 /// Returns the settings of a share group that the leaders of its partitions apply.
@@ -154,7 +166,7 @@ pub(crate) fn changed(
     after
 }
 
-fn names() -> impl Iterator<Item = &'static str> {
+pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     NUMBERS.map(|setting| setting.name).into_iter().chain(TEXTS.map(|setting| setting.name))
 }
 
@@ -185,7 +197,7 @@ pub(crate) fn validated(
         *value = normalized(name, value.trim()).map_err(invalid)?;
         values.insert(name.clone(), value.clone());
     }
-    for Timing { heartbeat_interval: heartbeat, session_timeout: session, .. } in [CONSUMER, SHARE] {
+    for Timing { heartbeat_interval: heartbeat, session_timeout: session, .. } in [CONSUMER, SHARE, STREAMS] {
         let is_set = values.contains_key(heartbeat.name) || values.contains_key(session.name);
         let interval = heartbeat.get(config, Some(&values));
         if is_set && session.get(config, Some(&values)) <= interval {

@@ -78,6 +78,19 @@ pub(super) fn static_configs(
         ("group.share.record.lock.duration.ms", number(&settings::GROUP_SHARE_RECORD_LOCK_DURATION_MS), Int),
         ("group.share.session.timeout.ms", number(&settings::GROUP_SHARE_SESSION_TIMEOUT_MS), Int),
         (
+            "group.streams.assignment.interval.ms",
+            number(&settings::GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS),
+            Int,
+        ),
+        ("group.streams.heartbeat.interval.ms", number(&settings::GROUP_STREAMS_HEARTBEAT_INTERVAL_MS), Int),
+        (
+            "group.streams.initial.rebalance.delay.ms",
+            number(&settings::GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS),
+            Int,
+        ),
+        ("group.streams.num.standby.replicas", number(&settings::GROUP_STREAMS_NUM_STANDBY_REPLICAS), Int),
+        ("group.streams.session.timeout.ms", number(&settings::GROUP_STREAMS_SESSION_TIMEOUT_MS), Int),
+        (
             "listener.security.protocol.map",
             list(|listener| format!("{}:{}", listener.name.to_uppercase(), protocol(listener))),
             ConfigKind::String,

@@ -1,9 +1,10 @@
-//! The calls that know share groups.
+//! The calls that know share groups and Streams groups.
 
 use super::{AdminClient, AdminError};
 use crate::admin::v1::{
-    DESCRIBE_GROUP, DISCARDED_RECORDS, DiscardFilter, DiscardedRecords, GroupDescription, GroupListing,
-    LIST_GROUPS, REDELIVER, RedeliverRequest, Redelivery,
+    DESCRIBE_GROUP, DESCRIBE_GROUP_WITH_TASKS, DISCARDED_RECORDS, DiscardFilter, DiscardedRecords,
+    GroupDescription, GroupListing, GroupWithTasks, LIST_GROUPS, LIST_GROUPS_WITH_TYPES, REDELIVER,
+    RedeliverRequest, Redelivery, TypedGroupListing,
 };
 
 impl AdminClient {
@@ -15,6 +16,16 @@ impl AdminClient {
     /// Like [`Self::group`], with the delivery state of a share group.
     pub async fn group_description(&self, group: &str) -> Result<GroupDescription, AdminError> {
         self.fetch(&DESCRIBE_GROUP, [group], &[]).await
+    }
+
+    /// Like [`Self::group_listing`], with the names of the Streams groups.
+    pub async fn typed_group_listing(&self) -> Result<TypedGroupListing, AdminError> {
+        self.fetch(&LIST_GROUPS_WITH_TYPES, [], &[]).await
+    }
+
+    /// Like [`Self::group_description`], with the tasks of a Streams group.
+    pub async fn group_with_tasks(&self, group: &str) -> Result<GroupWithTasks, AdminError> {
+        self.fetch(&DESCRIBE_GROUP_WITH_TASKS, [group], &[]).await
     }
 
     /// Returns up to `limit` ranges of the records that a share group has discarded.

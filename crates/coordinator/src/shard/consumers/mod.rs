@@ -73,11 +73,10 @@ impl Shard {
         group: &StrBytes,
         heartbeat: Heartbeat,
     ) -> Result<HeartbeatOutcome, Rejection> {
-        if self.share_group(group).is_some() {
-            return Err(Rejection::new(
-                ResponseError::GroupIdNotFound,
-                "The id belongs to a share group; choose another group id.",
-            ));
+        if let Some(entry) = self.groups.get(group).filter(|entry| !entry.is_classic()) {
+            let kind = if entry.streams.is_some() { "Streams" } else { "share" };
+            let message = format!("The id belongs to a {kind} group; choose another group id.");
+            return Err(Rejection::new(ResponseError::GroupIdNotFound, message));
         }
         let classic = self.groups.get(group).map(|entry| &entry.group);
         if heartbeat.epoch != 0 {

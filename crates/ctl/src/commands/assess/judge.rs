@@ -14,7 +14,6 @@ use serde::Serialize;
 use super::facts::{Fact, Facts, Listener, Protocol};
 use super::finding::{Finding, Verdict};
 use super::needs::{Needs, needs};
-use super::request_log::STREAMS_GROUP_HEARTBEAT;
 use super::topics::{TopicView, defaults, topics};
 
 /// Something that the Kafka cluster did not report.
@@ -90,27 +89,18 @@ fn groups(facts: &Facts) -> Vec<Finding> {
         let groups = facts.groups.iter().flatten().filter(move |group| group.protocol == protocol);
         groups.map(|group| group.id.clone()).collect::<Vec<_>>()
     };
-    let missing = |protocol, api, verdict, message: &str| {
+    let notes = [
+        (
+            Protocol::Share,
+            "a link copies only the start offsets of share groups, so records finished beyond them are delivered again",
+        ),
+        (Protocol::Streams, "Streams groups need their changelog and repartition topics copied too"),
+    ];
+    let note = |(protocol, message)| {
         let groups = of(protocol);
-        let is_missing = served_versions(api).is_none() && !groups.is_empty();
-        is_missing.then(|| Finding::new(verdict, message).about("groups", groups))
+        (!groups.is_empty()).then(|| Finding::new(Verdict::Note, message).about("groups", groups))
     };
-    let classic = "set group.protocol=classic in these clients";
-    let share = of(Protocol::Share);
-    let repeats = "a link copies only the start offsets of share groups, so records finished beyond them are delivered again";
-    [
-        (!share.is_empty()).then(|| Finding::new(Verdict::Note, repeats).about("groups", share)),
-        missing(
-            Protocol::Streams,
-            STREAMS_GROUP_HEARTBEAT,
-            Verdict::Change,
-            "the protocol of Kafka Streams (KIP-1071) is not supported yet",
-        )
-        .map(|finding| finding.instead(classic)),
-    ]
-    .into_iter()
-    .flatten()
-    .collect()
+    notes.into_iter().filter_map(note).collect()
 }
 
 fn unsupported_requests(facts: &Facts) -> Option<Finding> {

@@ -11,8 +11,6 @@ use chronik_util::text_file;
 use kafka_protocol::messages::ApiKey;
 use serde::Deserialize;
 
-/// The key of `StreamsGroupHeartbeat`, which `kafka-protocol` does not have.
-pub(super) const STREAMS_GROUP_HEARTBEAT: i16 = 88;
 /// The bytes of a line that are read. The header comes first, and the rest can have megabytes.
 const LINE_START: u64 = 64 << 10;
 /// The most combinations of API, version and client id that are kept.
@@ -78,8 +76,9 @@ fn header(line: &str) -> Option<Header> {
 
 /// Whether a client that sends this API cannot do without it. Clients drop telemetry silently, and brokers send most other APIs.
 fn is_required(api_key: i16) -> bool {
-    let heartbeats = [ApiKey::ConsumerGroupHeartbeat as i16, ApiKey::ShareGroupHeartbeat as i16];
-    heartbeats.contains(&api_key) || api_key == STREAMS_GROUP_HEARTBEAT
+    let heartbeats =
+        [ApiKey::ConsumerGroupHeartbeat, ApiKey::ShareGroupHeartbeat, ApiKey::StreamsGroupHeartbeat];
+    heartbeats.iter().any(|api| *api as i16 == api_key)
 }
 
 #[cfg(test)]

@@ -108,7 +108,7 @@ fn only_what_would_change_something_for_programs_is_in_the_way() {
     assert!(assess(&noted).is_clear());
     let grouped = |protocol| Facts { groups: Ok(vec![Group { id: "g".into(), protocol }]), ..plain() };
     assert!(assess(&grouped(Protocol::Consumer)).is_clear());
-    assert!(!assess(&grouped(Protocol::Streams)).is_clear());
+    assert!(assess(&grouped(Protocol::Streams)).is_clear());
 }
 
 #[test]

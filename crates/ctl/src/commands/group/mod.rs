@@ -10,16 +10,18 @@ mod redeliver;
 mod reset;
 mod selection;
 mod skip;
+mod tasks;
 
 use std::cmp::Reverse;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{count, duration, seconds_between};
 use chronik_common::admin::v1::{
-    DeleteGroupRequest, GroupDescription, GroupDetail, GroupListing, GroupPartition, PARTLY_PAUSED,
+    DeleteGroupRequest, GroupDetail, GroupListing, GroupPartition, GroupWithTasks, PARTLY_PAUSED,
+    TypedGroupListing,
 };
 use chronik_common::now_ms;
-use chronik_common::screen::line;
+use chronik_common::screen::{hanging, line};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -147,7 +149,9 @@ impl GroupCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let mut listing = client.group_listing().await?;
+        let mut typed = client.typed_group_listing().await?;
+        typed.streams_groups.retain(|group| self.matching.matches(group));
+        let listing = &mut typed.listing;
         listing.all.groups.retain(|group| self.matching.matches(&group.group));
         listing.share_groups.retain(|group| self.matching.matches(group));
         let sort =
@@ -159,7 +163,7 @@ impl ListArgs {
             Sort::Lag => b.lag.cmp(&a.lag),
             Sort::TimeLag => b.first_unread_ms.map(Reverse).cmp(&a.first_unread_ms.map(Reverse)),
         });
-        let groups = &listing.all;
+        let groups = &typed.listing.all;
         call.warn_if_stale(&client);
         let names = || groups.groups.iter().map(|group| group.group.clone()).collect();
         let table = |width| match &*groups.groups {
@@ -171,16 +175,16 @@ impl ListArgs {
                 "topic clients NAME",
                 &self.common,
             ),
-            _ => list(&listing, sort, now_ms(), width),
+            _ => list(&typed, sort, now_ms(), width),
         };
-        render_response(&self.common, "Groups", &listing, table, names)
+        render_response(&self.common, "Groups", &typed, table, names)
     }
 }
 
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let group = client.group_description(&self.group).await?;
+        let group = client.group_with_tasks(&self.group).await?;
         call.warn_if_stale(&client);
         let paused = if group.summary.state == PARTLY_PAUSED && self.common.output.is_for_people() {
             format!("\n{}", pause::describe(&client.group_pause(&self.group).await?, false))
@@ -269,17 +273,14 @@ fn behind(first_unread_ms: Option<i64>, lag: Option<i64>, now_ms: i64) -> String
     known(first_unread_ms, |at| duration(seconds_between(at, now_ms)))
 }
 
-fn list(
-    GroupListing { all: groups, share_groups }: &GroupListing,
-    sort: Sort,
-    now_ms: i64,
-    width: Option<u16>,
-) -> String {
+fn list(typed: &TypedGroupListing, sort: Sort, now_ms: i64, width: Option<u16>) -> String {
+    let GroupListing { all: groups, share_groups } = &typed.listing;
+    let types = [("share", share_groups), ("streams", &typed.streams_groups)];
+    let has_types = types.iter().any(|(_, names)| !names.is_empty());
     let rows: Vec<_> = groups
         .groups
         .iter()
         .map(|group| {
-            let is_share_group = share_groups.binary_search(&group.group).is_ok();
             let mut row = vec![
                 group.group.clone(),
                 group.state.clone(),
@@ -291,14 +292,15 @@ fn list(
                 group.coordinator.to_string(),
                 group.topics.join(", "),
             ];
-            if !share_groups.is_empty() {
-                row.insert(1, if is_share_group { "share" } else { "consumer" }.to_owned());
+            if has_types {
+                let found = types.iter().find(|(_, names)| names.binary_search(&group.group).is_ok());
+                row.insert(1, found.map_or("consumer", |(name, _)| name).to_owned());
             }
             row
         })
         .collect();
     let mut columns = list_columns(sort);
-    if !share_groups.is_empty() {
+    if has_types {
         columns.insert(1, text("TYPE", 1));
     }
     render(&columns, &rows, width)
@@ -317,7 +319,7 @@ const PARTITIONS: [Column; 7] = [
 const MEMBERS: [Column; 5] =
     [text("MEMBER", 0), text("CLIENT", 1), text("HOST", 1), text("INSTANCE", 3), prose("ASSIGNED", 2)];
 
-fn describe(group: &GroupDescription, now_ms: i64, width: Option<u16>) -> String {
+fn describe(group: &GroupWithTasks, now_ms: i64, width: Option<u16>) -> String {
     let (mut head, partitions) = match &group.share {
         Some(it) => {
             (share_group::head(group, it, now_ms, width), share_group::tables(group, it, now_ms, width))
@@ -328,6 +330,12 @@ fn describe(group: &GroupDescription, now_ms: i64, width: Option<u16>) -> String
         let (name, records) = (name(partition), count(expiring.records.unsigned_abs(), "unread record"));
         let left = duration(seconds_between(now_ms, expiring.at_ms));
         line(&mut head, format_args!("Retention deletes {records} of {name}, the first in {left}."));
+    }
+    if let Some(streams) = &group.streams {
+        if let Some(problem) = streams.problem.as_ref().filter(|_| !streams.members.is_empty()) {
+            hanging(&mut head, "", &format!("No task is assigned. {problem}"), width);
+        }
+        return format!("{head}\n{partitions}\n{}", tasks::tables(group, streams, width));
     }
     let members: Vec<_> = group
         .members_detail
@@ -393,7 +401,7 @@ mod tests {
 
     const NOW: i64 = 7_201_000;
 
-    fn detail() -> GroupDescription {
+    fn detail() -> GroupWithTasks {
         serde_json::from_value(serde_json::json!({
             "group": "billing", "state": "Stable", "coordinator": 2, "members": 1, "topics": ["orders"],
             "lag": "1200", "max_lag": "1000", "first_unread_ms": 1_000, "stuck_on": "orders-0", "protocol": "range",
@@ -413,11 +421,34 @@ mod tests {
 
     #[test]
     fn lists_show_lag_and_what_is_missing() {
-        let all = Groups { groups: vec![detail().detail.summary], missing_nodes: vec![3] };
-        let mut groups = GroupListing { all, share_groups: Vec::new() };
+        let all = Groups { groups: vec![detail().description.detail.summary], missing_nodes: vec![3] };
+        let listing = GroupListing { all, share_groups: Vec::new() };
+        let mut groups = TypedGroupListing { listing, streams_groups: Vec::new() };
         insta::assert_snapshot!("group_list", at_each_width(|width| list(&groups, Sort::Lag, NOW, width)));
-        groups.share_groups.push("billing".into());
+        groups.streams_groups.push("billing".into());
+        assert!(list(&groups, Sort::Lag, NOW, Some(80)).contains("billing  streams  Stable"));
+        groups.listing.share_groups.push("billing".into());
         assert!(list(&groups, Sort::Lag, NOW, Some(80)).contains("billing  share  Stable"));
+    }
+
+    #[test]
+    fn a_streams_group_is_described_by_subtopology_and_task() {
+        let mut group = detail();
+        group.streams = serde_json::from_value(serde_json::json!({
+            "subtopologies": [
+                { "id": "0", "tasks": 3, "inputs": ["orders"], "changelogs": [] },
+                { "id": "1", "tasks": 3, "inputs": ["billing-sums-repartition"], "changelogs": ["billing-sums-changelog"] }
+            ],
+            "members": [{
+                "member_id": "c-1", "process_id": "6f1c2d9e-59a4-4d0b-8f0e-3f8d6a1b7c55",
+                "active": ["0_0", "0_1", "1_0"], "standby": ["1_1"]
+            }]
+        }))
+        .unwrap();
+        insta::assert_snapshot!(
+            "group_describe_streams",
+            at_each_width(|width| describe(&group, NOW, width))
+        );
     }
 
     #[test]

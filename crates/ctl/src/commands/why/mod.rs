@@ -8,7 +8,7 @@ use std::time::Duration;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{
-    ConnectionsWithMetrics, GroupDescription, Moment, TIMELINE, Timeline, TimelineExcerpt, Truncation,
+    ConnectionsWithMetrics, GroupWithTasks, Moment, TIMELINE, Timeline, TimelineExcerpt, Truncation,
     partition_named,
 };
 use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck};
@@ -37,7 +37,7 @@ struct Explanation {
     #[serde(flatten)]
     truncation: Truncation,
     #[serde(skip_serializing_if = "Option::is_none")]
-    group: Option<GroupDescription>,
+    group: Option<GroupWithTasks>,
     #[serde(skip_serializing_if = "Option::is_none")]
     consumers: Option<ConnectionsWithMetrics>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -148,8 +148,8 @@ fn render_timeline(timeline: &Timeline, width: Option<u16>) -> String {
 }
 
 /// Returns the state of a consumer group, `None` if there is no such group, or the reason why that is unknown.
-async fn group_state(client: &AdminClient, name: &str) -> Result<Option<GroupDescription>, String> {
-    match tokio::time::timeout(GROUP_TIMEOUT, client.group_description(name)).await {
+async fn group_state(client: &AdminClient, name: &str) -> Result<Option<GroupWithTasks>, String> {
+    match tokio::time::timeout(GROUP_TIMEOUT, client.group_with_tasks(name)).await {
         Ok(Ok(group)) => Ok(Some(group)),
         Ok(Err(AdminError::Refused { problem, .. })) if problem.status == 404 => Ok(None),
         Ok(Err(error)) => Err(error.to_string()),
@@ -178,12 +178,12 @@ fn render_consumers(consumers: &ConnectionsWithMetrics, width: Option<u16>) -> S
     out + &missing(&consumers.missing_nodes, "the consumers that report to them are missing.", width)
 }
 
-fn render_group(group: &GroupDescription, now_ms: i64, width: Option<u16>) -> String {
+fn render_group(group: &GroupWithTasks, now_ms: i64, width: Option<u16>) -> String {
     let summary = &group.summary;
     let lag = summary.lag.map_or("unknown".to_owned(), |lag| count(lag.unsigned_abs(), "record"));
     let members = count(summary.members, "member");
     let mut sentences = vec![format!("Group {}: {}, {members}, lag {lag}.", summary.group, summary.state)];
-    let problems = match &group.share {
+    let mut problems = match &group.share {
         Some(share) => {
             let (acquired, discarded) = (total(share, |p| p.acquired), total(share, |p| p.discarded));
             sentences
@@ -192,6 +192,9 @@ fn render_group(group: &GroupDescription, now_ms: i64, width: Option<u16>) -> St
         }
         None => explain_stuck(group, now_ms),
     };
+    let problem =
+        group.streams.as_ref().and_then(|streams| streams.problem.as_ref()).filter(|_| summary.members > 0);
+    problems.extend(problem.map(|problem| format!("No task is assigned. {problem}")));
     if problems.is_empty() && summary.stuck_on.is_none() && summary.lag.is_some() {
         sentences.push("It is not stuck.".to_owned());
     }
@@ -209,7 +212,7 @@ mod tests {
 
     #[test]
     fn a_group_is_stuck_only_if_the_node_reports_it() {
-        let mut group: GroupDescription = serde_json::from_value(serde_json::json!({
+        let mut group: GroupWithTasks = serde_json::from_value(serde_json::json!({
             "group": "billing", "state": "Stable", "coordinator": 1, "members": 1, "lag": "940",
             "stuck_on": "orders-1",
             "members_detail": [{ "member_id": "m", "client_id": "app\u{1b}[2J", "host": "10.0.0.7" }],
@@ -226,7 +229,7 @@ mod tests {
              Stuck on orders-1: committed offset 5 has not advanced for 1 min 15 s (lag: 40 records).\n\
              The partition is assigned to app\\u001b[2J on 10.0.0.7.\n"
         );
-        group.detail.summary.stuck_on = None;
+        group.description.detail.summary.stuck_on = None;
         assert!(render_group(&group, 75_000, None).ends_with("940 records.\nIt is not stuck.\n"));
     }
 

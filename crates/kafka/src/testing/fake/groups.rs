@@ -11,9 +11,11 @@ use kafka_protocol::{
         JoinGroupResponse, LeaveGroupRequest, LeaveGroupResponse, ListGroupsRequest, ListGroupsResponse,
         OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse,
         OffsetFetchRequest, OffsetFetchResponse, ShareGroupDescribeRequest, ShareGroupDescribeResponse,
-        ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, SyncGroupRequest, SyncGroupResponse,
-        TopicName, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+        ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, StreamsGroupDescribeRequest,
+        StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
+        SyncGroupRequest, SyncGroupResponse, TopicName, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
         consumer_group_describe_response as consumer,
+        create_topics_request::CreatableTopic,
         delete_groups_response::DeletableGroupResult,
         describe_groups_response::DescribedGroup,
         list_groups_response::ListedGroup,
@@ -23,7 +25,7 @@ use kafka_protocol::{
             OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
             OffsetFetchResponseTopic, OffsetFetchResponseTopics,
         },
-        share_group_describe_response as share,
+        share_group_describe_response as share, streams_group_describe_response as streams,
         txn_offset_commit_response::TxnOffsetCommitResponseTopic,
     },
     protocol::Request,
@@ -31,7 +33,7 @@ use kafka_protocol::{
 
 use super::Node;
 use crate::{
-    backend::{Client, GroupApi},
+    backend::{Client, GroupApi, StreamsGroupApi},
     testing::samples::{s, topic_name},
 };
 
@@ -213,6 +215,36 @@ impl FakeRequest for ShareGroupDescribeRequest {
         let described =
             |group| share::DescribedGroup::default().with_group_id(group).with_members(vec![member.clone()]);
         ShareGroupDescribeResponse::default().with_groups(self.group_ids.into_iter().map(described).collect())
+    }
+}
+
+impl StreamsGroupApi for Node {
+    fn has_streams_groups(&self) -> bool {
+        true
+    }
+
+    fn streams_heartbeat(
+        &self,
+        client: Client,
+        request: StreamsGroupHeartbeatRequest,
+    ) -> impl Future<Output = (StreamsGroupHeartbeatResponse, Vec<CreatableTopic>)> + Send + 'static {
+        let version = client.api_version;
+        self.0.note(client, version, "streams heartbeat");
+        ready((StreamsGroupHeartbeatResponse::default().with_member_id(request.member_id), Vec::new()))
+    }
+}
+
+impl FakeRequest for StreamsGroupDescribeRequest {
+    const NAME: &str = "streams describe";
+
+    fn respond(self, _: i16) -> StreamsGroupDescribeResponse {
+        let subtopology = streams::Subtopology::default().with_source_topics(vec![topic_name("topic")]);
+        let topology = streams::Topology::default().with_subtopologies(Some(vec![subtopology]));
+        let described = |group| {
+            streams::DescribedGroup::default().with_group_id(group).with_topology(Some(topology.clone()))
+        };
+        StreamsGroupDescribeResponse::default()
+            .with_groups(self.group_ids.into_iter().map(described).collect())
     }
 }
 

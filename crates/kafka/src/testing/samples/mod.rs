@@ -5,6 +5,7 @@ mod cluster;
 mod login;
 mod quotas;
 mod share;
+mod streams;
 mod telemetry;
 mod transactions;
 
@@ -26,7 +27,9 @@ use kafka_protocol::{
 };
 use uuid::Uuid;
 
-pub(crate) use self::{admin::*, cluster::*, login::*, quotas::*, share::*, telemetry::*, transactions::*};
+pub(crate) use self::{
+    admin::*, cluster::*, login::*, quotas::*, share::*, streams::*, telemetry::*, transactions::*,
+};
 use super::fake::TOPIC_ID;
 use crate::versions::{Served, served};
 
@@ -60,7 +63,7 @@ pub(crate) struct Sample {
 }
 
 impl Sample {
-    /// Whether `kafka-protocol` has this version.
+    /// Whether this version needs no transcoding.
     pub(crate) fn is_native(&self) -> bool {
         self.version == self.served.native(self.version)
     }
@@ -100,6 +103,8 @@ pub(crate) static SAMPLES: LazyLock<Vec<Sample>> = LazyLock::new(|| {
     add(&mut all, consumer_group_describe);
     add(&mut all, share_group_heartbeat);
     add(&mut all, share_group_describe);
+    add(&mut all, streams_group_heartbeat);
+    add(&mut all, streams_group_describe);
     add(&mut all, share_fetch);
     add(&mut all, share_acknowledge);
     add(&mut all, describe_share_group_offsets);

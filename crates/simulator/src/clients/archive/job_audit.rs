@@ -177,7 +177,8 @@ fn backlog(group: &GroupDescription, place: Place) -> Option<i64> {
 }
 
 async fn describe(session: &mut Session) -> Option<GroupDescription> {
-    let group = session.call_any(async |node| node.describe_group(GROUP.id().into()).await).await?.ok()?;
+    let group =
+        session.call_any(async |node| node.describe_group(GROUP.id().into()).await).await?.ok()?.description;
     group.share.as_ref()?.unavailable.is_empty().then_some(group)
 }
 

@@ -7,6 +7,7 @@ mod heartbeats;
 mod model;
 mod offsets;
 pub mod operator;
+pub mod streams;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -124,7 +124,7 @@ async fn commit_in_transaction(
     let mut request = offset_request(&transaction.id, TOPIC, by, 0)
         .with_group_id(GroupId(text(member.group.id)))
         .with_member_id(member.id.clone())
-        .with_generation_id(epoch);
+        .with_generation_id_or_member_epoch(epoch);
     request.topics[0].partitions = batch.iter().map(one).collect();
     let response = call_coordinator(session, member.group.id, 5, request).await?;
     let codes: Vec<_> = response.topics[0].partitions.iter().map(|partition| partition.error_code).collect();
