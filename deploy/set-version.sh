@@ -16,7 +16,7 @@ replace() { # PREFIX FILE...
 
 replace '^version = "' Cargo.toml
 replace '^version: |^appVersion: ' deploy/helm/chronik/Chart.yaml
-replace 'chronik:' Dockerfile README.md deploy/compose.yaml docs/*.md
+replace 'chronik:' Dockerfile README.md deploy/compose.yaml docs/*/*.md
 replace '^    "version": "' docs/openapi.json
 replace '"chronikctl |^v' man/chronikctl.1
 cargo update --workspace --quiet

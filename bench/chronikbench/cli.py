@@ -37,7 +37,7 @@ def parse(arguments):
     length = parser.add_mutually_exclusive_group()
     length.add_argument("--short", action="store_true", help="seconds of everything (default)")
     length.add_argument("--full", action="store_true", help="three rounds of longer runs: hours")
-    length.add_argument("--page", action="store_true", help="what the table of docs/performance.md says: about an hour")
+    length.add_argument("--page", action="store_true", help="what the table of docs/reference/performance.md says: about an hour")
     parser.add_argument(
         "--cold",
         action="store_true",
@@ -58,7 +58,7 @@ def parse(arguments):
     parser.add_argument("--server", type=pathlib.Path, metavar="PATH", help="this chronik-server, instead of CHRONIK_SERVER or a fresh build")
     parser.add_argument("--report", type=pathlib.Path, metavar="FILE", help="only print the table of these results again")
     parser.add_argument(
-        "--publish", type=pathlib.Path, metavar="FILE", help="only write these results of --page into docs/performance.md"
+        "--publish", type=pathlib.Path, metavar="FILE", help="only write these results of --page into docs/reference/performance.md"
     )
     parser.add_argument(
         "--set", type=setting, action="append", default=[], metavar="SETTING=NUMBER", help="another size or duration: size_bytes=3e9"

@@ -1,4 +1,4 @@
-"""What docs/performance.md says in numbers, from the results of `bench/run --page`: medians in the page, every round beside it.
+"""What docs/reference/performance.md says in numbers, from the results of `bench/run --page`: medians in the page, every round beside it.
 
 Pure but for `write`. The page says no other number of these, so that none can be left behind.
 """
@@ -12,8 +12,8 @@ from chronikbench.scenarios import costs, failover, floor, page, startup
 
 from waiting import Failed
 
-PAGE = REPOSITORY / "docs" / "performance.md"
-ROUNDS = REPOSITORY / "docs" / "performance" / "measured.md"
+PAGE = REPOSITORY / "docs" / "reference" / "performance.md"
+ROUNDS = REPOSITORY / "docs" / "reference" / "performance" / "measured.md"
 BEGIN, END = "<!-- Written by bench/run --publish, -->\n", "<!-- until here. -->\n"
 
 MOST_BUSY_CORES = 0.2

@@ -1,4 +1,4 @@
-"""The table of docs/performance.md is that of the results, failures included, and results of anything else are refused."""
+"""The table of docs/reference/performance.md is that of the results, failures included, and results of anything else are refused."""
 
 import re
 

@@ -1,4 +1,4 @@
-# Alerts for Chronik. docs/metrics.md describes every metric; the `next` annotation is the first step to take.
+# Alerts for Chronik. docs/reference/metrics.md describes every metric; the `next` annotation is the first step to take.
 groups:
   - name: chronik
     rules:

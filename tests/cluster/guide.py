@@ -44,8 +44,8 @@ class Block:
 
 
 def pages():
-    """The names of all pages."""
-    return sorted(path.name for path in DOCS.glob("*.md"))
+    """The paths of all pages, from DOCS."""
+    return sorted(str(path.relative_to(DOCS)) for path in [*DOCS.glob("*.md"), *DOCS.glob("*/*.md")])
 
 
 def blocks(page, folder=DOCS):

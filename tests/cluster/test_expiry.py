@@ -1,4 +1,4 @@
-"""The time limits of docs/retention.md hold on idle nodes, across restarts and on linked topics."""
+"""The time limits of docs/data/retention.md hold on idle nodes, across restarts and on linked topics."""
 
 import contextlib
 import time

@@ -22,24 +22,24 @@ from waiting import until
 
 pytestmark = pytest.mark.timeout(600)
 
-QUICK_START = "quick-start.md"
+QUICK_START = "setup/quick-start.md"
 # How many blocks of the quick start a page's reader has behind him; all of them where it is not said.
-BEGINS_AFTER = {QUICK_START: 0, "standalone.md": 0, "disasters.md": 3, "backup.md": 4, "migration.md": 3, "testing-node-removal.md": 3}
+BEGINS_AFTER = {QUICK_START: 0, "setup/standalone.md": 0, "diagnosis/disasters.md": 3, "data/backup.md": 4, "setup/migration.md": 3, "nodes/testing-node-removal.md": 3}
 KINDS = {"bash", "console", "text", "toml", "sh"}
 # Blocks of commands that are not run, and why: {(page, kind): reason}. All others are.
 NOT_RUN = {
-    ("kubernetes.md", "sh"): "they need Docker or Kubernetes; tests/containers runs the image and the chart",
-    ("performance.md", "bash"): "the benchmark takes many minutes; bench/tests tests it",
-    ("guarantees.md", "sh"): "whole clusters are simulated for minutes; tests/simulate.sh does that",
-    ("deployment.md", "sh"): "users, firewalls, services and Prometheus of a real host: they want root",
-    ("troubleshooting.md", "sh"): "the journal and the log file of a real host",
-    ("backup.md", "sh"): "a standby takes a second cluster; test_archive.py has both",
-    ("client-metrics.md", "sh"): "it needs running clients; test_client_metrics.py has the tool and the clients",
-    ("share-groups.md", "sh"): "they need running share consumers; test_share_operations.py has them",
-    ("schemas.md", "sh"): "they need a schema registry; test_schemas.py starts one",
+    ("setup/kubernetes.md", "sh"): "they need Docker or Kubernetes; tests/containers runs the image and the chart",
+    ("reference/performance.md", "bash"): "the benchmark takes many minutes; bench/tests tests it",
+    ("applications/guarantees.md", "sh"): "whole clusters are simulated for minutes; tests/simulate.sh does that",
+    ("setup/deployment.md", "sh"): "users, firewalls, services and Prometheus of a real host: they want root",
+    ("diagnosis/troubleshooting.md", "sh"): "the journal and the log file of a real host",
+    ("data/backup.md", "sh"): "a standby takes a second cluster; test_archive.py has both",
+    ("diagnosis/client-metrics.md", "sh"): "it needs running clients; test_client_metrics.py has the tool and the clients",
+    ("applications/share-groups.md", "sh"): "they need running share consumers; test_share_operations.py has them",
+    ("data/schemas.md", "sh"): "they need a schema registry; test_schemas.py starts one",
 }
 # The help of every command, with its examples.
-GENERATED = "chronikctl.md"
+GENERATED = "reference/chronikctl.md"
 
 
 def is_run(block):
@@ -50,16 +50,15 @@ def all_blocks(*kinds):
     return [block for page in pages() for block in blocks(page) if block.kind in kinds]
 
 
-# The pages in the table of this index continue each other, so they run in its order on one cluster.
-DAY_2 = "day-2.md"
-DAY_2_PAGES = re.findall(r"^\|.*\]\(([\w-]+\.md)", (DOCS / DAY_2).read_text(), re.M)
+# The pages that the quick start ends with continue each other, so they run after it, in its order.
+EVERYDAY_LINKS = re.findall(r"\]\(\.\./([\w/-]+\.md)", (DOCS / QUICK_START).read_text().partition("## Everyday tasks")[2])
 
 
 def blocks_of_run(page):
-    return [block for part in [page, *(DAY_2_PAGES if page == DAY_2 else [])] for block in blocks(part)]
+    return [block for part in [page, *(EVERYDAY_LINKS if page == QUICK_START else [])] for block in blocks(part)]
 
 
-PAGES = [page for page in pages() if page not in DAY_2_PAGES and any(map(is_run, blocks_of_run(page)))]
+PAGES = [page for page in pages() if page not in EVERYDAY_LINKS and any(map(is_run, blocks_of_run(page)))]
 
 
 @pytest.fixture
@@ -154,13 +153,13 @@ def test_every_finding_has_its_entry():
     files += ("leader_racks.rs", "tasks.rs", "tolerance.rs", "limits.rs")
     source = "".join((views / page).read_text() for page in (*files, "progress.rs", "access.rs", "groups.rs", "automation.rs"))
     made = set(re.findall(r'\b(?:add\(|add_listed\(|report\(findings,)\s*"(\w+)"', source))
-    explained = re.findall(r"^\| `(\w+)` \| (?:critical|warning|info) \|", (DOCS / "troubleshooting.md").read_text(), re.M)
+    explained = re.findall(r"^\| `(\w+)` \| (?:critical|warning|info) \|", (DOCS / "diagnosis/troubleshooting.md").read_text(), re.M)
     assert made and made == promised == set(explained) and len(explained) == len(set(explained))
 
 
 def test_every_log_line_that_is_explained_can_be_logged():
     """The first column of the table under "Log analysis", in the source of what a node runs."""
-    page = (DOCS / "troubleshooting.md").read_text()
+    page = (DOCS / "diagnosis/troubleshooting.md").read_text()
     table = page.partition("\n## Log analysis\n")[2].partition("\n## ")[0]
     rows = [line.split(" | ")[0] for line in table.splitlines() if line.startswith("| `")]
     lines = [line for row in rows for line in re.findall("`([^`]+)`", row)]
@@ -173,20 +172,21 @@ def test_every_test_that_is_named_exists():
     tests = list((REPOSITORY / "tests" / "cluster").glob("test_*.py"))
     known = {path.stem for path in tests}
     known.update(name for path in tests for name in re.findall(r"^def (test_\w+)", path.read_text(), re.M))
+    assert set(re.findall(r"`(test_\w+)`", (REPOSITORY / "CONTRIBUTING.md").read_text())) <= known
     for page in pages():
-        for number, line in prose(page):
-            unknown = set(re.findall(r"`(test_\w+)`", line)) - known
-            assert not unknown, f"docs/{page}:{number}: there is no {unknown}"
+        assert not re.findall(r"`test_\w+", (DOCS / page).read_text()), f"docs/{page}: tests are named in CONTRIBUTING.md"
 
 
 def test_the_index_lists_every_page():
-    assert set(re.findall(r"\]\(([\w-]+\.md)", (DOCS / "README.md").read_text())) == set(pages()) - {"README.md"}
+    assert set(re.findall(r"\]\(([\w/-]+\.md)", (DOCS / "README.md").read_text())) == set(pages()) - {"README.md"}
 
 
 def test_every_page_that_a_program_or_deployment_file_names_exists():
     names = {path.name for path in [*DOCS.rglob("*.md"), *REPOSITORY.glob("*.md")]}
     for path in filter(lambda path: path.is_file(), [*REPOSITORY.glob("crates/*/src/**/*.rs"), *REPOSITORY.glob("deploy/**/*")]):
-        missing = set(re.findall(r"(?:docs/|\b[Ss]ee |\bin |guide's )([\w-]+\.md)\b", path.read_text(errors="replace"))) - names
+        text = path.read_text(errors="replace")
+        missing = set(re.findall(r"(?:\b[Ss]ee |\bin |guide's )([\w-]+\.md)\b", text)) - names
+        missing |= {page for page in re.findall(r"docs/([\w/-]+\.md)\b", text) if not (DOCS / page).exists()}
         assert not missing, f"{path}: there is no {missing}"
 
 

@@ -1,4 +1,4 @@
-"""What Prometheus reads: a cluster under a little load shows every metric that docs/metrics.md describes, and no other."""
+"""What Prometheus reads: a cluster under a little load shows every metric that docs/reference/metrics.md describes, and no other."""
 
 import re
 
@@ -7,7 +7,7 @@ import cluster as clusters
 import pytest
 from cluster import until
 
-REFERENCE = clusters.REPOSITORY / "docs" / "metrics.md"
+REFERENCE = clusters.REPOSITORY / "docs" / "reference" / "metrics.md"
 # There is no snapshot before the metadata log has been purged, which a short test does not see, and no certificate
 # without TLS.
 SELDOM = {"chronik_raft_snapshot_size_bytes", "chronik_admin_certificate_expiry_timestamp_seconds"}

@@ -1,4 +1,4 @@
-"""The Debian package and the tar file: what docs/deployment.md says of them holds on a machine that has neither yet."""
+"""The Debian package and the tar file: what docs/setup/deployment.md says of them holds on a machine that has neither yet."""
 
 import os
 import pathlib

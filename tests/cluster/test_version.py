@@ -23,7 +23,7 @@ def matches(files, pattern):
         ("deploy/compose.yaml", "chronik:"),
         ("deploy/helm/chronik/Chart.yaml", "^version: "),
         ("deploy/helm/chronik/Chart.yaml", "^appVersion: "),
-        ("docs/*.md", "chronik:"),
+        ("docs/*/*.md", "chronik:"),
         ("docs/openapi.json", '"version": "'),
         ("man/*.1", '(?:"chronikctl |^v)'),
     ],

@@ -73,7 +73,7 @@ def rows(table: str) -> Iterator[list[str]]:
 
 def setting_facts(source: pathlib.Path) -> Iterator[str]:
     """Reads the table that the tests of chronik-common generate and compare with the parser."""
-    table = (source / "docs/configuration.md").read_text().split("<!-- settings")[1].split("<!-- end")[0]
+    table = next(source.glob("docs/**/configuration.md")).read_text().split("<!-- settings")[1].split("<!-- end")[0]
     for name, takes, default, variable, *_ in rows(table):
         setting = f"setting {name.strip('`')}"
         yield f"{setting} takes {re.split('[ ,]', takes)[0]}"
@@ -106,5 +106,5 @@ def variable_facts(source: pathlib.Path) -> Iterator[str]:
 
 def metric_facts(source: pathlib.Path) -> Iterator[str]:
     """Reads the generated table, which test_metrics.py compares with running nodes."""
-    for name, kind, labels, *_ in rows((source / "docs/metrics.md").read_text()):
+    for name, kind, labels, *_ in rows(next(source.glob("docs/**/metrics.md")).read_text()):
         yield f"metric {name.strip('`')} is {kind} with labels [{' '.join(sorted(re.findall('`(.*?)`', labels)))}]"

@@ -208,6 +208,6 @@ def test_invalid_values_are_rejected(values, error):
 def test_the_chart_passes_lint_and_all_versions_agree():
     run(TOOLS / "helm", "lint", "--strict", CHART)
     version = tomllib.loads((REPOSITORY / "Cargo.toml").read_text())["workspace"]["package"]["version"]
-    files = [REPOSITORY / name for name in ("Dockerfile", "deploy/compose.yaml", "docs/kubernetes.md")]
+    files = [REPOSITORY / name for name in ("Dockerfile", "deploy/compose.yaml", "docs/setup/kubernetes.md")]
     for text in [run(TOOLS / "helm", "template", CHART), *(file.read_text() for file in files)]:
         assert set(re.findall(r"chronik:(\d+\.\d+\.\d+)", text)) == {version}

@@ -130,7 +130,7 @@ def test_it_is_ready_within_a_second(sandbox, image):
 
 
 def test_the_advertised_address_can_be_given_after_the_start(sandbox, image):
-    """The steps of the Testcontainers recipe in docs/kubernetes.md."""
+    """The steps of the Testcontainers recipe in docs/setup/kubernetes.md."""
     host = sandbox.add_host()
     container = start(sandbox, image, host, environment={"CHRONIK_ADVERTISE_FILE": "/tmp/advertise"}, read_only=False)
     until(lambda: "waiting for the advertised address" in container.log(), "the node waits")

@@ -1,4 +1,4 @@
-"""The runbooks of docs/kubernetes.md, a chart that is only rendered, and the upgrade from the released chart."""
+"""The runbooks of docs/setup/kubernetes.md, a chart that is only rendered, and the upgrade from the released chart."""
 
 import json
 import re
@@ -24,7 +24,7 @@ VALUES = {"config": CONFIG, "dnsCacheSeconds": DNS_DELAY_SECONDS}
 
 def follow(release, title, values=None):
     """Runs the commands of a runbook. No kubelet serves `kubectl exec`, so runc does."""
-    section = (REPOSITORY / "docs/kubernetes.md").read_text().split(f"\n### {title}\n")[1]
+    section = (REPOSITORY / "docs/setup/kubernetes.md").read_text().split(f"\n### {title}\n")[1]
     paths = {"deploy/helm/chronik": CHART, "production.yaml": values}
     for line in re.search(r"```sh\n(.*?)```", section, re.DOTALL)[1].splitlines():
         match [paths.get(word, word) for word in shlex.split(line)]:

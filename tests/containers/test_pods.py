@@ -236,7 +236,7 @@ def test_one_pod_grows_to_three_is_reinstalled_and_replaces_the_generated_certif
 
 
 def create_certificates(api, directory):
-    """As docs/kubernetes.md does. Returns the CA file for clients."""
+    """As docs/setup/kubernetes.md does. Returns the CA file for clients."""
     host = f"*.{HEADLESS}"
     run(
         ctl_binary(),

@@ -31,6 +31,6 @@ SCENARIOS = {
     "size": size.CASES,
     "soak": soak.CASES,
 }
-# What docs/performance.md says; the others are everything else, of which `page` is an extract.
+# What docs/reference/performance.md says; the others are everything else, of which `page` is an extract.
 OF_THE_PAGE = ("floor", "startup", "failover", "page")
 ALL = tuple(name for name in SCENARIOS if name not in ("page", "size", "soak"))

@@ -1,4 +1,4 @@
-"""The loads of the table in docs/performance.md. All come from franz-go, with records of 1 KB."""
+"""The loads of the table in docs/reference/performance.md. All come from franz-go, with records of 1 KB."""
 
 import dataclasses
 import functools

@@ -1,4 +1,4 @@
-//! docs/metrics.md is generated from the table of metrics (`UPDATE=1 cargo test -p chronik-broker --test
+//! docs/reference/metrics.md is generated from the table of metrics (`UPDATE=1 cargo test -p chronik-broker --test
 //! metrics` writes it again); the dashboard and the alerts in deploy/, and the guide, ask only for what is in
 //! the table.
 
@@ -40,7 +40,7 @@ fn reference() -> String {
 
 #[test]
 fn the_reference_matches_the_table() {
-    let path = in_repository("docs/metrics.md");
+    let path = in_repository("docs/reference/metrics.md");
     if std::env::var_os("UPDATE").is_some() {
         fs::write(&path, reference()).unwrap();
     }
@@ -90,7 +90,7 @@ fn the_chart_has_a_copy_of_the_alerts() {
 
 #[test]
 fn the_guide_queries_only_existing_metrics() {
-    let text = fs::read_to_string(in_repository("docs/troubleshooting.md")).unwrap();
+    let text = fs::read_to_string(in_repository("docs/diagnosis/troubleshooting.md")).unwrap();
     let (_, section) = text.split_once("\n## Metric interpretation\n").unwrap();
     let section = section.split("\n## ").next().unwrap_or_default();
     let queries: Vec<_> = section

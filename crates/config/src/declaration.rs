@@ -1,5 +1,5 @@
 //! Settings that are declared once. The key in the file, the environment variable, `chronikctl config` and the
-//! reference in `docs/configuration.md` all follow from a [`Declaration`] in [`settings`](super::settings).
+//! reference in `docs/reference/configuration.md` all follow from a [`Declaration`] in [`settings`](super::settings).
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;

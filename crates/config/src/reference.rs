@@ -1,4 +1,4 @@
-//! Checks the table of all settings in `docs/configuration.md` against the code that reads them.
+//! Checks the table of all settings in `docs/reference/configuration.md` against the code that reads them.
 //!
 //! `UPDATE=1 cargo test -p chronik-config reference` writes the table.
 
@@ -283,7 +283,7 @@ fn what_is_outside_a_range_is_refused() {
 
 #[test]
 fn the_documented_table_is_up_to_date() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/configuration.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/configuration.md");
     let page = std::fs::read_to_string(&path).unwrap();
     let (head, rest) = page.split_once(BEGIN).expect("the page has a place for the table");
     let (written, tail) = rest.split_once(END).expect("the table has an end");

@@ -113,5 +113,5 @@ fn the_reference_matches_the_command_tree() {
     for shared in ["--context <NAME>", "--admin <URL>", EXIT_CODES] {
         assert_eq!(text.matches(shared).count(), 1, "{shared}");
     }
-    check(&root().join("docs/chronikctl.md"), text.as_bytes());
+    check(&root().join("docs/reference/chronikctl.md"), text.as_bytes());
 }

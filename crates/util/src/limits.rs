@@ -1,5 +1,5 @@
 //! The table of capacities that clients can use up. The metrics, the health findings and the first table of
-//! `docs/limits.md` come from it.
+//! `docs/reference/limits.md` come from it.
 //!
 //! `UPDATE=1 cargo test -p chronik-util limits` writes that table.
 
@@ -146,7 +146,7 @@ mod tests {
     #[test]
     fn the_manual_has_the_table() {
         const HEAD: &str = "| Name | Limit | At the limit | Remedy |\n|---|---|---|---|\n";
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/limits.md");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/limits.md");
         let row = |it: &&Limit| format!("| `{}` | {} | {} | {} |", it.name, it.value, it.effect, it.remedy);
         let rows = ALL.iter().map(row).collect::<Vec<_>>().join("\n");
         let page = std::fs::read_to_string(path).unwrap();

@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains how to install, scale and upgrade.
+# docs/setup/kubernetes.md explains how to install, scale and upgrade.
 
 image:
   # No image is published. Build one, then push it to your registry or load it into the cluster's nodes.
@@ -66,7 +66,7 @@ networkPolicy:
   # Admit no clients until an upgrade without this value, which then decides as an installation does.
   closedForRestore: false
 
-# Continuous backup (docs/backup.md).
+# Continuous backup (docs/data/backup.md).
 backup:
   # Empty: no backup.
   bucket: ""
@@ -115,7 +115,7 @@ prometheusRule:
 podDisruptionBudget:
   enabled: true
 
-# More settings, as the text of a configuration file (docs/configuration.md).
+# More settings, as the text of a configuration file (docs/reference/configuration.md).
 config: ""
 # More variables, volumes and mounts for the nodes, in Kubernetes's syntax.
 extraEnv: []

@@ -1,4 +1,4 @@
-//! The table of metric families. The Prometheus text, docs/metrics.md and the tests of dashboard and alerts are made
+//! The table of metric families. The Prometheus text, docs/reference/metrics.md and the tests of dashboard and alerts are made
 //! from it.
 
 use std::fmt;

@@ -1,6 +1,6 @@
 //! Divides the memory and the file descriptors of the process among what clients can make a node hold.
 //!
-//! `docs/limits.md` lists the resulting limits.
+//! `docs/reference/limits.md` lists the resulting limits.
 
 use chronik_kafka::Limits;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};

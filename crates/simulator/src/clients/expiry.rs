@@ -1,7 +1,7 @@
 //! Clients that write a trickle of records, and check when each disappears from any replica.
 //!
 //! No record may disappear before its expiry, whatever breaks. None may be readable after the bound of
-//! `docs/retention.md`, once the cluster has recovered.
+//! `docs/data/retention.md`, once the cluster has recovered.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -90,7 +90,7 @@ fn names(finding: &Finding, all: bool) -> String {
     format!("{} and {} more", objects[..NAMES].join(", "), objects.len() - NAMES)
 }
 
-/// Describes the needs, according to the measurements in docs/deployment.md.
+/// Describes the needs, according to the measurements in docs/setup/deployment.md.
 fn needs(needs: &Needs) -> String {
     let [idle, busy] = needs.memory_bytes.map(bytes);
     let disk = needs.disk_bytes.map(|disk| {
@@ -98,7 +98,7 @@ fn needs(needs: &Needs) -> String {
         format!("; {least} to {most} of disk for the current records")
     });
     format!(
-        "cluster total for the same number of nodes and replicas, as measured (docs/deployment.md, \"Capacity\"): {idle} of memory when idle, {busy} with all partitions active, plus buffers under load{}",
+        "cluster total for the same number of nodes and replicas, as measured (docs/setup/deployment.md, \"Capacity\"): {idle} of memory when idle, {busy} with all partitions active, plus buffers under load{}",
         disk.unwrap_or_default()
     )
 }
