@@ -296,10 +296,9 @@ async fn api_versions_names_the_table_in_every_version_and_the_features() {
         if version < 3 {
             assert!(features.is_empty(), "no such version has them");
         } else {
-            assert_eq!(
-                (features, response.finalized_features_epoch),
-                (vec!["group.version", "metadata.version", "share.version", "transaction.version"], 1)
-            );
+            let all = ["group", "metadata", "share", "streams", "transaction"];
+            assert_eq!(features, all.map(|name| format!("{name}.version")));
+            assert_eq!(response.finalized_features_epoch, 2);
         }
         assert!(response.unknown_tagged_fields.is_empty());
     }
