@@ -93,3 +93,20 @@ def test_a_batch_with_a_wrong_checksum_is_refused(placed):
         with wire.Connection(node.address) as connection:
             assert connection.produce(topic, 0, bytes(batch)).error == corrupt_message
             assert connection.list_offset(topic, 0, wire.LATEST) == 0
+
+
+@pytest.mark.kills
+def test_a_listed_broker_is_the_controller_throughout_an_election(fresh_cluster):
+    """Otherwise librdkafka's admin requests wait until they time out."""
+    leader = fresh_cluster.metadata_leader()
+    survivor = fresh_cluster.others(leader)[0]
+
+    def has_successor():
+        brokers, controller = connection.brokers_and_controller()
+        # A node that hears no majority lists every broker, and cannot forward a change.
+        assert controller in brokers or leader.id in brokers
+        return controller not in (leader.id, -1)
+
+    with wire.Connection(survivor.address) as connection:
+        leader.pause()
+        until(has_successor, "another node is the controller", pause=0)

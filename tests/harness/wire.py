@@ -155,6 +155,9 @@ class Connection:
 
     def brokers(self):
         """{node id: "host:port"} as this node tells its clients."""
+        return self.brokers_and_controller()[0]
+
+    def brokers_and_controller(self):
         answer = self.call(METADATA, 8, struct.pack(">i", 0) + b"\0\0\0")
         answer.i32()
 
@@ -162,7 +165,8 @@ class Connection:
             node, host, port, _rack = answer.i32(), answer.string(), answer.i32(), answer.string()
             return node, f"{host}:{port}"
 
-        return dict(answer.array(broker))
+        brokers, _cluster_id = dict(answer.array(broker)), answer.string()
+        return brokers, answer.i32()
 
     def reassign(self, topic, partition, replicas, timeout_ms=10_000):
         """Asks for other replicas, the preferred leader first; None cancels what is under way. Returns the error code."""

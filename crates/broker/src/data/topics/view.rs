@@ -25,11 +25,12 @@ impl Topics {
         // them.
         let is_cut_off = !self.context.metadata.hears_a_majority();
         let alive = image.brokers().values().filter(|b| is_cut_off || self.context.liveness.is_alive(b.id));
-        ClusterInfo {
-            cluster_id: image.cluster_id().unwrap_or_default().to_owned(),
-            controller: self.context.metadata.leader(),
-            brokers: alive.filter_map(|broker| broker_info(broker, listener)).collect(),
-        }
+        let brokers: Vec<_> = alive.filter_map(|broker| broker_info(broker, listener)).collect();
+        // librdkafka waits for a missing controller without requesting metadata again. Every node forwards changes, so this
+        // one stands in during an election.
+        let candidates = [self.context.metadata.leader(), (!is_cut_off).then(|| self.context.id())];
+        let controller = candidates.into_iter().flatten().find(|id| brokers.iter().any(|it| it.id == *id));
+        ClusterInfo { cluster_id: image.cluster_id().unwrap_or_default().to_owned(), controller, brokers }
     }
 
     pub(crate) fn registered_brokers(&self, listener: &str) -> Vec<BrokerInfo> {
