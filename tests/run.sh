@@ -23,6 +23,7 @@ threads     kills, cuts and restarts with the thread layout of a small machine
 containers  the image, the chart and Kubernetes
 suites      samples of franz-go's and Kafka's own suites
 alone       the cluster tests that need the CPU for themselves
+rehearsal   nine nodes in three racks, upgraded from the last release and then given faults
 cost        the instructions, memory and latency of costly requests
 model       the large scenarios of the Raft model
 sabotage    the deliberate faults of tests/sabotage, which must be found"
@@ -62,7 +63,7 @@ model() {
 }
 
 release_check() {
-    local part with_nodes=(upgrade cluster threads containers suites alone cost)
+    local part with_nodes=(upgrade cluster threads containers suites alone rehearsal cost)
     export CHRONIK_SERVER=${CHRONIK_SERVER:-$target/release/chronik-server}
     export CHRONIK_SIMULATOR=${CHRONIK_SIMULATOR:-$target/release/chronik-simulator}
     for part in "${all_parts[@]}"; do selected "$part" || omitted+=("$(grep "^$part " <<<"$PARTS")"); done
@@ -116,6 +117,7 @@ release_check() {
     if selected simulator; then step "wait for the simulator" join simulator; fi
 
     if selected alone; then step "cluster tests that run alone" pytest -m alone tests/cluster; fi
+    if selected rehearsal; then step rehearsal pytest -s tests/compat/test_rehearsal.py; fi
     if selected cost; then step "cost of requests" tests/cost.sh; fi
     if selected model; then step "Raft model" model; fi
     if selected sabotage; then step sabotage tests/sabotage.sh; fi

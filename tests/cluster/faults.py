@@ -1,4 +1,4 @@
-"""Partial faults of running nodes: a disk that is stalled, slow or full, and a port that is cut. Needs root."""
+"""Partial faults of running nodes: a disk that is stalled, slow, full or damaged, and a port that is cut. Most need root."""
 
 import contextlib
 import os
@@ -27,10 +27,12 @@ class FaultyNode(hosts.HostedNode):
 
 
 @contextlib.contextmanager
-def cluster(settings: dict[str, Any] | None = None, threads: int = THREADS, count: int = 3) -> Iterator[Any]:
+def cluster(
+    settings: dict[str, Any] | None = None, threads: int = THREADS, count: int = 3, node_class: type[FaultyNode] = FaultyNode
+) -> Iterator[Any]:
     """Yields running nodes. Each has a small disk in memory, on which a flush takes no time."""
     with hosts.Network() as network, contextlib.ExitStack() as cleanup:
-        nodes = Cluster(count, lambda *place: FaultyNode(network, *place), merged(SMALL_FILES, settings), threads=threads)
+        nodes = Cluster(count, lambda *place: node_class(network, *place), merged(SMALL_FILES, settings), threads=threads)
         cleanup.callback(shutil.rmtree, nodes.directory, ignore_errors=True)
         source = pathlib.Path(__file__).with_name("flush_delay.c")
         hosts.run("cc", "-shared", "-fPIC", "-o", nodes.directory / "flush_delay.so", source, "-ldl")
@@ -83,3 +85,19 @@ def cut_port(port: str, connections: list[tuple[FaultyNode, FaultyNode]]) -> Ite
     finally:
         for _, server in connections:
             hosts.run("ip", "netns", "exec", server.host, "nft", "flush chain ip cuts input")
+
+
+def flip_a_bit_of(node: Any, value: bytes) -> tuple[pathlib.Path, int]:
+    """Flips one bit of the value's first copy in the node's WAL; the file and where."""
+    wal = node.directory / "data" / "wal"
+    for path in [*sorted(wal.rglob("*.seg")), *sorted(wal.rglob("*.wal"))]:  # what is in a segment was moved there
+        try:
+            at = path.read_bytes().find(value)
+        except FileNotFoundError:  # the node has reclaimed the file, and may have moved the value to a new one
+            return flip_a_bit_of(node, value)
+        if at >= 0:
+            with path.open("r+b") as file:  # of a node that may be running: nothing else is touched
+                file.seek(at)
+                file.write(bytes([value[0] ^ 1]))
+            return path, at
+    raise AssertionError(f"{value!r} is not in the WAL of node {node.id}")

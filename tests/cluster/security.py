@@ -33,10 +33,10 @@ class Authority:
     def openssl(self, *arguments):
         subprocess.run(["openssl", *arguments], cwd=self.directory, check=True, capture_output=True)
 
-    def certify(self, name, unit=""):
+    def certify(self, name, unit="", address="127.0.0.1"):
         """Puts a new certificate and its key into NAME.pem and NAME.key, each whole at once."""
         subject = f"/OU={unit}/CN={name}" if unit else f"/CN={name}"
-        names = "subjectAltName=DNS:localhost,IP:127.0.0.1"
+        names = f"subjectAltName=DNS:localhost,IP:{address}"
         self.openssl("req", *self.new_key, "-subj", subject, "-addext", names, "-keyout", "new.key", "-out", "new.csr")
         signing = ["-CA", "ca.pem", "-CAkey", "ca.key", "-days", "1", "-copy_extensions", "copy"]
         self.openssl("x509", "-req", "-in", "new.csr", *signing, "-out", "new.pem")

@@ -10,26 +10,11 @@ import cluster as clusters
 import pytest
 import wire
 from cluster import until
+from faults import flip_a_bit_of
 
 pytestmark = pytest.mark.kills
 
 NEEDLE = b"a value that is easily found in a file"
-
-
-def flip_a_bit_of(node, value):
-    """Flips one bit of the value's first copy in the node's WAL; the file and where."""
-    wal = node.directory / "data" / "wal"
-    for path in [*sorted(wal.rglob("*.seg")), *sorted(wal.rglob("*.wal"))]:  # what is in a segment was moved there
-        try:
-            at = path.read_bytes().find(value)
-        except FileNotFoundError:  # the node has reclaimed the file, and may have moved the value to a new one
-            return flip_a_bit_of(node, value)
-        if at >= 0:
-            with path.open("r+b") as file:  # of a node that may be running: nothing else is touched
-                file.seek(at)
-                file.write(bytes([value[0] ^ 1]))
-            return path, at
-    raise AssertionError(f"{value!r} is not in the WAL of node {node.id}")
 
 
 def health(node):

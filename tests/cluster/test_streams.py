@@ -1,88 +1,22 @@
 """Kafka Streams counts exactly once while nodes are killed and cut off, and has its tables again when all that it had on its disk is gone."""
 
-import random
 import shutil
-import signal
-from collections import Counter
 
 import checker
-import clients
 import hosts
 import linking
 import pytest
-import server
 import transactional
-from apache_kafka import RUN
-from confluent_kafka import Producer
 from waiting import until
+from word_count import PARTITIONS, SECONDS, WordCount, Words
 
 pytestmark = [pytest.mark.slow, pytest.mark.root, pytest.mark.kills, pytest.mark.timeout(600)]
-
-SECONDS = 120
-PARTITIONS = 2
-WORDS = "every word is counted once and none is forgotten".split()
-
-
-class WordCount(server.Server):
-    """tests/clients/java/WordCount.java, which reads the topic `lines` and writes to the topic `counts`."""
-
-    services = ()
-
-    def __init__(self, directory, cluster, topic, *settings, number=1):
-        super().__init__(number, directory / str(number))
-        self.directory.mkdir()
-        self.arguments = [cluster.bootstrap, topic, self.data, f"{topic}-lines", f"{topic}-counts", *settings]
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        if self.is_running():
-            self.kill()
-
-    def command(self):
-        return [RUN, clients.TESTS / "clients" / "java" / "WordCount.java", *self.arguments]
 
 
 @pytest.fixture
 def cluster():
     with hosts.cluster() as running:
         yield running
-
-
-class Words:
-    """Writes lines, and compares the counts with them."""
-
-    def __init__(self, cluster, topic, reader, applications):
-        self.producer = Producer(transactional.LIBRDKAFKA | {"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True})
-        self.topic, self.reader, self.applications, self.written = topic, reader, applications, Counter()
-
-    def write(self):
-        words = random.choices(WORDS, k=5)
-        self.producer.produce(f"{self.topic}-lines", " ".join(words), partition=random.randrange(PARTITIONS))
-        self.written.update(words)
-
-    def counted(self):
-        self.reader.poll()
-        counts = Counter({record.key: int(record.value) for record in self.reader.records})
-        assert counts <= self.written, "no word is counted twice"
-        return counts
-
-    def logs(self):
-        return "\n".join(application.log_tail() for application in self.applications)
-
-    def go_on(self):
-        """Writes all the time, so that a transaction is open whenever a process dies."""
-        before = self.written.total()
-        until(lambda: self.write() or self.counted().total() > before, lambda: f"words are counted\n{self.logs()}", SECONDS, 0)
-
-    def finish(self):
-        until(lambda: self.counted() == self.written, lambda: f"{self.counted()} is {self.written}\n{self.logs()}", SECONDS)
-        for application in self.applications:
-            application.signal(signal.SIGTERM)
-            application.ended(SECONDS)
-        self.reader.read_all()
-        assert self.counted() == self.written
 
 
 @pytest.fixture

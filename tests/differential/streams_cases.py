@@ -2,7 +2,8 @@
 
 from typing import Any
 
-from consumer_cases import GROUP, configure, joining as joining_consumer, of_kafka_4
+from consumer_cases import GROUP, configure, of_kafka_4
+from consumer_cases import joining as joining_consumer
 from definitions import Message
 from group_cases import begin, commit_fields, committed_fields, join_fields
 from record_cases import ABSENT
@@ -53,7 +54,10 @@ def joining(group: str, member: str, subtopologies: list[Message], **others: Any
 
 def wait_ready(c: Client, join: Message) -> Message:
     """Repeats a join until the internal topics exist, and returns the response."""
-    return until(lambda: (response := c.succeed(HEARTBEAT, **join))["active_tasks"] and response, "tasks are assigned", pause=0.2)
+    response: Message = until(
+        lambda: (it := c.succeed(HEARTBEAT, **join))["active_tasks"] and it, "tasks are assigned", pause=0.2
+    )
+    return response
 
 
 @of_kafka_4
@@ -225,8 +229,9 @@ def streams_settings(c: Client) -> None:
         "streams.assignor.name": ["range", "sticky"],
         "streams.rack.aware.assignment.tags": ["a,a", "zone,row"],
     }
-    for name, value in ((name, value) for name in values for value in values[name]):
-        c.ask(f"{name}={value}", "IncrementalAlterConfigs", **configure(group, name, value))
+    for name, candidates in values.items():
+        for value in candidates:
+            c.ask(f"{name}={value}", "IncrementalAlterConfigs", **configure(group, name, value))
     c.settle()
     c.ask("set", "DescribeConfigs", resources=[{"resource_type": GROUP, "resource_name": group, "configuration_keys": [*values]}])
     for version in c.versions(HEARTBEAT):
