@@ -128,7 +128,7 @@ class Shell:
 
     def run(self, block):
         """Runs a block, which must succeed in time; what it printed."""
-        script = self.scripts / f"{block.page}-{block.line}"
+        script = self.scripts / f"{block.page}-{block.line}".replace("/", "-")
         script.write_text(block.text)
         printed_before = self.output.stat().st_size
 

@@ -301,7 +301,7 @@ def test_certificates_are_made_and_renewed_without_a_cluster(shop, tmp_path):
         keep("cert renew", [terminal.run("chronikctl cert renew")], known)
 
 
-@session("context add", "context list", "context show", "context use", "context remove", "config view")
+@session("context add", "context list", "context show", "context use", "context remove")
 def test_a_protected_context_asks_before_a_change(shop, tmp_path):
     known = literals(shop, tmp_path)
     url = f"http://{shop.nodes[0].at('admin')}"
