@@ -261,24 +261,28 @@ def strict():
 
 def test_clients_log_in_again_on_their_connections(strict, topic):
     command = [clients.BIN / "kafka-producer-perf-test", "--bootstrap-server", secure(strict), "--topic", topic]
-    load = ["--num-records", "600", "--throughput", "100", "--record-size", "10", "--print-metrics"]
+    load = ["--throughput", "100", "--record-size", "10", "--print-metrics"]
     login = ["--command-config", security.java(strict, "SCRAM-SHA-512")]
-    with subprocess.Popen([*command, *load, *login], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as java:
-        brokers = {}
-        watched = {"statistics.interval.ms": 100, "stats_cb": lambda stats: brokers.update(json.loads(stats)["brokers"])}
-        producer = confluent_kafka.Producer(librdkafka(strict, "SCRAM-SHA-512") | watched)
+    brokers = {}
+    watched = {"statistics.interval.ms": 100, "stats_cb": lambda stats: brokers.update(json.loads(stats)["brokers"])}
+    producer = confluent_kafka.Producer(librdkafka(strict, "SCRAM-SHA-512") | watched)
 
-        def has_logged_in_again():
-            producer.produce(topic, b"x")
-            producer.poll(0.1)
-            return any(broker["req"].get("SaslHandshake", 0) > broker["connects"] for broker in brokers.values())
+    def has_logged_in_again():
+        producer.produce(topic, b"x")
+        producer.poll(0.1)
+        return any(broker["req"].get("SaslHandshake", 0) > broker["connects"] for broker in brokers.values())
 
-        until(has_logged_in_again, lambda: f"librdkafka logs in more often than it connects: {brokers}")
-        assert producer.flush(30) == 0
-        told = java.communicate(timeout=90)[0]
-    metrics = dict(re.findall(r"^producer-metrics:([a-z-]+):\S+ *: ([0-9.]+)$", told, re.M))
-    assert float(metrics["successful-reauthentication-total"]) > 0, told
-    assert float(metrics["failed-authentication-total"]) == 0, told
+    until(has_logged_in_again, lambda: f"librdkafka logs in more often than it connects: {brokers}")
+    assert producer.flush(30) == 0
+    # The tool's rate counts from its start. On a busy machine the first log-in takes so long that one request has all records.
+    for records in (400, 1600, 4800):
+        told = subprocess.check_output([*command, *load, "--num-records", str(records), *login], text=True, timeout=120)
+        metrics = dict(re.findall(r"^producer-metrics:([a-z-]+):\S+ *: ([0-9.]+)$", told, re.M))
+        assert float(metrics["failed-authentication-total"]) == 0, told
+        if float(metrics["successful-reauthentication-total"]) > 0:
+            break
+    else:
+        pytest.fail(f"Java has not logged in again: {told}")
 
 
 def test_a_changed_password_ends_connections_in_time(strict, topic):
