@@ -23,7 +23,7 @@ pub struct BrokerInfo {
 pub struct ClusterInfo {
     /// Cluster id.
     pub cluster_id: String,
-    /// The broker that leads the metadata group, if known.
+    /// The broker for admin requests: the metadata leader, or this node during an election.
     pub controller: Option<i32>,
     /// The live brokers that have the listener, by ascending id.
     pub brokers: Vec<BrokerInfo>,
