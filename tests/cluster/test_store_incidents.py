@@ -191,6 +191,23 @@ def test_a_purge_finds_the_versions_in_a_bucket_whose_versioning_is_suspended(mi
         assert done.returncode == 10 and "Not erased: noncurrent versions" in done.stdout
 
 
+@pytest.mark.parametrize(("status", "cause"), [(403, "s3:ListBucketVersions"), (503, "503")])
+def test_a_purge_is_unverified_while_the_listing_of_versions_fails(topic, status, cause):
+    class Handler(s3.Handler):
+        def list(self, query):
+            return self.refuse(status, "Refused") if "versions" in query else super().list(query)
+
+    with s3.Store(Handler) as store, single(**store.settings["object_store"]) as cluster:
+        (node,) = cluster.nodes
+        wait_archived(cluster, write(cluster, topic))
+        assert node.ctl("topic", "delete", topic, "--yes").returncode == 0
+        done = node.ctl("topic", "purge", topic, "--yes")
+        assert done.returncode == 10 and cause in done.stdout
+        # A store that does not implement the listing has no versions.
+        status = 501
+        assert node.ctl("topic", "purge", topic, "--yes").returncode == 0
+
+
 def test_configured_keys_are_not_sent_with_the_session_token_of_others(minio, topic, monkeypatch):
     for name in ("ACCESS_KEY_ID", "SECRET_ACCESS_KEY", "SESSION_TOKEN"):
         monkeypatch.setenv(f"AWS_{name}", "of-another-key")

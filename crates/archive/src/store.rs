@@ -25,7 +25,7 @@ use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt};
 use thiserror::Error;
 
 use crate::object::{Footer, FooterError, Run, read_footer};
-use crate::versions::VersionLister;
+use crate::versions::{ListingError, VersionLister};
 use crate::{mounts, providers};
 
 /// How many objects a store lists or deletes in one request.
@@ -225,18 +225,21 @@ impl Store {
         self.is_versioned.as_ref().is_some_and(|flag| flag.load(Ordering::Relaxed))
     }
 
-    /// Whether the bucket is known to keep deleted or overwritten objects of these folders. Where versions cannot be
-    /// listed, this is [`Self::is_versioned`].
-    pub fn keeps_versions(&self, folders: Vec<String>) -> BoxFuture<'_, bool> {
+    /// Whether the bucket keeps deleted or overwritten objects of these folders. For a store that has no listing of
+    /// versions, this is [`Self::is_versioned`]. The error is the cause of a failed listing.
+    pub fn keeps_versions(&self, folders: Vec<String>) -> BoxFuture<'_, Result<bool, String>> {
         Box::pin(async move {
-            let Some(versions) = &self.versions else { return self.is_versioned() };
+            let Some(versions) = &self.versions else { return Ok(self.is_versioned()) };
             for folder in folders {
                 self.usage.lists.fetch_add(1, Ordering::Relaxed);
-                if versions.has_noncurrent(&self.path(&folder)).await.unwrap_or(self.is_versioned()) {
-                    return true;
+                match versions.has_noncurrent(&self.path(&folder)).await {
+                    Ok(false) => {}
+                    Ok(true) => return Ok(true),
+                    Err(ListingError::Unsupported) => return Ok(self.is_versioned()),
+                    Err(ListingError::Failed(cause)) => return Err(cause),
                 }
             }
-            false
+            Ok(false)
         })
     }
 

@@ -10,7 +10,7 @@ use object_store::aws::{AmazonS3, AwsAuthorizer};
 use object_store::client::{HttpClient, HttpConnector, HttpRequest, HttpRequestBody};
 use object_store::path::Path;
 use object_store::signer::Signer;
-use reqwest::{Method, Url};
+use reqwest::{Method, StatusCode, Url};
 
 use crate::http::Connector;
 
@@ -22,6 +22,19 @@ pub(crate) struct VersionLister {
     store: AmazonS3,
     region: String,
     options: ClientOptions,
+}
+
+/// Why the versions of a folder are unknown.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum ListingError {
+    /// The store does not implement the request.
+    Unsupported,
+    /// The request was denied or failed, or its response is incomplete.
+    Failed(String),
+}
+
+fn failed(cause: impl std::fmt::Display) -> ListingError {
+    ListingError::Failed(cause.to_string())
 }
 
 /// What a page of `ListObjectVersions` shows.
@@ -38,34 +51,46 @@ impl VersionLister {
         Self { store, region, options }
     }
 
-    /// Whether a folder has a noncurrent version; `None` if the store or the keys do not allow the listing.
-    pub(crate) async fn has_noncurrent(&self, folder: &Path) -> Option<bool> {
-        let client = Connector.connect(&self.options).ok()?;
+    /// Whether a folder has a noncurrent version.
+    pub(crate) async fn has_noncurrent(&self, folder: &Path) -> Result<bool, ListingError> {
+        let client = Connector.connect(&self.options).map_err(failed)?;
         // Only the library knows the bucket's address.
-        let mut url =
-            self.store.signed_url(Method::GET, &Path::default(), Duration::from_secs(1)).await.ok()?;
-        let mut marker = None;
+        let url = self.store.signed_url(Method::GET, &Path::default(), Duration::from_secs(1)).await;
+        let (mut url, mut marker) = (url.map_err(failed)?, None);
         for _ in 0..MAX_PAGES {
             url.query_pairs_mut()
                 .clear()
                 .extend_pairs([("versions", ""), ("prefix", &format!("{folder}/"))])
                 .extend_pairs(marker.iter().map(|key| ("key-marker", key)));
-            match read_page(&self.get(&client, &url).await?)? {
+            let xml = self.get(&client, &url).await?;
+            // A store without versions may ignore the parameter, and list the objects.
+            if xml.contains("<ListBucketResult") {
+                return Err(ListingError::Unsupported);
+            }
+            match read_page(&xml).ok_or_else(|| failed("an unreadable response"))? {
                 Page::Truncated(key) => marker = Some(key),
-                page => return Some(page == Page::Noncurrent),
+                page => return Ok(page == Page::Noncurrent),
             }
         }
-        None
+        Err(failed(format!("more than {MAX_PAGES} pages")))
     }
 
-    async fn get(&self, client: &HttpClient, url: &Url) -> Option<String> {
-        let credential = self.store.credentials().get_credential().await.ok()?;
+    async fn get(&self, client: &HttpClient, url: &Url) -> Result<String, ListingError> {
+        let credential = self.store.credentials().get_credential().await.map_err(failed)?;
         let mut request = HttpRequest::new(HttpRequestBody::empty());
-        *request.uri_mut() = url.as_str().parse().ok()?;
-        AwsAuthorizer::new(&credential, "s3", &self.region).try_authorize(&mut request, None).ok()?;
-        let response =
-            client.execute(request).await.ok().filter(|response| response.status().is_success())?;
-        String::from_utf8(response.into_body().bytes().await.ok()?.into()).ok()
+        *request.uri_mut() = url.as_str().parse().map_err(failed)?;
+        AwsAuthorizer::new(&credential, "s3", &self.region)
+            .try_authorize(&mut request, None)
+            .map_err(failed)?;
+        let response = client.execute(request).await.map_err(failed)?;
+        match response.status() {
+            StatusCode::NOT_IMPLEMENTED => Err(ListingError::Unsupported),
+            StatusCode::FORBIDDEN => Err(failed("the nodes' keys lack s3:ListBucketVersions")),
+            status if !status.is_success() => Err(failed(status)),
+            _ => {
+                String::from_utf8(response.into_body().bytes().await.map_err(failed)?.into()).map_err(failed)
+            }
+        }
     }
 }
 

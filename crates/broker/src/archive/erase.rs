@@ -37,9 +37,16 @@ impl Archive {
             let folders =
                 image.unfinished_erasures().map(|(id, _)| format!("{}/{id}", names::log_folder(cluster)));
             let folders = [names::tail_folder(cluster)].into_iter().chain(folders).collect();
-            let of_versions = store.keeps_versions(folders).await.then(|| {
-                format!("noncurrent versions in {}, until a lifecycle rule expires them", store.name())
-            });
+            let name = store.name();
+            let of_versions = match store.keeps_versions(folders).await {
+                Ok(false) => None,
+                Ok(true) => {
+                    Some(format!("noncurrent versions in {name}, until a lifecycle rule expires them"))
+                }
+                Err(cause) => {
+                    Some(format!("any noncurrent versions in {name}, which could not be listed: {cause}"))
+                }
+            };
             Ok::<_, StoreError>(of_corrupt.into_iter().chain(of_versions).reduce(|a, b| format!("{a}; {b}")))
         }
         .await;
