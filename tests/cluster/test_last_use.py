@@ -196,3 +196,19 @@ def test_uses_survive_a_crash_and_missing_evidence_is_never_shown_as_unused(fres
     cluster.wait_ready(last)
     damaged = complete(first)
     assert damaged["recorded_since_ms"] > damaged["last_write_ms"] == restored["last_write_ms"]
+
+
+@pytest.mark.kills
+def test_a_topic_is_not_shown_as_unused_across_a_crash_without_a_warning():
+    with clusters.Cluster(3) as cluster:
+        first, _, last = cluster.nodes
+        wait_recording(first)
+        create(cluster, "idle")
+        for end, is_complete in ((last.stop, True), (last.kill, False)):
+            until(lambda: any('"is_open"' in path.read_text() for path in last.directory.rglob("usage.json")), "it is saved")
+            end()
+            cluster.start()
+            wait_recording(first)
+            assert ("stopped without saving" not in run(first, "topic list")) == is_complete
+        until(lambda: write(first, "idle"), "it is written")
+        assert "stopped without saving" not in run(first, "topic list")

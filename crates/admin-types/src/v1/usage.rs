@@ -25,6 +25,9 @@ pub struct UsageReport {
     /// Nodes that did not respond, or whose version records no use.
     #[serde(default)]
     pub missing_nodes: Vec<i32>,
+    /// When a node last restarted after a crash. Uses from just before that crash, or an earlier one, may be missing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unclean_restart_ms: Option<i64>,
 }
 
 /// The last recorded uses of one object. Times are in milliseconds since 1970.

@@ -99,6 +99,10 @@ impl LastUses {
             format!("these nodes are down or have an older version: {}", ids(&self.report.missing_nodes))
         } else if self.report.objects.values().any(|usage| usage.recorded_since_ms.is_none()) {
             "the records are complete only from feature level 18".to_owned()
+        } else if let Some(restart_ms) = self.report.unclean_restart_ms
+            && self.report.objects.keys().any(|name| self.idle_order(name, ANY_USE).0 < restart_ms)
+        {
+            format!("a node stopped without saving its last ones, and restarted {} ago", self.age(restart_ms))
         } else {
             return String::new();
         };
@@ -156,8 +160,11 @@ mod tests {
                 recorded_since_ms: since.map(day),
                 ..ObjectUsage::default()
             };
-            let report =
-                UsageReport { now_ms: day(30), objects: [("t".into(), usage)].into(), missing_nodes: vec![] };
+            let report = UsageReport {
+                now_ms: day(30),
+                objects: [("t".into(), usage)].into(),
+                ..UsageReport::default()
+            };
             let uses = LastUses { report, has_failed: false };
             assert_eq!(uses.cell("t", WRITE), cell);
             assert_eq!(uses.caveat(None).is_empty(), since.is_some());

@@ -57,6 +57,12 @@ pub struct UsageLedger {
     gap_end_ms: i64,
     /// Whether the feature level admitted nodes that record nothing, when it was last checked.
     is_in_gap: bool,
+    /// Whether the node was running when it saved the ledger.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_open: bool,
+    /// When a node last started with a ledger that it had not closed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    unclean_restart_ms: Option<i64>,
     #[serde(skip)]
     is_complete: bool,
     #[serde(skip)]
@@ -90,6 +96,29 @@ impl UsageLedger {
     /// Begins the ledger of a data directory.
     pub fn new(directory: Uuid, now_ms: i64) -> Self {
         Self { directories: [(directory, Some(now_ms))].into(), revision: 1, ..Self::default() }
+    }
+
+    /// Records that the node starts. Unless it had closed the ledger, its last uses may be missing.
+    pub fn open(&mut self, now_ms: i64) {
+        self.note_unclean_restart(self.is_open.then_some(now_ms));
+        self.is_open = true;
+        self.revision += 1;
+    }
+
+    /// Records that the node stops, and has added all its uses.
+    pub fn close(&mut self) {
+        self.is_open = false;
+        self.revision += 1;
+    }
+
+    /// When a node last started without the uses from just before its stop.
+    pub fn unclean_restart_ms(&self) -> Option<i64> {
+        self.unclean_restart_ms
+    }
+
+    fn note_unclean_restart(&mut self, at_ms: Option<i64>) {
+        self.revision += u64::from(at_ms > self.unclean_restart_ms);
+        self.unclean_restart_ms = self.unclean_restart_ms.max(at_ms);
     }
 
     /// A number that grows whenever the ledger is worth saving.
@@ -170,6 +199,7 @@ impl UsageLedger {
     /// Adds another node's records of the objects and nodes that this ledger has.
     pub fn merge(&mut self, other: Self) {
         self.note_gap(other.gap_end_ms);
+        self.note_unclean_restart(other.unclean_restart_ms);
         for (directory, began_ms) in other.directories {
             let (Some(own), Some(began_ms)) = (self.directories.get_mut(&directory), began_ms) else {
                 continue;

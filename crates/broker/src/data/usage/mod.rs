@@ -53,7 +53,9 @@ struct State {
 impl Usage {
     pub(crate) fn open(context: Arc<Context>, recent: RecentUses, data_dir: Option<&Path>) -> Self {
         let path = data_dir.map(|dir| dir.join(FILE));
-        let state = Mutex::new(State { ledger: load(&context, path.as_deref()), generation: None });
+        let mut ledger = load(&context, path.as_deref());
+        ledger.open(now_ms());
+        let state = Mutex::new(State { ledger, generation: None });
         Self { context, recent, path, state, saved_revision: Mutex::new(0), is_current: false.into() }
     }
 
@@ -90,9 +92,12 @@ impl Usage {
     fn save(&self, with_lasting: bool, is_final: bool) -> Result<(), String> {
         let Some(path) = &self.path else { return Ok(()) };
         let mut saved_revision = self.saved_revision.lock();
-        let ledger = self.updated_ledger(with_lasting);
+        let mut ledger = self.updated_ledger(with_lasting);
+        if is_final {
+            ledger.close();
+        }
         let revision = ledger.revision();
-        if revision != *saved_revision || is_final {
+        if revision != *saved_revision {
             let json = checksummed::encode(&*ledger).map_err(|error| error.to_string())?;
             drop(ledger);
             let written = self.context.groups.wal().disk().replace_file(path, &json);

@@ -71,7 +71,8 @@ impl Usage {
                 }
                 Some((name.to_owned(), usage))
             });
-            UsageReport { objects: objects.collect(), now_ms: now_ms(), missing_nodes }
+            let unclean_restart_ms = state.ledger.unclean_restart_ms();
+            UsageReport { objects: objects.collect(), now_ms: now_ms(), missing_nodes, unclean_restart_ms }
         };
         blocking::run(build).await.ok_or_else(|| unavailable("unavailable", STOPPING, "use another node"))
     }
