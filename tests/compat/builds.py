@@ -29,9 +29,10 @@ def cargo(source: pathlib.Path, *arguments: str, **variables: str) -> pathlib.Pa
     return target
 
 
-def build(commit: str) -> Build:
-    """Returns the unoptimised build of a commit."""
-    folder = FOLDER / commit
+def build(commit: str, *, optimised: bool = False) -> Build:
+    """Returns the build of a commit. An optimised one takes about twice as long."""
+    profile, output = ("checked", "checked") if optimised else ("dev", "debug")
+    folder = FOLDER / commit / profile
     source, programs = folder / "source", [folder / name for name in PROGRAMS]
     if not all(program.exists() for program in programs):
         archive = subprocess.run(["git", "archive", commit], cwd=REPOSITORY, capture_output=True, check=False)
@@ -40,7 +41,8 @@ def build(commit: str) -> Build:
         source.mkdir(parents=True, exist_ok=True)
         # With the commit's own file times, cargo could take another release's build for this one's.
         subprocess.run(["tar", "--extract", "--touch"], cwd=source, input=archive.stdout, check=True)
-        target = cargo(source, "build", "--locked", *(f"--bin={name}" for name in PROGRAMS), CHRONIK_BUILD_COMMIT=commit)
+        selection = (f"--bin={name}" for name in PROGRAMS)
+        target = cargo(source, "build", "--locked", f"--profile={profile}", *selection, CHRONIK_BUILD_COMMIT=commit)
         for program in programs:
-            shutil.move(target / "debug" / program.name, program)
+            shutil.move(target / output / program.name, program)
     return Build(source, *map(str, programs))

@@ -49,7 +49,7 @@ class RackNode(faults.FaultyNode):
 
     def __init__(self, *place):
         super().__init__(*place)
-        self.program, self.rack = builds.build(RELEASE).server, "abc"[self.id % 3]
+        self.program, self.rack = builds.build(RELEASE, optimised=True).server, "abc"[self.id % 3]
         self.authority = security.Authority(self.directory.parent / "tls")
         self.authority.certify(f"node{self.id}", address=self.network.address(self.id))
         files = {

@@ -25,7 +25,7 @@ PARTITIONS = 3
 
 def test_nodes_are_upgraded_one_by_one_while_clients_work(tmp_path):
     content = stored.SAMPLES[RELEASE]
-    with interface.sample_cluster(builds.build(RELEASE), content) as cluster, transactional.Java(tmp_path) as java:
+    with interface.sample_cluster(builds.build(RELEASE, optimised=True), content) as cluster, transactional.Java(tmp_path) as java:
         before = content.read(cluster)
         checker.create(cluster, "plain", PARTITIONS)
         checker.create(cluster, "transactional", transaction_load.PARTITIONS)
