@@ -30,7 +30,6 @@ KINDS = {"bash", "console", "text", "toml", "sh"}
 NOT_RUN = {
     ("setup/kubernetes.md", "sh"): "they need Docker or Kubernetes; tests/containers runs the image and the chart",
     ("reference/performance.md", "bash"): "the benchmark takes many minutes; bench/tests tests it",
-    ("applications/guarantees.md", "sh"): "whole clusters are simulated for minutes; tests/simulate.sh does that",
     ("setup/deployment.md", "sh"): "users, firewalls, services and Prometheus of a real host: they want root",
     ("diagnosis/troubleshooting.md", "sh"): "the journal and the log file of a real host",
     ("data/backup.md", "sh"): "a standby takes a second cluster; test_archive.py has both",

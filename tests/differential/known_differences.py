@@ -1,4 +1,4 @@
-"""The differences from Kafka that are intended, by their name in docs/applications/compatibility.md, which gives the reasons.
+"""The intended differences from Kafka, by their name in README.md or docs/applications/compatibility.md, which give the reasons.
 
 Each pattern matches lines of the form `API vN case: title .path: Kafka value, Chronik value`.
 """

@@ -105,7 +105,8 @@ def test_every_difference_is_listed_and_every_listed_one_exists(comparison, tmp_
     assert not unlisted, f"{len(unlisted)} differences, all in {tmp_path}:\n" + "\n".join(line[:300] for line in unlisted[:30])
     patterns = [pattern for patterns in KNOWN.values() for pattern in patterns]
     assert [pattern for pattern in patterns if not any(re.search(pattern, line) for line in comparison.lines)] == []
-    assert set(re.findall(r"(?m)^\| `([a-z-]+)` \|", PAGE.read_text())) == KNOWN.keys()
+    text = PAGE.read_text() + (TESTS / "differential" / "README.md").read_text()
+    assert set(re.findall(r"(?m)^\| `([a-z-]+)` \|", text)) == KNOWN.keys()
 
 
 def test_every_served_version_is_compared(comparison):
