@@ -3,6 +3,7 @@
 Clients run beside the bridge and reach every host, whatever is cut between them. Needs root, `ip` and `nft`.
 """
 
+import atexit
 import contextlib
 import itertools
 import os
@@ -34,7 +35,7 @@ def take_away_what_is_left():
 
 
 class Network:
-    """A bridge with a subnet of its own. Use as a context manager: the end takes it away, with all its hosts."""
+    """A bridge with a subnet of its own. Use as a context manager: the end removes its hosts."""
 
     def __enter__(self):
         take_away_what_is_left()
@@ -56,7 +57,8 @@ class Network:
     def __exit__(self, *_):
         for host in self.hosts.values():
             run("ip", "netns", "delete", host)
-        run("ip", "link", "delete", self.name)
+        # Without the bridge, a client that outlives its test would reconnect by the machine's default route.
+        atexit.register(run, "ip", "link", "delete", self.name)
 
     def node(self, node_id, directory):
         """A node on a host of its own."""
@@ -133,4 +135,5 @@ class HostedNode(Node):
         return f"{self.network.address(self.id)}:{self.ports[service]}"
 
     def command(self):
-        return ["ip", "netns", "exec", self.host, *super().command()]
+        # `ip netns exec` would hide the control groups, from which a node reads its memory limit.
+        return ["nsenter", f"--net=/run/netns/{self.host}", *super().command()]
