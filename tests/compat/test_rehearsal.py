@@ -5,6 +5,7 @@ The nodes use TLS and ACLs, and have limited links, disks and memory. `pytest -s
 
 import collections
 import contextlib
+import functools
 import itertools
 import pathlib
 import re
@@ -44,11 +45,27 @@ SETTINGS = {
 NEEDLE = b"a value that is easily found in a file"
 
 
+@contextlib.contextmanager
+def memory_cgroup(name):
+    """Yields a control group that is limited to MEMORY."""
+    if version_1 := re.search(r":memory:/(.*)", pathlib.Path("/proc/self/cgroup").read_text()):
+        limit = pathlib.Path("/sys/fs/cgroup/memory", version_1[1], name, "memory.limit_in_bytes")
+    else:
+        limit = pathlib.Path("/sys/fs/cgroup", name, "memory.max")
+    limit.parent.mkdir()
+    try:
+        limit.write_text(str(MEMORY))
+        yield limit.parent
+    finally:
+        limit.parent.rmdir()
+
+
 class RackNode(faults.FaultyNode):
     services = (*faults.FaultyNode.services, security.SECURE)
 
-    def __init__(self, *place):
+    def __init__(self, cleanup, *place):
         super().__init__(*place)
+        self.cgroup = cleanup.enter_context(memory_cgroup(self.host))
         self.program, self.rack = builds.build(RELEASE, optimised=True).server, "abc"[self.id % 3]
         self.authority = security.Authority(self.directory.parent / "tls")
         self.authority.certify(f"node{self.id}", address=self.network.address(self.id))
@@ -65,7 +82,7 @@ class RackNode(faults.FaultyNode):
         }
 
     def command(self):
-        return ["prlimit", f"--data={MEMORY}", *super().command()]
+        return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(self.cgroup / "cgroup.procs"), *super().command()]
 
     def peak_memory(self):
         return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]) << 10
@@ -161,7 +178,8 @@ def damage_a_file(cluster, go_on):
 
 def replay(cluster, load):
     """Reads the wide topic from its start, and compares it with the records that were acknowledged until now."""
-    expected = [[(offset, checker.payload(index, number).decode()) for number, offset, *_ in list(records)]
+    # librdkafka can report a delivery without its offset. With one producer, a record's number is its offset.
+    expected = [[(number, checker.payload(index, number).decode()) for number in range(len(records))]
                 for index, records in enumerate(load.acknowledged)]  # fmt: skip
     found = collections.defaultdict(list)
     with transactional.Reader(cluster, WIDE, load.partitions) as reader:
@@ -172,10 +190,16 @@ def replay(cluster, load):
 
 @pytest.fixture
 def cluster():
-    with faults.cluster(SETTINGS, threads=2, count=9, node_class=RackNode) as nodes:
+    with (
+        contextlib.ExitStack() as cleanup,
+        faults.cluster(SETTINGS, threads=2, count=9, node_class=functools.partial(RackNode, cleanup)) as nodes,
+    ):
         hosts = {node.network.address(node.id): node.host for node in nodes.nodes}
+        # Changing the routes of running nodes would cause elections.
+        for node in nodes.nodes:
+            node.kill()
         with slow_links.between(hosts, LINK_RATE, ROUND_TRIP), faults.slow_disks(*nodes.nodes, millis=FLUSH_MILLIS):
-            # Changing the routes interrupts the nodes' connections.
+            nodes.start()
             nodes.wait_settled()
             yield nodes
 
@@ -244,7 +268,7 @@ def test_an_upgraded_cluster_loses_nothing_through_faults(cluster, application, 
         jobs.is_submitting = False
         jobs.catch_up()
         words[0].finish()
-        written = {(index, offset) for index, records in enumerate(plain.acknowledged) for _, offset, *_ in records}
+        written = {(index, offset) for index, count in enumerate(plain.sent) for offset in range(count)}
         for member in members:
             until(lambda member=member: written <= set(member.read), f"{member} has read every record", SECONDS, 1)
     replay(cluster, wide)

@@ -17,15 +17,15 @@ from node import server_binary
 from waiting import until
 
 # The time limit includes the build of the release.
-pytestmark = [pytest.mark.slow, pytest.mark.kills, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.slow, pytest.mark.kills, pytest.mark.timeout(3600)]
 
 RELEASE = list(stored.SAMPLES)[-1]
 PARTITIONS = 3
 
 
 def test_nodes_are_upgraded_one_by_one_while_clients_work(tmp_path):
-    content = stored.SAMPLES[RELEASE]
-    with interface.sample_cluster(builds.build(RELEASE, optimised=True), content) as cluster, transactional.Java(tmp_path) as java:
+    content, release = stored.SAMPLES[RELEASE], builds.build(RELEASE, optimised=True)
+    with interface.sample_cluster(release, content) as cluster, transactional.Java(tmp_path) as java:
         before = content.read(cluster)
         checker.create(cluster, "plain", PARTITIONS)
         checker.create(cluster, "transactional", transaction_load.PARTITIONS)
