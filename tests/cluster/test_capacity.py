@@ -289,3 +289,11 @@ def test_many_new_partitions_fit_into_a_small_address_space_and_get_no_huge_page
         create(node, NewTopic("wide", 800, 1))
         until(lambda: all(it.leader == node.id for it in connection.metadata("wide").partitions.values()), "all are led", 90)
         assert status(node, "THP_enabled") == "0"
+
+
+def test_health_warns_of_more_replicas_than_a_failover_has_address_space_for():
+    with Cluster(2, lambda node_id, directory: (SmallNode if node_id == 1 else Node)(node_id, directory)) as cluster:
+        limited, unlimited = cluster.nodes
+        checker.create(cluster, "wide", 170, replication=2)
+        wait_for_finding(limited, "address_space_bytes")
+        assert "address_space_bytes" not in unlimited.admin("/metrics")

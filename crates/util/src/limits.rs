@@ -79,6 +79,10 @@ limits! {
         "*M*/16, at most 512 MiB",
         "new transactional ids get COORDINATOR_NOT_AVAILABLE and retry",
         "reuse transactional ids, or add memory";
+    ADDRESS_SPACE_BYTES "address_space_bytes":
+        "Half of `ulimit -v` or `-d`, if set, at 3 MiB for each replica of a replicated partition",
+        "the node can abort when another one fails",
+        "remove ulimit -v and -d, and limit the memory with a control group";
     PARTITIONS "partitions":
         "200,000 in the cluster", "further partitions get POLICY_VIOLATION", "delete unused topics";
     DELETED_PARTITIONS "deleted_partitions":

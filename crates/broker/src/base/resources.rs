@@ -18,7 +18,7 @@ pub struct Resources {
     /// Memory, in bytes.
     pub memory: usize,
     /// Memory including pages that are never touched: `ulimit -v` or `-d`.
-    pub address_space: usize,
+    pub address_space: Option<usize>,
     /// Open files and sockets.
     pub descriptors: usize,
 }
@@ -26,7 +26,7 @@ pub struct Resources {
 impl Default for Resources {
     /// A machine on which no limit is lowered.
     fn default() -> Self {
-        Self { memory: 8192 * MIB, address_space: usize::MAX, descriptors: 1 << 16 }
+        Self { memory: 8192 * MIB, address_space: None, descriptors: 1 << 16 }
     }
 }
 
@@ -44,7 +44,7 @@ impl Resources {
         let usual = Self::default();
         Self {
             memory: address_space.into_iter().chain(machine::memory_total()).min().map_or(usual.memory, size),
-            address_space: address_space.map_or(usual.address_space, size),
+            address_space: address_space.map(size),
             descriptors: getrlimit(Resource::Nofile).current.map_or(usual.descriptors, size),
         }
     }

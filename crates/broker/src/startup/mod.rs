@@ -181,7 +181,9 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         Caller::new(peers, liveness.clone(), handlers.clone()),
     );
     partitions.producer_memory().set_limit(host.resources.producer_state());
-    groups.limit_address_space(host.resources.address_space / 2);
+    if let Some(bytes) = host.resources.address_space {
+        groups.limit_address_space(bytes / 2);
+    }
     handlers.serve_relayed(&caller, host.runtimes.serving());
     let Host { runtimes, new_id, keeps_state_files, store, dialer, resources, .. } = host;
     let live_config = LiveConfig::new(config.clone(), metadata.clone(), groups.clone());

@@ -15,6 +15,7 @@ impl StatusService {
             self.transactions.coordinator.limit_usage(),
             self.context.partitions.producer_memory().usage(),
         ]);
+        all.extend(self.context.groups.address_space_usage());
         if with_cluster {
             all.extend(self.context.metadata.image().limit_usage());
         }

@@ -31,7 +31,11 @@ use crate::storage::machine::{Machine, StateMachine};
 use crate::timing::Timing;
 use crate::transport::{Peers, wire};
 use crate::types::{GroupId, RaftNodeId};
+use chronik_util::limits::{self, Usage};
 use chronik_wal::{CheckpointSource, GroupLog, Wal, WalError};
+
+/// The address space of an instance of openraft, which preallocates queues that it hardly touches.
+const INSTANCE_BYTES: usize = 3 << 20;
 
 /// A group to start on this node.
 pub struct GroupSpec {
@@ -134,11 +138,18 @@ impl Groups {
         self.inner.common.throttle.set_rate(rate);
     }
 
-    /// Paces elections so that the instances of openraft reserve about this much address space at most.
+    /// Paces this node's candidacies so that their instances of openraft reserve about this much address space.
     pub fn limit_address_space(&self, bytes: usize) {
-        /// An instance preallocates queues that it hardly touches.
-        const INSTANCE_BYTES: usize = 3 << 20;
         self.inner.common.max_instances.store(bytes / INSTANCE_BYTES, Ordering::Relaxed);
+    }
+
+    /// The address space that a node's failure can take here, if that is limited. Other nodes can wake every
+    /// replicated group at once, and pacing those wakes could deadlock their elections.
+    pub fn address_space_usage(&self) -> Option<Usage> {
+        // Without a limit, the product overflows.
+        let max = self.inner.common.max_instances.load(Ordering::Relaxed).checked_mul(INSTANCE_BYTES)?;
+        let replicated = self.all().iter().filter(|group| group.voters().len() > 1).count();
+        Some(limits::ADDRESS_SPACE_BYTES.usage(replicated * INSTANCE_BYTES, max))
     }
 
     fn spare_instances(&self) -> usize {
