@@ -139,6 +139,8 @@ def streams_topologies(c: Client) -> None:
 def streams_rebalance(c: Client) -> None:
     topic, group, producer = c.topic(2), new_group(c, num_standby_replicas="1"), begin(c)
     topology = [reading(topic, state_changelog_topics=[{"name": c.topic(2)}])]
+    # Kafka's group coordinator learns of a topic after its partitions are served.
+    c.settle()
     endpoints = {"a": 0, "b": 0}
 
     def send(title: str, member: str, **fields: Any) -> None:
