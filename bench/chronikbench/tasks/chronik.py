@@ -52,7 +52,7 @@ class ChronikOperator:
         shell.until(lambda: "records deleted" in shell.run(self.ctl, "why", stage.EMPTY), "the deletion is told")
 
     def may_stop(self, shell, node_id):
-        told = shell.run(self.ctl, "node", "can-stop", node_id)
+        told = shell.run(self.ctl, "node", "can-stop", node_id, "--wait")
         assert "can be stopped" in told or "may be stopped" in told, told
 
     def who_reads(self, shell):
