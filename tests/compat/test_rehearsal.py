@@ -179,6 +179,7 @@ def damage_a_file(cluster, go_on):
 def replay(cluster, load):
     """Reads the wide topic from its start, and compares it with the records that were acknowledged until now."""
     # librdkafka can report a delivery without its offset. With one producer, a record's number is its offset.
+    assert all(offset in (None, number) for records in load.acknowledged for number, offset, *_ in list(records))
     expected = [[(number, checker.payload(index, number).decode()) for number in range(len(records))]
                 for index, records in enumerate(load.acknowledged)]  # fmt: skip
     found = collections.defaultdict(list)
