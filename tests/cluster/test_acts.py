@@ -114,6 +114,17 @@ def test_a_replica_that_has_moved_can_lead_at_once(four, topic):
         four.wait_in_sync(topic)
 
 
+def test_a_node_can_be_stopped_just_after_a_leadership_transfer(fresh_cluster, topic):
+    checker.create(fresh_cluster, topic, 1, 3)
+    fresh_cluster.wait_settled()
+    for target in fresh_cluster.nodes:
+        # The node collects reports for this command, and reuses them for a moment.
+        assert target.ctl("node", "can-stop", target.id, "--wait").returncode == 0
+        if leaders(fresh_cluster, topic) != [target.id]:
+            assert act(target, "POST", f"/admin/v1/partitions/{topic}/0/leader", {"to": target.id})[0] == 200
+            assert act(target, "GET", f"/admin/v1/nodes/{target.id}/can-stop")[1]["reasons"] == []
+
+
 def test_a_drained_node_leads_nothing_even_after_a_restart_until_it_is_undrained(four, topic):
     checker.create(four, topic, 8, 3)
     four.wait_in_sync(topic)

@@ -69,6 +69,19 @@ impl<'a> LedGroup<'a> {
 }
 
 impl ClusterSnapshot {
+    /// Snapshots share their reports while these are younger than this. The leaderships are always current.
+    pub const MAX_REPORT_AGE: Duration = Duration::from_millis(900);
+
+    /// Whether a leader's report predates its election, or the first response of a follower in its ISR.
+    pub fn has_outdated_reports(&self) -> bool {
+        let mut reporting = self.leaderships.iter().filter(|(_, it)| self.reports.contains_key(&it.leader));
+        reporting.any(|(group, leadership)| {
+            self.led_group(*group).is_none_or(|led| {
+                led.group.followers.iter().any(|it| it.matched.is_none() && leadership.isr.contains(&it.node))
+            })
+        })
+    }
+
     /// Returns the leaders' reports on all groups, as far as the leaders answered.
     pub fn groups(&self) -> HashMap<GroupId, LedGroup<'_>> {
         let mut groups: HashMap<GroupId, LedGroup<'_>> = HashMap::new();
@@ -102,6 +115,18 @@ impl ClusterSnapshot {
 mod tests {
     use super::*;
     use crate::samples::{NODES, change_known, cluster_snapshot};
+
+    #[test]
+    fn a_report_from_before_an_election_is_outdated_but_a_missing_one_is_not() {
+        let mut snapshot = cluster_snapshot();
+        assert!(!snapshot.has_outdated_reports());
+        let leadership = snapshot.leaderships.get_mut(&chronik_metadata::METADATA_GROUP).unwrap();
+        leadership.term += 100;
+        let leader = leadership.leader;
+        assert!(snapshot.has_outdated_reports());
+        snapshot.reports.remove(&leader);
+        assert!(!snapshot.has_outdated_reports());
+    }
 
     #[test]
     fn of_two_nodes_that_believe_to_lead_a_group_the_one_of_the_later_term_does() {

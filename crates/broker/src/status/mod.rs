@@ -58,8 +58,6 @@ use chronik_status::{
     NodeReports, RaftGroupReport, Rates, disk_forecast,
 };
 
-/// Reports are used again while they are younger than this.
-const FRESH: Duration = Duration::from_millis(900);
 /// Rates are computed from the change since earlier reports, if these are younger than this.
 const STALE: Duration = Duration::from_secs(30);
 /// The pause between two reports, where no earlier one is young enough to compute rates.
@@ -170,7 +168,8 @@ impl StatusService {
     /// Calls `read` with reports that are at most a second old.
     async fn with_reports<T>(self: &Arc<Self>, read: impl FnOnce(&CollectedReports) -> T) -> T {
         let mut last = self.last_look.last.lock().await;
-        if let Some(collected) = last.as_ref().filter(|collected| collected.at.elapsed() < FRESH) {
+        if let Some(collected) = last.as_ref().filter(|it| it.at.elapsed() < ClusterSnapshot::MAX_REPORT_AGE)
+        {
             return read(collected);
         }
         let before = match &*last {

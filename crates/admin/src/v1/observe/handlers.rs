@@ -36,6 +36,16 @@ async fn look(backend: &Backend, query: &Query) -> Result<Arc<ClusterSnapshot>, 
     Ok(snapshot)
 }
 
+/// Like [`look`], but waits once for the reports of new leaders. Without these, their followers appear to lag.
+async fn look_at_followers(backend: &Backend, query: &Query) -> Result<Arc<ClusterSnapshot>, ApiError> {
+    let snapshot = look(backend, query).await?;
+    if !snapshot.has_outdated_reports() {
+        return Ok(snapshot);
+    }
+    tokio::time::sleep(ClusterSnapshot::MAX_REPORT_AGE).await;
+    look(backend, query).await
+}
+
 /// Returns the running operation, if there is one.
 pub(super) fn running(operations: &[OperationView]) -> Option<&OperationView> {
     operations.iter().find(|operation| !operation.state.is_finished())
@@ -157,7 +167,7 @@ async fn node(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json
 }
 
 async fn can_stop(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json<CanStop>, ApiError> {
-    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+    let snapshot = look_at_followers(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
     let response = id.parse().ok().and_then(|node| views::can_stop(&snapshot, node));
     let known = || snapshot.image.brokers().keys().copied().collect::<Vec<_>>();
     response.map(Json).ok_or_else(|| unknown_node(&id, &known()))
@@ -165,7 +175,7 @@ async fn can_stop(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<
 
 async fn can_stop_nodes(backend: Backend, uri: Uri) -> Result<Json<CanStopNodes>, ApiError> {
     let query = Query::of(&uri, &[CONSISTENCY, "nodes", "rack"])?;
-    let snapshot = look(&backend, &query).await?;
+    let snapshot = look_at_followers(&backend, &query).await?;
     let brokers = snapshot.image.brokers();
     let unknown = |id: &str| unknown_node(id, &brokers.keys().copied().collect::<Vec<_>>());
     let ids = query.all("nodes").flat_map(|list| list.split(','));

@@ -304,7 +304,7 @@ fn list(typed: &TypedGroupListing, sort: Sort, now_ms: i64, width: Option<u16>) 
         columns.insert(1, text("TYPE", 1));
     }
     render(&columns, &rows, width)
-        + &missing(&groups.missing_nodes, "the groups that they coordinate are missing", width)
+        + &missing(&groups.missing_nodes, "the groups that they coordinate may be missing", width)
 }
 
 const PARTITIONS: [Column; 7] = [
