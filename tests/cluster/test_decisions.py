@@ -46,8 +46,8 @@ def test_each_api_answers_each_user_as_kafka_does(kafka, chronik):
     # kafka-python lacks the delegation tokens and UnregisterBroker. crates/kafka/src/tests/acls.rs covers them.
     # It also lacks the consumer protocol, which test_consumer_rights.py compares with Kafka.
     # Client metrics need no permission; acls.rs and tests/differential cover them.
-    # test_share_rights.py compares the APIs of share groups with Kafka.
-    elsewhere = {38, 39, 40, 41, 64, 68, 69, 71, 72, 76, 77, 78, 79, 90, 91, 92}
+    # test_share_rights.py compares the APIs of share groups and Streams groups with Kafka.
+    elsewhere = {38, 39, 40, 41, 64, 68, 69, 71, 72, 76, 77, 78, 79, 88, 89, 90, 91, 92}
     assert asked == newest.keys() - elsewhere, "each API that is served has a request in decisions.py"
 
     found = {}

@@ -498,7 +498,10 @@ def test_rights_wait_for_the_upgrade_of_the_last_node(topic):
         assert done.returncode == 1 and "feature level 12" in done.stderr
         ctl(cluster.nodes[0], f"topic create {topic} --partitions 3 --replication-factor 1")
         cluster.wait_in_sync(topic)
-        assert b"node 3, must be upgraded" in run(cluster, "consume", topic, "--timeout", "1s", code=INCOMPLETE).stderr
+        for partition in range(3):
+            run(cluster, "produce", topic, "--partition", str(partition), stdin=b"value\n")
+        done = run(cluster, "consume", topic, "--timeout", "1s", code=INCOMPLETE, nodes=cluster.nodes[:1])
+        assert b"node 3, must be upgraded" in done.stderr
 
 
 @session("topic produce", "topic consume", "topic search")

@@ -1,4 +1,4 @@
-"""Users with the same rights send the requests of share groups to Apache Kafka and to Chronik."""
+"""Users with the same rights send the requests of share groups and Streams groups to Apache Kafka and to Chronik."""
 
 import itertools
 
@@ -7,6 +7,7 @@ import decisions
 import messages
 import pytest
 import security
+import streams_cases as streams
 from apache_kafka import ApacheKafka
 from clients import TESTS
 from consumer_cases import joining
@@ -35,6 +36,8 @@ def decide(address, login):
     root.succeed("FindCoordinator", coordinator_keys=["any"])
     topic, group, decided = root.topic(), new_group(root), {}
     join(root, group, topic)
+    application, topology = streams.new_group(root), [streams.reading(topic)]
+    streams.wait_ready(root, streams.joining(application, "first", topology))
     client.connection.close()
     for user in USERS:
         offsets = offsets_fields(root.name(), topic)
@@ -48,6 +51,8 @@ def decide(address, login):
             OFFSETS: {"groups": [{"group_id": group, "topics": [{"topic_name": topic, "partitions": [0]}]}]},
             ALTER: offsets,
             DELETE: offsets,
+            streams.HEARTBEAT: streams.joining(application, user, topology),
+            streams.DESCRIBE: {"group_ids": [application]},
         }
         with messages.Connection(login) as client.connection:
             client.connection.log_in(user, decisions.PASSWORD)
@@ -56,7 +61,7 @@ def decide(address, login):
     return decided
 
 
-def test_share_groups_need_the_permissions_that_kafka_needs(tmp_path):
+def test_share_and_streams_groups_need_the_permissions_that_kafka_needs(tmp_path):
     with ApacheKafka(tmp_path) as kafka, clusters.Cluster(1, node_class=security.LoginNode, settings=SETTINGS) as cluster:
         (node,) = cluster.nodes
         theirs, ours = decide(kafka.address, kafka.login), decide(node.address, node.at(security.LOGIN))
