@@ -5,7 +5,7 @@ import json
 
 import checker
 import pytest
-from cluster import until
+from cluster import UNHURRIED, Cluster, until
 from node import ADMIN_KEY
 
 pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
@@ -123,6 +123,23 @@ def test_a_node_can_be_stopped_just_after_a_leadership_transfer(fresh_cluster, t
         if leaders(fresh_cluster, topic) != [target.id]:
             assert act(target, "POST", f"/admin/v1/partitions/{topic}/0/leader", {"to": target.id})[0] == 200
             assert act(target, "GET", f"/admin/v1/nodes/{target.id}/can-stop")[1]["reasons"] == []
+
+
+def test_a_transfer_to_a_leader_that_has_failed_unnoticed_is_no_success(topic):
+    with Cluster(3, settings=UNHURRIED) as cluster:
+        checker.create(cluster, topic, 3, 3)
+        cluster.wait_settled()
+        asked = cluster.metadata_leader()
+        target = next(node for node in cluster.nodes if node is not asked)
+
+        def transfer():
+            return act(asked, "POST", f"/admin/v1/partitions/{topic}/0/leader", {"to": target.id})
+
+        until(lambda: "already leads" in transfer()[1].get("message", ""), "the target leads")
+        target.pause()
+        _, problem = transfer()
+        target.resume()
+        assert problem.get("code") in ("transfer_failed", "node_down", "leaderless"), problem
 
 
 def test_a_drained_node_leads_nothing_even_after_a_restart_until_it_is_undrained(four, topic):

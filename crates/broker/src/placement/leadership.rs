@@ -103,6 +103,10 @@ impl Placement {
         }
         self.prefer(found.group, to).await?;
         if from == to {
+            self.confirm_leader(found.group, to).await.map_err(|_| {
+                let detail = format!("node {to} was the leader of {name}, but does not respond");
+                unavailable("transfer_failed", detail, "see chronikctl node list, and try again")
+            })?;
             return Ok(response(format!("node {to} already leads {name}")));
         }
         self.make_leader(found.group, to, Instant::now() + TIMEOUT).await.map_err(|e| {

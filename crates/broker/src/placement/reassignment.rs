@@ -24,6 +24,8 @@ use chronik_raft::{GroupId, RaftNodeId};
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a leader may take to offer the leadership to all its replicas.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a leader may take to respond if it has nothing to do.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Asks the leader of a group to hand it over.
 pub(crate) struct HandOver {
@@ -169,6 +171,12 @@ impl Placement {
                 return result.and(Err(Failure::new(ResponseError::PreferredLeaderNotAvailable, what)));
             }
         }
+    }
+
+    /// Checks that a leader has not failed unnoticed. A transfer to itself changes nothing.
+    pub(super) async fn confirm_leader(&self, group: GroupId, leader: BrokerId) -> Result<(), Failure> {
+        let call = HandOver { group, transferee: Some(leader) };
+        self.context.caller.call_node(leader, call, RESPONSE_TIMEOUT).await.map_err(call_failure)
     }
 
     fn preferred_replica(&self, group: GroupId) -> Option<RaftNodeId> {
