@@ -297,3 +297,22 @@ def test_health_warns_of_more_replicas_than_a_failover_has_address_space_for():
         checker.create(cluster, "wide", 170, replication=2)
         wait_for_finding(limited, "address_space_bytes")
         assert "address_space_bytes" not in unlimited.admin("/metrics")
+
+
+@pytest.mark.slow
+@pytest.mark.alone
+@pytest.mark.timeout(600)
+def test_busy_partitions_fail_over_and_restart_in_a_small_address_space():
+    with Cluster(3, SmallNode) as cluster:
+        checker.create(cluster, "wide", 1000)
+        with checker.Load(cluster, "wide", 1000, 500) as load:
+            load.wait_for_every_partition(120)
+            cluster.node(3).kill()
+            print(f"failover: {load.wait_for_every_partition(120):.1f} s")
+            cluster.start()
+            cluster.wait_in_sync("wide")
+            load.wait_for_every_partition(120)
+            for node in cluster.nodes:
+                node.kill()
+            cluster.start()
+            print(f"restart of all nodes: {load.wait_for_every_partition(120):.1f} s")

@@ -39,22 +39,23 @@ pub struct Runtimes {
 }
 
 impl Runtimes {
-    /// Starts the runtimes of a node that has this many threads.
+    /// Starts the runtimes of a node that has this many threads. Each runtime may add `blocking` threads for work
+    /// that blocks.
     ///
     /// # Errors
     /// There is no current runtime, or the system gives no more threads.
-    pub fn start(threads: NonZeroUsize) -> io::Result<Self> {
+    pub fn start(threads: NonZeroUsize, blocking: usize) -> io::Result<Self> {
         let end = CancellationToken::new();
         let guard = end.clone().drop_guard();
-        let control = start_runtime("control", 1, &end)?;
+        let control = start_runtime("control", 1, blocking, &end)?;
         let (serving, following, groups) = if threads.get() <= SINGLE_THREAD_UP_TO {
-            let serving = start_runtime("serving", 1, &end)?;
+            let serving = start_runtime("serving", 1, blocking, &end)?;
             (serving.clone(), serving.clone(), vec![serving])
         } else {
             let count = (threads.get() / THREADS_PER_ROLE).max(1);
-            let groups = (0..count).map(|n| start_runtime(&format!("raft-{n}"), 1, &end));
+            let groups = (0..count).map(|n| start_runtime(&format!("raft-{n}"), 1, blocking, &end));
             let serving = Handle::try_current().map_err(io::Error::other)?;
-            (serving, start_runtime("follower", count, &end)?, groups.collect::<io::Result<_>>()?)
+            (serving, start_runtime("follower", count, blocking, &end)?, groups.collect::<io::Result<_>>()?)
         };
         Ok(Self { control, serving, following, groups, seed: rand::random(), _threads: Some(guard) })
     }
@@ -103,12 +104,12 @@ impl Runtimes {
 }
 
 /// Starts a runtime on this many threads of its own. They end when `end` is cancelled.
-fn start_runtime(name: &str, threads: usize, end: &CancellationToken) -> io::Result<Handle> {
-    let runtime = if threads == 1 {
-        Builder::new_current_thread().enable_all().build()?
-    } else {
-        Builder::new_multi_thread().worker_threads(threads).thread_name(name).enable_all().build()?
-    };
+fn start_runtime(name: &str, threads: usize, blocking: usize, end: &CancellationToken) -> io::Result<Handle> {
+    let mut builder = if threads == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
+    if threads > 1 {
+        builder.worker_threads(threads).thread_name(name);
+    }
+    let runtime = builder.max_blocking_threads(blocking).enable_all().build()?;
     let (handle, end) = (runtime.handle().clone(), end.clone());
     let run = move || {
         runtime.block_on(end.cancelled());
@@ -134,7 +135,7 @@ mod tests {
     }
 
     fn start(threads: usize) -> Runtimes {
-        Runtimes::start(threads.try_into().unwrap()).unwrap()
+        Runtimes::start(threads.try_into().unwrap(), 1).unwrap()
     }
 
     #[tokio::test]

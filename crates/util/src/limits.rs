@@ -81,7 +81,7 @@ limits! {
         "reuse transactional ids, or add memory";
     ADDRESS_SPACE_BYTES "address_space_bytes":
         "Half of `ulimit -v` or `-d`, if set, at 3 MiB for each replica of a replicated partition",
-        "the node can abort when another one fails",
+        "failovers and restarts are slower, and the node can abort if many partitions stay without a leader",
         "remove ulimit -v and -d, and limit the memory with a control group";
     PARTITIONS "partitions":
         "200,000 in the cluster", "further partitions get POLICY_VIOLATION", "delete unused topics";

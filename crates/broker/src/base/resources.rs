@@ -9,6 +9,8 @@ use tracing::warn;
 use crate::base::machine;
 
 const MIB: usize = 1 << 20;
+/// Rust's default for a new thread.
+const STACK_BYTES: usize = 2 * MIB;
 /// macOS reports no hard limit of open files, and may reject a soft limit above this.
 const MACOS_OPEN_MAX: u64 = 10_240;
 
@@ -30,7 +32,20 @@ impl Default for Resources {
     }
 }
 
+fn size(limit: u64) -> usize {
+    usize::try_from(limit).unwrap_or(usize::MAX)
+}
+
+fn address_space() -> Option<u64> {
+    [Resource::As, Resource::Data].into_iter().filter_map(|kind| getrlimit(kind).current).min()
+}
+
 impl Resources {
+    /// The most threads of one runtime that may block. Their stacks get 1/32 of a limited address space.
+    pub fn blocking_threads() -> usize {
+        (address_space().map_or(usize::MAX, size) / 32 / STACK_BYTES).clamp(8, 512)
+    }
+
     /// Raises the soft limit of file descriptors to the hard limit, and returns what this process may use.
     pub fn claim() -> Self {
         let maximum = getrlimit(Resource::Nofile).maximum;
@@ -38,9 +53,7 @@ impl Resources {
         if let Err(error) = raise(maximum.or(Some(MACOS_OPEN_MAX))) {
             warn!(%error, "cannot raise the soft limit of open files");
         }
-        let size = |limit: u64| usize::try_from(limit).unwrap_or(usize::MAX);
-        let address_space =
-            [Resource::As, Resource::Data].into_iter().filter_map(|kind| getrlimit(kind).current).min();
+        let address_space = address_space();
         let usual = Self::default();
         Self {
             memory: address_space.into_iter().chain(machine::memory_total()).min().map_or(usual.memory, size),

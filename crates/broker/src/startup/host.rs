@@ -65,7 +65,8 @@ impl Host {
     /// The real host: this machine, with the node's number of threads. Call it on the runtime that the node
     /// is to run on.
     pub fn real(threads: NonZeroUsize) -> Result<Self, StartError> {
-        let runtimes = Runtimes::start(threads).map_err(StartError::Metadata)?;
+        let runtimes =
+            Runtimes::start(threads, Resources::blocking_threads()).map_err(StartError::Metadata)?;
         let new_id = Arc::new(Uuid::new_v4);
         let rest = Arc::new(|| REST);
         let resources = Resources::claim();

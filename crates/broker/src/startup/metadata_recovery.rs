@@ -93,7 +93,8 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
     let dialer = Dialer::new(open_node_tls(config)?);
     let (wal, recovered) = super::storage::open_wal(config, Options::default())?;
     let last = wal.group(METADATA_GROUP).state().last.ok_or_else(no_metadata)?;
-    let runtimes = Runtimes::start(config.thread_count()).map_err(StartError::Metadata)?;
+    let runtimes = Runtimes::start(config.thread_count(), crate::Resources::blocking_threads())
+        .map_err(StartError::Metadata)?;
     let timing = timing(config);
     let liveness = Liveness::new(identity.node_id, timing, &runtimes);
     let (cluster, directory, events) =

@@ -125,7 +125,7 @@ impl Node {
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let node = async move {
-            let runtimes = Runtimes::start(THREADS).unwrap();
+            let runtimes = Runtimes::start(THREADS, 64).unwrap();
             Self::bring_up(me, dir, addresses, listener, timing, runtimes).await
         };
         let mut node = runtime.spawn(node).await.unwrap();

@@ -138,23 +138,20 @@ impl Groups {
         self.inner.common.throttle.set_rate(rate);
     }
 
-    /// Paces this node's candidacies so that their instances of openraft reserve about this much address space.
+    /// Paces the wakes of groups so that their instances of openraft reserve about this much address space.
     pub fn limit_address_space(&self, bytes: usize) {
-        self.inner.common.max_instances.store(bytes / INSTANCE_BYTES, Ordering::Relaxed);
+        self.inner.common.starts.limit_instances(bytes / INSTANCE_BYTES);
     }
 
-    /// The address space that a node's failure can take here, if that is limited. Other nodes can wake every
-    /// replicated group at once, and pacing those wakes could deadlock their elections.
+    /// The address space that all replicated groups need to be awake at once, if that is limited.
     pub fn address_space_usage(&self) -> Option<Usage> {
-        // Without a limit, the product overflows.
-        let max = self.inner.common.max_instances.load(Ordering::Relaxed).checked_mul(INSTANCE_BYTES)?;
+        let max = self.inner.common.starts.max_instances()? * INSTANCE_BYTES;
         let replicated = self.all().iter().filter(|group| group.voters().len() > 1).count();
         Some(limits::ADDRESS_SPACE_BYTES.usage(replicated * INSTANCE_BYTES, max))
     }
 
     fn spare_instances(&self) -> usize {
-        let Common { instances, max_instances, .. } = &self.inner.common;
-        max_instances.load(Ordering::Relaxed).saturating_sub(Arc::strong_count(instances))
+        self.inner.common.starts.spare_instances()
     }
 
     /// Returns the bytes of the entries and snapshots sent since the last call, by group and receiving broker.

@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver;
+use tokio::sync::OwnedSemaphorePermit;
 use tokio_util::sync::CancellationToken;
 
 use super::group::{Group, Voted, deposed};
@@ -43,7 +44,7 @@ pub(crate) struct Instance {
     pub(crate) first_vote: Option<chronik_wal::Vote>,
     /// See [`Factory::vote_requests`].
     vote_requests: Arc<()>,
-    _counted: Arc<()>,
+    _address_space: Option<OwnedSemaphorePermit>,
 }
 
 /// What an instance is used for.
@@ -58,6 +59,7 @@ pub(crate) enum Use {
 impl Instance {
     /// Starts openraft on the current runtime. Everything in the group's log must be durable, because openraft assumes so.
     pub(crate) async fn start(group: &Group, common: &Common) -> io::Result<Self> {
+        let address_space = common.starts.reserve().await;
         let _slot = common.starts.slot().await;
         let (end, applied_last) = (CancellationToken::new(), CancellationToken::new());
         let followers = group.replication().unwrap_or_default().followers;
@@ -103,7 +105,7 @@ impl Instance {
             used,
             first_vote,
             vote_requests,
-            _counted: common.instances.clone(),
+            _address_space: address_space,
         })
     }
 

@@ -2,7 +2,6 @@
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
 use chronik_wal::DiskSpaceLevel;
@@ -62,10 +61,6 @@ pub(crate) struct Common {
     /// One permit per in-flight heartbeat of a quiesced group.
     pub(crate) heartbeats: Arc<Semaphore>,
     pub(crate) starts: Arc<Starts>,
-    /// Each instance of openraft holds a clone.
-    pub(crate) instances: Arc<()>,
-    /// Beyond this many instances, elections in quiesced groups slow down.
-    pub(crate) max_instances: AtomicUsize,
     pub(crate) throttle: Arc<Throttle>,
     pub(crate) sent_bytes: Arc<SentBytes>,
     pub(crate) notifications: Arc<Notifications>,
@@ -90,8 +85,6 @@ impl Common {
             timing,
             heartbeats,
             starts,
-            instances: Arc::default(),
-            max_instances: AtomicUsize::new(usize::MAX),
             throttle,
             sent_bytes: Arc::default(),
             notifications,

@@ -193,7 +193,9 @@ impl Group {
                 if used.is_some() || self.is_in_election(&instance) { Duration::ZERO } else { idle + look };
             // More records may follow. A group that woke for an election or a move quiesces again soon, so
             // that few are awake at a time when thousands have such work.
-            let enough = if self.log().state().end == records { timing.election } else { timing.sleep_after };
+            let may_stay = self.log().state().end != records
+                && self.node.upgrade().is_none_or(|node| node.common().starts.spare_instances() > 0);
+            let enough = if may_stay { timing.sleep_after } else { timing.election };
             if idle >= enough && self.try_stop(&instance, Successor::Quiesced).await {
                 return;
             }

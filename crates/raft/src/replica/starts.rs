@@ -1,13 +1,14 @@
-//! Limits how many instances of openraft a node starts at once.
+//! Limits how many instances of openraft a node starts at once, and paces the starts if its address space is limited.
 //!
-//! Instances that already run do not count. Two nodes whose candidates had used up such a limit could not wake the
-//! voters that the other one waits for.
+//! Running instances can delay a start, but never prevent it. Two nodes whose candidates had used up a strict limit
+//! could not wake the voters that the other one waits for.
 //!
 //! Must never: hold a slot while waiting for another node.
 
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
 /// The most instances that may be starting at a time.
 pub(crate) const MAX_STARTS: usize = 256;
@@ -19,6 +20,15 @@ pub(crate) struct Starts {
     slots: Semaphore,
     background: Semaphore,
     heartbeat: Duration,
+    limit: OnceLock<InstanceLimit>,
+}
+
+/// The instances that fit into a limited address space.
+struct InstanceLimit {
+    max: usize,
+    free: Arc<Semaphore>,
+    /// Held by the first start that waits.
+    queue: Mutex<()>,
 }
 
 impl Starts {
@@ -27,7 +37,31 @@ impl Starts {
             slots: Semaphore::new(MAX_STARTS),
             background: Semaphore::new(MAX_BACKGROUND_STARTS),
             heartbeat,
+            limit: OnceLock::new(),
         }
+    }
+
+    /// Sets how many instances fit into the address space. Only the first call has an effect.
+    pub(crate) fn limit_instances(&self, max: usize) {
+        let free = Arc::new(Semaphore::new(max));
+        self.limit.get_or_init(|| InstanceLimit { max, free, queue: Mutex::default() });
+    }
+
+    pub(crate) fn max_instances(&self) -> Option<usize> {
+        Some(self.limit.get()?.max)
+    }
+
+    /// How many more instances this node's candidacies may start. Half of the limit is kept for its voters.
+    pub(crate) fn spare_instances(&self) -> usize {
+        self.limit.get().map_or(usize::MAX, |it| it.free.available_permits().saturating_sub(it.max / 2))
+    }
+
+    /// Waits for the address space of an instance, which holds the result. If no instance ends for a heartbeat
+    /// interval, one start exceeds the limit.
+    pub(super) async fn reserve(&self) -> Option<OwnedSemaphorePermit> {
+        let limit = self.limit.get()?;
+        let _first = limit.queue.lock().await;
+        tokio::time::timeout(self.heartbeat, limit.free.clone().acquire_owned()).await.ok()?.ok()
     }
 
     /// Waits for a slot, which is free again when the result is dropped.

@@ -154,3 +154,19 @@ async fn leaders_that_lose_their_streams_wake_in_batches_and_delay_no_vote() {
     sleep(TIMING.heartbeat * 2).await;
     assert_eq!(count(&groups, Phase::Awake), all);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_limited_address_space_delays_wakes_but_prevents_none() {
+    let groups = groups();
+    let followers = join_all((1..=40).map(|id| start(groups.clone(), id, PEER, true))).await;
+    followers[0].node.upgrade().unwrap().common().starts.limit_instances(8);
+    // The results hold the instances, so none ends.
+    let wakes = followers.into_iter().map(|group| tokio::spawn(async move { group.awake().await }));
+    let _held: Vec<_> = wakes.collect();
+    sleep(TIMING.heartbeat / 2).await;
+    assert_eq!(count(&groups, Phase::Awake), 8);
+    sleep(TIMING.heartbeat * 3).await;
+    assert_eq!(count(&groups, Phase::Awake), 11);
+    sleep(TIMING.heartbeat * 30).await;
+    assert_eq!(count(&groups, Phase::Awake), 40);
+}

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use chronik_broker::{Host, StartError};
+use chronik_broker::{Host, Resources, StartError};
 use chronik_common::admin::command::ClusterCommand;
 use chronik_common::config::{
     CLUSTER_CONFIG_FILE, ConfigError, Environment, Flags, NodeConfig, load, settings,
@@ -130,7 +130,7 @@ fn block_on(threads: Option<NonZeroUsize>, task: impl Future<Output = ExitCode>)
     if let Some(threads) = threads {
         builder.worker_threads(threads.get());
     }
-    match builder.enable_all().build() {
+    match builder.max_blocking_threads(Resources::blocking_threads()).enable_all().build() {
         Ok(runtime) => {
             let code = runtime.block_on(task);
             // A name lookup cannot be cancelled, and may wait for a name server for many seconds.

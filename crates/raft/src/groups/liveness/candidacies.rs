@@ -10,6 +10,7 @@ use rand::RngExt;
 use tokio::time::Instant;
 
 use super::Liveness;
+use crate::core::Phase;
 use crate::core::liveness::elections::{Candidacy, Kind, rank};
 use crate::core::liveness::sweeps::Sweep;
 use crate::groups::Groups;
@@ -38,8 +39,15 @@ impl Liveness {
         let elections = || self.inner.elections.lock();
 
         let free = elections().free(Kind::Busy, now);
-        let busy = elections().busy();
-        busy.into_iter().filter(|id| run_for(*id)).take(free).for_each(drop);
+        let wakes = elections().limit_wakes(free, groups.spare_instances(), now);
+        let is_awake = |id| groups.get(id).is_some_and(|group| group.phase() == Phase::Awake);
+        let (busy, mut begun) = (elections().busy(), 0);
+        for id in busy {
+            if begun == free {
+                break;
+            }
+            begun += usize::from((begun < wakes || is_awake(id)) && run_for(id));
+        }
 
         for kind in [Kind::New, Kind::Quiesced] {
             let free = elections().free(kind, now);

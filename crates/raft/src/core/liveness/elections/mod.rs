@@ -215,7 +215,7 @@ impl Elections {
         self.queue(kind).map_or(BATCH_LIMIT, |queue| queue.window).saturating_sub(running)
     }
 
-    /// Limits `free` elections in quiesced groups to the instances of openraft for which there is memory. One
+    /// Limits `free` elections that wake their groups to the instances of openraft for which there is memory. One
     /// election per heartbeat interval is always allowed, because other groups may stay awake.
     pub(crate) fn limit_wakes(&self, free: usize, spare_instances: usize, now: Instant) -> usize {
         let is_due = self.last_candidacy.is_none_or(|last| now >= last + self.timing.heartbeat);
