@@ -62,6 +62,8 @@ impl Run {
                 self.fail(one);
                 self.wait_for_rebuild(one)?;
                 if self.image.replicas_on(one).next().is_none() {
+                    // A read rack that has lost its voter now gets a read replica.
+                    self.pass(AFTER / 10)?;
                     self.keep_quiet(AFTER);
                     self.fail(other);
                     self.pass(2 * AFTER)?;

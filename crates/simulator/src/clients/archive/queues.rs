@@ -155,6 +155,9 @@ impl Workload {
                         )));
                     }
                 }
+                // A later check may read a replica that is compacted less.
+                let written = topic.records.range(log.clone()).map(|(offset, _)| offset);
+                queue.gaps.extend(written.filter(|offset| !left.contains_key(offset)));
                 let owed = topic.owed(&left, &queue.gaps);
                 let over_limit = queue.ledger.check_passed(owed.into_iter(), log.end).map_err(wrong)?;
                 notes.counts.over_limit += over_limit;
