@@ -19,6 +19,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::resources::Resources;
 use chronik_common::config::NodeConfig;
 use futures::future::LocalBoxFuture;
 use tokio::time::Instant;
@@ -93,7 +94,7 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
     let dialer = Dialer::new(open_node_tls(config)?);
     let (wal, recovered) = super::storage::open_wal(config, Options::default())?;
     let last = wal.group(METADATA_GROUP).state().last.ok_or_else(no_metadata)?;
-    let runtimes = Runtimes::start(config.thread_count(), crate::Resources::blocking_threads())
+    let runtimes = Runtimes::start(config.thread_count(), Resources::blocking_threads())
         .map_err(StartError::Metadata)?;
     let timing = timing(config);
     let liveness = Liveness::new(identity.node_id, timing, &runtimes);
