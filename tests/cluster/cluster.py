@@ -34,8 +34,8 @@ class Cluster(Operated):
     `removed` is what was in the cluster.
     """
 
-    def __init__(self, size=3, node_class=Node, settings=None, first_id=1, threads=THREADS):
-        super().__init__()
+    def __init__(self, size=3, node_class=Node, settings=None, first_id=1, threads=THREADS, place=None):
+        super().__init__(place)
         self.threads = threads
         self.node_class, self.settings, self.removed = node_class, settings, []
         self.prepare(size, first_id)

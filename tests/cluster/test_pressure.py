@@ -87,7 +87,8 @@ def wait_healthy(cluster):
 @pytest.mark.parametrize("millis", [2, 30, 150])
 def test_a_copy_and_large_records_hardly_delay_small_writes(millis):
     with hosts.Network() as network:
-        cluster = Cluster(3, network.node)
+        # In memory, because one disk can take longer for three copies of the largest record than the links may add.
+        cluster = Cluster(3, network.node, place="/dev/shm")
         namespaces = {network.address(node.id): node.host for node in cluster.nodes}
         with slow_links.between(namespaces, RATE, millis / 1000), cluster:
             for topic, replicas in {"small": [1, 2, 3], "large": [1, 2, 3], "copied": [1]}.items():
