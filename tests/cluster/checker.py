@@ -318,11 +318,8 @@ def read_replicas(cluster, topic, partition, begin, end):
             if error.code not in (wire.OFFSET_OUT_OF_RANGE, wire.NOT_LEADER_OR_FOLLOWER):
                 raise
             return None  # it has moved, or was trimmed
-        except ValueError as error:
-            print(error)
-            return None  # a move has just added a replica
 
-    return until(logs, f"the replicas of {topic}-{partition} are complete and hold still while they are read", 60)
+    return until(logs, f"the replicas of {topic}-{partition} hold still while they are read", 60)
 
 
 def random_moment():

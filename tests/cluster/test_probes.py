@@ -127,6 +127,7 @@ def test_a_removed_node_rejoins_only_as_another_instance_and_keeps_its_files(top
         (fourth.data / "wal").rename(fourth.data / "removed-pending/wal")
         fourth.start()
         fourth.wait_for_probe(200, "ready")
+        until(lambda: any(4 in it["replicas"] for it in cluster.status()["partitions"]), "the rebalance for node 4 has begun")
         cluster.wait_settled()
         assert (fourth.data / "removed-1/identity.json").read_text() == identity
         assert any((fourth.data / "removed-1/wal").iterdir())
