@@ -1,46 +1,49 @@
 #!/usr/bin/env bash
-# Shows that the tests find deliberate faults: applies each patch of tests/sabotage to a copy of the last commit, and simulates
-# clusters until one breaks a guarantee.
+# Shows that the tests find deliberate faults. Builds a copy of the working tree with all patches of tests/sabotage, enables one
+# fault at a time, and simulates clusters until one breaks a guarantee.
 #
-#   tests/sabotage.sh [NAME...]           all patches, or these: tests/sabotage.sh fsync-forgotten
-#   tests/sabotage.sh --check [NAME...]   only checks that they apply to the working tree
+#   tests/sabotage.sh [NAME...]   all faults, or these: tests/sabotage.sh fsync-forgotten
+#   tests/sabotage.sh --check     only checks that the patches apply
 #
+# A patch may change behaviour only if crate::sabotage("NAME") is true, which the variable SABOTAGE=NAME causes.
 # A patch with a line "Test: NAME" is too rarely reached in a whole cluster. That test of crates/partition/tests/raft_integration
 # must fail. With a line "Cluster test: FILE::NAME", that test of tests/cluster must fail.
-# A fault counts as found only if the patched sources compile, and the unpatched ones pass the run that failed (the control run).
+# A fault counts as found only if the run that failed passes without it (the control run).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 readonly most_runs=40 patches=$PWD/tests/sabotage
 
-only_check=
-if [[ ${1:-} == --check ]]; then
-    only_check=yes
-    shift
-fi
-names=("$@")
-[[ $# -gt 0 ]] || mapfile -t names < <(basename -s .patch -a "$patches"/*.patch)
-missed=()
+mapfile -t all_names < <(basename -s .patch -a "$patches"/*.patch)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
 
-if [[ $only_check ]]; then
-    for name in "${names[@]}"; do git apply --check "$patches/$name.patch" || missed+=("$name"); done
-    if [[ ${#missed[@]} -gt 0 ]]; then
-        echo "These patches do not apply: ${missed[*]}" >&2
+# Writes the patched sources to $work/sources.
+apply_patches() {
+    local name crate failed=()
+    git init --quiet "$work/sources"
+    git --git-dir "$work/sources/.git" --work-tree . ls-files -z --others --exclude-standard | tar -c --null -T - | tar -x -C "$work/sources"
+    for name in "${all_names[@]}"; do
+        # One patch may change the context of another.
+        git -C "$work/sources" apply --quiet -C1 "$patches/$name.patch" &&
+            grep -qF "sabotage(\"$name\")" "$patches/$name.patch" || failed+=("$name")
+    done
+    if [[ ${#failed[@]} -gt 0 ]]; then
+        echo "These patches do not apply, or do not call sabotage() with their name: ${failed[*]}" >&2
         exit 1
     fi
-    echo "All ${#names[@]} patches apply."
-    exit
-fi
+    for crate in $(grep -ohP '^\+\+\+ b/\Kcrates/[^/]+' "$patches"/*.patch | sort -u); do
+        cat "$patches/switch.rs" >>"$work/sources/$crate/src/lib.rs"
+    done
+}
 
-work=$(mktemp -d)
-copy=$work/sources control=$work/control output=$work/output
-trap 'git worktree remove --force "$copy"; rm -rf "$work"' EXIT
-git worktree add --quiet --detach "$copy"
-CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-target}/sabotage")
-export CARGO_TARGET_DIR
-programs=$CARGO_TARGET_DIR/quick
-
-in_copy() { # CARGO-COMMAND ARGUMENT...
-    (cd "$copy" && cargo "$1" --profile quick --locked "${@:2}")
+# Makes $copy equal to the patched sources. Unchanged files keep their times, so that cargo does not compile them again.
+update_copy() {
+    local git=(git -C "$copy" --git-dir "$copy.git") tree
+    mkdir -p "$copy"
+    git init --quiet --bare "$copy.git"
+    GIT_INDEX_FILE=$work/index "${git[@]}" --work-tree "$work/sources" add --force --all
+    tree=$(GIT_INDEX_FILE=$work/index "${git[@]}" write-tree)
+    "${git[@]}" --work-tree "$copy" read-tree --reset -u "$tree"
 }
 
 # Sets `kind` and `test` to the means that must find the fault.
@@ -54,24 +57,40 @@ read_patch() { # NAME
     fi
 }
 
-build() {
-    case $kind in
-    rust) in_copy test --quiet -p chronik-partition --test raft_integration --no-run ;;
-    cluster) in_copy build --quiet --bin chronik-server --bin chronikctl ;;
-    simulator) in_copy build --quiet --bin chronik-simulator ;;
-    esac
-}
+# The simulator is optimised, because its runs take longer than its build.
+build() (
+    cd "$copy"
+    if [[ $kind == simulator ]]; then
+        cargo build --quiet --locked --release --bin chronik-simulator
+    else
+        cargo build --quiet --locked --profile trial --workspace --bin chronik-server --bin chronikctl --test raft_integration \
+            --message-format json-render-diagnostics >"$work/built"
+    fi
+)
 
 # Prints "passed" or "failed", or nothing if the test did not run.
 run_test() {
     if [[ $kind == rust ]]; then
-        in_copy test -p chronik-partition --test raft_integration "$test" >"$output" 2>&1 || true
+        "$(grep -oP '"executable":"\K[^"]*/raft_integration-[^"]*' "$work/built")" "$test" >"$output" 2>&1 || true
         sed -n "s/^test .*$test \.\.\. ok$/passed/p; s/^test .*$test \.\.\. FAILED$/failed/p" "$output"
     else
-        CHRONIK_SERVER=$programs/chronik-server CHRONIK_TEST_LOGS=$work/logs \
+        CHRONIK_SERVER=$CARGO_TARGET_DIR/trial/chronik-server CHRONIK_TEST_LOGS=$work/logs \
             tests/.venv/bin/pytest -q -c tests/pytest.ini "tests/cluster/$test" >"$output" 2>&1 || true
         tail -n 1 "$output" | sed -n 's/^1 \(passed\|failed\)\b.*/\1/p'
     fi
+}
+
+find_by_test() { # NAME
+    if [[ $(run_test) != passed ]]; then
+        tail -n 40 "$output"
+        echo "  NOT found: $test does not pass without the fault"
+    elif [[ $(SABOTAGE=$1 run_test) == failed ]]; then
+        echo "  found by $test"
+        return
+    else
+        echo "  NOT found by $test"
+    fi
+    return 1
 }
 
 simulator_options() { # NAME
@@ -94,22 +113,20 @@ simulator_options() { # NAME
     esac
 }
 
-declare -A passed_controls=() # by the name of a test, or by the arguments of the simulator
-
 find_by_simulator() { # NAME
-    local began=$SECONDS seed options arguments
+    local simulator=$CARGO_TARGET_DIR/release/chronik-simulator seed options arguments control
     read -ra options < <(simulator_options "$1")
     for seed in $(seq "$most_runs"); do
         arguments=(--seed "$seed" "${options[@]}")
-        if "$programs/chronik-simulator" "${arguments[@]}" >"$output" 2>&1; then continue; fi
-        printf '  run %d failed after %d s: %s\n' "$seed" $((SECONDS - began)) \
-            "$(grep -m1 -v -e '^seed' -e 'Kill [0-9]' -e '^$' "$output")"
-        if [[ ! ${passed_controls[${arguments[*]}]:-} ]] && ! "$control" "${arguments[@]}" >"$output" 2>&1; then
+        if SABOTAGE=$1 "$simulator" "${arguments[@]}" >"$output" 2>&1; then continue; fi
+        echo "  run $seed failed after $SECONDS s: $(grep -m1 -v -e '^seed' -e 'Kill [0-9]' -e '^$' "$output")"
+        # Faults share their control runs. This file exists once the run has passed.
+        control="$work/control ${arguments[*]}"
+        if ! (flock 9 && { [[ -e $control ]] || "$simulator" "${arguments[@]}"; } && touch "$control") 9>"$control.lock" >"$output" 2>&1; then
             tail -n 20 "$output"
-            echo "  NOT found: it also fails without the patch: chronik-simulator ${arguments[*]}"
+            echo "  NOT found: it also fails without the fault: chronik-simulator ${arguments[*]}"
             return 1
         fi
-        passed_controls[${arguments[*]}]=yes
         echo "  found by run $seed"
         return
     done
@@ -117,48 +134,42 @@ find_by_simulator() { # NAME
     return 1
 }
 
+# Prints its report at once, since several faults are tried in parallel.
 find_fault() { # NAME
+    local output=$work/$1.output method=find_by_test report
     read_patch "$1"
-    if ! git -C "$copy" reset --quiet --hard || ! git -C "$copy" apply --index "$patches/$1.patch"; then
-        echo "  NOT found: the patch does not apply"
-    elif ! build; then
-        echo "  NOT found: the patched sources do not compile"
-    elif [[ $kind == simulator ]]; then
-        find_by_simulator "$1" && return
-    elif [[ ! ${passed_controls[$test]:-} ]]; then
-        echo "  NOT found: $test does not pass without the patch"
-    elif [[ $(run_test) == failed ]]; then
-        echo "  found by $test"
-        return
-    else
-        echo "  NOT found by $test"
-    fi
-    return 1
+    [[ $kind != simulator ]] || method=find_by_simulator
+    if report=$("$method" "$1"); then touch "$work/$1.found"; fi
+    printf '%s: %s\n%s\n' "$1" "$(head -n 1 "$patches/$1.patch")" "$report"
 }
 
-echo "Without a patch"
+apply_patches
+if [[ ${1:-} == --check ]]; then
+    echo "All ${#all_names[@]} patches apply."
+    exit
+fi
+
+names=("${@:-${all_names[@]}}")
+for name in "${names[@]}"; do
+    [[ ! -e $patches/$name.patch ]] || continue
+    echo "There is no tests/sabotage/$name.patch." >&2
+    exit 2
+done
+CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-target}/sabotage")
+copy=$CARGO_TARGET_DIR/sources
+export CARGO_TARGET_DIR CHRONIK_BUILD_COMMIT=sabotage most_runs patches work
+unset SABOTAGE
+update_copy
 for name in "${names[@]}"; do
     read_patch "$name"
-    if [[ $kind == simulator ]]; then
-        if [[ ! -e $control ]]; then
-            build
-            cp "$programs/chronik-simulator" "$control"
-        fi
-        continue
-    fi
-    build
-    if [[ $(run_test) == passed ]]; then
-        passed_controls[$test]=yes
-        echo "  $test passes"
-    else
-        tail -n 40 "$output"
-        echo "  $test does NOT pass"
-    fi
+    [[ -e $work/$kind.built ]] || build
+    touch "$work/$kind.built"
 done
 
-for name in "${names[@]}"; do
-    echo "$name: $(head -n 1 "$patches/$name.patch")"
-    find_fault "$name" || missed+=("$name")
-done
+# Unlike background jobs, those of xargs end on Ctrl-C.
+export -f read_patch run_test find_by_test simulator_options find_by_simulator find_fault
+printf '%s\n' "${names[@]}" | xargs -P "$(nproc)" -I {} bash -uc 'find_fault {}'
+missed=()
+for name in "${names[@]}"; do [[ -e $work/$name.found ]] || missed+=("$name"); done
 echo "Found $((${#names[@]} - ${#missed[@]})) of ${#names[@]} faults.${missed[*]:+ Not found: ${missed[*]}}"
 [[ ${#missed[@]} -eq 0 ]]
