@@ -119,7 +119,7 @@ find_by_simulator() { # NAME
     for seed in $(seq "$most_runs"); do
         arguments=(--seed "$seed" "${options[@]}")
         if SABOTAGE=$1 "$simulator" "${arguments[@]}" >"$output" 2>&1; then continue; fi
-        echo "  run $seed failed after $SECONDS s: $(grep -m1 -v -e '^seed' -e 'Kill [0-9]' -e '^$' "$output")"
+        echo "  run $seed failed after $SECONDS s: $(grep -m1 -v -e '^seed' -e 'Kill [0-9]' -e '^$' -e '^  ' "$output")"
         # Faults share their control runs. This file exists once the run has passed.
         control="$work/control ${arguments[*]}"
         if ! (flock 9 && { [[ -e $control ]] || "$simulator" "${arguments[@]}"; } && touch "$control") 9>"$control.lock" >"$output" 2>&1; then
@@ -140,7 +140,7 @@ find_fault() { # NAME
     read_patch "$1"
     [[ $kind != simulator ]] || method=find_by_simulator
     if report=$("$method" "$1"); then touch "$work/$1.found"; fi
-    printf '%s: %s\n%s\n' "$1" "$(head -n 1 "$patches/$1.patch")" "$report"
+    flock "$work" printf '%s: %s\n%s\n' "$1" "$(head -n 1 "$patches/$1.patch")" "$report"
 }
 
 apply_patches
