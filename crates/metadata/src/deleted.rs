@@ -3,9 +3,10 @@
 //!
 //! Must never: be visible to clients, or prevent a new topic from using the name.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -15,6 +16,9 @@ use super::partition::GroupId;
 
 /// The most partitions that are kept. Those of the topics that were deleted first go when there are more.
 pub(crate) const MAX_DELETED_PARTITIONS: usize = 10_000;
+
+/// The groups of deleted topics. Its clones share their memory.
+pub type KeptGroups = RedBlackTreeSetSync<GroupId>;
 
 /// A deleted topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +31,7 @@ pub struct DeletedTopic {
 
 impl MetadataImage {
     /// The deleted topics that can be undeleted, by id.
-    pub fn deleted_topics(&self) -> &BTreeMap<Uuid, Arc<DeletedTopic>> {
+    pub fn deleted_topics(&self) -> &RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>> {
         &self.deleted
     }
 
@@ -38,7 +42,7 @@ impl MetadataImage {
     }
 
     /// The groups of the partitions whose topic can be undeleted.
-    pub fn kept_groups(&self) -> &Arc<BTreeSet<GroupId>> {
+    pub fn kept_groups(&self) -> &KeptGroups {
         &self.kept_groups
     }
 
@@ -49,63 +53,65 @@ impl MetadataImage {
 
     /// The deleted topics of an `earlier` image that later deletions have displaced.
     pub fn displaced_since<'a>(&self, earlier: &'a Self) -> Vec<&'a Topic> {
-        if Arc::ptr_eq(&self.deleted, &earlier.deleted) {
-            return Vec::new();
-        }
-        let is_gone =
-            |topic: &&Topic| !self.deleted.contains_key(&topic.id) && self.topic_by_id(&topic.id).is_none();
+        let changed = self
+            .change_log
+            .since(&earlier.change_log)
+            .unwrap_or_else(|| earlier.deleted.keys().copied().collect());
+        let is_gone = |id: &&Uuid| !self.deleted.contains_key(*id) && self.topic_by_id(id).is_none();
         let gone: Vec<&Topic> =
-            earlier.deleted.values().map(|deleted| &deleted.topic).filter(is_gone).collect();
+            changed.iter().filter(is_gone).filter_map(|id| Some(&earlier.deleted.get(id)?.topic)).collect();
         let partitions: usize = gone.iter().map(|topic| topic.partitions.len()).sum();
-        if self.kept_groups.len() + partitions > MAX_DELETED_PARTITIONS { gone } else { Vec::new() }
+        if self.kept_groups.size() + partitions > MAX_DELETED_PARTITIONS { gone } else { Vec::new() }
     }
 
     /// Keeps a topic that has just been removed, and lets go of the oldest ones beyond the limit.
     pub(super) fn keep_deleted(&mut self, deleted: DeletedTopic) {
-        let mut all = BTreeMap::clone(&self.deleted);
-        all.insert(deleted.topic.id, Arc::new(deleted));
-        while all.values().map(|deleted| deleted.topic.partitions.len()).sum::<usize>()
-            > MAX_DELETED_PARTITIONS
+        self.put_deleted(deleted);
+        while self.kept_groups.size() > MAX_DELETED_PARTITIONS
+            && let Some((_, oldest)) = self.deleted.iter().map(|(id, deleted)| (deleted.at_ms, *id)).min()
         {
-            let oldest = all.values().min_by_key(|deleted| (deleted.at_ms, deleted.topic.id));
-            let Some(oldest) = oldest.cloned() else { break };
-            all.remove(&oldest.topic.id);
-            self.add_tombstone(oldest.topic.id, oldest.topic.name.clone(), None);
+            self.forget_deleted(oldest);
         }
-        self.set_deleted(all);
     }
 
     /// Lets go of those of these topics that were soft-deleted at these times.
     pub(super) fn forget_topics(&mut self, topics: &BTreeMap<Uuid, i64>) -> Outcome {
-        let mut all = BTreeMap::clone(&self.deleted);
-        for (id, deleted) in all.extract_if(.., |id, deleted| topics.get(id) == Some(&deleted.at_ms)) {
+        for (id, at_ms) in topics {
+            if self.deleted.get(id).is_some_and(|deleted| deleted.at_ms == *at_ms) {
+                self.forget_deleted(*id);
+            }
+        }
+        Outcome::TopicsForgotten
+    }
+
+    fn forget_deleted(&mut self, id: Uuid) {
+        if let Some(deleted) = self.take_deleted(&id) {
             self.add_tombstone(id, deleted.topic.name.clone(), None);
         }
-        self.set_deleted(all);
-        Outcome::TopicsForgotten
     }
 
     /// Counts all topics as deleted at this time.
     pub(super) fn keep_deleted_from(&mut self, at_ms: i64) {
         let updated =
             |deleted: &Arc<DeletedTopic>| Arc::new(DeletedTopic { at_ms, ..DeletedTopic::clone(deleted) });
-        self.set_deleted(self.deleted.iter().map(|(id, deleted)| (*id, updated(deleted))).collect());
+        self.deleted = self.deleted.iter().map(|(id, deleted)| (*id, updated(deleted))).collect();
     }
 
     /// Takes a topic out of those that are kept.
     pub(super) fn take_deleted(&mut self, id: &Uuid) -> Option<Arc<DeletedTopic>> {
-        let mut all = BTreeMap::clone(&self.deleted);
-        let taken = all.remove(id)?;
-        self.set_deleted(all);
+        let taken = self.deleted.get(id).cloned()?;
+        self.deleted.remove_mut(id);
+        for partition in &taken.topic.partitions {
+            self.kept_groups.remove_mut(&partition.group);
+        }
+        self.change_log.record(*id);
         Some(taken)
     }
 
-    pub(super) fn set_deleted(&mut self, deleted: BTreeMap<Uuid, Arc<DeletedTopic>>) {
-        for forgotten in self.deleted.keys().filter(|id| !deleted.contains_key(id)) {
-            self.change_log.record(*forgotten);
+    pub(super) fn put_deleted(&mut self, deleted: DeletedTopic) {
+        for partition in &deleted.topic.partitions {
+            self.kept_groups.insert_mut(partition.group);
         }
-        let partitions = deleted.values().flat_map(|deleted| &deleted.topic.partitions);
-        self.kept_groups = Arc::new(partitions.map(|partition| partition.group).collect());
-        self.deleted = Arc::new(deleted);
+        self.deleted.insert_mut(deleted.topic.id, Arc::new(deleted));
     }
 }

@@ -14,7 +14,7 @@ use uuid::Uuid;
 use super::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION};
 use super::change_log::ChangeLog;
 use super::client_metrics::ClientMetricsConfigs;
-use super::deleted::DeletedTopic;
+use super::deleted::{DeletedTopic, KeptGroups};
 use super::erasure::TopicTombstone;
 use super::group_config::GroupConfigs;
 use super::key::AccessKey;
@@ -126,9 +126,9 @@ pub struct MetadataImage {
     pub(super) following: Option<String>,
     pub(super) links: Arc<Links>,
     pub(super) repairs: Arc<Repairs>,
-    pub(super) deleted: Arc<BTreeMap<Uuid, Arc<DeletedTopic>>>,
+    pub(super) deleted: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
     pub(super) tombstones: Arc<Vec<TopicTombstone>>,
-    pub(super) kept_groups: Arc<BTreeSet<GroupId>>,
+    pub(super) kept_groups: KeptGroups,
     topics: RedBlackTreeMapSync<Uuid, Arc<Topic>>,
     names: RedBlackTreeMapSync<String, Uuid>,
     folded_names: RedBlackTreeMapSync<String, Uuid>,

@@ -42,7 +42,7 @@ mod tests;
 pub use apply::{MAX_ACLS, MAX_QUOTAS, check_acl};
 pub use broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION, Renewal, Standing};
 pub use command::{Assignment, Command, MoveRequest, Outcome, RecoverRequest};
-pub use deleted::DeletedTopic;
+pub use deleted::{DeletedTopic, KeptGroups};
 pub use erasure::{Erasure, TopicTombstone};
 pub use error::{MetadataError, listed};
 pub use group_config::group_overrides;

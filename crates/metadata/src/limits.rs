@@ -10,7 +10,7 @@ use crate::{MAX_ACLS, MAX_KEYS, MAX_QUOTAS, MAX_USERS, MetadataImage};
 impl MetadataImage {
     /// The usage of each limit of the cluster.
     pub fn limit_usage(&self) -> Vec<Usage> {
-        let deleted = limits::DELETED_PARTITIONS.usage(self.kept_groups.len(), MAX_DELETED_PARTITIONS);
+        let deleted = limits::DELETED_PARTITIONS.usage(self.kept_groups.size(), MAX_DELETED_PARTITIONS);
         vec![
             limits::PARTITIONS.usage(self.partition_count(), MAX_PARTITIONS),
             // It rejects nothing. An event reports each topic that it purges.

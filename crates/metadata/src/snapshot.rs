@@ -228,9 +228,9 @@ impl TryFrom<Read> for MetadataImage {
         image.retired = Arc::new(read.retired);
         image.operations = Arc::new(read.operations.into_iter().map(|o| (o.id, o)).collect());
         image.tombstones = Arc::new(read.tombstones);
-        image.set_deleted(
-            read.deleted.into_iter().map(|deleted| (deleted.topic.id, Arc::new(deleted))).collect(),
-        );
+        for deleted in read.deleted {
+            image.put_deleted(deleted);
+        }
         let mut partitions = 0;
         for topic in read.topics {
             if image.topic_by_id(&topic.id).is_some() || image.colliding_topic(&topic.name).is_some() {

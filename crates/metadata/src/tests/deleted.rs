@@ -116,6 +116,24 @@ fn the_oldest_make_room_when_there_are_too_many() {
     assert_eq!(image.deleted_topics().keys().copied().collect::<Vec<_>>(), [id(2), id(3)]);
 }
 
+#[test]
+fn a_displaced_topic_is_reported_also_without_the_change_log() {
+    let mut image = with_topic();
+    for topic in 2..4 {
+        image.apply(create(&format!("large-{topic}"), topic, 6_000, 1)).unwrap();
+    }
+    image.apply(set_aside(2, 5)).unwrap();
+    let mut earlier = image.clone();
+    image.apply(set_aside(3, 6)).unwrap();
+    let displaced = |earlier: &MetadataImage| -> Vec<_> {
+        image.displaced_since(earlier).iter().map(|topic| topic.id).collect()
+    };
+    assert_eq!((displaced(&earlier), displaced(&image)), (vec![id(2)], vec![]));
+    earlier.change_log = MetadataImage::new().change_log;
+    assert_eq!(displaced(&earlier), [id(2)]);
+    assert_eq!(image.kept_groups().size(), 6_000);
+}
+
 fn erase(topic: u128) -> Command {
     Command::EraseTopics { topics: BTreeMap::from([(id(topic), "a".into())]) }
 }

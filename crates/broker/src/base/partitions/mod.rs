@@ -21,8 +21,8 @@ use crate::base::failures::Failures;
 use crate::base::lost_logs::{LostLogs, lost_owner};
 use chronik_cluster::view::raft_id;
 use chronik_metadata::{
-    AGREED_TIME_LEVEL, BrokerId, CONSUMER_OFFSETS, MetadataImage, Replica, TRANSACTION_STATE, Topic,
-    brokers_of,
+    AGREED_TIME_LEVEL, BrokerId, CONSUMER_OFFSETS, KeptGroups, MetadataImage, Replica, TRANSACTION_STATE,
+    Topic, brokers_of,
 };
 use chronik_partition::{ChangedPartitions, LivePartition, NodeWide, PartitionMachine, RemoteLogReader};
 use chronik_raft::{Group, GroupId, GroupSpec, Groups, RaftNodeId};
@@ -47,7 +47,7 @@ pub struct Partitions {
     released: Arc<Notify>,
     /// Groups whose topic was deleted and can be brought back: their logs are kept, and block nothing if they
     /// are corrupt.
-    kept: Arc<RwLock<Arc<BTreeSet<GroupId>>>>,
+    kept: Arc<RwLock<KeptGroups>>,
     /// The removals of logs that are not durable yet.
     removals: TaskTracker,
     shared: Arc<NodeWide>,
