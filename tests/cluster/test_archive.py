@@ -12,6 +12,7 @@ from cluster import until
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
 from sessions import keep, literals, prompt, session
+from transactional import answer
 
 QUICK = clusters.merged(clusters.UNHURRIED, {"retention_check_interval_ms": 500})
 
@@ -62,7 +63,8 @@ def committed(cluster, group, topic, partitions, offsets=None):
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group})
     if offsets:
         consumer.commit(offsets=[TopicPartition(topic, *at) for at in enumerate(offsets)], asynchronous=False)
-    found = consumer.committed([TopicPartition(topic, partition) for partition in range(partitions)], 30)
+    wanted = [TopicPartition(topic, partition) for partition in range(partitions)]
+    found = answer(lambda: consumer.committed(wanted, 30), "the coordinator returns the offsets")
     consumer.close()
     return [at.offset for at in found]
 

@@ -19,6 +19,7 @@ import wire
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from primitives import string
+from transactional import answer, offsets_by
 from waiting import until
 
 pytestmark = [pytest.mark.root, pytest.mark.kills, pytest.mark.timeout(300)]
@@ -109,12 +110,13 @@ class Clients:
     def __exit__(self, failure, *_):
         self.stop.set()
         self.threads.shutdown()
-        (committed,) = self.committer.committed([TopicPartition(self.topic, 0)], 30)
+        # The coordinator may still be returning to the recovered node, and librdkafka passes NOT_COORDINATOR on.
+        committed = answer(lambda: offsets_by(self.committer, self.topic, 1, 30), "the coordinator returns the offset")
         self.committer.close()
         self.reader.close()
         if failure is None:
             self.raise_errors()
-            assert committed.offset == len(self.ends["commit"])
+            assert committed == [len(self.ends["commit"])]
 
     def raise_errors(self):
         for thread in filter(concurrent.futures.Future.done, self.running):

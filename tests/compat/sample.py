@@ -20,6 +20,7 @@ from confluent_kafka import AcknowledgeType, Consumer, Producer, ShareConsumer, 
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 from kafka.record import MemoryRecords
 from node import Node, merged
+from transactional import answer
 from waiting import until
 
 Json = Any
@@ -301,7 +302,7 @@ def read_records(cluster: Any, topic: str, only_last_values: bool) -> list[Json]
 def read_offsets(cluster: Any, group: str, topics: dict[str, Any]) -> Json:
     wanted = [TopicPartition(topic, index) for topic, (partitions, *_) in topics.items() for index in range(partitions)]
     with consuming(cluster, group) as consumer:
-        found = consumer.committed(wanted, SECONDS)
+        found = answer(lambda: consumer.committed(wanted, SECONDS), "the coordinator returns the offsets")
     return {f"{at.topic}-{at.partition}": [at.offset, at.metadata] for at in found if at.offset >= 0}
 
 
