@@ -35,10 +35,10 @@ mod wire;
 use std::time::Duration;
 
 pub use service::{
-    Client, Coordinator, GroupReport, GroupRequest, MayDescribe, MemberReport, StreamsReport,
+    Client, Coordinator, GroupDeletion, GroupReport, GroupRequest, MayDescribe, MemberReport, StreamsReport,
     SubtopologyReport, TasksReport, partition_for,
 };
-pub use shard::{LiveOffset, SteeringError, is_copy};
+pub use shard::{FetchedTopic, LiveOffset, SteeringError, is_copy};
 pub use store::{
     Catalog, GroupSettings, KnownTopic, LogRecovery, Logged, OffsetStore, SharePartitions, StateLog,
     StateRecord, StreamsSettings, TransactionStep,

@@ -136,7 +136,11 @@ impl Key {
     /// # Errors
     /// A name that is longer than 32,767 bytes.
     pub fn encode(&self) -> Result<Bytes, RecordError> {
-        let mut writer = Writer::default();
+        let mut writer = Writer::with_capacity(match self {
+            Self::Offset { group, topic, .. } => 10 + group.len() + topic.len(),
+            Self::Group { group } => 4 + group.len(),
+            Self::Consumer { .. } | Self::Share { .. } => 0,
+        });
         match self {
             Self::Offset { group, topic, partition } => {
                 writer.i16(1);

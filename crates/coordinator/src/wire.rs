@@ -195,6 +195,11 @@ pub struct Writer {
 }
 
 impl Writer {
+    /// A writer that takes this many bytes before it allocates again.
+    pub fn with_capacity(bytes: usize) -> Self {
+        Self { bytes: BytesMut::with_capacity(bytes), compact: false }
+    }
+
     /// Writes strings and arrays in the compact form from here on.
     pub fn set_compact(&mut self) {
         self.compact = true;

@@ -80,6 +80,12 @@ impl Audit {
         (notes.collect(), result)
     }
 
+    /// Counts a request that was rejected before its entry began.
+    pub(crate) fn reject(&self, by: &Identity, action: &str, object: String, error: ResponseError) {
+        let (by, action) = (by.clone(), action.to_owned());
+        self.counter.note(AuditEvent { by, action, object, result: outcome(Some(error)) });
+    }
+
     /// Drops the entry and counts the request instead.
     fn count(&self, note: Note, error: Option<ResponseError>) {
         let AuditEntry { principal, host, action, object, .. } = note.withdraw();
@@ -184,12 +190,13 @@ fn entry(by: &Identity, action: &str, object: String) -> AuditEntry {
 /// `ok`, or the name of the error in the manner of the admin API: `topic_already_exists`.
 fn outcome(error: Option<ResponseError>) -> String {
     let Some(error) = error else { return "ok".to_owned() };
-    let mut name = String::new();
-    for letter in format!("{error:?}").chars() {
-        if letter.is_uppercase() && !name.is_empty() {
+    let camel_case = format!("{error:?}");
+    let mut name = String::with_capacity(2 * camel_case.len());
+    for letter in camel_case.chars() {
+        if letter.is_ascii_uppercase() && !name.is_empty() {
             name.push('_');
         }
-        name.extend(letter.to_lowercase());
+        name.push(letter.to_ascii_lowercase());
     }
     name
 }

@@ -1,22 +1,20 @@
-//! `DescribeGroups` 0–6, `ListGroups` 0–5, `DeleteGroups` 0–2.
+//! `DescribeGroups` 0–6 and `ListGroups` 0–5.
 
 use std::collections::{BTreeSet, HashMap};
 
 use kafka_protocol::ResponseError;
-use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
 use kafka_protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use kafka_protocol::messages::list_groups_response::ListedGroup;
 use kafka_protocol::messages::{
-    DeleteGroupsRequest, DeleteGroupsResponse, DescribeGroupsRequest, DescribeGroupsResponse, GroupId,
-    ListGroupsRequest, ListGroupsResponse,
+    DescribeGroupsRequest, DescribeGroupsResponse, GroupId, ListGroupsRequest, ListGroupsResponse,
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::{Client, Coordinator, GroupRequest, code, detached};
+use super::{Client, Coordinator, GroupRequest};
 use crate::OffsetStore;
 use crate::consumer::CONSUMER;
 use crate::group::{Group, Member, State};
-use crate::shard::{Entry, Shard};
+use crate::shard::Entry;
 use crate::share::SHARE;
 use crate::streams::STREAMS;
 
@@ -81,48 +79,6 @@ impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
                 && *wanted.entry(state.clone()).or_insert_with(|| passes(&self.states_filter, state))
         });
         ListGroupsResponse::default().with_groups(groups)
-    }
-}
-
-impl<S: OffsetStore> Coordinator<S> {
-    /// `DeleteGroups`: responds when the tombstones are stored.
-    pub async fn delete_groups(&self, request: DeleteGroupsRequest) -> DeleteGroupsResponse {
-        let mut results = Vec::with_capacity(request.groups_names.len());
-        for id in request.groups_names {
-            let result = self.delete_group(&id).await;
-            results.push(DeletableGroupResult::default().with_group_id(id).with_error_code(code(result)));
-        }
-        DeleteGroupsResponse::default().with_results(results)
-    }
-
-    /// Returns for each group whether it certainly does not exist. Confirms the leadership once per partition.
-    pub async fn are_absent(&self, ids: &[GroupId]) -> Vec<bool> {
-        let confirmed = self.confirm_partitions(self.partitions_of(ids)).await;
-        let mut absent = Vec::with_capacity(ids.len());
-        for id in ids {
-            let is_absent = self.read_group(&confirmed, id, |shard, id| Ok(shard.group(id).is_none())).await;
-            absent.push(is_absent == Ok(true));
-        }
-        absent
-    }
-
-    /// Deletes one group: responds when the tombstones are stored.
-    ///
-    /// # Errors
-    /// `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`, or why it cannot be stored now.
-    pub async fn delete_group_named(&self, id: String) -> Result<(), ResponseError> {
-        self.delete_group(&StrBytes::from_string(id)).await
-    }
-
-    async fn delete_group(&self, id: &StrBytes) -> Result<(), ResponseError> {
-        let partition = self.partition_of(id)?;
-        let id = detached(id);
-        let is_share_group = self.in_group(&id, |shard, id| Ok(shard.share_group(id).is_some())).await?;
-        let begin = |shard: &mut Shard, id: &StrBytes| shard.begin_share_deletion(id, None);
-        // Keeps members out until the group is deleted.
-        let _operation =
-            if is_share_group { Some(self.run_state_operation(&id, begin).await?) } else { None };
-        self.call_shard(partition, move |shard, responder| shard.delete_group(&id, responder)).await
     }
 }
 

@@ -7,6 +7,7 @@ mod confirmation;
 mod consumers;
 mod copied;
 mod deletion;
+mod group_deletion;
 mod membership;
 mod pending;
 mod reporting;
@@ -29,6 +30,7 @@ use tokio::sync::{mpsc, oneshot};
 use uuid::Uuid;
 
 pub use self::consumers::MayDescribe;
+pub use self::group_deletion::GroupDeletion;
 pub use self::reporting::{GroupReport, MemberReport, StreamsReport, SubtopologyReport, TasksReport};
 use super::group::Ticket;
 use super::memory_budget::GroupMemory;
@@ -176,11 +178,7 @@ impl<S: OffsetStore> Coordinator<S> {
     }
 
     fn partition_of(&self, group_id: &StrBytes) -> Result<u32, ResponseError> {
-        // Group ids are stored with a 16-bit length.
-        if group_id.len() > i16::MAX as usize {
-            return Err(ResponseError::InvalidGroupId);
-        }
-        self.partition_for(group_id).ok_or(ResponseError::CoordinatorNotAvailable)
+        partition_among(group_id, self.store.partitions())
     }
 
     /// Runs `operation` in the shard of the partition, and waits for its response. Only a confirmed leader
@@ -228,6 +226,15 @@ impl<S: OffsetStore> Coordinator<S> {
 /// Returns the one of so many partitions whose leader coordinates a group or a transactional id, as in Kafka; `None` if there are none.
 pub fn partition_for(key: &str, partitions: u32) -> Option<u32> {
     java_hash(key).checked_rem(partitions)
+}
+
+/// Like [`partition_for`], with the errors of a request about the group.
+fn partition_among(group_id: &StrBytes, partitions: u32) -> Result<u32, ResponseError> {
+    // Group ids are stored with a 16-bit length.
+    if group_id.len() > i16::MAX as usize {
+        return Err(ResponseError::InvalidGroupId);
+    }
+    partition_for(group_id, partitions).ok_or(ResponseError::CoordinatorNotAvailable)
 }
 
 /// Java's `String.hashCode` over UTF-16 units, made non-negative as Kafka's `Utils.abs` does.

@@ -282,12 +282,13 @@ impl AppendQueue {
 
     /// Returns the changes of offsets that are in flight or in the queue, each with its group, in order.
     pub fn changes(&self) -> impl Iterator<Item = (&StrBytes, &OffsetChange)> {
-        self.all().flat_map(|then| match then {
+        let of_commits = self.all().filter_map(|then| match then {
             OnStored::Offsets { group, changes, .. } => {
-                changes.iter().map(move |c| (group, c)).collect::<Vec<_>>()
+                Some(changes.iter().map(move |change| (group, change)))
             }
-            _ => Vec::new(),
-        })
+            _ => None,
+        });
+        of_commits.flatten()
     }
 }
 

@@ -26,7 +26,7 @@ use std::sync::Arc;
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
 use kafka_protocol::messages::{
-    DeleteGroupsRequest, DeleteGroupsResponse, OffsetDeleteRequest, OffsetDeleteResponse,
+    DeleteGroupsRequest, DeleteGroupsResponse, GroupId, OffsetDeleteRequest, OffsetDeleteResponse,
 };
 use tracing::warn;
 
@@ -37,7 +37,8 @@ use crate::coordinators::state_topic::StateTopic;
 use crate::data::records::Records;
 use crate::data::topics::Topics;
 use chronik_common::config::settings;
-use chronik_coordinator::{Coordinator, CoordinatorConfig};
+use chronik_coordinator::{Coordinator, CoordinatorConfig, GroupDeletion};
+use chronik_history::Note;
 use chronik_kafka::ShareSessions;
 use chronik_kafka::backend::Identity;
 use chronik_metadata::CONSUMER_OFFSETS;
@@ -123,36 +124,42 @@ impl ConsumerGroups {
         request: DeleteGroupsRequest,
     ) -> DeleteGroupsResponse {
         let absent = self.coordinator.are_absent(&request.groups_names).await;
+        let knows_topics = absent.contains(&false) && self.coordinator.confirm_topics().await;
         let groups = request.groups_names.into_iter().zip(absent).collect();
-        let results =
-            chronik_util::concurrently(groups, |(id, is_absent)| self.delete_and_audit(by, id, is_absent));
+        let results = chronik_util::concurrently(groups, |(id, is_absent): (GroupId, bool)| async move {
+            let (action, object) = ("group.delete", ["group ", id.as_str()].concat());
+            let error = if is_absent {
+                self.audit.reject(by, action, object, ResponseError::GroupIdNotFound);
+                Some(ResponseError::GroupIdNotFound)
+            } else {
+                self.delete_and_audit(&id, self.audit.note(by, action, object, false), knows_topics).await
+            };
+            let code = error.map_or(0, |error| error.code());
+            DeletableGroupResult::default().with_group_id(id).with_error_code(code)
+        });
         DeleteGroupsResponse::default().with_results(results.await)
     }
 
+    /// Without `knows_topics` the deleted offsets may be incomplete, so the audit entry offers no undo.
     async fn delete_and_audit(
         &self,
-        by: &Identity,
-        id: kafka_protocol::messages::GroupId,
-        is_absent: bool,
-    ) -> DeletableGroupResult {
-        let mut note = self.audit.note(by, "group.delete", format!("group {}", id.as_str()), false);
-        let result = DeletableGroupResult::default().with_group_id(id.clone());
-        if is_absent {
-            let error = ResponseError::GroupIdNotFound;
-            self.audit.end(note, Some(error));
-            return result.with_error_code(error.code());
+        id: &GroupId,
+        mut note: Note,
+        knows_topics: bool,
+    ) -> Option<ResponseError> {
+        match self.coordinator.delete_group(id).await {
+            GroupDeletion::Offsets(result) => {
+                let error = result.as_ref().err().copied();
+                let deleted = result.ok().filter(|_| knows_topics);
+                note.set_exact(deleted.map(|offsets| self.group_deletion(id, offsets)));
+                self.audit.end(note, error);
+                error
+            }
+            GroupDeletion::ShareGroup(result) => {
+                self.audit.end(note, result.err().map(share::audited_error));
+                result.err()
+            }
         }
-        let report = self.coordinator.report_one(&id).await;
-        let is_share_group = matches!(report, Ok(Some(report)) if report.is_share_group);
-        if !is_share_group {
-            let before = self.before_deletion(&id, None).await;
-            self.note_deletion(&mut note, &id, before, None);
-        }
-        let one = DeleteGroupsRequest::default().with_groups_names(vec![id]);
-        let result = self.coordinator.delete_groups(one).await.results.pop().unwrap_or(result);
-        let error = ResponseError::try_from_code(result.error_code);
-        self.audit.end(note, if is_share_group { error.map(share::audited_error) } else { error });
-        result
     }
 
     /// `OffsetDelete`, for a Kafka client.
@@ -165,10 +172,10 @@ impl ConsumerGroups {
         let object = format!("group {}", request.group_id.as_str());
         let note = changes_something.then(|| self.audit.note(by, "group.delete_offsets", object, false));
         let group = request.group_id.clone();
-        let before = self.before_deletion(&group, Some(&request.topics)).await;
+        let before = self.before_deletion(&group, &request.topics).await;
         let response = self.coordinator.offset_delete(request).await;
         if let Some(mut note) = note {
-            self.note_deletion(&mut note, &group, before, Some(&response));
+            self.note_deletion(&mut note, &group, before, &response);
             let of_partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
             let mut codes = of_partitions.map(|partition| partition.error_code);
             // If only some offsets were rejected, the others were deleted: that counts as a change.

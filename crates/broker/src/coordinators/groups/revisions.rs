@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use chronik_coordinator::{Client, GroupRequest};
+use chronik_coordinator::{Client, FetchedTopic, GroupRequest};
 use chronik_history::exact::{Committed, OffsetsRevision, TopicOffsets};
 use chronik_history::{ExactChange, Note};
 use kafka_protocol::error::ResponseError;
@@ -23,6 +23,8 @@ use super::ConsumerGroups;
 
 /// The last version of `OffsetFetch` that asks about a single group.
 const OFFSET_FETCH_VERSION: i16 = 7;
+/// In the protocol, this offset means that nothing is committed.
+const NO_OFFSET: i64 = -1;
 
 /// Topic, partition, offset and metadata.
 pub(super) type Offset = (String, i32, i64, String);
@@ -171,8 +173,7 @@ impl ConsumerGroups {
         for topic in response.topics {
             for one in topic.partitions {
                 result(one.error_code)?;
-                // As in the protocol, -1 means that nothing is committed.
-                if one.committed_offset != -1 {
+                if one.committed_offset != NO_OFFSET {
                     let metadata = one.metadata.unwrap_or_default().to_string();
                     offsets.insert(
                         (topic.name.to_string(), one.partition_index),
@@ -201,12 +202,26 @@ impl ConsumerGroups {
         OffsetsRevision { group, topics }
     }
 
-    /// The offsets that a Kafka client is about to delete: those in `selection`, or all. `None` if they cannot be
-    /// read.
+    /// Describes the deletion of a group that had these offsets.
+    pub(super) fn group_deletion(&self, group: &str, offsets: Vec<FetchedTopic>) -> ExactChange {
+        let image = self.context.metadata.image();
+        let topic = |(name, partitions): FetchedTopic| {
+            let changes = partitions.into_iter().filter_map(|(index, committed)| {
+                let at = committed.ok().flatten().filter(|at| at.offset != NO_OFFSET)?;
+                Some((index, Some((at.offset, at.metadata.as_str().to_owned())), None))
+            });
+            let id = image.topic(&name).map(|topic| topic.id).unwrap_or_default();
+            TopicOffsets { topic: name.as_str().to_owned(), id, partitions: changes.collect() }
+        };
+        let topics = offsets.into_iter().map(topic).filter(|topic| !topic.partitions.is_empty());
+        ExactChange::Offsets(OffsetsRevision { group: group.to_owned(), topics: topics.collect() })
+    }
+
+    /// The offsets that `OffsetDelete` is about to delete; `None` if they cannot be read.
     pub(super) async fn before_deletion(
         &self,
         group: &str,
-        selection: Option<&[OffsetDeleteRequestTopic]>,
+        selection: &[OffsetDeleteRequestTopic],
     ) -> Option<Offsets> {
         let topic = |topic: &OffsetDeleteRequestTopic| {
             let partitions = topic.partitions.iter().map(|one| one.partition_index).collect();
@@ -214,21 +229,21 @@ impl ConsumerGroups {
                 .with_name(topic.name.clone())
                 .with_partition_indexes(partitions)
         };
-        let topics = selection.map(|topics| topics.iter().map(topic).collect());
+        let topics = Some(selection.iter().map(topic).collect());
         self.fetch_here(group, OffsetFetchRequest::default().with_topics(topics)).await.ok()
     }
 
-    /// Adds the deleted offsets to the audit entry. With a response to `OffsetDelete`, those that it rejects stay.
+    /// Adds the deleted offsets to the audit entry. Those that the response rejects stay.
     pub(super) fn note_deletion(
         &self,
         note: &mut Note,
         group: &str,
         before: Option<Offsets>,
-        response: Option<&OffsetDeleteResponse>,
+        response: &OffsetDeleteResponse,
     ) {
         let Some(before) = before else { return };
         let mut changes: Changes = before.keys().map(|at| (at.clone(), None)).collect();
-        for topic in response.iter().flat_map(|response| &response.topics) {
+        for topic in &response.topics {
             for rejected in topic.partitions.iter().filter(|one| one.error_code != 0) {
                 changes.remove(&(topic.name.to_string(), rejected.partition_index));
             }

@@ -172,14 +172,23 @@ async fn groups_are_listed_described_and_deleted() {
         assert_eq!(described.groups[2].error_code, missing);
     }
 
-    let request =
-        DeleteGroupsRequest::default().with_groups_names(vec![group("g"), group("simple"), group("no")]);
-    let deleted = c.delete_groups(request).await;
-    encodes(&deleted, 2);
-    let codes: Vec<_> = deleted.results.iter().map(|r| r.error_code).collect();
-    assert_eq!(codes, [ResponseError::NonEmptyGroup.code(), 0, ResponseError::GroupIdNotFound.code()]);
+    assert_eq!(c.delete_group_named("g".into()).await, Err(ResponseError::NonEmptyGroup));
+    assert_eq!(c.delete_group_named("simple".into()).await, Ok(()));
+    assert_eq!(c.delete_group_named("no".into()).await, Err(ResponseError::GroupIdNotFound));
     let after = coordinator(&Node::leading(&node.log, 2));
     assert_eq!(after.call(5, ListGroupsRequest::default()).await.groups.len(), 1, "a tombstone is stored");
+}
+
+#[tokio::test]
+async fn a_deletion_returns_the_offsets_without_confirming_the_leadership() {
+    let (node, c) = single_node();
+    assert_eq!(commit_simple(&c, 8, 1, 7).await, 0);
+    node.confirmations.store(0, Ordering::SeqCst);
+    let GroupDeletion::Offsets(Ok(topics)) = c.delete_group(&text("g")).await else { panic!() };
+    let [(topic, partitions)] = &topics[..] else { panic!("{topics:?}") };
+    let [(1, Ok(Some(at)))] = &partitions[..] else { panic!("{partitions:?}") };
+    assert_eq!((topic.as_str(), at.offset, at.metadata.as_str()), ("t", 7, "note"));
+    assert_eq!(node.confirmations.load(Ordering::SeqCst), 0);
 }
 
 #[tokio::test]
@@ -194,15 +203,12 @@ async fn deleting_a_group_deletes_the_offsets_that_are_still_being_stored() {
     committed(&c).await;
     let deleting = {
         let c = c.clone();
-        started(async move {
-            c.delete_groups(DeleteGroupsRequest::default().with_groups_names(vec![group("g")])).await
-        })
-        .await
+        started(async move { c.delete_group_named("g".into()).await }).await
     };
     committed(&c).await;
     node.appends.add_permits(10);
     assert_eq!(committing.await.unwrap(), 0);
-    assert_eq!(deleting.await.unwrap().results[0].error_code, 0);
+    assert_eq!(deleting.await.unwrap(), Ok(()));
     assert_eq!(committed(&c).await, []);
     let after = coordinator(&Node::leading(&node.log, 2));
     assert_eq!(committed(&after).await, []);
@@ -218,10 +224,7 @@ async fn a_deletion_that_timed_out_never_deletes_what_came_after_it() {
         assert_eq!(commit_simple(&c, 8, partition, 1).await, 0);
     }
     node.appends.forget_permits(usize::MAX);
-    let delete = async || {
-        let request = DeleteGroupsRequest::default().with_groups_names(vec![group("g")]);
-        c.delete_groups(request).await.results[0].error_code
-    };
+    let delete = async || code(c.delete_group_named("g".into()).await);
     let unavailable = ResponseError::CoordinatorNotAvailable.code();
     assert_eq!(delete().await, unavailable);
     assert_eq!(delete().await, unavailable, "it is neither there nor gone");

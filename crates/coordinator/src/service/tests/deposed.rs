@@ -84,7 +84,8 @@ async fn absent_groups_are_confirmed_once_per_partition() {
     let ids: Vec<_> = (0..100).map(|n| group(&n.to_string())).collect();
     assert_eq!(c.are_absent(&ids).await, [true; 100]);
     assert_eq!(node.confirmations.load(Ordering::SeqCst), u64::from(PARTITIONS));
-    assert_eq!(c.are_absent(&[group("g")]).await, [false]);
+    let mixed: Vec<_> = (0..10_000).map(|n| group(if n % 3 == 0 { "g" } else { "other" })).collect();
+    assert!(c.are_absent(&mixed).await.into_iter().eq((0..10_000).map(|n| n % 3 != 0)));
     node.is_deposed.store(true, Ordering::SeqCst);
     assert_eq!(c.are_absent(&ids).await, [false; 100]);
 }
