@@ -181,7 +181,8 @@ fn entries_from_json(input: &mut Input<'_>) -> Vec<Entry> {
     while !input.is_empty() {
         entries.extend(serde_json::from_slice::<Entry>(&document(input.piece(), &ENTRIES)).ok());
     }
-    if let Some((batch, count)) = entry::batch(&entries, BEGIN_MS) {
+    let shared: Vec<_> = entries.iter().cloned().map(Into::into).collect();
+    if let Some((batch, count)) = entry::batch(&shared, BEGIN_MS) {
         assert_eq!(stored(&batch), entries[..count]);
     }
     entries

@@ -195,14 +195,15 @@ pub fn sentence(change: &AuditEntry) -> String {
 
 /// Returns a batch of the first of these entries, as many as fit, and their number; `None` if there are no entries.
 /// `now_ms` is the time of writing, in milliseconds since 1970.
-pub fn batch(entries: &[Entry], now_ms: i64) -> Option<(Bytes, usize)> {
-    let mut builder = BatchBuilder::new();
+pub fn batch(entries: &[Arc<Entry>], now_ms: i64) -> Option<(Bytes, usize)> {
+    let (mut builder, mut value) = (BatchBuilder::new(), Vec::new());
     for entry in entries {
         if builder.size() >= BATCH_BYTES {
             break;
         }
+        value.clear();
         // Strings and numbers can always be written as JSON.
-        let value = serde_json::to_vec(entry).unwrap_or_default();
+        let _ = serde_json::to_writer(&mut value, entry);
         builder.push(now_ms, Some(entry.object().as_bytes()), Some(&value));
     }
     let count = builder.len();
@@ -261,7 +262,7 @@ mod tests {
         let event = Event { id: "1-a-8".into(), kind: EventKind::NodeDown, ..Event::default() };
         let entries = [Entry::Change(change("topic.alter", "ok").into()), Entry::Event(event)];
         let mut found = Vec::new();
-        let (batch_of_both, count) = batch(&entries, 5).unwrap();
+        let (batch_of_both, count) = batch(&entries.clone().map(Arc::new), 5).unwrap();
         assert_eq!(count, 2);
         let next = read(&batch_of_both, |stored| {
             assert_eq!(stored.written_ms, 5);

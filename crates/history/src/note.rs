@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use chronik_admin_types::v1::{AuditEntry, ChangedValue, Hazard, Hazards};
 use chronik_util::now_ms;
-use tracing::field::debug;
+use tracing::field::{DebugValue, debug};
 
 use super::destructive;
 use super::entry::{Outcome, outcome};
@@ -105,26 +105,21 @@ impl Note {
         shorten(&mut change);
         let AuditEntry { action, object, dry_run, reason, result, key_id, principal, host, times, .. } =
             &change;
-        // The `Debug` format escapes line breaks in text from callers.
-        let field = |text: &String| (!text.is_empty()).then(|| debug(text.clone()));
-        let (key, principal, host) = (field(key_id), field(principal), field(host));
-        let values = field(&change.values_text());
         if outcome(result) == Outcome::Rejected {
             self.hazards.clear();
         }
-        let destructive = field(&Hazard::list(&self.hazards));
         tracing::info!(
             action,
             ?object,
             dry_run,
             ?reason,
             result,
-            key,
-            principal,
-            host,
+            key = log_field(key_id),
+            principal = log_field(principal),
+            host = log_field(host),
             times,
-            values,
-            destructive,
+            values = log_field(change.values_text()),
+            destructive = log_field(Hazard::list(&self.hazards)),
             "audit"
         );
         let recorder = self.recorder.as_ref().filter(|_| !change.dry_run)?;
@@ -138,6 +133,11 @@ impl Drop for Note {
     fn drop(&mut self) {
         self.write();
     }
+}
+
+/// Omits an empty text. The `Debug` format escapes line breaks in text from callers.
+fn log_field<T: AsRef<str> + std::fmt::Debug>(text: T) -> Option<DebugValue<T>> {
+    (!text.as_ref().is_empty()).then(|| debug(text))
 }
 
 fn shorten(change: &mut AuditEntry) {

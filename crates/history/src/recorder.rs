@@ -97,7 +97,7 @@ pub struct Recorder {
 #[derive(Default)]
 struct RecorderState {
     /// Oldest first.
-    waiting: VecDeque<Entry>,
+    waiting: VecDeque<Arc<Entry>>,
     /// The file, open for appending, and its size in bytes.
     file: Option<(File, u64)>,
     /// The size of the file after it was last rewritten.
@@ -186,7 +186,7 @@ impl Recorder {
         if kept.waiting.len() >= MOST_WAITING {
             kept.waiting.pop_front();
         }
-        kept.waiting.push_back(entry);
+        kept.waiting.push_back(Arc::new(entry));
         if let Some(path) = &self.path
             && let Err(error) = kept.write_newest(path)
         {
@@ -208,11 +208,16 @@ impl Recorder {
 
     /// Returns the unrecorded entries, oldest first, at most `limit`.
     pub fn waiting(&self, limit: usize) -> Vec<Entry> {
+        self.waiting_shared(limit).into_iter().map(Arc::unwrap_or_clone).collect()
+    }
+
+    /// Like [`Self::waiting`], without copying the entries.
+    pub fn waiting_shared(&self, limit: usize) -> Vec<Arc<Entry>> {
         self.kept.lock().waiting.iter().take(limit).cloned().collect()
     }
 
     /// Drops entries that a quorum has in the topic.
-    pub fn is_recorded(&self, entries: &[Entry]) {
+    pub fn is_recorded(&self, entries: &[Arc<Entry>]) {
         let mut kept = self.kept.lock();
         for entry in entries {
             // The first of these entries may have been lost already if there were too many.
@@ -273,7 +278,7 @@ impl RecorderState {
     }
 }
 
-fn lines<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> io::Result<Vec<u8>> {
+fn lines<'a>(entries: impl IntoIterator<Item = &'a Arc<Entry>>) -> io::Result<Vec<u8>> {
     let mut lines = Vec::new();
     for entry in entries {
         serde_json::to_writer(&mut lines, entry)?;
@@ -283,7 +288,7 @@ fn lines<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> io::Result<Vec<u8>
 }
 
 /// Reads the file. Lines that cannot be read are skipped, such as one that a crash cut off.
-fn read_back(path: &Path) -> VecDeque<Entry> {
+fn read_back(path: &Path) -> VecDeque<Arc<Entry>> {
     match std::fs::read(path) {
         Ok(bytes) => {
             bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok()).collect()
@@ -337,14 +342,14 @@ mod tests {
         assert_eq!(objects(&open(dir.path())), ["a", "b", "c"]);
 
         let later = open(dir.path());
-        later.is_recorded(&later.waiting(3));
+        later.is_recorded(&later.waiting_shared(3));
         assert!(!path.exists(), "nothing is recorded twice");
 
-        recorder.is_recorded(&recorder.waiting(2));
+        recorder.is_recorded(&recorder.waiting_shared(2));
         assert_eq!(objects(&recorder), ["c"]);
         let recorder = open(dir.path());
         recorder.note(change("d"));
-        recorder.is_recorded(&recorder.waiting(1));
+        recorder.is_recorded(&recorder.waiting_shared(1));
         assert_eq!(std::fs::metadata(&path).unwrap().len(), 0);
     }
 

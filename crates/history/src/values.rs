@@ -2,7 +2,9 @@
 //!
 //! Must never: show a secret.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use chronik_admin_types::v1::{ChangedValue, partition_named, quota_entity_text};
 use chronik_metadata::{MetadataImage, Topic, TopicDefaults, describe, describe_defaults};
@@ -11,30 +13,47 @@ use chronik_metadata::{MetadataImage, Topic, TopicDefaults, describe, describe_d
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Values {
     set: BTreeMap<String, String>,
-    /// The defaults for values that are not set.
-    defaults: BTreeMap<String, String>,
+    defaults: Defaults,
+}
+
+/// The source of the defaults for values that are not set. Few changes show one, and listing them is costly.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+enum Defaults {
+    #[default]
+    None,
+    OfTopic(Arc<Topic>, TopicDefaults),
+    OfAllNodes(TopicDefaults),
 }
 
 impl Values {
     pub(crate) fn of<const N: usize>(set: [(&str, String); N]) -> Self {
         let set = set.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
-        Self { set, defaults: BTreeMap::new() }
+        Self { set, defaults: Defaults::None }
     }
 
-    /// Returns a value in words; `None` only if the object does not exist.
-    fn get(&self, name: &str) -> Option<String> {
-        let default = || self.defaults.get(name).map(|value| format!("{value} (default)"));
-        let unset = || (!self.set.is_empty()).then(|| "unset".to_owned());
-        self.set.get(name).cloned().or_else(default).or_else(unset)
+    /// Returns a function from a name to its value in words, which is `None` only if the object does not exist.
+    fn lookup(&self) -> impl Fn(&str) -> Option<String> {
+        let defaults = LazyCell::new(move || match &self.defaults {
+            Defaults::None => Vec::new(),
+            Defaults::OfTopic(topic, defaults) => describe(topic, defaults),
+            Defaults::OfAllNodes(defaults) => describe_defaults(defaults),
+        });
+        move |name: &str| {
+            let default = || {
+                let entry = defaults.iter().find(|entry| entry.name == name)?;
+                Some(format!("{} (default)", entry.value))
+            };
+            let unset = || (!self.set.is_empty()).then(|| "unset".to_owned());
+            self.set.get(name).cloned().or_else(default).or_else(unset)
+        }
     }
 
     /// Returns the values that differ from those in `after`.
     pub fn changed_to(&self, after: &Self) -> Vec<ChangedValue> {
         let names: std::collections::BTreeSet<&String> = self.set.keys().chain(after.set.keys()).collect();
         let changed = names.into_iter().filter(|name| self.set.get(*name) != after.set.get(*name));
-        changed
-            .map(|name| ChangedValue { name: name.clone(), old: self.get(name), new: after.get(name) })
-            .collect()
+        let (old, new) = (self.lookup(), after.lookup());
+        changed.map(|name| ChangedValue { name: name.clone(), old: old(name), new: new(name) }).collect()
     }
 }
 
@@ -42,7 +61,7 @@ impl Values {
 pub fn values_of(image: &MetadataImage, defaults: &TopicDefaults, object: &str) -> Values {
     let (kind, name) = object.split_once(' ').unwrap_or((object, ""));
     let values = match kind {
-        "topic" => image.topic(name).map(|topic| values_of_topic(topic, defaults)),
+        "topic" => image.topic(name).map(|topic| values_of_topic(topic.clone(), defaults)),
         "group" => {
             image.group_configs().get(name).map(|set| Values { set: set.clone(), ..Values::default() })
         }
@@ -75,14 +94,13 @@ pub fn values_of(image: &MetadataImage, defaults: &TopicDefaults, object: &str) 
 }
 
 /// Returns the values of a topic.
-pub fn values_of_topic(topic: &Topic, defaults: &TopicDefaults) -> Values {
+pub fn values_of_topic(topic: Arc<Topic>, defaults: &TopicDefaults) -> Values {
     let mut values = Values::of([
         ("partitions", topic.partitions.len().to_string()),
         ("replicas", topic.replication_factor().to_string()),
     ]);
     values.set.extend(topic.config.clone());
-    values.defaults =
-        describe(topic, defaults).into_iter().map(|entry| (entry.name.to_owned(), entry.value)).collect();
+    values.defaults = Defaults::OfTopic(topic, defaults.clone());
     values
 }
 
@@ -101,8 +119,7 @@ fn node(image: &MetadataImage, name: &str) -> Option<Values> {
 }
 
 fn all_nodes(image: &MetadataImage, defaults: &TopicDefaults) -> Values {
-    let defaults = describe_defaults(defaults).into_iter().map(|entry| (entry.name.to_owned(), entry.value));
-    Values { set: image.broker_settings().of(None).clone(), defaults: defaults.collect() }
+    Values { set: image.broker_settings().of(None).clone(), defaults: Defaults::OfAllNodes(defaults.clone()) }
 }
 
 fn quota(image: &MetadataImage, object: &str) -> BTreeMap<String, String> {

@@ -118,7 +118,8 @@ pub fn groups() -> Vec<Vec<u8>> {
     samples.push([&[3, 0], &*requests.concat()].concat());
     let entries = entries();
     let texts = entries.iter().map(|entry| serde_json::from_value(entry.clone()).expect("an entry"));
-    let (batch, _) = entry::batch(&texts.collect::<Vec<Entry>>(), BEGIN_MS).expect("entries");
+    let (batch, _) =
+        entry::batch(&texts.map(|entry: Entry| entry.into()).collect::<Vec<_>>(), BEGIN_MS).expect("entries");
     samples.push([&[6], &*batch].concat());
     samples.push([&[7], &*piece(&[0]), &piece(&[1]), &piece(&[2])].concat());
     samples.push([&[7], &*piece(entries[1].to_string().as_bytes())].concat());

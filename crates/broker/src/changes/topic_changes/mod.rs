@@ -319,7 +319,8 @@ fn altered_text(topic: &str, changes: &[ChangedValue], dry_run: bool) -> String 
 
 /// The values of the topic that have changed.
 fn changed_values(before: &Topic, after: &Topic, defaults: &TopicDefaults) -> Vec<ChangedValue> {
-    values_of_topic(before, defaults).changed_to(&values_of_topic(after, defaults))
+    let values = |topic: &Topic| values_of_topic(topic.clone().into(), defaults);
+    values(before).changed_to(&values(after))
 }
 
 #[cfg(test)]

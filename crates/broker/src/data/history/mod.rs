@@ -192,7 +192,7 @@ impl History {
         let recorder = &self.recorder;
         let unavailable = || Failure::new(ResponseError::NotLeaderOrFollower, "there is no such topic");
         let group = self.history_group().ok_or_else(unavailable)?;
-        let mut waiting = recorder.waiting(entry::MOST_AT_ONCE);
+        let mut waiting = recorder.waiting_shared(entry::MOST_AT_ONCE);
         let Some((batch, count)) = entry::batch(&waiting, now_ms()) else { return Ok(()) };
         self.records.append_own(group, batch, TIMEOUT).await?;
         waiting.truncate(count);
