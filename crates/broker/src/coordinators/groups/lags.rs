@@ -345,15 +345,19 @@ pub(crate) fn share_findings(lags: &LagReport) -> Vec<ShareGroupReport> {
 
 /// Sums up the partitions of a group by topic.
 fn by_topic(group: &str, partitions: &[GroupPartition]) -> Vec<TopicLag> {
-    let mut topics: BTreeMap<&str, TopicLag> = BTreeMap::new();
+    let mut partitions: Vec<_> = partitions.iter().collect();
+    partitions.sort_by(|one, other| one.topic.cmp(&other.topic));
+    let topics = || partitions.chunk_by(|one, next| one.topic == next.topic);
+    // A `TopicLag` is large, and most groups have one: spare capacity would be most of what a health check allocates.
+    let mut lags = Vec::with_capacity(topics().count());
+    lags.extend(topics().map(|partitions| topic_lag(group, &partitions[0].topic, partitions)));
+    lags
+}
+
+fn topic_lag(group: &str, name: &str, partitions: &[&GroupPartition]) -> TopicLag {
+    let mut topic =
+        TopicLag { group: group.to_owned(), topic: name.to_owned(), records: Some(0), ..TopicLag::default() };
     for partition in partitions {
-        let new = || TopicLag {
-            group: group.to_owned(),
-            topic: partition.topic.clone(),
-            records: Some(0),
-            ..TopicLag::default()
-        };
-        let topic = topics.entry(&partition.topic).or_insert_with(new);
         topic.records = topic.records.zip(partition.lag).map(|(sum, lag)| sum.saturating_add(lag));
         topic.first_unread_ms =
             [topic.first_unread_ms, partition.first_unread_ms].into_iter().flatten().min();
@@ -365,7 +369,7 @@ fn by_topic(group: &str, partitions: &[GroupPartition]) -> Vec<TopicLag> {
             topic.partitions.push(partition.partition);
         }
     }
-    topics.into_values().collect()
+    topic
 }
 
 impl TopicLag {
