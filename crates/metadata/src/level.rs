@@ -68,8 +68,12 @@ pub const FIRST_LEVEL: Level = 1;
 /// API keys can expire, and every node records the last uses of topics, users and keys.
 /// A share partition can list more discarded records, and leaders report the records that wait for a member.
 /// `__consumer_offsets` can have Streams groups.
-pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 18 };
+///
+/// Level 19: the archive has timelines, and the metadata records rollbacks and clones.
+pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 19 };
 
+/// The level from which the archive has timelines, and the metadata records rollbacks and clones.
+pub const TIMELINE_LEVEL: Level = 19;
 /// The level from which every node records the last uses of topics, users and keys.
 pub const USAGE_LEVEL: Level = 18;
 /// The level from which every node reads long lists of discarded records, and knows the requests about single offsets
