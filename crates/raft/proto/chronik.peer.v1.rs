@@ -277,6 +277,9 @@ pub struct Entry {
     /// In pieces, as it lies in memory.
     #[prost(bytes = "bytes", repeated, tag = "5")]
     pub body: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The CRC32C of the body, as the leader computed it. Absent from builds without this field.
+    #[prost(fixed32, optional, tag = "6")]
+    pub checksum: ::core::option::Option<u32>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Append {

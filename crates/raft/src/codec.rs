@@ -39,22 +39,20 @@ pub(super) fn entry_from_wal(entry: chronik_wal::Entry) -> io::Result<Entry> {
 pub(super) fn entry_to_wire(entry: Entry) -> wire::Entry {
     let (term, index) = (term_of(&entry.log_id), entry.log_id.index);
     let (kind, count, body) = payload_parts(entry.payload);
+    let checksum = Some(body.checksum());
     let body = body.chunks().iter().filter(|c| !c.is_empty()).cloned().collect();
-    wire::Entry { term, index, kind: u32::from(kind), count, body }
+    wire::Entry { term, index, kind: u32::from(kind), count, body, checksum }
 }
 
+/// Verifies the leader's checksum, which the WAL then stores without reading the body again.
 pub(super) fn entry_from_wire(entry: wire::Entry) -> io::Result<Entry> {
     let kind = u8::try_from(entry.kind).map_err(|_| invalid("entry kind out of range"))?;
-    let payload = payload_from(kind, entry.count, 0, body_of(entry.body))?;
-    Ok(Entry { log_id: log_id(entry.term, entry.index), payload })
-}
-
-pub(super) fn body_of(mut chunks: Vec<Bytes>) -> chronik_wal::Body {
-    match chunks.len() {
-        0 => chronik_wal::Body::One(Bytes::new()),
-        1 => chronik_wal::Body::One(chunks.swap_remove(0)),
-        _ => chronik_wal::Body::Many(chunks.into()),
+    let body = chronik_wal::Body::from(entry.body).with_checksum();
+    if entry.checksum.is_some_and(|checksum| checksum != body.checksum()) {
+        return Err(invalid(format!("entry {} does not match the leader's checksum", entry.index)));
     }
+    let payload = payload_from(kind, entry.count, 0, body)?;
+    Ok(Entry { log_id: log_id(entry.term, entry.index), payload })
 }
 
 fn payload_parts(payload: EntryPayload) -> (u8, u32, chronik_wal::Body) {
@@ -180,6 +178,16 @@ pub fn decode_checkpoint(bytes: &[u8]) -> io::Result<wire::Snapshot> {
 mod tests {
     use super::*;
     use proptest::prelude::*;
+
+    #[test]
+    fn an_entry_must_match_its_checksum_unless_an_older_build_has_sent_it() {
+        let command = Command { count: 1, base: 0, body: vec![Bytes::from("10"), Bytes::from("00")].into() };
+        let sent = entry_to_wire(Entry { log_id: log_id(1, 7), payload: EntryPayload::Normal(command) });
+        let with = |body: &'static str| wire::Entry { body: vec![body.into()], ..sent.clone() };
+        assert!(entry_from_wire(with("1000")).is_ok());
+        assert!(entry_from_wire(with("9000")).is_err());
+        assert!(entry_from_wire(wire::Entry { checksum: None, ..with("9000") }).is_ok());
+    }
 
     proptest! {
         #[test]

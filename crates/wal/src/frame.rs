@@ -300,8 +300,7 @@ pub fn padding(body_len: usize) -> &'static [u8] {
 
 /// CRC32C of a body and its padding, without gathering it.
 pub fn body_crc(body: &Body) -> u32 {
-    let crc = body.chunks().iter().fold(0, |crc, chunk| crc32c::crc32c_append(crc, chunk));
-    crc32c::crc32c_append(crc, padding(body.len()))
+    crc32c::crc32c_append(body.checksum(), padding(body.len()))
 }
 
 #[cfg(test)]
@@ -381,6 +380,7 @@ mod tests {
         ) {
             let rope = Body::from(chunks.into_iter().map(Bytes::from).collect::<Vec<_>>());
             prop_assert_eq!(body_crc(&rope), body_crc(&Body::from(rope.to_bytes())));
+            prop_assert_eq!(body_crc(&rope), body_crc(&rope.clone().with_checksum()));
             prop_assert_eq!(frame_len(rope.len()) % ALIGN, 0);
         }
     }

@@ -36,6 +36,9 @@ pub enum Body {
     One(Bytes),
     /// Several slices, read one after the other.
     Many(Arc<[Bytes]>),
+    /// Slices with their [checksum](Self::checksum), as [`Self::with_checksum`] returns them.
+    #[non_exhaustive]
+    Checksummed(Arc<[Bytes]>, u32),
 }
 
 impl Body {
@@ -48,7 +51,25 @@ impl Body {
     pub fn chunks(&self) -> &[Bytes] {
         match self {
             Self::One(bytes) => std::slice::from_ref(bytes),
-            Self::Many(chunks) => chunks,
+            Self::Many(chunks) | Self::Checksummed(chunks, _) => chunks,
+        }
+    }
+
+    /// The CRC32C of the bytes.
+    pub fn checksum(&self) -> u32 {
+        match self {
+            Self::Checksummed(_, checksum) => *checksum,
+            _ => self.chunks().iter().fold(0, |crc, chunk| crc32c::crc32c_append(crc, chunk)),
+        }
+    }
+
+    /// Returns the body with its checksum stored, so that the WAL and replication share one pass over the bytes.
+    #[must_use]
+    pub fn with_checksum(self) -> Self {
+        let checksum = self.checksum();
+        match self {
+            Self::One(bytes) => Self::Checksummed([bytes].into(), checksum),
+            Self::Many(chunks) | Self::Checksummed(chunks, _) => Self::Checksummed(chunks, checksum),
         }
     }
 

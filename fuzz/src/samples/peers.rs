@@ -47,6 +47,7 @@ fn messages() -> Vec<Body> {
         kind,
         count,
         body: vec![body.clone()],
+        checksum: None,
     };
     let append = |prev, entries| Body::Append(Append { vote, prev, commit: last, entries });
     let founding = Some(LogId { term: 0, index: 0 });

@@ -150,6 +150,10 @@ impl MetricsSnapshot {
         sheet.each(
             &table::RPC_ERRORS,
             self.rpc.iter().filter_map(|rpc| Some(([rpc.peer.to_string()], rpc.errors?))),
+        )?;
+        sheet.each(
+            &table::CORRUPT_MESSAGES,
+            self.rpc.iter().map(|rpc| ([rpc.peer.to_string()], rpc.corrupt_messages)),
         )
     }
 

@@ -144,6 +144,8 @@ pub struct PeerRpc {
     pub latency: Option<Latency>,
     /// Messages that failed, since this node started.
     pub errors: Option<u64>,
+    /// Messages from the other node that were rejected as corrupt, since this node started.
+    pub corrupt_messages: u64,
 }
 
 /// A consumer group that this node coordinates.

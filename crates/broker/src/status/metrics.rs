@@ -131,6 +131,7 @@ impl StatusService {
                 peer,
                 latency: Some(meter.latency()),
                 errors: Some(meter.errors()),
+                corrupt_messages: meter.corrupt_messages(),
             })
             .collect()
     }

@@ -52,6 +52,7 @@ async fn votes_and_entries_are_on_the_disk_before_anybody_hears_of_them() {
         kind: 1,
         count: 1,
         body: vec![batch("a")],
+        checksum: None,
     };
     let append = |entries| Body::Append(Append { vote: vote(true), prev: last, commit: None, entries });
     // The new leader's first message has no entries: the replica only records the leader.

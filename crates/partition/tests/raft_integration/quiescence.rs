@@ -83,7 +83,8 @@ async fn assert_order_of_messages(kind: u32, has_changed: impl Fn(&Node) -> bool
         (last.term, Some(RaftVote { term: last.term, node: replica(leader).raw(), committed: true }));
     let append = |index, kind| {
         let body = if kind == DATA { vec![batch("b")] } else { Vec::new() };
-        let entries = vec![Entry { term, index: index + 1, kind, count: body.len() as u32, body }];
+        let entries =
+            vec![Entry { term, index: index + 1, kind, count: body.len() as u32, body, checksum: None }];
         Box::pin(group.handle(Body::Append(Append {
             vote,
             prev: Some(LogId { term, index }),

@@ -26,8 +26,14 @@ struct Follower {
 /// An `Append` of the leader of `term`, with one record in each entry. Ids are (term, index).
 fn append(term: u64, prev: (u64, u64), entries: &[(u64, u64)], commit: (u64, u64)) -> Body {
     let id = |(term, index)| Some(LogId { term, index });
-    let entry =
-        |&(term, index): &(u64, u64)| Entry { term, index, kind: 1, count: 1, body: vec![batch("a")] };
+    let entry = |&(term, index): &(u64, u64)| Entry {
+        term,
+        index,
+        kind: 1,
+        count: 1,
+        body: vec![batch("a")],
+        checksum: None,
+    };
     let vote = Some(RaftVote { term, node: replica(2).raw(), committed: true });
     Body::Append(Append {
         vote,

@@ -2,11 +2,13 @@
 //!
 //! Must never: give a replica a message that is meant for another one.
 
+use std::sync::Arc;
+
 use chronik_wal::Wal;
 
 use super::Groups;
-use crate::transport::Positions;
 use crate::transport::server::{BoxFuture, Replicas};
+use crate::transport::{Positions, RpcMeter};
 use crate::types::{GroupId, RaftNodeId};
 use crate::wire::envelope::Body;
 
@@ -23,6 +25,10 @@ impl Replicas for Groups {
 
     fn wal(&self) -> &Wal {
         self.wal()
+    }
+
+    fn meter(&self, peer: i32) -> Arc<RpcMeter> {
+        self.peers().meter(peer)
     }
 
     fn positions(&self) -> Option<&Positions> {

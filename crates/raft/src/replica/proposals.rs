@@ -45,6 +45,7 @@ impl Group {
     pub async fn propose(self: &Arc<Self>, term: u64, command: Command) -> Result<Reply, ProposeError> {
         let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
         let _proposer = self.proposers.clone();
+        let command = Command { body: command.body.with_checksum(), ..command };
         let response = if let Some(response) = self.propose_in_steady_state(term, &command) {
             response
         } else {

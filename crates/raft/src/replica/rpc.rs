@@ -16,7 +16,7 @@ use super::instance::Use;
 use super::view::append_of;
 use crate::codec::{decode_state, entry_from_wire, id_from_wire, id_to_wire, vote_from_wire, vote_to_wire};
 use crate::storage::log::durable;
-use crate::types::{Entry, LogId, Snapshot, SnapshotMeta, TypeConfig, Vote, term_of};
+use crate::types::{Entry, LogId, RaftNodeId, Snapshot, SnapshotMeta, TypeConfig, Vote, term_of};
 use crate::wire::{self, append_reply::Status, envelope::Body};
 use chronik_wal::DiskSpaceLevel;
 
@@ -48,8 +48,15 @@ impl Group {
 
     async fn handle_append(self: &Arc<Self>, append: wire::Append) -> Result<Body, String> {
         let entries: io::Result<Vec<_>> = append.entries.into_iter().map(entry_from_wire).collect();
-        let mut entries = entries.map_err(text)?;
         let (vote, prev_log_id) = (vote_of_leader(append.vote)?, id_from_wire(append.prev));
+        let mut entries = entries.map_err(|error| {
+            let leader = RaftNodeId::from_raw(vote.leader_id.voted_for).broker();
+            let cause = format!("group {}: {error}", self.id());
+            if let Some(node) = self.node.upgrade() {
+                node.common().peers.meter(leader).record_corruption(leader, &cause);
+            }
+            cause
+        })?;
         if !continue_a_log(prev_log_id, &entries, vote.leader_id.term) {
             return Err("the entries are not consecutive".into());
         }

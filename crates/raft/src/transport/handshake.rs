@@ -9,6 +9,7 @@ use chronik_util::VersionRange;
 use tonic::metadata::{MetadataMap, MetadataValue};
 
 use super::PROTOCOLS;
+use super::direct::layout::Format;
 
 /// The sender's cluster id.
 pub const CLUSTER: &str = "chronik-cluster";
@@ -30,6 +31,9 @@ pub const NEWEST: &str = "chronik-protocol";
 pub const OLDEST: &str = "chronik-protocol-oldest";
 /// Present if the sender knows pieces and receipts on a direct stream. Both sides send it.
 pub const PIECES: &str = "chronik-pieces";
+/// The checksum of the other keys of this module and their values. Both sides send it, if they know the checksums of a
+/// direct stream.
+const CHECKSUM: &str = "chronik-checksum";
 
 /// In a rejection: the data directory that the cluster has retired. No request has this key, so a service
 /// that echoes a request's metadata cannot produce such a rejection by accident.
@@ -45,6 +49,40 @@ pub fn advertise_protocols(words: &mut MetadataMap) {
     words.insert(NEWEST, MetadataValue::from(PROTOCOLS.newest));
     words.insert(OLDEST, MetadataValue::from(PROTOCOLS.oldest));
     words.insert(PIECES, MetadataValue::from(1));
+}
+
+/// Adds the checksum to headers that are complete.
+pub fn with_checksum(mut headers: MetadataMap) -> MetadataMap {
+    headers.insert(CHECKSUM, checksum(&headers).into());
+    headers
+}
+
+/// Verifies the checksum, if there is one. A wrong [`POSITION`] would make the receiver give up its replicas.
+pub fn verify(headers: &MetadataMap) -> Result<(), String> {
+    if headers.contains_key(CHECKSUM) && value(headers, CHECKSUM).parse() != Ok(checksum(headers)) {
+        return Err("the handshake does not match its checksum; if this recurs, check the network".into());
+    }
+    Ok(())
+}
+
+/// A proxy may reorder the headers and add its own, and a newer build may have further ones.
+fn checksum(headers: &MetadataMap) -> u32 {
+    let headers = headers.clone().into_headers();
+    let own =
+        headers.iter().filter(|(key, _)| key.as_str().starts_with("chronik-") && key.as_str() != CHECKSUM);
+    own.map(|(key, value)| crc32c::crc32c_append(crc32c::crc32c(key.as_ref()), value.as_bytes()))
+        .fold(0, u32::wrapping_add)
+}
+
+/// The newest format of a direct stream that the other side knows.
+pub(super) fn format(of: &MetadataMap) -> Format {
+    if of.contains_key(CHECKSUM) {
+        Format::Checksums
+    } else if of.contains_key(PIECES) {
+        Format::Pieces
+    } else {
+        Format::WholeFrames
+    }
 }
 
 /// Reads the protocols that the other side speaks.
@@ -77,6 +115,19 @@ pub fn agree(me: i32, ours: VersionRange, peer: i32, theirs: VersionRange) -> Re
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_checksum_covers_only_the_headers_of_nodes() {
+        let mut headers = MetadataMap::new();
+        advertise_protocols(&mut headers);
+        assert_eq!((verify(&headers), format(&headers)), (Ok(()), Format::Pieces));
+        headers.insert(POSITION, 1.into());
+        let mut headers = with_checksum(headers);
+        headers.insert("x-proxy", 1.into());
+        assert_eq!((verify(&headers), format(&headers)), (Ok(()), Format::Checksums));
+        headers.insert(POSITION, 9.into());
+        assert!(verify(&headers).is_err());
+    }
 
     #[test]
     fn the_newest_protocol_that_both_speak_is_used_and_without_one_the_older_build_is_to_be_upgraded() {

@@ -180,6 +180,11 @@ impl Peers {
         peers.iter().filter_map(|(id, peer)| Some((*id, of(peer)?))).collect()
     }
 
+    /// The meter of a peer. That of an unknown peer is not kept.
+    pub(crate) fn meter(&self, peer: i32) -> Arc<RpcMeter> {
+        self.inner.peers.read().get(&peer).map(|known| known.meter.clone()).unwrap_or_default()
+    }
+
     /// The latency and errors of Raft's calls to each peer.
     pub fn meters(&self) -> Vec<(i32, Arc<RpcMeter>)> {
         self.inner.peers.read().iter().map(|(peer, known)| (*peer, known.meter.clone())).collect()

@@ -33,7 +33,7 @@ use super::wire::peer_server::{Peer, PeerServer};
 use super::wire::{
     AnnounceReply, AnnounceRequest, Frame, Gossip, HelloReply, HelloRequest, JoinReply, JoinRequest,
 };
-use super::{Class, MAX_FRAME_BYTES, PROTOCOLS, Positions, handshake, listener};
+use super::{Class, MAX_FRAME_BYTES, PROTOCOLS, Positions, RpcMeter, handshake, listener};
 use crate::types::{GroupId, METADATA_GROUP, RaftNodeId};
 
 /// The largest HTTP/2 frame that a peer may send. It holds a whole [`Frame`] of messages, which would take 64 HTTP/2
@@ -63,6 +63,10 @@ pub trait Replicas: Send + Sync + 'static {
     fn deliver(&self, group: GroupId, to: RaftNodeId, message: Body) -> BoxFuture<Result<Body, String>>;
     /// The WAL that the replicas write to.
     fn wal(&self) -> &Wal;
+    /// The meter that counts a peer's corrupt messages.
+    fn meter(&self, _peer: i32) -> Arc<RpcMeter> {
+        Arc::default()
+    }
     /// The positions that the node's streams exchange, if they do.
     fn positions(&self) -> Option<&Positions> {
         None
@@ -251,6 +255,7 @@ pub(super) struct Sender {
 impl Service {
     /// Checks the node that opens a stream of either kind.
     fn admit(&self, headers: &MetadataMap, certificate: Option<Certificate>) -> Result<Session, Status> {
+        handshake::verify(headers).map_err(Status::unavailable)?;
         let Sender { id: from, directory, address, class, protocol } = self.check(headers)?;
         self.check_certificate(from, certificate.as_ref())?;
         self.check_address(from, &address)?;
@@ -273,7 +278,7 @@ impl Service {
             Err(rejection) => return opening::write(&mut socket, &rejection).await,
         };
         opening::write(&mut socket, &opening::with_headers(session.acceptance())).await?;
-        let (writer, requests) = stream::split(socket, session.from, headers.contains_key(handshake::PIECES));
+        let (writer, requests) = stream::split(socket, session.from, handshake::format(&headers));
         let (out, responses) = mpsc::channel(2);
         // A later rejection only ends the stream. The peer gets the reason when it reconnects.
         let responses = tokio_stream::StreamExt::map_while(ReceiverStream::new(responses), Result::ok);

@@ -14,8 +14,8 @@ use std::time::Duration;
 use chronik_tls::Certificate;
 use futures::stream::{FuturesUnordered, StreamExt, TryStreamExt};
 use tokio::sync::mpsc;
-use tonic::Status;
 use tonic::metadata::MetadataMap;
+use tonic::{Code, Status};
 use tracing::{debug, warn};
 
 use super::direct::stream::Frames;
@@ -122,7 +122,7 @@ impl Session {
         if let Some(positions) = self.service.parts.get().and_then(|parts| parts.groups.positions()) {
             positions.remind(self.from, &mut headers);
         }
-        headers
+        handshake::with_checksum(headers)
     }
 
     pub async fn run(self, inbound: Frames, out: mpsc::Sender<Result<Frame, Status>>) {
@@ -172,6 +172,9 @@ impl Session {
                         for envelope in frame.envelopes {
                             self.start(parts, envelope, &mut pending);
                         }
+                    }
+                    Err(status) if status.code() == Code::DataLoss => {
+                        return parts.groups.meter(self.from).record_corruption(self.from, status.message());
                     }
                     Ok(None) | Err(_) => return,
                 },

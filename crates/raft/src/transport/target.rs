@@ -95,7 +95,7 @@ impl Target {
             Ok(response) if response.code() == Code::Ok => {
                 self.agree(response.metadata())?;
                 let (writer, frames) =
-                    stream::split(socket, self.peer, response.metadata().contains_key(handshake::PIECES));
+                    stream::split(socket, self.peer, handshake::format(response.metadata()));
                 Ok((FrameSender::Direct(Box::new(writer)), frames))
             }
             Ok(rejection) => Err(ConnectError::refusal(&rejection, &self.directory_id)),
@@ -140,10 +140,11 @@ impl Target {
         if let Some(positions) = &self.dialer.positions {
             positions.remind(self.peer, &mut headers);
         }
-        Ok(headers)
+        Ok(handshake::with_checksum(headers))
     }
 
     fn agree(&self, response: &MetadataMap) -> Result<(), ConnectError> {
+        handshake::verify(response).map_err(ConnectError::new)?;
         let protocol = handshake::agree(self.me, PROTOCOLS, self.peer, handshake::protocols(response))
             .map_err(ConnectError::wrong_response)?;
         if let Some(positions) = &self.dialer.positions {

@@ -390,3 +390,13 @@ async fn a_node_is_notified_that_its_directory_is_retired() {
     peers.connect(PEER, &both_ports(&address));
     assert_eq!(soon("a word", received.recv()).await, Some((PEER, "node 1 was removed".into())));
 }
+
+#[tokio::test]
+async fn a_grpc_stream_on_which_a_ping_gets_no_response_is_opened_again() {
+    let (address, mut opened) = Puppet::listen(Manner::Mute).await;
+    let (link, mut events) = link_to(&address);
+    is_up(&mut events).await;
+    let _first = opened.recv().await;
+    link.ping();
+    assert!(tokio::time::timeout(Duration::from_mins(1), opened.recv()).await.unwrap().is_some());
+}

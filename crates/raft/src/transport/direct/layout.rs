@@ -8,11 +8,16 @@
 //!
 //! The first byte of a prefix is 0. If both sides have announced pieces, two other [`Header`]s can take its place.
 //!
+//! If both have announced checksums, each prefix and header is followed by its CRC32C, so that no reader waits for the
+//! bytes of a corrupt size. The first payload of a frame with messages is then the CRC32C of the head and the other
+//! payloads. It leaves out the bodies of entries with a checksum of their own, which their replica verifies.
+//!
 //! Must never: copy a payload, or allocate for a size that it has not checked.
 
 use std::io;
 
-use bytes::Bytes;
+use bytes::{Buf, BufMut, Bytes};
+use crc32c::{crc32c, crc32c_append};
 use prost::Message;
 
 use crate::codec::invalid;
@@ -21,12 +26,46 @@ use crate::wire::envelope::Body;
 use crate::wire::{Envelope, Frame};
 
 pub const PREFIX_BYTES: usize = 8;
+pub const CHECKSUM_BYTES: usize = 4;
 /// These two limits bound the memory of a decoded head, in which two bytes can become a whole struct.
 pub const MAX_HEAD_BYTES: usize = 8 * 1024 * 1024;
 pub const MAX_ENVELOPES: usize = 65_536;
 
 const PIECE: u8 = 1;
 const RECEIPT: u8 = 2;
+
+/// What both sides of a stream know. Each format includes the one before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Format {
+    WholeFrames,
+    Pieces,
+    Checksums,
+}
+
+impl Format {
+    /// The size of a prefix or another header on the stream.
+    pub fn header_bytes(self) -> usize {
+        PREFIX_BYTES + if self == Self::Checksums { CHECKSUM_BYTES } else { 0 }
+    }
+
+    /// Fills [`Self::header_bytes`] bytes.
+    fn write_header(self, header: [u8; PREFIX_BYTES], mut out: &mut [u8]) {
+        out.put_slice(&header);
+        if self == Self::Checksums {
+            out.put_u32(crc32c(&header));
+        }
+    }
+
+    /// Returns the header in [`Self::header_bytes`] bytes.
+    pub fn verify_header(self, bytes: &[u8]) -> io::Result<[u8; PREFIX_BYTES]> {
+        match bytes.split_first_chunk::<PREFIX_BYTES>() {
+            Some((header, rest)) if self < Self::Checksums || rest == crc32c(header).to_be_bytes() => {
+                Ok(*header)
+            }
+            _ => Err(invalid("the header of a frame does not match its checksum")),
+        }
+    }
+}
 
 /// Eight bytes that announce what follows. In the last two kinds they are the kind, the lane, two zeros and a
 /// big-endian `u32`.
@@ -49,13 +88,18 @@ impl Header {
         }
     }
 
-    pub fn encode(self) -> Bytes {
-        let (kind, lane, number) = match self {
-            Self::Frame(prefix) => return Bytes::copy_from_slice(&prefix.encode()),
-            Self::Piece(lane, bytes) => (PIECE, lane as u8, bytes as u32),
-            Self::Receipt(pieces) => (RECEIPT, 0, pieces),
+    pub fn encode(self, format: Format) -> Bytes {
+        let fields = |kind: u8, lane: u8, number: u32| {
+            (u64::from(kind) << 56 | u64::from(lane) << 48 | u64::from(number)).to_be_bytes()
         };
-        [[kind, lane, 0, 0], number.to_be_bytes()].concat().into()
+        let header = match self {
+            Self::Frame(prefix) => prefix.encode(),
+            Self::Piece(lane, bytes) => fields(PIECE, lane as u8, bytes as u32),
+            Self::Receipt(pieces) => fields(RECEIPT, 0, pieces),
+        };
+        let mut bytes = vec![0; format.header_bytes()];
+        format.write_header(header, &mut bytes);
+        bytes.into()
     }
 }
 
@@ -93,14 +137,19 @@ impl Prefix {
 }
 
 /// Returns the buffers to write. None of them is empty.
-pub fn encode(frame: Frame) -> io::Result<Vec<Bytes>> {
+pub fn encode(frame: Frame, format: Format) -> io::Result<Vec<Bytes>> {
     const USUAL_ENVELOPE_BYTES: usize = 96;
-    let mut head = Vec::with_capacity(PREFIX_BYTES + USUAL_ENVELOPE_BYTES * frame.envelopes.len());
-    head.resize(PREFIX_BYTES, 0);
+    let (start, mut checksum) = (format.header_bytes(), 0);
+    let has_checksum = format == Format::Checksums && !frame.envelopes.is_empty();
+    let mut head = Vec::with_capacity(start + USUAL_ENVELOPE_BYTES * frame.envelopes.len());
+    head.resize(start, 0);
     let mut buffers = vec![Bytes::new()];
     for mut envelope in frame.envelopes {
         let first = buffers.len();
-        for_each_payload(&mut envelope, |payload| {
+        for_each_payload(&mut envelope, |payload, has_own_checksum| {
+            if has_checksum && !has_own_checksum {
+                checksum = crc32c_append(checksum, payload);
+            }
             buffers.push(std::mem::take(payload));
             Ok(())
         })?;
@@ -109,30 +158,42 @@ pub fn encode(frame: Frame) -> io::Result<Vec<Bytes>> {
             prost::encode_length_delimiter(payload.len(), &mut head)?;
         }
     }
-    let prefix = Prefix::new(head.len() - PREFIX_BYTES, buffers.iter().map(Bytes::len).sum())?;
-    head[..PREFIX_BYTES].copy_from_slice(&prefix.encode());
+    let (head_bytes, mut payload_bytes) = (head.len() - start, buffers.iter().map(Bytes::len).sum::<usize>());
+    if has_checksum {
+        head.put_u32(crc32c_append(checksum, &head[start..]));
+        payload_bytes += CHECKSUM_BYTES;
+    }
+    format.write_header(Prefix::new(head_bytes, payload_bytes)?.encode(), &mut head);
     buffers[0] = head.into();
     buffers.retain(|buffer| !buffer.is_empty());
     Ok(buffers)
 }
 
 /// Decodes the bytes after a prefix. The payloads are slices of them.
-pub fn decode(prefix: Prefix, mut bytes: Bytes) -> io::Result<Frame> {
-    let head = split(&mut bytes, prefix.head)?;
-    let (mut head, mut envelopes) = (&head[..], Vec::new());
+pub fn decode(prefix: Prefix, mut bytes: Bytes, format: Format) -> io::Result<Frame> {
+    let whole_head = split(&mut bytes, prefix.head)?;
+    let expected =
+        if format == Format::Checksums { Some(split(&mut bytes, CHECKSUM_BYTES)?.get_u32()) } else { None };
+    let (mut head, mut envelopes, mut checksum) = (&whole_head[..], Vec::new(), 0);
     while !head.is_empty() {
         if envelopes.len() == MAX_ENVELOPES {
             return Err(invalid(format!("a frame has more than {MAX_ENVELOPES} messages")));
         }
         let mut envelope = Envelope::decode_length_delimited(&mut head)?;
-        for_each_payload(&mut envelope, |payload| {
+        for_each_payload(&mut envelope, |payload, has_own_checksum| {
             *payload = split(&mut bytes, prost::decode_length_delimiter(&mut head)?)?;
+            if expected.is_some() && !has_own_checksum {
+                checksum = crc32c_append(checksum, payload);
+            }
             Ok(())
         })?;
         envelopes.push(envelope);
     }
     if !bytes.is_empty() {
         return Err(invalid(format!("{} bytes of a frame belong to no message", bytes.len())));
+    }
+    if expected.is_some_and(|expected| expected != crc32c_append(checksum, &whole_head)) {
+        return Err(invalid("a frame does not match its checksum"));
     }
     Ok(Frame { envelopes })
 }
@@ -145,19 +206,22 @@ fn split(bytes: &mut Bytes, len: usize) -> io::Result<Bytes> {
 }
 
 /// Visits the fields that travel as payloads. Both sides must agree on them, so a change needs a new preface.
+/// The visitor also learns whether the payload has a checksum of its own.
 fn for_each_payload(
     envelope: &mut Envelope,
-    mut visit: impl FnMut(&mut Bytes) -> io::Result<()>,
+    mut visit: impl FnMut(&mut Bytes, bool) -> io::Result<()>,
 ) -> io::Result<()> {
     match &mut envelope.body {
-        Some(Body::Append(append)) => {
-            append.entries.iter_mut().flat_map(|entry| &mut entry.body).try_for_each(visit)
+        Some(Body::Append(append)) => append.entries.iter_mut().try_for_each(|entry| {
+            entry.body.iter_mut().try_for_each(|chunk| visit(chunk, entry.checksum.is_some()))
+        }),
+        Some(Body::Call(call)) => {
+            std::iter::once(&mut call.header).chain(&mut call.body).try_for_each(|part| visit(part, false))
         }
-        Some(Body::Call(call)) => std::iter::once(&mut call.header).chain(&mut call.body).try_for_each(visit),
-        Some(Body::CallReply(reply)) => visit(&mut reply.payload),
+        Some(Body::CallReply(reply)) => visit(&mut reply.payload, false),
         Some(Body::Snapshot(snapshot)) => {
-            visit(&mut snapshot.state)?;
-            snapshot.base.as_mut().map_or(Ok(()), |base| visit(&mut base.state))
+            visit(&mut snapshot.state, false)?;
+            snapshot.base.as_mut().map_or(Ok(()), |base| visit(&mut base.state, false))
         }
         _ => Ok(()),
     }

@@ -25,7 +25,7 @@ use tokio::time::{Instant, Interval, MissedTickBehavior};
 use tonic::Status;
 use tracing::warn;
 
-use super::layout::{self, Header, PREFIX_BYTES, Prefix};
+use super::layout::{self, CHECKSUM_BYTES, Format, Header, PREFIX_BYTES, Prefix};
 use super::window::Window;
 use crate::codec::invalid;
 use crate::transport::Lane;
@@ -44,7 +44,8 @@ const MAX_SLICES: usize = 1024;
 /// After this many bytes, the other direction and the other tasks of the thread get their turn.
 const YIELD_BYTES: usize = 1024 * 1024;
 
-/// The frames that arrive, and an empty one for each receipt. A `next` that is cancelled loses nothing.
+/// The frames that arrive, and an empty one for each receipt. A `next` that is cancelled loses nothing. A corrupt
+/// frame is an error with the code `DataLoss`.
 pub type Frames = BoxStream<'static, Result<Frame, Status>>;
 
 /// What the reader of a stream passes to its writer.
@@ -67,31 +68,24 @@ impl Feedback {
 }
 
 /// Splits a stream after its handshake. The halves share a lock, so one task should drive both.
-/// `has_pieces` is whether the peer knows pieces and receipts.
-pub fn split(stream: PeerStream, peer: i32, has_pieces: bool) -> (Writer, Frames) {
+pub fn split(stream: PeerStream, peer: i32, format: Format) -> (Writer, Frames) {
     let (read, write) = tokio::io::split(stream);
     let stream = BufReader::with_capacity(READ_BUFFER_BYTES, read);
     let feedback = Arc::new(Feedback::default());
     let (turn, partial) = Default::default();
-    let reader = Reader { stream, ticks: ticks(), turn, partial, feedback: feedback.clone() };
-    let frames = futures::stream::try_unfold(reader, move |mut reader| async move {
-        let frame = reader.read().await.inspect_err(|error| log_invalid(peer, error))?;
+    let reader = Reader { stream, format, ticks: ticks(), turn, partial, feedback: feedback.clone() };
+    let frames = futures::stream::try_unfold(reader, |mut reader| async move {
+        let frame = reader.read().await?;
         Ok(Some((frame, reader)))
     });
     let (turn, unsent) = Default::default();
-    (Writer { stream: write, peer, has_pieces, ticks: ticks(), turn, unsent, feedback }, frames.boxed())
+    (Writer { stream: write, peer, format, ticks: ticks(), turn, unsent, feedback }, frames.boxed())
 }
 
 fn ticks() -> Interval {
     let mut ticks = tokio::time::interval_at(Instant::now() + KEEPALIVE_INTERVAL, KEEPALIVE_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     ticks
-}
-
-fn log_invalid(peer: i32, error: &io::Error) {
-    if error.kind() == io::ErrorKind::InvalidData {
-        warn!(peer, "closing the bulk stream: {error}");
-    }
 }
 
 /// The bytes since the task last yielded. tokio's own budget counts calls, whatever their size.
@@ -111,6 +105,7 @@ impl Turn {
 
 struct Reader {
     stream: BufReader<ReadHalf<PeerStream>>,
+    format: Format,
     ticks: Interval,
     turn: Turn,
     /// The incomplete frame of each lane.
@@ -133,15 +128,15 @@ impl Reader {
                 Header::Receipt(pieces) => return self.acknowledge(pieces).map(|()| Frame::default()),
             };
             if let Some((prefix, bytes)) = frame {
-                return layout::decode(prefix, bytes.into());
+                return layout::decode(prefix, bytes.into(), self.format);
             }
         }
     }
 
     async fn read_prefix(&mut self) -> io::Result<[u8; PREFIX_BYTES]> {
-        let mut prefix = [0; PREFIX_BYTES];
-        self.fill(&mut prefix[..]).await?;
-        Ok(prefix)
+        let bytes = &mut [0; PREFIX_BYTES + CHECKSUM_BYTES][..self.format.header_bytes()];
+        self.fill(&mut *bytes).await?;
+        self.format.verify_header(bytes)
     }
 
     /// Returns the frame that the piece completes.
@@ -149,7 +144,9 @@ impl Reader {
         let (prefix, mut bytes) = if let Some(partial) = self.partial[lane as usize].take() {
             partial
         } else {
-            size = size.checked_sub(PREFIX_BYTES).ok_or_else(|| invalid("a first piece lacks its prefix"))?;
+            size = size
+                .checked_sub(self.format.header_bytes())
+                .ok_or_else(|| invalid("a first piece lacks its prefix"))?;
             (Prefix::decode(self.read_prefix().await?)?, Vec::new())
         };
         self.extend(prefix, &mut bytes, size).await?;
@@ -214,7 +211,7 @@ impl Reader {
 pub struct Writer {
     stream: WriteHalf<PeerStream>,
     peer: i32,
-    has_pieces: bool,
+    format: Format,
     ticks: Interval,
     turn: Turn,
     /// The rest of each lane's frame, and its size.
@@ -255,7 +252,7 @@ impl Writer {
             biased;
             next = next => return Ok(Some(next)),
             () = self.feedback.changed.notified() => Vec::new(),
-            _ = self.ticks.tick() => layout::encode(Frame::default())?,
+            _ = self.ticks.tick() => layout::encode(Frame::default(), self.format)?,
         };
         self.write_all(buffers).await.map(|()| None)
     }
@@ -265,14 +262,15 @@ impl Writer {
     pub async fn write(&mut self, lane: Lane, new: Option<Frame>) -> io::Result<(usize, bool)> {
         let (unsent, left) = &mut self.unsent[lane as usize];
         if let Some(frame) = new {
-            *unsent = layout::encode(frame).inspect_err(|error| log_invalid(self.peer, error))?.into();
+            let log = |error: &io::Error| warn!(peer = self.peer, "closing the bulk stream: {error}");
+            *unsent = layout::encode(frame, self.format).inspect_err(log)?.into();
             *left = unsent.iter().map(Bytes::len).sum();
         }
-        let (buffers, size) = if lane == Lane::Small || !self.has_pieces {
+        let (buffers, size) = if lane == Lane::Small || self.format < Format::Pieces {
             (std::mem::take(unsent).into(), *left)
         } else {
             let size = self.feedback.window.lock().send(*left, Instant::now());
-            (take_piece(lane, unsent, size), size)
+            (take_piece(lane, unsent, size, self.format), size)
         };
         *left -= size;
         let is_complete = *left == 0;
@@ -283,8 +281,8 @@ impl Writer {
 
     /// Writes the receipt that is due, and then the buffers.
     async fn write_all(&mut self, buffers: Vec<Bytes>) -> io::Result<()> {
-        let receipt = self.feedback.receipt.lock().take().filter(|_| self.has_pieces);
-        let receipt = receipt.map(|pieces| Header::Receipt(pieces).encode());
+        let receipt = self.feedback.receipt.lock().take().filter(|_| self.format >= Format::Pieces);
+        let receipt = receipt.map(|pieces| Header::Receipt(pieces).encode(self.format));
         let mut slices: Vec<_> = receipt.iter().chain(&buffers).map(|buffer| IoSlice::new(buffer)).collect();
         let mut rest = &mut slices[..];
         while !rest.is_empty() {
@@ -300,8 +298,8 @@ impl Writer {
 }
 
 /// Removes the first `size` bytes, and returns them after their header.
-fn take_piece(lane: Lane, unsent: &mut VecDeque<Bytes>, mut size: usize) -> Vec<Bytes> {
-    let mut piece = vec![Header::Piece(lane, size).encode()];
+fn take_piece(lane: Lane, unsent: &mut VecDeque<Bytes>, mut size: usize, format: Format) -> Vec<Bytes> {
+    let mut piece = vec![Header::Piece(lane, size).encode(format)];
     while size > 0
         && let Some(mut first) = unsent.pop_front()
     {

@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Code;
 
-use super::layout::{self, MAX_ENVELOPES, MAX_HEAD_BYTES, Prefix};
+use super::layout::{self, Format, MAX_ENVELOPES, MAX_HEAD_BYTES, Prefix};
 use super::opening::{self, PREFACE};
 use super::stream::{Frames, Writer, split};
 use crate::transport::{Lane, MAX_FRAME_BYTES, PeerStream};
@@ -39,8 +39,17 @@ fn sample(a: &Bytes, b: &Bytes) -> Frame {
     ])
 }
 
+/// The format of the builds without checksums.
+fn encode(frame: Frame) -> io::Result<Vec<Bytes>> {
+    layout::encode(frame, Format::Pieces)
+}
+
 fn decode(bytes: &Bytes) -> io::Result<Frame> {
-    layout::decode(Prefix::decode(*bytes.first_chunk().unwrap())?, bytes.slice(layout::PREFIX_BYTES..))
+    layout::decode(
+        Prefix::decode(*bytes.first_chunk().unwrap())?,
+        bytes.slice(layout::PREFIX_BYTES..),
+        Format::Pieces,
+    )
 }
 
 fn raw(head: usize, payloads: usize, rest: &[u8]) -> Vec<u8> {
@@ -48,12 +57,12 @@ fn raw(head: usize, payloads: usize, rest: &[u8]) -> Vec<u8> {
 }
 
 fn pair(capacity: usize) -> [(Writer, Frames); 2] {
-    <[_; 2]>::from(duplex(capacity)).map(|end| split(PeerStream::new(end), 1, true))
+    <[_; 2]>::from(duplex(capacity)).map(|end| split(PeerStream::new(end), 1, Format::Checksums))
 }
 
 #[test]
 fn the_layout_is_stable() {
-    let pieces = layout::encode(frame([append(vec!["abc".into()])])).unwrap();
+    let pieces = encode(frame([append(vec!["abc".into()])])).unwrap();
     assert_eq!(pieces.concat(), raw(10, 3, b"\x08\x08\x01\x1a\x04\x22\x02\x2a\x00\x03abc"));
 }
 
@@ -61,33 +70,33 @@ fn the_layout_is_stable() {
 fn neither_side_copies_a_payload() {
     let payload = Bytes::from(vec![7; 100]);
     let addresses = |pieces: &[Bytes]| pieces[1..].iter().map(|piece| piece.as_ptr()).collect::<Vec<_>>();
-    let pieces = layout::encode(sample(&payload, &payload)).unwrap();
+    let pieces = encode(sample(&payload, &payload)).unwrap();
     assert_eq!(addresses(&pieces), [payload.as_ptr(); 7]);
 
     let received = Bytes::from(pieces.concat());
     let expected: Vec<_> = received[pieces[0].len()..].chunks(100).map(<[u8]>::as_ptr).collect();
-    assert_eq!(addresses(&layout::encode(decode(&received).unwrap()).unwrap()), expected);
+    assert_eq!(addresses(&encode(decode(&received).unwrap()).unwrap()), expected);
 }
 
 #[test]
 fn a_frame_above_the_limit_is_not_sent() {
     let pieces = vec![Bytes::from(vec![0; 1 << 20]); MAX_FRAME_BYTES >> 20];
-    assert!(layout::encode(frame([append(pieces[1..].to_vec())])).is_ok());
-    assert!(layout::encode(frame([append(pieces)])).is_err());
+    assert!(encode(frame([append(pieces[1..].to_vec())])).is_ok());
+    assert!(encode(frame([append(pieces)])).is_err());
 }
 
 proptest! {
     #[test]
     fn a_frame_survives_its_encoding(a in 0..300_usize, b in 0..3_usize) {
         let frame = sample(&vec![1; a].into(), &vec![2; b].into());
-        prop_assert_eq!(decode(&layout::encode(frame.clone()).unwrap().concat().into()).unwrap(), frame);
+        prop_assert_eq!(decode(&encode(frame.clone()).unwrap().concat().into()).unwrap(), frame);
     }
 
     #[test]
     fn a_damaged_frame_decodes_or_is_invalid(
         damage in prop::collection::vec(any::<(prop::sample::Index, u8)>(), 1..4),
     ) {
-        let mut bytes = layout::encode(sample(&"a".into(), &"bc".into())).unwrap().concat();
+        let mut bytes = encode(sample(&"a".into(), &"bc".into())).unwrap().concat();
         for (at, byte) in damage {
             *at.get_mut(&mut bytes) = byte;
         }
@@ -110,7 +119,7 @@ async fn a_bad_frame_ends_the_stream_with_its_cause() {
         (raw(0x0109_0000, 8, b""), "the limits are"),
         (raw(0x0200_0000, 1, b""), "more pieces than were sent"),
     ] {
-        let (_, mut frames) = split(PeerStream::new(io::Cursor::new(bytes)), 1, true);
+        let (_, mut frames) = split(PeerStream::new(io::Cursor::new(bytes)), 1, Format::Pieces);
         let error = frames.next().await.unwrap().unwrap_err();
         assert!(error.message().contains(cause), "{error}");
         assert!(frames.next().await.is_none());
@@ -165,10 +174,10 @@ async fn a_peer_that_does_not_read_slows_the_sender_and_stays_connected() {
 #[tokio::test(start_paused = true)]
 async fn silence_ends_a_stream_and_a_slow_frame_does_not() {
     let (near, mut far) = duplex(100);
-    let (_, mut frames) = split(PeerStream::new(near), 1, true);
+    let (_, mut frames) = split(PeerStream::new(near), 1, Format::Pieces);
     let sent = frame([append(vec!["abc".into()])]);
     let trickle = async {
-        for byte in layout::encode(sent.clone()).unwrap().concat() {
+        for byte in encode(sent.clone()).unwrap().concat() {
             sleep(Duration::from_millis(2500)).await;
             far.write_u8(byte).await.unwrap();
         }
@@ -199,9 +208,9 @@ async fn a_small_frame_passes_the_pieces_of_a_large_one_whose_receipts_open_the_
 #[tokio::test(start_paused = true)]
 async fn an_older_build_gets_neither_pieces_nor_receipts() {
     let (near, mut far) = duplex(1 << 20);
-    let (mut writer, mut frames) = split(PeerStream::new(near), 1, false);
+    let (mut writer, mut frames) = split(PeerStream::new(near), 1, Format::WholeFrames);
     let sent = frame([append(vec![vec![7; 100_000].into()])]);
-    let bytes = layout::encode(sent.clone()).unwrap().concat();
+    let bytes = encode(sent.clone()).unwrap().concat();
     let trickle = async {
         for chunk in bytes.chunks(10_000) {
             sleep(Duration::from_secs(1)).await;
@@ -214,4 +223,35 @@ async fn an_older_build_gets_neither_pieces_nor_receipts() {
     let mut received = vec![0; bytes.len()];
     far.read_exact(&mut received).await.unwrap();
     assert_eq!(received, bytes);
+}
+
+#[tokio::test(start_paused = true)]
+async fn every_flipped_bit_is_rejected_without_waiting_for_further_bytes() {
+    for lane in [Lane::Small, Lane::Large] {
+        let (near, mut far) = duplex(1000);
+        let mut writer = split(PeerStream::new(near), 1, Format::Checksums).0;
+        writer.write(lane, Some(sample(&"a".into(), &"bc".into()))).await.unwrap();
+        let mut sent = Vec::with_capacity(1000);
+        far.read_buf(&mut sent).await.unwrap();
+        let read = async |bytes| {
+            split(PeerStream::new(io::Cursor::new(bytes)), 1, Format::Checksums).1.next().await.unwrap()
+        };
+        assert!(read(sent.clone()).await.is_ok());
+        for bit in 0..8 * sent.len() {
+            let mut bytes = sent.clone();
+            bytes[bit / 8] ^= 1 << (bit % 8);
+            assert_eq!(read(bytes).await.unwrap_err().code(), Code::DataLoss, "bit {bit}");
+        }
+    }
+}
+
+#[test]
+fn the_checksum_of_a_frame_reads_no_body_that_has_its_own() {
+    let head = |body: &'static str, checksum| {
+        let entries = vec![Entry { body: vec![body.into()], checksum, ..Entry::default() }];
+        let frame = frame([Body::Append(Append { entries, ..Append::default() })]);
+        layout::encode(frame, Format::Checksums).unwrap().remove(0)
+    };
+    assert_eq!(head("a", Some(1)), head("b", Some(1)));
+    assert_ne!(head("a", None), head("b", None));
 }

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
 use futures::TryStreamExt;
@@ -9,6 +10,7 @@ use parking_lot::Mutex;
 use prost::Message;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
+use tonic::Code;
 use tracing::{debug, info, warn};
 
 use super::{Command, LinkError, LinkEvent, LinkState, OnEvent, Outgoing, Pending, Shared};
@@ -22,6 +24,10 @@ use crate::wire::{Envelope, Frame};
 
 const RECONNECT_MIN: Duration = Duration::from_millis(20);
 const RECONNECT_MAX: Duration = Duration::from_millis(500);
+/// A gRPC stream is opened again if a ping waits for this many intervals in which nothing arrives. No checksum covers
+/// the sizes of gRPC and HTTP/2, and after a corrupt one the reader waits for bytes that never come.
+const STALL_INTERVALS: u32 = 8;
+const STALL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct Runner {
     pub target: Target,
@@ -40,13 +46,16 @@ impl Runner {
 
     async fn keep_connected(&self, queue: &mut mpsc::UnboundedReceiver<Command>) {
         let mut pause = RECONNECT_MIN;
+        let mut stall_limit = STALL_INTERVALS;
         let mut last_error = String::new();
         loop {
             match self.target.connect().await {
                 Ok((frames, responses)) => {
                     pause = RECONNECT_MIN;
                     last_error.clear();
-                    self.exchange_frames(queue, frames, responses).await;
+                    let has_stalled = self.exchange_frames(queue, frames, responses, stall_limit).await;
+                    // The cause may also be a large message on a slow link, which must get through in the end.
+                    stall_limit = if has_stalled { stall_limit.saturating_mul(2) } else { STALL_INTERVALS };
                 }
                 Err(e) => {
                     self.report_error(&e);
@@ -71,25 +80,33 @@ impl Runner {
         }
     }
 
-    /// Sends and receives until either direction of the stream ends.
+    /// Sends and receives until either direction of the stream ends. Returns whether it has stalled instead.
     async fn exchange_frames(
         &self,
         queue: &mut mpsc::UnboundedReceiver<Command>,
         frames: FrameSender,
         mut responses: Frames,
-    ) {
+        stall_limit: u32,
+    ) -> bool {
         {
             let mut shared = self.shared.lock();
             (shared.up, shared.wrong_response) = (true, None);
         }
         (self.on_event)(LinkEvent::Changed(LinkState::Up));
         let positions = self.target.dialer.positions.as_ref();
+        let (is_grpc, silent_intervals) = (matches!(frames, FrameSender::Grpc(_)), AtomicU32::new(0));
         let receive = async {
             loop {
                 match responses.try_next().await {
                     Ok(Some(_)) if positions.is_some_and(Positions::has_loss) => return,
-                    Ok(Some(frame)) => self.deliver(frame),
+                    Ok(Some(frame)) => {
+                        silent_intervals.store(0, Relaxed);
+                        self.deliver(frame);
+                    }
                     Ok(None) => return,
+                    Err(status) if status.code() == Code::DataLoss => {
+                        return self.meter.record_corruption(self.target.peer, status.message());
+                    }
                     Err(status) => {
                         debug!(peer = self.target.peer, "stream ended: {}", status.message());
                         self.report_error(&ConnectError::refusal(&status, &self.target.directory_id));
@@ -98,9 +115,23 @@ impl Runner {
                 }
             }
         };
-        tokio::select! { _ = self.send(queue, frames) => {}, () = receive => {} }
+        let has_stalled = tokio::select! {
+            _ = self.send(queue, frames) => false,
+            () = receive => false,
+            () = self.stall(&silent_intervals, stall_limit), if is_grpc => true,
+        };
         self.fail_all(queue);
         (self.on_event)(LinkEvent::Changed(LinkState::Broken));
+        has_stalled
+    }
+
+    /// Counts the intervals in which a ping waits, and returns at the limit.
+    async fn stall(&self, silent_intervals: &AtomicU32, limit: u32) {
+        while silent_intervals.load(Relaxed) < limit {
+            tokio::time::sleep(STALL_INTERVAL).await;
+            silent_intervals.fetch_add(self.shared.lock().ping.is_some().into(), Relaxed);
+        }
+        warn!(peer = self.target.peer, class = %self.target.class, "reopening a stream on which no response arrives");
     }
 
     /// Sends the queued messages until the stream breaks.

@@ -7,6 +7,7 @@ use futures::StreamExt;
 
 use super::secured::{HERE, Register, dialer, tls};
 use super::*;
+use crate::transport::direct::layout::Format;
 use crate::transport::direct::{opening, stream};
 use crate::transport::server::{BoxFuture, Parts, Service};
 use crate::transport::wire::CallReply;
@@ -83,7 +84,7 @@ async fn a_link_opens_a_direct_stream_also_after_a_rejection() {
     assert_eq!(next(&mut events).await, Some(LinkEvent::Retired("node 1 was removed".into())));
 
     let (_, mut requests) =
-        stream::split(respond(opening::with_headers(service::said("", None))).await, ME, true);
+        stream::split(respond(opening::with_headers(service::said("", None))).await, ME, Format::Pieces);
     is_up(&mut events).await;
     link.notify(0, question());
     assert_eq!(requests.next().await.unwrap().unwrap().envelopes[0].body, Some(question()));
@@ -108,7 +109,7 @@ async fn a_direct_stream_passes_the_checks_of_every_stream() {
         opening::write(&mut socket, &opening::with_headers(headers)).await.unwrap();
         assert_eq!(opening::read(&mut socket).await.unwrap().code(), expected);
 
-        let (writer, mut responses) = stream::split(socket, ME, true);
+        let (writer, mut responses) = stream::split(socket, ME, Format::Pieces);
         tokio::spawn(writer.run(one_call()));
         assert_eq!(responses.next().await.unwrap().is_ok(), expected == Code::Ok);
     }
