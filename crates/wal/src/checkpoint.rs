@@ -2,6 +2,7 @@
 //!
 //! A checkpoint is one flush of its own: a head frame that lists the groups, one frame a group, and a tail
 //! frame that lists them again (so that one corrupt list does not hide which groups existed).
+//! The head frame's `index`, `term` and `base` are the number, seed and end of the file before, or zero.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
@@ -15,6 +16,8 @@ pub struct GroupCheckpoint {
     pub state: GroupState,
     /// Whether it is quarantined.
     pub quarantined: bool,
+    /// See [`Durable::lacks_entries`](crate::group::Durable::lacks_entries). Older releases ignore it.
+    pub lacks_entries: bool,
     /// The application's state.
     pub app: Option<Bytes>,
 }
@@ -26,6 +29,7 @@ const PURGED: u32 = 8;
 const LAST: u32 = 16;
 const QUARANTINED: u32 = 32;
 const APP: u32 = 64;
+const LACKS_ENTRIES: u32 = 128;
 
 impl GroupCheckpoint {
     /// The body of the group's frame.
@@ -40,6 +44,7 @@ impl GroupCheckpoint {
                 | flag(PURGED, state.purged.is_some())
                 | flag(LAST, state.last.is_some())
                 | flag(QUARANTINED, self.quarantined)
+                | flag(LACKS_ENTRIES, self.lacks_entries)
                 | flag(APP, self.app.is_some()),
         );
         let (term, leader) = state.vote.map_or((0, 0), |vote| (vote.term, vote.leader));
@@ -77,7 +82,12 @@ impl GroupCheckpoint {
             end: cursor.u64()?,
         };
         let app = body.slice_ref(cursor.rest());
-        Some(Self { state, quarantined: has(QUARANTINED), app: has(APP).then_some(app) })
+        Some(Self {
+            state,
+            quarantined: has(QUARANTINED),
+            lacks_entries: has(LACKS_ENTRIES),
+            app: has(APP).then_some(app),
+        })
     }
 }
 
@@ -111,6 +121,7 @@ mod tests {
                 end: 99,
             },
             quarantined: true,
+            lacks_entries: true,
             app: Some(Bytes::from_static(b"state")),
         };
         for group in [full, GroupCheckpoint::default()] {

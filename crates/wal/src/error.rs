@@ -32,6 +32,18 @@ pub enum WalError {
         /// The cause and the remedy.
         what: String,
     },
+    /// The directory has WAL files from two copies that have continued separately.
+    #[error(
+        "the WAL in {dir} mixes two copies: its file TAIL ends in {last}, and the later *.wal files are not known to \
+         continue that one. Nothing was changed. Copy the original again into an empty directory, or with `rsync -a \
+         --delete`. To continue with the later files instead, and give up what only the other copy has, delete TAIL"
+    )]
+    MixedCopies {
+        /// The directory.
+        dir: PathBuf,
+        /// The name of the newest file of the copy that `TAIL` belongs to.
+        last: String,
+    },
     /// A file of another format version.
     #[error(
         "WAL file {path} has format version {version}, this program reads versions 3 to 5; use the program that wrote it"

@@ -42,6 +42,8 @@ pub struct Durable {
     pub index: LogIndex,
     /// Whether corruption has been found.
     pub quarantined: bool,
+    /// Whether it is quarantined only for entries that older files should have. Every start looks for them again.
+    pub lacks_entries: bool,
     /// The application's state.
     pub app: Option<Bytes>,
 }

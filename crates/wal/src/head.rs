@@ -11,7 +11,7 @@ use super::checkpoint::{self, GroupCheckpoint};
 use super::file::WalFile;
 use super::frame::{FrameType, Header};
 use super::scan::{Rest, ScanItem, Scanner, read_body};
-use super::{GroupId, GroupState, Shared, WalError};
+use super::{GroupId, GroupState, Position, Shared, WalError};
 
 /// The condition of a file's checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,11 +28,13 @@ pub enum Head {
 pub fn add_checkpoint(shared: &Shared, batch: &mut Batch) {
     let source = shared.source.read().clone();
     let live = shared.live_groups();
+    let list = || checkpoint::encode_list(live.iter().map(|group| group.id));
+    let Position { file: index, seed, end: base } = *shared.position.lock();
+    let head = Header::with_body(FrameType::CheckpointHead, 0, &list());
+    batch.add(Header { count: live.len() as u32, index, term: seed.into(), base, ..head }, list());
     let mut add = |frame, group, count, body| {
         batch.add(Header { count, ..Header::with_body(frame, group, &body) }, body);
     };
-    let list = || checkpoint::encode_list(live.iter().map(|group| group.id));
-    add(FrameType::CheckpointHead, 0, live.len() as u32, list());
     for group in &live {
         // The source must be called without the group's lock.
         let app = source.as_ref().and_then(|source| source.app_state(group.id));
@@ -42,7 +44,7 @@ pub fn add_checkpoint(shared: &Shared, batch: &mut Batch) {
         }
         let durable = &log.durable;
         let (state, quarantined, app) = (durable.state, durable.quarantined, durable.app.clone());
-        let body = GroupCheckpoint { state, quarantined, app }.encode();
+        let body = GroupCheckpoint { state, quarantined, lacks_entries: durable.lacks_entries, app }.encode();
         add(FrameType::CheckpointGroup, group.id, 0, body);
     }
     add(FrameType::CheckpointTail, 0, live.len() as u32, list());
@@ -51,6 +53,16 @@ pub fn add_checkpoint(shared: &Shared, batch: &mut Batch) {
 /// Checks whether the checkpoint of a file is complete.
 pub fn head_of(file: &WalFile) -> Result<Head, WalError> {
     walk(file, |_, _| Ok(())).map_err(WalError::io("read", &file.path))
+}
+
+/// The end of the WAL when `file` was begun, if its checkpoint states that.
+pub fn predecessor(file: &WalFile) -> Result<Option<Position>, WalError> {
+    Ok(match Scanner::new(file).next().map_err(WalError::io("read", &file.path))? {
+        ScanItem::Frame { header, .. } if header.frame == FrameType::CheckpointHead && header.index > 0 => {
+            Some(Position { file: header.index, seed: header.term as u32, end: header.base })
+        }
+        _ => None,
+    })
 }
 
 /// The states of the logs in the checkpoint of `file`, as far as it is intact.

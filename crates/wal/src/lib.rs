@@ -68,6 +68,7 @@ mod index;
 mod lookup;
 mod manifest;
 mod mark;
+mod opening;
 mod options;
 mod pages;
 mod parallel;
@@ -125,20 +126,18 @@ pub use types::{Body, CheckpointSource, Entry, EntryHeader, GroupId, GroupState,
 use budget::Budget;
 use corrupt_entries::CorruptEntries;
 use disk::{Disk, DiskLock};
-use disk_pressure::{Gauge, is_out_of_space};
-use file::{FIRST_SEGMENT, WalFile};
+use disk_pressure::Gauge;
+use file::WalFile;
 use group::{Durable, Group};
+use manifest::SegmentRecord;
 use queue::Queue;
 use read_ahead::ReadAhead;
-use reclaim::Reclaimer;
 use reclaim::sorting::SortState;
 use segment::Segment;
 use slots::SlotCache;
 use stats::Counters;
 use threads::Inner;
 use trigger::Trigger;
-use volumes::SegmentDir;
-use writer::Writer;
 
 /// What start-up found.
 #[derive(Debug, Default)]
@@ -173,6 +172,10 @@ struct Shared {
     /// in `segments`.
     files: RwLock<BTreeMap<u64, Arc<WalFile>>>,
     segments: RwLock<BTreeMap<u64, Arc<Segment>>>,
+    /// WAL files below this number serve only groups that had lacked their entries. The manifest lists them as deleted.
+    first_file: u64,
+    /// The segments that were missing or damaged at the start. They stay listed while their groups lack entries.
+    damaged_segments: Vec<SegmentRecord>,
     /// The number of the segment to come.
     next_segment: AtomicU64,
     /// Whether new segments may have short headers.
@@ -281,100 +284,6 @@ impl fmt::Debug for Wal {
 }
 
 impl Wal {
-    /// Opens the WAL in the directory `dir` of [`Options::disk`], and creates it if it does not exist. `dir` must be on
-    /// a local disk.
-    ///
-    /// Corruption is not an error: [`Recovered::corruptions`] lists it. When this returns, a torn tail has
-    /// been cut off, and a new file has been begun; on a full disk that is the file that was allocated
-    /// beforehand.
-    pub fn open(dir: &Path, mut options: Options) -> Result<(Self, Recovered), WalError> {
-        let disk = options.disk.clone();
-        disk.create_dir(dir).map_err(WalError::io("create", dir))?;
-        options.file_size = disk_pressure::file_size(&*disk, dir, options.file_size);
-        let size = options.clamped_file_size();
-        let lock = lock(&*disk, dir)?;
-        let SegmentDir { path: segment_dir, is_separate, lock: segment_lock } =
-            SegmentDir::open(&options, dir)?;
-        let image = recover::recover(&disk, dir, &segment_dir)?;
-        if image.has_lost_writes {
-            manifest::loss::record(&*disk, dir)?;
-        }
-        if image.is_end_unverified {
-            tracing::warn!(
-                "WAL: the file {} is missing or empty, so a loss of the newest writes would go unnoticed; this is \
-                 expected at the first start after an upgrade from 2.4",
-                manifest::tail::FILE
-            );
-        }
-        let recovered = Recovered {
-            has_lost_writes: manifest::loss::is_recorded(&*disk, dir)?,
-            app_states: app_states(&image.groups),
-            corruptions: image.corruptions,
-            torn_tail: image.torn,
-        };
-        let groups: BTreeMap<_, _> =
-            image.groups.into_iter().map(|(id, durable)| (id, Arc::new(Group::new(id, durable)))).collect();
-        let make = || preallocator::make(&options, dir, image.next_seq);
-        let mut next = make();
-        if let Some((seq, end)) = image.tail
-            && let Some(tail) = image.files.get(&seq)
-        {
-            // A killed process may have written frames without syncing them. They must be durable before the footer
-            // says that they are there.
-            let groups: Vec<_> = groups.values().cloned().collect();
-            let seal = || sealing::seal(tail, end, end, &groups);
-            tail.sync()
-                .and_then(|()| full_disk::borrowing(next.as_ref().ok(), size, seal))
-                .map_err(WalError::io("seal", &tail.path))?;
-        }
-        if next.as_ref().is_err_and(is_out_of_space) {
-            // Sealing the tail has freed the space after its frames.
-            next = make();
-        }
-        let next = next.map_err(WalError::io("begin a file in", dir))?;
-        let shared = Arc::new(Shared {
-            slots: SlotCache::new(options.index_bytes),
-            read_ahead: ReadAhead::new(options.clock.clone()),
-            queue: Queue::new(options.clock.clone()),
-            budget: Budget::new(options.clock.clone()),
-            options,
-            dir: dir.to_path_buf(),
-            segment_dir,
-            has_segment_volume: is_separate,
-            next_segment: image
-                .segments
-                .last_key_value()
-                .map_or(FIRST_SEGMENT, |(newest, _)| newest + 1)
-                .into(),
-            uses_short_headers: false.into(),
-            sorting: Mutex::default(),
-            position: Mutex::default(),
-            sealed: Mutex::new(image.ends),
-            faulty_files: Mutex::default(),
-            reclaim_error: Mutex::default(),
-            counters: Counters::default(),
-            gauge: Gauge::new(size),
-            groups: RwLock::new(groups.iter().map(|(id, group)| (*id, group.clone())).collect()),
-            live: RwLock::new(groups),
-            files: RwLock::new(image.files),
-            segments: RwLock::new(image.segments),
-            reclaim: Trigger::default(),
-            erasure: Mutex::default(),
-            deleting: Mutex::default(),
-            source: RwLock::default(),
-            corrupt_entries: CorruptEntries::default(),
-        });
-        let writer = Writer::start(shared.clone(), next).map_err(WalError::io("begin a file in", dir))?;
-        let reclaimer = Reclaimer::new(shared.clone(), image.summaries);
-        for file in &image.unreadable {
-            reclaimer.set_aside_unreadable(file);
-        }
-        shared.reclaim.want();
-        let inner = Inner::start(shared, writer, reclaimer, Box::new((lock, segment_lock)));
-        let inner = inner.map_err(WalError::io("start the threads of", dir))?;
-        Ok((Self { inner: Arc::new(inner) }, recovered))
-    }
-
     /// Sets the source of the application states that are written to each checkpoint.
     pub fn set_checkpoint_source(&self, source: Arc<dyn CheckpointSource>) {
         *self.inner.shared.source.write() = Some(source);
@@ -555,10 +464,6 @@ impl Wal {
         self.inner.close();
         if self.inner.shared.queue.has_failed() { Err(WalError::Closed) } else { Ok(()) }
     }
-}
-
-fn app_states(groups: &BTreeMap<GroupId, Durable>) -> HashMap<GroupId, Bytes> {
-    groups.iter().filter_map(|(id, group)| Some((*id, group.app.clone()?))).collect()
 }
 
 /// Takes the exclusive lock of the directory.

@@ -130,7 +130,7 @@ impl MarkedState {
         // A crash may lose the commit point, so it does not count.
         let state = GroupState { committed: None, ..group.state };
         let app_state = group.app.clone().filter(|_| app);
-        let said = GroupCheckpoint { state, quarantined: false, app: app_state };
+        let said = GroupCheckpoint { state, app: app_state, ..GroupCheckpoint::default() };
         Self::Is { app, crc: body_crc(&said.encode()) }
     }
 

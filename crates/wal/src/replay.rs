@@ -118,9 +118,10 @@ impl<'a, 'b> Replay<'a, 'b> {
         group.index.purge(said.state.first_index());
         group.state = said.state;
         group.app = said.app.or(group.app.take());
-        group.quarantined |= said.quarantined;
-        if said.quarantined {
-            self.corruption(offset, EARLIER, vec![id]);
+        if said.lacks_entries {
+            self.recovery.image.rechecked.insert(id);
+        } else if said.quarantined {
+            self.quarantine(offset, EARLIER, id);
         }
     }
 

@@ -5,12 +5,13 @@
 use std::io;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 
 use super::disk::DiskLock;
+use super::opening::Preparation;
 use super::reclaim::Reclaimer;
 use super::relocate::Rewrite;
 use super::writer::Writer;
@@ -22,34 +23,41 @@ pub struct Inner {
     pub shared: Arc<Shared>,
     /// The writer, if it has no thread.
     writer: Mutex<Option<Writer>>,
-    reclaimer: Arc<Mutex<Reclaimer>>,
+    /// What is to be done before the first write.
+    pub preparation: Mutex<Option<Preparation>>,
+    reclaimer: OnceLock<Arc<Mutex<Reclaimer>>>,
     threads: Mutex<Vec<JoinHandle<()>>>,
     /// The lock of the directory.
     _lock: DiskLock,
 }
 
 impl Inner {
+    /// Returns a WAL that does no work yet.
+    pub fn new(shared: Shared, preparation: Preparation, lock: DiskLock) -> Self {
+        let (writer, reclaimer, threads) = Default::default();
+        let (shared, preparation) = (Arc::new(shared), Mutex::new(Some(preparation)));
+        Self { shared, writer, preparation, reclaimer, threads, _lock: lock }
+    }
+
     /// Starts the threads that the options ask for.
-    pub fn start(
-        shared: Arc<Shared>,
-        writer: Writer,
-        reclaimer: Reclaimer,
-        lock: DiskLock,
-    ) -> io::Result<Self> {
-        let (threads, reclaimer) = (shared.options.threads, Arc::new(Mutex::new(reclaimer)));
-        let inner =
-            Self { shared, writer: Mutex::default(), reclaimer, threads: Mutex::default(), _lock: lock };
-        let shared = inner.shared.clone();
+    pub fn start(&self, writer: Writer, reclaimer: Reclaimer) -> io::Result<()> {
+        let reclaimer = self.reclaimer.get_or_init(|| Arc::new(Mutex::new(reclaimer))).clone();
+        let (threads, shared) = (self.shared.options.threads, self.shared.clone());
+        shared.reclaim.want();
         if threads == Threads::None {
-            *inner.writer.lock() = Some(writer);
+            *self.writer.lock() = Some(writer);
         } else {
-            inner.spawn("wal-writer", move || write(&shared, writer))?;
+            self.spawn("wal-writer", move || write(&shared, writer))?;
         }
         if threads == Threads::All {
-            let (shared, reclaimer) = (inner.shared.clone(), inner.reclaimer.clone());
-            inner.spawn("wal-reclaim", move || reclaim(&shared, &reclaimer))?;
+            let shared = self.shared.clone();
+            self.spawn("wal-reclaim", move || reclaim(&shared, &reclaimer))?;
         }
-        Ok(inner)
+        Ok(())
+    }
+
+    fn reclaimer(&self) -> Result<MutexGuard<'_, Reclaimer>, WalError> {
+        Ok(self.reclaimer.get().ok_or(WalError::Closed)?.lock())
     }
 
     fn spawn(&self, name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
@@ -62,7 +70,7 @@ impl Inner {
     pub fn step(&self) -> bool {
         let writes = self.step_of_writer();
         let reclaims = self.shared.options.threads != Threads::All && self.shared.reclaim.take();
-        if reclaims && self.reclaimer.lock().step().unwrap_or(false) {
+        if reclaims && self.reclaimer().and_then(|mut reclaimer| reclaimer.step()).unwrap_or(false) {
             self.shared.reclaim.want();
         }
         writes || reclaims
@@ -80,7 +88,7 @@ impl Inner {
 
     /// [`Wal::reclaim`](super::Wal::reclaim).
     pub fn reclaim(&self) -> Result<(), WalError> {
-        self.reclaimer.lock().run()
+        self.reclaimer()?.run()
     }
 
     /// [`Wal::rewrite`](super::Wal::rewrite).
@@ -90,7 +98,7 @@ impl Inner {
         range: Range<u64>,
         rewrite: &mut Rewrite<'_>,
     ) -> Result<Option<u64>, WalError> {
-        self.reclaimer.lock().rewrite(group, range, rewrite)
+        self.reclaimer()?.rewrite(group, range, rewrite)
     }
 
     /// Ends all work. The writer first writes what is queued.

@@ -22,10 +22,12 @@ pub struct SegmentDir {
     pub is_separate: bool,
     /// The lock of a configured directory.
     pub lock: Option<DiskLock>,
+    /// Whether it is configured, and has yet to be [claimed](claim).
+    pub is_unclaimed: bool,
 }
 
 impl SegmentDir {
-    /// Checks that the configured directory belongs to the WAL in `dir`, and claims it if it belongs to none.
+    /// Checks that the configured directory belongs to the WAL in `dir`, or to none.
     pub fn open(options: &Options, dir: &Path) -> Result<Self, WalError> {
         let (disk, default) = (&*options.disk, segment::directory(dir));
         let path = options.segment_dir.clone().unwrap_or_else(|| default.clone());
@@ -53,23 +55,26 @@ impl SegmentDir {
             }
             disk.create_dir(&path).map_err(WalError::io("create", &path))?;
             held = Some(lock(disk, &path)?);
-            if own.is_none() {
-                if read(&found_file)?.is_some() && has_segments(disk, &path)? {
-                    return Err(mismatch(format!(
-                        "it has the segments of another WAL than {}. Correct either path, or empty the directory",
-                        dir.display()
-                    )));
-                }
-                let id = format!("{:032x}\n", u128::from_le_bytes((options.salt)()));
-                for file in [&found_file, &own_file] {
-                    disk.replace_file(file, id.as_bytes()).map_err(WalError::io("write", file))?;
-                }
+            if own.is_none() && read(&found_file)?.is_some() && has_segments(disk, &path)? {
+                return Err(mismatch(format!(
+                    "it has the segments of another WAL than {}. Correct either path, complete the copy if {ID_FILE} is missing there, or empty the directory",
+                    dir.display()
+                )));
             }
         }
         let volume = |dir: &Path| disk.space(dir).ok().map(|space| space.volume);
         let is_separate = volume(&path).zip(volume(dir)).is_some_and(|(one, other)| one != other);
-        Ok(Self { path, is_separate, lock: held })
+        Ok(Self { path, is_separate, is_unclaimed: held.is_some() && own.is_none(), lock: held })
     }
+}
+
+/// Marks `segment_dir` as belonging to the WAL in `dir`.
+pub fn claim(options: &Options, dir: &Path, segment_dir: &Path) -> Result<(), WalError> {
+    let id = format!("{:032x}\n", u128::from_le_bytes((options.salt)()));
+    for file in [segment_dir.join(ID_FILE), dir.join(ID_FILE)] {
+        options.disk.replace_file(&file, id.as_bytes()).map_err(WalError::io("write", &file))?;
+    }
+    Ok(())
 }
 
 fn has_segments(disk: &dyn Disk, dir: &Path) -> Result<bool, WalError> {

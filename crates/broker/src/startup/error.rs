@@ -47,7 +47,7 @@ pub enum StartError {
     LostWrites(String),
     /// This node's WAL has lost something, perhaps a vote, and the cluster has not given it a new incarnation.
     #[error(
-        "the WAL in {wal} is damaged or has lost acknowledged writes (see the errors above), and this node cannot be rebuilt in place: {reason}. If other nodes have its data, set {wal} and {data_dir} aside and start with empty directories, so that it joins again; delete the old ones when all partitions are served again. If not, run `chronik-server recover-metadata`"
+        "the WAL in {wal} is damaged or has lost acknowledged writes (see the errors above), and this node cannot be rebuilt in place: {reason}. If the directory is an incomplete copy, complete it. If other nodes have its data, set {wal} and {data_dir} aside and start with empty directories, so that it joins again; delete the old ones when all partitions are served again. If not, run `chronik-server recover-metadata`"
     )]
     NotRenewed {
         /// Why not.

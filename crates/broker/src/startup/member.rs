@@ -95,6 +95,7 @@ impl Member {
         };
 
         let Storage { wal, checkpoints, data_dir, .. } = storage;
+        wal.begin()?;
         let positions = positions::load(&data_dir, &wal, &identity);
         tasks.essential("peer positions", &Handle::current(), |task, stop| {
             positions::store(data_dir.clone(), positions.clone(), task, stop)

@@ -92,7 +92,7 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
     let identity = data_dir.identity(config.node_id)?.ok_or_else(no_metadata)?;
     check_user(&config.data_dir.join("identity.json"))?;
     let dialer = Dialer::new(open_node_tls(config)?);
-    let (wal, recovered) = super::storage::open_wal(config, Options::default())?;
+    let (wal, recovered) = super::storage::read_wal(config, Options::default())?;
     let last = wal.group(METADATA_GROUP).state().last.ok_or_else(no_metadata)?;
     let runtimes = Runtimes::start(config.thread_count(), Resources::blocking_threads())
         .map_err(StartError::Metadata)?;
@@ -180,6 +180,7 @@ impl Copy<'_> {
             summary += "Nothing was changed. To continue with this copy and without the lost nodes, add --accept-loss.\n";
             return Ok(summary);
         }
+        self.groups.wal().begin()?;
         self.go_on(order, renewal).await?;
         summary += "The metadata was recovered from this copy.";
         if !lost.is_empty() {

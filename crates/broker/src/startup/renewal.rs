@@ -2,7 +2,7 @@
 //!
 //! | Step | What is on whose disk |
 //! |---|---|
-//! | 1. The WAL finds the loss, or a peer proves it ([`positions`](super::positions)) | The loss, in this node's WAL |
+//! | 1. The WAL finds the loss, or a peer proves it ([`positions`](super::positions)) | A peer's proof, in this node's WAL. Otherwise nothing changes, so a missing file can be put back |
 //! | 2. The node starts no group, and requests a new incarnation | The incarnation, on the metadata's quorum |
 //! | 3. It stores the incarnation, removes its metadata log and clears the loss | The same, here |
 //! | 4. It keeps the logs of its partitions until [`repair`](crate::maintenance) has verified their leaders' | |
@@ -77,6 +77,7 @@ impl Storage {
         let last = log.state().last.filter(|_| renewal == Renewal::All && !log.is_quarantined());
         announced.set_outdated_metadata(Some(last.map_or((0, 0), |last| (last.term, last.index))));
         let entry = node.renew(identity, renewal, &addresses).await.map_err(|e| failure(e.to_string()))?;
+        self.wal.begin()?;
         self.data_dir.store(&entry.identity)?;
         self.checkpoints.remove(&METADATA_GROUP);
         remove(&log).await.map_err(StartError::Metadata)?;

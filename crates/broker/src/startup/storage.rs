@@ -28,6 +28,8 @@ pub(super) struct Storage {
 
 impl Storage {
     /// Opens the data directory and the WAL, and creates their directories if needed. Logs what the WAL has lost.
+    ///
+    /// The WAL of a member is only read. It [begins](Wal::begin) once the node may continue with it.
     pub(super) fn open(config: &NodeConfig, host: &Host) -> Result<Self, StartError> {
         let disk = &host.wal.disk;
         for path in [&config.data_dir, &config.wal_dir] {
@@ -35,10 +37,13 @@ impl Storage {
         }
         let data_dir = DataDir::new(disk.clone(), &config.data_dir);
         let known = data_dir.identity(config.node_id)?;
-        let (wal, recovered) = open_wal(config, host.wal.clone())?;
+        let (wal, recovered) = read_wal(config, host.wal.clone())?;
         for damage in &recovered.corruptions {
-            let consequence =
-                if damage.groups.is_empty() { "" } else { "; this node does not serve the affected groups" };
+            let consequence = if damage.groups.is_empty() {
+                ""
+            } else {
+                "; this node does not serve the affected groups. If the directory is an incomplete copy, stop the node and complete it"
+            };
             error!("WAL corruption: {damage:?}{consequence}");
         }
         if let Some(torn) = &recovered.torn_tail {
@@ -51,9 +56,14 @@ impl Storage {
 
         let log = wal.group(METADATA_GROUP);
         let wal_is_empty = log.state().last.is_none() && !log.is_quarantined();
+        // A node without an identity would delete the logs of partitions too.
+        let wal_is_empty = wal_is_empty && (known.is_some() || wal.groups() == [METADATA_GROUP]);
         let has_lost_writes = recovered.has_lost_writes && known.is_some();
         if !has_lost_writes {
             data_dir.check_wal(&config.wal_dir, known.as_ref(), wal_is_empty)?;
+        }
+        if known.is_none() {
+            wal.begin()?;
             // A node that has not joined has acknowledged nothing.
             wal.clear_lost_writes()?;
         }
@@ -69,15 +79,15 @@ impl Storage {
     }
 }
 
-/// Opens the configured WAL. `options` has what the configuration does not decide.
-pub(super) fn open_wal(config: &NodeConfig, options: Options) -> Result<(Wal, Recovered), WalError> {
+/// [Reads](Wal::read) the configured WAL. `options` has what the configuration does not decide.
+pub(super) fn read_wal(config: &NodeConfig, options: Options) -> Result<(Wal, Recovered), WalError> {
     let options = Options {
         file_size: config.wal_file_size,
         leader_cache_bytes: config.get(&settings::LEADER_CACHE_BYTES),
         segment_dir: config.get(&settings::SEGMENT_DIR).map(Into::into),
         ..options
     };
-    Wal::open(&config.wal_dir, options)
+    Wal::read(&config.wal_dir, options)
 }
 
 /// Does the work of a WAL without threads of its own on the current runtime, until the handle is dropped. After its work it rests

@@ -8,7 +8,7 @@
 //! | `MANIFEST` | A [`Record`] for each sealed file and each segment | By the reclaimer, which appends the changes |
 //! | `SUMMARIES` | The positions of each segment's entries ([`summaries`]) | By the reclaimer, which appends new segments |
 //! | `TAIL` | The end of the last flush, and whether the WAL was closed ([`tail`]) | By the writer, in place |
-//! | `LOST_WRITES` | Nothing. It exists while a loss is not dealt with ([`loss`]) | When the loss is found |
+//! | `LOST_WRITES` | The WAL file that follows a loss. It exists while that is not dealt with ([`loss`]) | When the loss is found |
 //!
 //! A record is written after the fact that it states is durable. So every version of these files that a crash can
 //! leave is true, as is one that an older release has not kept up to date. A listed file may have been deleted
@@ -61,6 +61,19 @@ impl Listing {
             }
         }
         Ok(listing)
+    }
+
+    /// The number below which the WAL has deleted all its files; 0 if it is not known.
+    pub fn first_file(&self) -> u64 {
+        let mut first = 0;
+        for record in self.records.values().filter(|_| self.corrupt_at.is_none()) {
+            match record {
+                Record::Sealed { end, is_deleted: false } => return end.file,
+                Record::Sealed { end, .. } => first = end.file.saturating_add(1),
+                _ => {}
+            }
+        }
+        first
     }
 }
 
@@ -131,9 +144,19 @@ fn current_records(shared: &Shared) -> BTreeMap<u64, Record> {
     let files = shared.files.read();
     let newest = sealed.last_key_value().map_or(0, |(seq, _)| *seq);
     sealed.retain(|seq, _| files.contains_key(seq) || seq + REMEMBERED_FILES > newest);
-    let of_file = |end: &Position| Record::Sealed { end: *end, is_deleted: !files.contains_key(&end.file) };
+    let of_file = |end: &Position| Record::Sealed {
+        end: *end,
+        is_deleted: end.file < shared.first_file || !files.contains_key(&end.file),
+    };
     let mut records: Vec<Record> = sealed.values().map(of_file).collect();
     drop((sealed, files));
     records.extend(shared.segments.read().values().map(|segment| Record::Segment(segment.record())));
+    let is_awaited = |segment: &&SegmentRecord| {
+        let group = shared.live.read().get(&segment.group).cloned();
+        group.is_some_and(|group| group.lock().durable.lacks_entries)
+    };
+    // No file has this length, so start-up opens the segment instead of trusting its summary.
+    let unverified = |segment: &SegmentRecord| Record::Segment(SegmentRecord { len: 0, ..segment.clone() });
+    records.extend(shared.damaged_segments.iter().filter(is_awaited).map(unverified));
     records.into_iter().map(|record| (record.file(), record)).collect()
 }

@@ -11,6 +11,8 @@ use crate::file::WalFile;
 use crate::segment::{Segment, is_segment};
 use crate::usage::Usage;
 
+const MAY_BE_NEEDED: &str = "it may contain entries of quarantined groups";
+
 impl Reclaimer {
     /// Deletes the segments in which nothing is live, except those of a quarantined group, whose index may be
     /// incomplete.
@@ -71,14 +73,19 @@ impl Reclaimer {
         Ok(())
     }
 
-    /// Moves a WAL file with an unreadable header page out of the way, so that later starts do not report it again. The
-    /// checkpoint that quarantines its groups must be durable. If the move fails, the next start repeats it.
-    pub fn set_aside_unreadable(&self, file: &Path) {
+    /// Moves the WAL files that start-up has not used out of the way: those with an unreadable header page, so that
+    /// later starts do not report them again, and leftovers that a quarantined group may need. The checkpoint that
+    /// quarantines the groups must be durable. If a move fails, the next start repeats it.
+    pub fn set_aside_unused(&self, unreadable: &[PathBuf], leftovers: &[PathBuf]) {
         let why = "its header page is unreadable; delete it if you do not intend to recover its data";
-        if let Err(error) =
-            self.set_aside(file, &self.dir.join(UNREADABLE), why).and_then(|()| self.sync(&self.dir))
-        {
-            tracing::warn!("WAL: {error}");
+        for (files, name, why) in [(unreadable, UNREADABLE, why), (leftovers, ASIDE, MAY_BE_NEEDED)] {
+            for file in files {
+                if let Err(error) =
+                    self.set_aside(file, &self.dir.join(name), why).and_then(|()| self.sync(&self.dir))
+                {
+                    tracing::warn!("WAL: {error}");
+                }
+            }
         }
     }
 
@@ -96,7 +103,7 @@ impl Reclaimer {
             let volume = if is_elsewhere { &self.directory } else { &self.dir };
             self.set_aside(&file.path, &volume.join(UNREADABLE), why)
         } else if is_suspect {
-            self.set_aside(&file.path, &self.aside(), "it may contain entries of quarantined groups")
+            self.set_aside(&file.path, &self.aside(), MAY_BE_NEEDED)
         } else {
             match self.disk().remove_file(&file.path) {
                 // An earlier run has deleted the file and failed afterwards.

@@ -17,8 +17,8 @@
 //!    deleted file again beside a segment that was written later.
 //!
 //! The entries of a quarantined group cannot be moved, since its index may be incomplete. Files from before
-//! the start that no other group needs are *set aside* for it: they move to a directory that start-up does
-//! not read, and are deleted once no group is quarantined. Files that the disk could not read completely are
+//! the start that no other group needs are *set aside* for it: they move to a directory that start-up reads
+//! only for such groups, and are deleted once no group is quarantined. Files that the disk could not read completely are
 //! set aside as well, because a later read may succeed; deleting those is up to the operator.
 //!
 //! Sorting and compaction ([`Wal::rewrite`](super::Wal::rewrite)) move only some entries of a WAL file, which then

@@ -34,7 +34,7 @@ impl Recovery<'_> {
                     if self.image.segments.get(&listed.number).is_none_or(|it| it.name != listed.name()) =>
                 {
                     missing.push(self.segment_dir.join(listed.name().file_name()));
-                    self.damaged_segments.push(listed.clone());
+                    self.image.damaged_segments.push(listed.clone());
                 }
                 _ => {}
             }
@@ -54,12 +54,12 @@ impl Recovery<'_> {
             let group = self.image.groups.get(&segment.group);
             segment.is_rewritten && group.is_some_and(|group| self.has_older_copies(group, segment))
         };
-        self.damaged_segments.iter().filter(is_reverted).map(|segment| segment.group).collect()
+        self.image.damaged_segments.iter().filter(is_reverted).map(|segment| segment.group).collect()
     }
 
     /// Keeps the reports on missing segments whose entries are still in the WAL files from which they were sorted.
     pub(super) fn report_replaceable_segments(&mut self) {
-        for segment in self.damaged_segments.iter().filter(|segment| !segment.is_rewritten) {
+        for segment in self.image.damaged_segments.iter().filter(|segment| !segment.is_rewritten) {
             if self
                 .image
                 .groups
@@ -134,6 +134,10 @@ impl Recovery<'_> {
             Recorded::Durable { .. } => {}
             Recorded::Corrupt => {
                 self.report(&self.dir.join(tail::FILE), 0, "damaged record; the file is replaced");
+            }
+            // Entries leave a file only after the next one was begun.
+            Recorded::Nothing if newest > 0 && self.image.segments.values().any(|it| it.origin >= newest) => {
+                self.lose_writes(newest + 1, 0, "a segment is newer than all WAL files");
             }
             Recorded::Nothing => self.image.is_end_unverified = newest > 0,
         }

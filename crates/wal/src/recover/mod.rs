@@ -14,14 +14,16 @@
 //! 4. The start and all files after it (normally there are none) are replayed frame by frame. Bad bytes are
 //!    classified by `scan`: a torn tail is cut, corruption is reported.
 //! 5. A newest file whose checkpoint never became durable holds nothing that was acknowledged: it is
-//!    deleted, and the file before it is the tail.
+//!    a leftover, and the file before it is the tail.
 //! 6. The result is compared with the manifest ([`comparison`]). A group is quarantined if the loss of a segment has
 //!    brought back older bodies. A log that ends before the last flush has [lost writes](crate::manifest::loss).
 //!
-//! Recovery writes nothing. It deletes only such a newest file, and segments that were never finished. The caller seals
+//! [`leftovers`] selects the WAL files for these steps. Recovery changes nothing. The caller deletes the leftovers, seals
 //! the tail where its intact frames end, and begins a new file, so that no frame is ever written after old bytes.
 
 mod comparison;
+mod inventory;
+mod leftovers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -30,14 +32,13 @@ use std::sync::Arc;
 use crate::contents::{Contents, in_footer};
 use crate::disk::Disk;
 use crate::extent::Extent;
-use crate::file::{Opened, PAGE, WalFile, file_name, is_blank, parse_name};
+use crate::file::{Opened, PAGE, WalFile, file_name, is_blank};
 use crate::footer::{self, Form};
 use crate::group::Durable;
 use crate::head::{self, Head, head_of};
 use crate::index::LogIndex;
 use crate::manifest::summaries::Summaries;
 use crate::manifest::{Listing, Position, SegmentRecord};
-use crate::pages::settle;
 use crate::read::Failed;
 use crate::reclaim::UNREADABLE;
 use crate::replay::Replay;
@@ -45,6 +46,9 @@ use crate::segment::{self, Segment};
 use crate::slots::SlotReader;
 use crate::suspect_ranges::SuspectRanges;
 use crate::{GroupId, WalError};
+use inventory::Inventory;
+use leftovers::FirstIndexes;
+pub use leftovers::Leftovers;
 
 /// Corruption found at start-up.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,6 +103,18 @@ pub struct Image {
     pub is_end_unverified: bool,
     /// The summaries of the segments, with those that are yet to be written.
     pub summaries: Summaries,
+    /// Number of the segment to come.
+    pub next_segment: u64,
+    /// The segments that are missing or damaged.
+    pub damaged_segments: Vec<SegmentRecord>,
+    /// The WAL files from this number on were read for all groups.
+    pub first_file: u64,
+    /// The newest WAL file up to the start that follows a missing or damaged one.
+    after_damage: Option<u64>,
+    /// The groups that lacked entries at an earlier start.
+    pub rechecked: BTreeSet<GroupId>,
+    /// The files that are to be moved or deleted.
+    pub leftovers: Leftovers,
 }
 
 impl Image {
@@ -121,29 +137,31 @@ impl Image {
 
 /// Reads the directory, and that of its segments.
 pub fn recover(disk: &Arc<dyn Disk>, dir: &Path, segment_dir: &Path) -> Result<Image, WalError> {
-    let image = Image { next_seq: 1, summaries: Summaries::read(&**disk, dir), ..Image::default() };
-    let listing = Listing::read(&**disk, dir)?;
-    let (segments, damaged_segments, lost, suspect_ranges, unexplained) = Default::default();
-    let mut recovery = Recovery {
-        disk,
-        dir,
-        segment_dir,
-        image,
-        listing,
-        damaged_segments,
-        segments,
-        lost,
-        suspect_ranges,
-        unexplained,
-    };
-    recovery.load_segments()?;
-    recovery.open_files()?;
+    let inventory = Inventory::read(disk, dir, segment_dir)?;
+    inventory.reject_mixed_copies()?;
+    let mut image = leftovers::recover(&inventory)?;
+    image.next_segment = inventory.next_segment(image.next_seq);
+    Ok(image)
+}
+
+/// Recovers from the WAL files from `first_file` on. The `incomplete` groups also take entries from earlier ones.
+fn attempt(inventory: &Inventory<'_>, first_file: u64, incomplete: &FirstIndexes) -> Result<Image, WalError> {
+    let Inventory { disk, dir, segment_dir, ref listing, .. } = *inventory;
+    let image =
+        Image { first_file, next_seq: 1, summaries: Summaries::read(&**disk, dir), ..Image::default() };
+    let (segments, lost, suspect_ranges, unexplained) = Default::default();
+    let mut recovery =
+        Recovery { disk, dir, segment_dir, image, listing, segments, lost, suspect_ranges, unexplained };
+    recovery.load_segments(&inventory.segments)?;
+    recovery.open_files(inventory.files.range(first_file..).copied())?;
     if recovery.image.next_seq > 1 {
         recovery.drop_unfinished_file()?;
     }
     recovery.report_missing_files();
     let start = recovery.find_start()?;
+    let earlier = recovery.load_earlier(inventory, incomplete)?;
     recovery.load_older(start)?;
+    recovery.image.files.extend(earlier);
     recovery.replay_from(start)?;
     recovery.compare_ends()?;
     Ok(recovery.image)
@@ -156,9 +174,7 @@ pub struct Recovery<'a> {
     segment_dir: &'a Path,
     /// What has been found so far.
     pub image: Image,
-    listing: Listing,
-    /// The segments that are missing or damaged.
-    damaged_segments: Vec<SegmentRecord>,
+    listing: &'a Listing,
     /// The entries of each segment and its origin, by group, oldest segment first.
     segments: BTreeMap<GroupId, Vec<(LogIndex, u64)>>,
     /// Files that are missing or unreadable.
@@ -172,8 +188,8 @@ pub struct Recovery<'a> {
 
 impl Recovery<'_> {
     /// Opens the segments and indexes their entries.
-    fn load_segments(&mut self) -> Result<(), WalError> {
-        for (number, name) in list_segments(&**self.disk, self.segment_dir)? {
+    fn load_segments(&mut self, names: &BTreeMap<u64, segment::Name>) -> Result<(), WalError> {
+        for (&number, &name) in names {
             let path = self.segment_dir.join(name.file_name());
             let (segment, layer) = match self.summarised_segment(&path, name) {
                 Some(loaded) => loaded,
@@ -242,21 +258,15 @@ impl Recovery<'_> {
         let record = listed.unwrap_or_else(|| comparison::assumed_record(name, &file, found_next, origin));
         let (next, is_rewritten, origin) = (record.entries.end, record.is_rewritten, origin.unwrap_or(0));
         if self.image.corruptions.len() > reports {
-            self.damaged_segments.push(record);
+            self.image.damaged_segments.push(record);
         } else {
             self.image.summaries.add(name.group, &file, &index);
         }
         Ok((Segment { name, file, origin, next, is_rewritten, is_missing: false.into() }, index))
     }
 
-    fn open_files(&mut self) -> Result<(), WalError> {
+    fn open_files(&mut self, found: impl Iterator<Item = u64>) -> Result<(), WalError> {
         let mut previous = None;
-        let found = list(&**self.disk, self.dir)?;
-        if let Some(newest) = found.last() {
-            // Each older file was sealed, and synced whole, before the next one began.
-            let path = self.dir.join(file_name(*newest));
-            settle(&**self.disk, &path).map_err(WalError::io("sync", &path))?;
-        }
         for seq in found {
             let path = self.dir.join(file_name(seq));
             match WalFile::open(self.disk, &path, seq).map_err(WalError::io("open", &path))? {
@@ -299,7 +309,7 @@ impl Recovery<'_> {
         self.image.corruptions.push(Corruption { file, offset, what, groups: vec![] });
     }
 
-    /// Deletes the newest file if it never became part of the WAL. The file before it must be there in that case: it
+    /// Ignores the newest file if it never became part of the WAL. The file before it must be there in that case: it
     /// could be deleted only after the checkpoint of the newest file was durable.
     fn drop_unfinished_file(&mut self) -> Result<(), WalError> {
         let seq = self.image.next_seq - 1;
@@ -311,8 +321,6 @@ impl Recovery<'_> {
             None => self.lost.contains(&seq) && is_blank()?,
         };
         if follows && unfinished {
-            remove(&**self.disk, &path)?;
-            self.disk.sync_dir(self.dir).map_err(WalError::io("sync", self.dir))?;
             self.image.files.remove(&seq);
             self.image.next_seq = seq;
             self.image.corruptions.retain(|corruption| corruption.file != path);
@@ -339,6 +347,7 @@ impl Recovery<'_> {
         let (mut unread, mut had_holes) = (files.first().map_or(0, |oldest| oldest.seq), false);
         for file in files {
             if had_holes || self.lost.range(unread..file.seq).next().is_some() {
+                self.image.after_damage = Some(file.seq);
                 for (group, state) in head::logs(&file)? {
                     let index = self.image.groups.get(&group).map(|group| &group.index);
                     self.suspect_ranges.compare_end(group, index, &state, file.seq);
@@ -438,7 +447,8 @@ impl Recovery<'_> {
             return Ok(());
         }
         for id in &missing {
-            self.group(*id).quarantined = true;
+            let group = self.group(*id);
+            (group.quarantined, group.lacks_entries) = (true, true);
         }
         let mut unexplained = missing.clone();
         for report in &mut self.image.corruptions[..older_corruptions] {
@@ -470,40 +480,13 @@ impl Recovery<'_> {
             return;
         }
         let groups: Vec<_> = self.image.groups.keys().copied().collect();
-        self.image.groups.values_mut().for_each(|group| group.quarantined = true);
+        for group in self.image.groups.values_mut() {
+            (group.quarantined, group.lacks_entries) = (true, false);
+        }
         for (number, corruption) in self.image.corruptions.iter_mut().enumerate() {
             if self.unexplained.contains(&number) || lost.contains(&corruption.file) {
                 corruption.groups.clone_from(&groups);
             }
         }
     }
-}
-
-/// The sequence numbers of the files in `dir`, ascending. A file that was prepared and never used is not one of them.
-fn list(disk: &dyn Disk, dir: &Path) -> Result<BTreeSet<u64>, WalError> {
-    Ok(names(disk, dir)?.iter().filter_map(|name| parse_name(name)).collect())
-}
-
-/// The segments in `dir` by their numbers. Deletes segments that were never finished.
-fn list_segments(disk: &dyn Disk, dir: &Path) -> Result<BTreeMap<u64, segment::Name>, WalError> {
-    let mut found = BTreeMap::new();
-    if !disk.exists(dir).map_err(WalError::io("look for", dir))? {
-        return Ok(found);
-    }
-    for name in names(disk, dir)? {
-        if let Some(name) = segment::Name::parse(&name) {
-            found.insert(name.number, name);
-        } else if name.strip_suffix(".new").and_then(segment::Name::parse).is_some() {
-            remove(disk, &dir.join(name))?;
-        }
-    }
-    Ok(found)
-}
-
-fn names(disk: &dyn Disk, dir: &Path) -> Result<Vec<String>, WalError> {
-    disk.list(dir).map_err(WalError::io("list", dir))
-}
-
-fn remove(disk: &dyn Disk, path: &Path) -> Result<(), WalError> {
-    disk.remove_file(path).map_err(WalError::io("remove", path))
 }

@@ -1,0 +1,171 @@
+//! Opens a WAL in two steps, so that a node can reject a directory and leave it as it was.
+//!
+//! Must never: change a file before [`Wal::begin`]. The directory may be a copy that the operator has yet to complete.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use parking_lot::{Mutex, RwLock};
+
+use super::budget::Budget;
+use super::corrupt_entries::CorruptEntries;
+use super::disk_pressure::{self, Gauge, is_out_of_space};
+use super::file::WalFile;
+use super::group::Group;
+use super::manifest::loss::{self, Loss};
+use super::manifest::summaries::Summaries;
+use super::queue::Queue;
+use super::read_ahead::ReadAhead;
+use super::reclaim::Reclaimer;
+use super::recover::{Leftovers, recover};
+use super::slots::SlotCache;
+use super::stats::Counters;
+use super::threads::Inner;
+use super::trigger::Trigger;
+use super::volumes::{self, SegmentDir};
+use super::writer::Writer;
+use super::{Options, Recovered, Shared, Wal, WalError, full_disk, lock, manifest, preallocator, sealing};
+
+/// The changes that precede the first write. Most fields are those of [`Image`](crate::recover::Image).
+pub struct Preparation {
+    is_unclaimed: bool,
+    has_new_loss: bool,
+    has_void_loss: bool,
+    leftovers: Leftovers,
+    tail: Option<(u64, u64)>,
+    next_seq: u64,
+    summaries: Summaries,
+    unreadable: Vec<PathBuf>,
+}
+
+impl Wal {
+    /// [Reads](Self::read) the WAL and [begins](Self::begin) to write it.
+    pub fn open(dir: &Path, options: Options) -> Result<(Self, Recovered), WalError> {
+        let (wal, recovered) = Self::read(dir, options)?;
+        wal.begin().map(|()| (wal, recovered))
+    }
+
+    /// Locks and reads the WAL in the directory `dir` of [`Options::disk`], which must be a local disk. Creates only
+    /// missing directories and lock files. No change to a log completes before [`Self::begin`].
+    ///
+    /// Corruption is not an error: [`Recovered::corruptions`] lists it.
+    pub fn read(dir: &Path, mut options: Options) -> Result<(Self, Recovered), WalError> {
+        let disk = options.disk.clone();
+        disk.create_dir(dir).map_err(WalError::io("create", dir))?;
+        options.file_size = disk_pressure::file_size(&*disk, dir, options.file_size);
+        let size = options.clamped_file_size();
+        let lock = lock(&*disk, dir)?;
+        let SegmentDir { path: segment_dir, is_separate, lock: segment_lock, is_unclaimed } =
+            SegmentDir::open(&options, dir)?;
+        let image = recover(&disk, dir, &segment_dir)?;
+        if image.is_end_unverified {
+            tracing::warn!(
+                "WAL: the file {} is missing or empty, so a loss of the newest writes would go unnoticed; this is \
+                 expected at the first start after an upgrade from 2.4",
+                manifest::tail::FILE
+            );
+        }
+        let loss = Loss::read(&*disk, dir)?;
+        let has_lost_writes = image.has_lost_writes || loss.applies(&image.ends, image.next_seq);
+        let recovered = Recovered {
+            has_lost_writes,
+            app_states: image.groups.iter().filter_map(|(id, it)| Some((*id, it.app.clone()?))).collect(),
+            corruptions: image.corruptions,
+            torn_tail: image.torn,
+        };
+        let preparation = Preparation {
+            is_unclaimed,
+            has_new_loss: image.has_lost_writes,
+            has_void_loss: !has_lost_writes && loss != Loss::Unrecorded,
+            leftovers: image.leftovers,
+            tail: image.tail,
+            next_seq: image.next_seq,
+            summaries: image.summaries,
+            unreadable: image.unreadable,
+        };
+        let groups: BTreeMap<_, _> =
+            image.groups.into_iter().map(|(id, durable)| (id, Arc::new(Group::new(id, durable)))).collect();
+        let shared = Shared {
+            slots: SlotCache::new(options.index_bytes),
+            read_ahead: ReadAhead::new(options.clock.clone()),
+            queue: Queue::new(options.clock.clone()),
+            budget: Budget::new(options.clock.clone()),
+            options,
+            dir: dir.to_path_buf(),
+            segment_dir,
+            has_segment_volume: is_separate,
+            first_file: image.first_file,
+            damaged_segments: image.damaged_segments,
+            next_segment: image.next_segment.into(),
+            uses_short_headers: false.into(),
+            sorting: Mutex::default(),
+            position: Mutex::new(image.ends.get(&(image.next_seq - 1)).copied().unwrap_or_default()),
+            sealed: Mutex::new(image.ends),
+            faulty_files: Mutex::default(),
+            reclaim_error: Mutex::default(),
+            counters: Counters::default(),
+            gauge: Gauge::new(size),
+            groups: RwLock::new(groups.iter().map(|(id, group)| (*id, group.clone())).collect()),
+            live: RwLock::new(groups),
+            files: RwLock::new(image.files),
+            segments: RwLock::new(image.segments),
+            reclaim: Trigger::default(),
+            erasure: Mutex::default(),
+            deleting: Mutex::default(),
+            source: RwLock::default(),
+            corrupt_entries: CorruptEntries::default(),
+        };
+        let inner = Inner::new(shared, preparation, Box::new((lock, segment_lock)));
+        Ok((Self { inner: Arc::new(inner) }, recovered))
+    }
+
+    /// Removes leftover files, cuts off a torn tail and begins a new file; on a full disk that is the file that was
+    /// allocated beforehand. Waits for the disk. A further call does nothing, and after an error the WAL must be dropped.
+    pub fn begin(&self) -> Result<(), WalError> {
+        let Some(preparation) = self.inner.preparation.lock().take() else { return Ok(()) };
+        let shared = &self.inner.shared;
+        let (disk, dir) = (&*shared.options.disk, &shared.dir);
+        if preparation.is_unclaimed {
+            volumes::claim(&shared.options, dir, &shared.segment_dir)?;
+        }
+        if preparation.has_new_loss {
+            loss::record(disk, dir)?;
+        } else if preparation.has_void_loss {
+            self.clear_lost_writes()?;
+        }
+        preparation.leftovers.clean_up(disk, dir)?;
+        let next = preparation.seal_tail(shared)?;
+        let writer = Writer::start(shared.clone(), next).map_err(WalError::io("begin a file in", dir))?;
+        if preparation.has_new_loss {
+            loss::name_file(disk, dir, self.position());
+        }
+        let reclaimer = Reclaimer::new(shared.clone(), preparation.summaries);
+        reclaimer.set_aside_unused(&preparation.unreadable, &preparation.leftovers.retained);
+        self.inner.start(writer, reclaimer).map_err(WalError::io("start the threads of", dir))
+    }
+}
+
+impl Preparation {
+    /// Returns the file that is to follow the tail.
+    fn seal_tail(&self, shared: &Shared) -> Result<WalFile, WalError> {
+        let make = || preallocator::make(&shared.options, &shared.dir, self.next_seq);
+        let mut next = make();
+        if let Some((seq, end)) = self.tail
+            && let Some(tail) = shared.file(seq)
+        {
+            // A killed process may have written frames without syncing them. They must be durable before the footer
+            // says that they are there.
+            let (groups, size) = (shared.live_groups(), shared.options.clamped_file_size());
+            let seal = || sealing::seal(&tail, end, end, &groups);
+            tail.sync()
+                .and_then(|()| full_disk::borrowing(next.as_ref().ok(), size, seal))
+                .map_err(WalError::io("seal", &tail.path))?;
+        }
+        if next.as_ref().is_err_and(is_out_of_space) {
+            // Sealing the tail has freed the space after its frames.
+            next = make();
+        }
+        next.map_err(WalError::io("begin a file in", &shared.dir))
+    }
+}

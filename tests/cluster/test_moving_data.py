@@ -1,0 +1,84 @@
+"""A copied data directory may have extra files, and one that lacks files can be completed after a start."""
+
+import shutil
+import subprocess
+
+import checker
+import cluster as clusters
+import pytest
+import wire
+from cluster import until
+
+pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
+
+
+def wal_files(directory):
+    return sorted((directory / "wal").glob("*.wal"))
+
+
+def contents(directory):
+    return {path: path.read_bytes() for path in directory.rglob("*") if path.is_file() and path.name != "LOCK"}
+
+
+def append(node, topic, value):
+    with wire.Connection(node.address) as connection:
+        until(lambda: connection.produce(topic, 0, wire.record_batch([value])).error == 0, "a record is acknowledged")
+
+
+def log_of(node, topic):
+    return wire.read_log(node.address, topic, 0, checker.bounds_at(node, topic, 0)[1])
+
+
+def start(cluster, node):
+    node.start()
+    cluster.wait_ready(node)
+
+
+def test_files_of_the_first_pass_are_harmless(topic, tmp_path):
+    with clusters.Cluster(1, settings=clusters.merged(clusters.SMALL_FILES, {"erase_within_ms": 5000})) as cluster:
+        (node,), copy = cluster.nodes, tmp_path / "copy"
+        checker.create(cluster, topic, replication=1)
+        append(node, topic, b"first")
+        node.kill()
+        shutil.copytree(node.data, copy)
+        leftover = wal_files(copy)[-1]
+        start(cluster, node)
+
+        def has_deleted_later_files():
+            append(node, topic, b"later")
+            return int(wal_files(node.data)[0].stem, 16) > int(leftover.stem, 16) + 2
+
+        until(has_deleted_later_files, "the records have moved to segments", 120)
+        written = log_of(node, topic)
+        node.stop()
+        shutil.copytree(node.data, copy, dirs_exist_ok=True)
+        shutil.rmtree(node.data)
+        shutil.move(copy, node.data)
+        start(cluster, node)
+        assert log_of(node, topic) == written
+        assert not (node.data / "wal" / leftover.name).exists()
+
+
+@pytest.mark.smoke
+def test_a_start_on_an_incomplete_copy_changes_nothing(topic, tmp_path):
+    with clusters.Cluster(1, settings=clusters.SMALL_FILES) as cluster:
+        (node,) = cluster.nodes
+        checker.create(cluster, topic, replication=1)
+        append(node, topic, b"in the first file")
+        node.stop()
+        start(cluster, node)
+        append(node, topic, b"in the second file")
+        written = log_of(node, topic)
+        node.stop()
+        for missing in [*wal_files(node.data), node.data / "identity.json", node.data / "wal"]:
+            shutil.move(missing, tmp_path / "missing")
+            before = contents(node.data)
+            node.start()
+            assert node.ended() == 1, missing
+            preview = [node.program, "recover-metadata", "--config", node.config]
+            subprocess.run(preview, env=node.environment(), capture_output=True, timeout=60)
+            assert contents(node.data) == before, missing
+            shutil.rmtree(missing, ignore_errors=True)
+            shutil.move(tmp_path / "missing", missing)
+        start(cluster, node)
+        assert log_of(node, topic) == written
