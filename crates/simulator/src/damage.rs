@@ -2,8 +2,10 @@
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use chronik_wal::disk::{Access, Disk, MemoryDisk};
+use chronik_wal::{Options, Recovered, Threads, Wal, WalError};
 
 pub const DATA_DIR: &str = "/data";
 pub const WAL_DIR: &str = "/data/wal";
@@ -111,4 +113,39 @@ pub fn wal_files(disk: &MemoryDisk) -> Vec<PathBuf> {
 /// The segments, in the order of their groups and entries.
 pub fn segments(disk: &MemoryDisk) -> Vec<PathBuf> {
     files(disk, &Path::new(WAL_DIR).join("segments"), ".seg")
+}
+
+/// Reads the WAL on a copy of the disk.
+pub fn read_wal(disk: &MemoryDisk) -> Result<(Wal, Recovered), WalError> {
+    let options = Options { disk: Arc::new(disk.kill()), threads: Threads::None, ..Options::default() };
+    Wal::read(Path::new(WAL_DIR), options)
+}
+
+/// Puts back the WAL files, segments and temporary files that were deleted since `earlier`, as a copy in two passes
+/// does. Returns their number. The error says how they have changed the logs.
+pub fn add_leftovers(disk: &MemoryDisk, earlier: &MemoryDisk) -> Result<usize, String> {
+    let logs = || {
+        let (wal, recovered) = read_wal(disk).map_err(|error| error.to_string())?;
+        let log = |id| (id, wal.group(id).is_quarantined(), wal.group(id).state());
+        Ok::<_, String>((
+            (recovered.has_lost_writes, Vec::from_iter(wal.groups().into_iter().map(log))),
+            recovered.corruptions,
+        ))
+    };
+    let Ok((before, _)) = logs() else { return Ok(0) };
+    let mut count = 0;
+    for dir in [DATA_DIR.into(), WAL_DIR.into(), Path::new(WAL_DIR).join("segments")] {
+        for path in [".wal", ".seg", ".new"].into_iter().flat_map(|suffix| files(earlier, &dir, suffix)) {
+            if let (Ok(false), Ok(Some(content))) = (disk.exists(&path), earlier.read_file(&path)) {
+                let write = || {
+                    let file = disk.open(&path, Access::Create)?;
+                    file.write_all_at(&mut [IoSlice::new(&content)], 0)?;
+                    file.sync_all().and_then(|()| disk.sync_dir(&dir))
+                };
+                count += usize::from(write().is_ok());
+            }
+        }
+    }
+    let (after, corruptions) = logs()?;
+    if after == before { Ok(count) } else { Err(format!("{corruptions:?}")) }
 }

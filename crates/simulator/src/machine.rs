@@ -24,6 +24,7 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use crate::damage::read_wal;
 use crate::dns::{RAFT_PORT, WAL_PORT};
 use crate::drive::Drive;
 use crate::link::{self, Uplink};
@@ -70,6 +71,8 @@ struct Process {
     runtime: Runtime,
     /// Until when the process has run, by its own clock.
     ran_until: Instant,
+    /// Whether the WAL had lost writes when the process started.
+    starts_with_loss: bool,
     life: Arc<Life>,
 }
 
@@ -258,6 +261,7 @@ impl Machine {
         }
         self.starts_at = None;
         self.life += 1;
+        let starts_with_loss = read_wal(&self.disk).is_ok_and(|(_, recovered)| recovered.has_lost_writes);
         self.network.power_on(self.id, self.life);
         self.node_clock = Arc::default();
         self.set_clock();
@@ -290,7 +294,7 @@ impl Machine {
             tokio::spawn(run(config, host, about, uplink));
             Instant::now()
         });
-        self.process = Some(Process { runtime, ran_until, life });
+        self.process = Some(Process { runtime, ran_until, starts_with_loss, life });
     }
 
     /// Starts again with an empty disk, and with a version that has no feature level above this one.
@@ -352,10 +356,18 @@ impl Machine {
         self.disk.clone()
     }
 
+    /// Kills the process, and returns the disk itself for a change that loses nothing.
+    pub fn disk_to_change(&mut self) -> MemoryDisk {
+        self.kill();
+        self.disk.clone()
+    }
+
     /// Whether the node is starting, and has found that it has lost acknowledged writes.
     pub fn has_found_loss(&self) -> bool {
         let is_starting = self.process.as_ref().is_some_and(|process| process.life.node.lock().is_none());
-        is_starting && self.disk.exists(&self.config.wal_dir.join("LOST_WRITES")).unwrap_or(false)
+        let is_recorded = || self.disk.exists(&self.config.wal_dir.join("LOST_WRITES")).unwrap_or(false);
+        is_starting
+            && (self.process.as_ref().is_some_and(|process| process.starts_with_loss) || is_recorded())
     }
 
     /// Lets the disk reject every change after so many more, until the process is started again.
@@ -454,7 +466,12 @@ fn discard(disk: &MemoryDisk) {
 fn needs_empty_disk(error: &StartError) -> bool {
     match error {
         StartError::Identity(IdentityError::Io { source, .. }) => is_unreadable(source),
-        error => matches!(error, StartError::Identity(_) | StartError::NotRenewed { .. }),
+        error => matches!(
+            error,
+            StartError::Identity(_)
+                | StartError::NotRenewed { .. }
+                | StartError::Wal(chronik_wal::WalError::MixedCopies { .. })
+        ),
     }
 }
 

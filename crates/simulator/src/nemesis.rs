@@ -16,7 +16,7 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
 use crate::cluster::Cluster;
-use crate::damage::{DATA_DIR, Damage, Region, WAL_DIR, segments, wal_files};
+use crate::damage::{DATA_DIR, Damage, Region, WAL_DIR, add_leftovers, read_wal, segments, wal_files};
 use crate::dns::{Dns, RAFT_PORT, WAL_PORT};
 use crate::drive::STALLED;
 use crate::machine::Machine;
@@ -87,6 +87,10 @@ pub enum Fault {
     DnsFails,
     /// The cluster's name keeps some of its records, and gets no new ones.
     DnsIsOutdated,
+    /// A process is killed, and starts with files that it had deleted, as after a copy in two passes.
+    LeftoverFiles,
+    /// Bits flip in the messages between a node and the others.
+    CorruptMessages,
 }
 
 impl Fault {
@@ -101,7 +105,7 @@ impl Fault {
     }
 }
 
-const FAULTS: [(Fault, u32); 31] = [
+const FAULTS: [(Fault, u32); 33] = [
     (Fault::Kill, 10),
     (Fault::KillAll, 1),
     (Fault::PowerCut, 10),
@@ -133,6 +137,8 @@ const FAULTS: [(Fault, u32); 31] = [
     (Fault::AddressesSwap, 2),
     (Fault::DnsFails, 3),
     (Fault::DnsIsOutdated, 2),
+    (Fault::LeftoverFiles, 6),
+    (Fault::CorruptMessages, 6),
 ];
 
 /// For how long the same disk is the bad one.
@@ -158,6 +164,8 @@ pub struct Nemesis {
     unlucky_until: Duration,
     /// An earlier state of the bad disk.
     snapshot: Option<MemoryDisk>,
+    /// The first pass of a copy of each disk.
+    first_passes: BTreeMap<MachineId, MemoryDisk>,
     /// How often each fault was caused.
     caused: BTreeMap<Fault, u64>,
     /// The faults that are not caused.
@@ -195,6 +203,7 @@ impl Nemesis {
             unlucky,
             unlucky_until: SAME_DISK,
             snapshot: None,
+            first_passes: BTreeMap::new(),
             caused,
             spared: Vec::new(),
         }
@@ -445,6 +454,13 @@ impl Nemesis {
                 cluster.network.dns().freeze_records(|| self.random.random());
                 self.ends.push((back, End::RepairDns));
             }
+            Fault::LeftoverFiles => details = self.leave_files(cluster, one, back).unwrap_or_default(),
+            Fault::CorruptMessages => {
+                let bytes = 1 << self.random.random_range(11..17);
+                details = format!(" [one bit in {bytes} bytes]");
+                cluster.network.corrupt(one, bytes);
+                self.ends.push((back, End::HealNetwork));
+            }
             Fault::DiskFails => {
                 let after = self.random.random_range(0..200);
                 on(&[one], &mut |machine| machine.fail_disk_after(after));
@@ -453,6 +469,31 @@ impl Nemesis {
         let what = format!("{fault:?}{details} node {one} ({other}) for {time:?}");
         cluster.trace.line(now, format_args!("{what}"));
         what
+    }
+
+    /// Makes the first pass of a copy of each disk that has none, and the second pass of this machine's. Returns the
+    /// result in words.
+    fn leave_files(&mut self, cluster: &mut Cluster, id: MachineId, back: Duration) -> Option<String> {
+        for (id, machine) in &cluster.machines {
+            self.first_passes.entry(*id).or_insert_with(|| machine.disk().crash(|| false));
+        }
+        let machine =
+            cluster.machines.get_mut(&id).filter(|it| it.endpoint().is_some() && it.has_sound_disk())?;
+        let (disk, earlier) = (machine.disk_to_change(), self.first_passes.remove(&id)?);
+        machine.start_at(back);
+        // The disk may have been replaced or restored since.
+        if read_wal(&disk).ok()?.0.lacks(read_wal(&earlier).ok()?.0.position())
+            || directory_of(&disk, id) != directory_of(&earlier, id)
+        {
+            return None;
+        }
+        let added = add_leftovers(&disk, &earlier).map_err(|reports| {
+            cluster.findings.push(format!("Leftover files have changed the logs of node {id}: {reports}."));
+        });
+        if self.random.random_ratio(2, 3) {
+            self.first_passes.insert(id, earlier);
+        }
+        Some(format!(" [{} files]", added.ok()?))
     }
 
     /// Damages a file of a node that serves, most often the newest WAL file. Returns the choice in words.
@@ -476,10 +517,9 @@ impl Nemesis {
     /// nothing later cannot detect the loss.
     fn restore_disk(&mut self, cluster: &mut Cluster, id: MachineId, back: Duration) -> Option<&'static str> {
         let stored = |disk: MemoryDisk| DataDir::new(Arc::new(disk), Path::new(DATA_DIR));
-        let identity = |disk: MemoryDisk| stored(disk).identity(id).ok().flatten().map(|it| it.directory_id);
         let machine = cluster.machines.get(&id).filter(|machine| machine.endpoint().is_some())?;
         let Some(snapshot) =
-            self.snapshot.take().filter(|it| identity(it.clone()) == identity(machine.disk()))
+            self.snapshot.take().filter(|it| directory_of(it, id) == directory_of(&machine.disk(), id))
         else {
             self.snapshot = Some(machine.disk().crash(|| false));
             return Some(" [snapshot taken]");
@@ -525,6 +565,12 @@ impl Nemesis {
     fn one_or_both<T: Copy>(&mut self, both: [T; 2]) -> Vec<T> {
         both.get(self.random.random_range(0..3)).map_or(both.to_vec(), |one| vec![*one])
     }
+}
+
+/// The id of the node's data directory on this disk.
+fn directory_of(disk: &MemoryDisk, id: MachineId) -> Option<u128> {
+    let identity = DataDir::new(Arc::new(disk.clone()), Path::new(DATA_DIR)).identity(id).ok()??;
+    Some(identity.directory_id.as_u128())
 }
 
 /// Kills the processes of these machines, changes their addresses, and starts them at `back`.

@@ -1,4 +1,4 @@
-//! The network between the machines: streams of bytes that are slow, and can be cut.
+//! The network between the machines: streams of bytes that are slow, and can be cut or corrupted.
 //!
 //! A connection is two pipes, one in each direction. What is written into a pipe arrives after a delay, in order, as with TCP.
 //! Loss shows as a longer delay. If the way from one machine to another is cut, everything waits, and the sender learns nothing.
@@ -25,7 +25,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use crate::dns::Dns;
+use crate::dns::{Dns, RAFT_PORT, WAL_PORT};
 use crate::resources::LinkSpeed;
 
 /// The number of a machine, which is also the broker id of its node.
@@ -55,6 +55,8 @@ struct State {
     /// The directions that are cut: from, to.
     cuts: BTreeSet<(MachineId, MachineId)>,
     port_cuts: BTreeSet<Flow>,
+    /// The machines whose traffic with other nodes is corrupted, each with the average number of bytes per flipped bit.
+    corrupting: BTreeMap<MachineId, usize>,
     delays: Delays,
     /// How much longer everything takes from and to a machine.
     machine_delays: BTreeMap<MachineId, Duration>,
@@ -166,6 +168,7 @@ impl Network {
             due: BTreeSet::new(),
             cuts: BTreeSet::new(),
             port_cuts: BTreeSet::new(),
+            corrupting: BTreeMap::new(),
             delays: Delays::SHORT,
             machine_delays: BTreeMap::new(),
             speed: None,
@@ -204,11 +207,17 @@ impl Network {
         self.0.lock().port_cuts.insert(flow);
     }
 
+    /// Flips about one bit in so many `bytes` that a machine exchanges with other nodes, until [`Self::heal`].
+    pub fn corrupt(&self, machine: MachineId, bytes: usize) {
+        self.0.lock().corrupting.insert(machine, bytes);
+    }
+
     /// Makes the network whole again.
     pub fn heal(&self) {
         let mut state = self.0.lock();
         state.cuts.clear();
         state.port_cuts.clear();
+        state.corrupting.clear();
     }
 
     /// Sets how slow the network is from now on.
@@ -268,6 +277,21 @@ impl State {
         let again = if self.random.random_range(0..1000) < lost { SENT_AGAIN_AFTER } else { Duration::ZERO };
         let distance = self.speed.map_or(Duration::ZERO, |speed| speed.delay);
         distance + least + jitter.mul_f64(self.random.random::<f64>()) + again
+    }
+
+    /// Returns the bytes as they will arrive.
+    fn packet(&mut self, flow: Flow, bytes: &[u8]) -> Packet {
+        let mut bytes = bytes.to_vec();
+        if [RAFT_PORT, WAL_PORT].contains(&flow.port)
+            && let Some(span) =
+                self.corrupting.get(&flow.client).or_else(|| self.corrupting.get(&flow.server))
+        {
+            let at = self.random.random_range(0..bytes.len().max(*span));
+            if let Some(byte) = bytes.get_mut(at) {
+                *byte ^= 1 << self.random.random_range(0..8);
+            }
+        }
+        Packet::Bytes(bytes.into())
     }
 
     /// Sends something through a pipe.
@@ -463,9 +487,10 @@ impl AsyncWrite for Connection {
             drop(before);
             return Poll::Pending;
         }
-        let taken = buf.len().min(room);
+        let (taken, flow) = (buf.len().min(room), pipe.flow);
         for packet in buf[..taken].chunks(if state.speed.is_some() { PACKET_BYTES } else { WINDOW }) {
-            state.send(self.writes, Packet::Bytes(Bytes::copy_from_slice(packet)));
+            let packet = state.packet(flow, packet);
+            state.send(self.writes, packet);
         }
         Poll::Ready(Ok(taken))
     }
@@ -568,6 +593,18 @@ mod tests {
         wired.write(b"two").unwrap();
         wired.pass(LONG);
         assert_eq!([wired.read(), wired.read()].map(|read| read.unwrap().unwrap()), [b"one", b"two"]);
+    }
+
+    #[test]
+    fn a_bit_is_flipped_until_the_network_is_healed() {
+        let mut wired = Wired::new();
+        wired.network.corrupt(2, 1);
+        for flipped in [1, 0] {
+            wired.write(&[0]).unwrap();
+            wired.pass(LONG);
+            assert_eq!(wired.read().unwrap().unwrap()[0].count_ones(), flipped);
+            wired.network.heal();
+        }
     }
 
     #[test]
