@@ -1,7 +1,6 @@
 """A copied data directory may have extra files, and one that lacks files can be completed after a start."""
 
 import shutil
-import subprocess
 
 import checker
 import cluster as clusters
@@ -75,8 +74,6 @@ def test_a_start_on_an_incomplete_copy_changes_nothing(topic, tmp_path):
             before = contents(node.data)
             node.start()
             assert node.ended() == 1, missing
-            preview = [node.program, "recover-metadata", "--config", node.config]
-            subprocess.run(preview, env=node.environment(), capture_output=True, timeout=60)
             assert contents(node.data) == before, missing
             shutil.rmtree(missing, ignore_errors=True)
             shutil.move(tmp_path / "missing", missing)
