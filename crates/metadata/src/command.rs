@@ -19,6 +19,7 @@ use super::partition::{GroupId, Partition, Replica, Restoring};
 use super::read_replicas::ReadReplicaRequest;
 use super::repair::RepairPhase;
 use super::revision::Revision;
+use super::timelines::TimelineChange;
 use super::user::HidingKey;
 
 /// A change of the cluster's metadata, as it is written to the log (JSON).
@@ -316,6 +317,13 @@ pub enum Command {
         /// The last component of the name of the store's marker object.
         id: String,
     },
+    /// Changes the timelines of the archive.
+    ChangeTimelines {
+        /// The proposer's timeline. The command has no effect if the cluster has left it.
+        current: String,
+        /// The change.
+        change: TimelineChange,
+    },
     /// Lets the cluster follow another one as its standby, or ends that.
     Follow {
         /// The id of the other cluster, from whose archive this one gets everything; `None`: it is promoted.
@@ -543,6 +551,13 @@ pub enum Outcome {
     RepairPhaseSet,
     /// The cluster has an archive id.
     ArchiveIdSet,
+    /// The node may upload to the timeline.
+    ArchiveClaimed {
+        /// The number of its claim.
+        number: u64,
+    },
+    /// The timelines have changed, unless the command was out of date.
+    TimelinesChanged,
     /// The link or its topic is as described.
     LinkChanged,
     /// The topic is back; its groups are to be started.

@@ -25,6 +25,7 @@ use super::operation::Operation;
 use super::partition::{FIRST_PARTITION_GROUP, GroupId, Partition, Replica};
 use super::placement::{Candidate, Load};
 use super::repair::Repairs;
+use super::timelines::Timelines;
 use super::topic_config::BrokerSettings;
 use super::topic_name::folded;
 use super::user::HidingKey;
@@ -123,6 +124,7 @@ pub struct MetadataImage {
     pub(super) next_producer_id: i64,
     pub(super) recovered_from: Option<(BrokerId, i64)>,
     pub(super) archive_id: Option<String>,
+    pub(super) timelines: Timelines,
     pub(super) following: Option<String>,
     pub(super) links: Arc<Links>,
     pub(super) repairs: Arc<Repairs>,
@@ -553,6 +555,7 @@ impl PartialEq for MetadataImage {
             && self.next_producer_id == other.next_producer_id
             && self.recovered_from == other.recovered_from
             && self.links == other.links
+            && self.timelines == other.timelines
             && self.deleted == other.deleted
             && self.tombstones == other.tombstones
             && self.loads_in_use() == other.loads_in_use()

@@ -276,6 +276,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::RenewBroker { id: _, directory_id: _, replaces: _, renewal: _ } => RENEWAL_LEVEL,
         Command::RemoveInitialVoter { id: _, directory_id: _ } => PLACEMENT_LEVEL,
         Command::SetArchiveId { id: _ } => ARCHIVE_ID_LEVEL,
+        Command::ChangeTimelines { current: _, change: _ } => TIMELINE_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,
         Command::SetClusterId { cluster_id: _, level: _ }

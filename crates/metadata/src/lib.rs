@@ -32,6 +32,7 @@ mod read_replicas;
 mod repair;
 mod revision;
 mod snapshot;
+pub mod timelines;
 mod topic_config;
 mod topic_name;
 mod user;

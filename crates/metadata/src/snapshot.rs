@@ -25,6 +25,7 @@ use super::node_settings::NodeSettings;
 use super::operation::Operation;
 use super::partition::GroupId;
 use super::repair::Repairs;
+use super::timelines::Timelines;
 use super::topic_config::BrokerSettings;
 use super::user::HidingKey;
 
@@ -67,6 +68,8 @@ struct SerializeView<'a> {
     archive_id: Option<&'a str>,
     #[serde(skip_serializing_if = "Links::is_empty")]
     links: &'a Links,
+    #[serde(skip_serializing_if = "Timelines::is_empty")]
+    timelines: &'a Timelines,
     #[serde(skip_serializing_if = "Repairs::is_empty")]
     repairs: &'a Repairs,
     topics: Vec<&'a Topic>,
@@ -123,6 +126,8 @@ struct Read {
     archive_id: Option<String>,
     #[serde(default)]
     links: Links,
+    #[serde(default)]
+    timelines: Timelines,
     #[serde(default)]
     repairs: Repairs,
     topics: Vec<Topic>,
@@ -181,6 +186,7 @@ impl Serialize for MetadataImage {
             archive_id: self.archive_id(),
             following: self.following(),
             links: &self.links,
+            timelines: &self.timelines,
             repairs: &self.repairs,
             topics: self.topics().map(AsRef::as_ref).collect(),
             tombstones: &self.tombstones,
@@ -222,6 +228,7 @@ impl TryFrom<Read> for MetadataImage {
         image.archive_id = read.archive_id;
         image.following = read.following;
         image.links = Arc::new(read.links);
+        image.timelines = read.timelines;
         image.repairs = Arc::new(read.repairs);
         image.brokers = Arc::new(read.brokers.into_iter().map(|b| (b.id, b)).collect());
         image.invited = Arc::new(read.invited);

@@ -105,6 +105,7 @@ impl MetadataImage {
                 self.archive_id.get_or_insert(id);
                 Ok(Outcome::ArchiveIdSet)
             }
+            Command::ChangeTimelines { current, change } => Ok(self.change_timelines(&current, change)),
             Command::Follow { cluster } => {
                 self.following = cluster;
                 Ok(Outcome::FollowingChanged)

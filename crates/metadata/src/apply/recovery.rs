@@ -36,6 +36,9 @@ impl MetadataImage {
                 return Err(MetadataError::LastBroker { id: broker.id });
             }
         }
+        if metadata_from.is_some() {
+            after.timelines.note_metadata_recovery();
+        }
         after.level = after.level.max(RECOVERY_LEVEL);
         let recovered_from = metadata_from.map(|id| (id, now_ms));
         if recovered_from.is_some() && recovered_from != self.recovered_from {
