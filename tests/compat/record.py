@@ -28,9 +28,9 @@ def record_interface(commit: str, build: builds.Build) -> None:
             schemas = cluster.request("/admin/v1/openapi.json")["components"]["schemas"].values()
     optional = {name for schema in schemas for name in schema.get("properties", {}) if name not in schema.get("required", [])}
     unstable = re.compile(rf"output [^*].*: \$\.({'|'.join(optional)}) is ")
-    # A drain is blocked if a partition with one replica happens to be on the node.
-    by_placement = "output node drain 2 --dry-run: exits"
-    kept = sorted(fact for fact in set.intersection(*rounds) if not unstable.match(fact) and not fact.startswith(by_placement))
+    # A drain is blocked if a partition with one replica happens to be on the node, and doctor has remedies only for warnings.
+    by_chance = ("output node drain 2 --dry-run: exits", "output *doctor: $.checks[].remedy")
+    kept = sorted(fact for fact in set.intersection(*rounds) if not unstable.match(fact) and not fact.startswith(by_chance))
     (stored.FOLDER / f"{commit}.txt").write_text("".join(f"{fact}\n" for fact in kept))
 
 

@@ -9,6 +9,7 @@ import hashlib
 import itertools
 import json
 import pathlib
+import struct
 from collections.abc import Iterator
 from typing import Any
 
@@ -37,16 +38,20 @@ COMPACTED = {
 TIERED = FOREVER | {"remote.storage.enable": "true", "local.retention.bytes": "1000000"}
 USER, PASSWORD = "alice", "the password of the sample"
 OPEN_TRANSACTION = "left-open"
+SHARE_GROUPS = {"jobs": "workers", "tasks": "reviewers"}  # by topic
+STREAMS_GROUP = "averages"
 
 
 @dataclasses.dataclass(frozen=True)
 class Sample:
     """`full` adds transactions, compaction, tiering, users, ACLs, quotas and the archive, which WAL 3 did not have.
 
-    `shares` adds a share group, which needs feature level 15."""
+    `shares` adds a share group, which needs feature level 15. `level_18` adds sorted segments, a share group with a long
+    list of discarded records, a Streams group and an API key with an expiry date."""
 
     full: bool
     shares: bool = False
+    level_18: bool = False
 
     @property
     def topics(self) -> dict[str, tuple[int, int, dict[str, str]]]:
@@ -57,11 +62,12 @@ class Sample:
             "empty": (2, 1, FOREVER | {"retention.bytes": "123456789"}),
         }
         more = {"payments": (2, 3, FOREVER), "profiles": (1, 3, COMPACTED), "tiered": (1, 3, TIERED)}
-        return basic | (more if self.full else {}) | ({"jobs": (1, 3, FOREVER)} if self.shares else {})
+        newer = {"readings": (2, 3, FOREVER), "tasks": (1, 3, FOREVER)} if self.level_18 else {}
+        return basic | (more if self.full else {}) | ({"jobs": (1, 3, FOREVER)} if self.shares else {}) | newer
 
     @property
     def groups(self) -> list[str]:
-        return ["billing", "reports", "settlement"] if self.full else ["billing", "reports"]
+        return ["billing", "reports"] + (["settlement"] if self.full else []) + ([STREAMS_GROUP] if self.level_18 else [])
 
     def cluster(self, node_class: type[Node] = Node) -> Any:
         """Returns three nodes that are configured and not yet started. The archive is the folder `archive` beside them."""
@@ -70,6 +76,8 @@ class Sample:
         if self.full:
             settings["broker"]["offsets_retention_minutes"] = 2**31 - 1
             settings["acl"] = {"enabled": True, "super_users": ["User:ANONYMOUS"]}
+        if self.level_18:
+            settings["sort_after_ms"] = 1000
         cluster = clusters.Cluster(3, node_class, settings)
         if self.full:
             archive_of(cluster).mkdir()
@@ -98,12 +106,20 @@ class Sample:
             consumer.commit(offsets=offsets, asynchronous=False)
         with consuming(cluster, "reports") as consumer:
             consumer.commit(offsets=[TopicPartition("trimmed", 0, 25), TopicPartition("orders", 1, 0)], asynchronous=False)
+        if self.level_18:
+            write_scattered(cluster)
+            # Over 1,000 separate ranges need the second version of the share state.
+            write_share_group(cluster, "tasks", 2100, range(1, 2100, 2))
+            write_streams_group(cluster)
+            cluster.request("/admin/v1/keys", {"name": "expiring-key", "role": "read", "expires_in_ms": 3650 * 86_400_000})
         if self.full:
             write_transactions(cluster)
             write_compacted_and_tiered(cluster)
             write_access(cluster)
         if self.shares:
-            write_share_group(cluster)
+            write_share_group(cluster, "jobs", 5, range(1, 2))
+        if self.level_18:
+            until(lambda: all(map(has_sorted_segment, cluster.nodes)), "the scattered records are sorted", SECONDS, 0.5)
         roles = ("read", "operator")
         return {role: cluster.request("/admin/v1/keys", {"name": f"{role}-key", "role": role})["secret"] for role in roles}
 
@@ -204,41 +220,89 @@ def write_compacted_and_tiered(cluster: Any) -> None:
     until(is_done, "old records are compacted away, or in the archive alone", SECONDS, 1)
 
 
-def write_share_group(cluster: Any) -> None:
-    """The group `workers` finishes five of eight jobs, and rejects the second."""
+def write_scattered(cluster: Any) -> None:
+    """Writes each record as a log entry of its own. They are sorted once other records have filled their WAL file."""
+    with producing(cluster, {"linger.ms": 0}) as producer:
+        for n in range(200):
+            producer.produce("readings", f"reading {n}", partition=n % 2, timestamp=FIRST_TIMESTAMP + n)
+            producer.flush(SECONDS)
+
+
+def has_sorted_segment(node: Any) -> bool:
+    files = node.admin("/admin/v1/storage", timeout=SECONDS)["files"]
+    return any(pin["topic"] == "readings" for file in files if file["kind"] == "segment" for pin in file["pinned_by"])
+
+
+def write_streams_group(cluster: Any) -> None:
+    """One member joins a group that has an offset, so that the group outlives it. No Python client has this request."""
+    with consuming(cluster, STREAMS_GROUP) as consumer:
+        consumer.commit(offsets=[TopicPartition("readings", 0, 40)], asynchronous=False)
+
+    def string(value: str) -> bytes:
+        return bytes([len(value) + 1]) + value.encode()
+
+    null, no_tags, false, empty, one_item, present, absent = (bytes([n]) for n in (0, 0, 0, 1, 2, 1, 255))
+    streams_group_heartbeat, epoch, rebalance_timeout = 88, bytes(4), struct.pack(">i", 60_000)
+    header = struct.pack(">hhih", streams_group_heartbeat, 0, 1, 0) + no_tags
+    member = string(STREAMS_GROUP) + string("member") + epoch * 2 + null * 2 + rebalance_timeout
+    topology = present + epoch + one_item + string("0") + one_item + string("readings") + empty * 5 + no_tags * 2
+    process = empty * 3 + string("process") + absent + empty + null * 2 + false
+
+    def has_joined() -> bool:
+        for node in cluster.nodes:
+            with wire.Connection(node.address, timeout=SECONDS) as connection:
+                connection.send_frame(header + member + topology + process + no_tags)
+                connection.receive_frame()
+        return read_streams_groups(cluster) == [STREAMS_GROUP]
+
+    until(has_joined, "the Streams group exists", SECONDS, 0.5)
+
+
+def read_streams_groups(cluster: Any) -> list[str]:
+    responses = [ask(node, "ListGroups", 5, types_filter=["streams"]) for node in cluster.nodes]
+    return sorted({group["group_id"] for response in responses for group in response["groups"]})
+
+
+def write_share_group(cluster: Any, topic: str, finished: int, rejected: range) -> None:
+    """The topic's group finishes so many jobs, of which it rejects some. Three more are left."""
+    name = SHARE_GROUPS[topic]
+    progress = {"start_offsets": [finished], "discarded": [[offset, offset, "rejected"] for offset in rejected]}
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
     earliest = ConfigEntry("share.auto.offset.reset", "earliest", incremental_operation=AlterConfigOpType.SET)
-    group = ConfigResource(ResourceType.GROUP, "workers", incremental_configs=[earliest])
+    group = ConfigResource(ResourceType.GROUP, name, incremental_configs=[earliest])
     admin.incremental_alter_configs([group])[group].result(SECONDS)
 
     def produce(numbers: range) -> None:
         with producing(cluster) as producer:
             for n in numbers:
-                producer.produce("jobs", f"job {n}", timestamp=FIRST_TIMESTAMP + n)
+                producer.produce(topic, f"job {n}", timestamp=FIRST_TIMESTAMP + n)
 
-    produce(range(5))
-    settings = {"bootstrap.servers": cluster.bootstrap, "group.id": "workers", "share.acknowledgement.mode": "explicit"}
+    produce(range(finished))
+    settings = {"bootstrap.servers": cluster.bootstrap, "group.id": name, "share.acknowledgement.mode": "explicit"}
     with ShareConsumer(settings) as member:
-        member.subscribe(["jobs"])
+        member.subscribe([topic])
 
         def has_finished() -> bool:
             for job in member.poll(0.5):
-                member.acknowledge(job, AcknowledgeType.REJECT if job.offset() == 1 else AcknowledgeType.ACCEPT)
+                member.acknowledge(job, AcknowledgeType.REJECT if job.offset() in rejected else AcknowledgeType.ACCEPT)
             member.commit_sync(SECONDS)
-            return bool(read_share_group(cluster) == {"start_offsets": [5], "discarded": [[1, 1, "rejected"]]})
+            return bool(read_share_group(cluster, name) == progress)
 
-        until(has_finished, "the share group has finished five jobs", SECONDS)
-    produce(range(5, 8))
+        until(has_finished, "the share group has finished its jobs", SECONDS)
+    produce(range(finished, finished + 3))
 
 
-def read_share_group(cluster: Any) -> Json:
-    """Returns the progress of the group `workers`, or None while it has none."""
-    described, discarded = (cluster.nodes[0].ctl("group", verb, "workers", "-o", "json") for verb in ("describe", "discarded"))
+def read_share_group(cluster: Any, name: str) -> Json:
+    """Returns the progress of a share group, or None while it has none."""
+    described = cluster.nodes[0].ctl("group", "describe", name, "-o", "json")
+    discarded = cluster.nodes[0].ctl("group", "discarded", name, "--limit", 10_000, "-o", "json")
     if described.returncode or discarded.returncode:
         return None
     return {
         "start_offsets": [partition["committed"] for partition in json.loads(described.stdout)["partitions"]],
-        "discarded": [[it["first_offset"], it["last_offset"], it["cause"]] for it in json.loads(discarded.stdout)["ranges"]],
+        "discarded": sorted(
+            [it["first_offset"], it["last_offset"], it["cause"]] for it in json.loads(discarded.stdout)["ranges"]
+        ),
     }
 
 

@@ -19,6 +19,7 @@ SAMPLES = {
     "3a3cd8e": Sample(full=True),  # WAL 4, and the first archive format
     "34d55c9c": Sample(full=True),  # the second archive format
     "fc833aab": Sample(full=True, shares=True),  # WAL summaries, share groups and the archive's marker
+    "85472da5": Sample(full=True, shares=True, level_18=True),  # segment format 5 and share state 2
 }
 EXPECTED = "expected.json"
 
@@ -38,8 +39,14 @@ def file_of(commit: str) -> pathlib.Path:
 def read_cluster(cluster: Any, content: Sample) -> Json:
     """Returns what belongs to this very cluster, and so does not come back from an archive."""
     keys = cluster.request("/admin/v1/keys")["keys"]
-    shares = {"shares": until(lambda: sample.read_share_group(cluster), "the share group is loaded")} if content.shares else {}
-    return shares | {
+    optional = {}
+    if content.shares:
+        optional["shares"] = until(lambda: sample.read_share_group(cluster, "workers"), "the share group is loaded")
+    if content.level_18:
+        optional["long_list"] = until(lambda: sample.read_share_group(cluster, "reviewers"), "the share group is loaded")
+        optional["streams"] = until(lambda: sample.read_streams_groups(cluster), "the Streams group is loaded")
+        optional["key_expiry"] = {key["name"]: key.get("expires_at_ms") for key in keys}
+    return optional | {
         "cluster_id": cluster.status()["cluster_id"],
         "replicas": {topic: [at.replicas for _, at in sorted(cluster.partitions(topic).items())] for topic in content.topics},
         "keys": sorted([key["id"], key["name"], key["role"]] for key in keys),
@@ -52,7 +59,7 @@ def wait_archived(cluster: Any, content: Sample, expected: Json) -> None:
     def is_archived(topic: str) -> bool:
         done = cluster.nodes[0].ctl("restore", topic, "--as", "copy", "--dry-run", "-o", "json")
         groups = sum(any(name.startswith(f"{topic}-") for name in offsets) for offsets in expected["offsets"].values())
-        share_groups = 1 if topic == "jobs" else 0
+        share_groups = 1 if topic in sample.SHARE_GROUPS else 0
         return bool(done.returncode == 0 and json.loads(done.stdout)["groups"] == groups + share_groups)
 
     def has_everything() -> bool:

@@ -1,7 +1,6 @@
 """Nine nodes in three racks are upgraded from the newest release, and then live through faults without an operator.
 
 The nodes use TLS and ACLs, and have limited links, disks and memory. `pytest -s` prints the pauses and the memory.
-The machine must be idle: after a shortage of CPU time, the elections of 2.4.0 can keep its cores saturated for minutes.
 """
 
 import collections
