@@ -25,6 +25,7 @@ pytestmark = pytest.mark.timeout(600)
 QUICK_START = "setup/quick-start.md"
 # How many blocks of the quick start a page's reader has behind him; all of them where it is not said.
 BEGINS_AFTER = {QUICK_START: 0, "setup/standalone.md": 0, "diagnosis/disasters.md": 3, "data/backup.md": 4, "setup/migration.md": 3, "nodes/testing-node-removal.md": 3}
+BEGINS_AFTER["diagnosis/snapshots.md"] = 3
 KINDS = {"bash", "console", "text", "toml", "sh"}
 # Blocks of commands that are not run, and why: {(page, kind): reason}. All others are.
 NOT_RUN = {

@@ -40,5 +40,8 @@ pub use base::context::NewId;
 pub use base::last_lines;
 pub use base::partitions::Partitions;
 pub use base::resources::Resources;
+pub use chronik_cluster::snapshots::SnapshotUse;
 pub use node::Node;
-pub use startup::{Host, RecoveryError, Running, StartError, recover_metadata, start};
+pub use startup::{
+    Host, MarkAction, RecoveryError, Running, StartError, mark_snapshot, recover_metadata, start,
+};

@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::checksummed;
+use super::snapshots::SnapshotMark;
 use chronik_metadata::{FIRST_INCARNATION, FIRST_LEVEL, Level, Renewal, Replica};
 use chronik_raft::transport::hello::{Cluster, InitialVoter};
 use chronik_raft::transport::positions::PeerPosition;
@@ -50,6 +51,9 @@ pub struct Identity {
     /// force.
     #[serde(default = "first_level")]
     pub founding_level: Level,
+    /// Present from the operator's command until the node continues from its snapshot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshot_mark: Option<SnapshotMark>,
 }
 
 fn first_level() -> Level {
@@ -277,6 +281,7 @@ mod tests {
             node_id: 2,
             incarnation: FIRST_INCARNATION,
             metadata_incarnation: None,
+            snapshot_mark: None,
             directory_id: Uuid::from_u128(2),
             registered: true,
             founders: [1, 2, 3].map(founder).into(),

@@ -7,6 +7,7 @@
 //!   [`join_secret`]: how a node proves that it may.
 //! - [`discovery`]: finds nodes by DNS. [`announcer`]: tells them this node's addresses. [`address_book`]: theirs.
 //! - [`invitation`]: probes the addresses of a node before it is invited.
+//! - [`snapshots`]: which metadata continues after all disks were restored from snapshots.
 //! - [`retirement`]: when this node believes that the cluster has removed it.
 //! - [`metadata_state`]: the state machine of the metadata group; [`metadata_log`]: proposals to the group from any
 //!   node.
@@ -52,6 +53,7 @@ mod repair;
 pub mod reports;
 pub mod retirement;
 pub mod retry;
+pub mod snapshots;
 pub mod view;
 pub mod voters;
 

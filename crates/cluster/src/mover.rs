@@ -11,12 +11,14 @@
 //! Must never: decide where replicas go (that is in the metadata), wait for one group with the others, or act on
 //! an outdated target or leadership. Once a move is finished, nothing compares the group's members with the metadata.
 
+mod outages;
 mod scheduler;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use outages::Outages;
 use parking_lot::Mutex;
 use scheduler::{Awaited, Candidate, MoveScheduler};
 use tokio::time::Instant;
@@ -49,6 +51,7 @@ pub struct Mover {
     voters: VoterSelector,
     /// Chooses the moves to work on.
     scheduler: Mutex<MoveScheduler>,
+    outages: Mutex<Outages>,
     /// The groups for which a step is in progress.
     busy: Mutex<HashSet<GroupId>>,
     catch_ups: Mutex<HashMap<GroupId, HashMap<RaftNodeId, CatchUp>>>,
@@ -91,6 +94,7 @@ impl Mover {
             defaults,
             voters,
             scheduler,
+            outages: Mutex::default(),
             busy,
             catch_ups,
         })
@@ -100,16 +104,36 @@ impl Mover {
     pub fn tick(self: &Arc<Self>) {
         let image = self.metadata.image();
         let led = |group: &GroupId| self.groups.get(*group).is_some_and(|g| g.leads().is_some());
+        let moves: Vec<GroupId> = image.moves().filter(led).collect();
+        let urgent = self.unthrottle_urgent(&image, &moves);
         let candidate = |group| {
             let repairs = image.partition(group).is_some_and(|(_, _, p)| is_repair(&image, p));
-            Candidate { group, repairs }
+            Candidate { group, repairs, is_urgent: urgent.contains(&group) }
         };
-        let mut active = self.scheduler.lock().choose(image.moves().filter(led).map(candidate));
+        let mut active = self.scheduler.lock().choose(moves.into_iter().map(candidate));
         active.extend(Some(METADATA_GROUP).filter(led));
         self.catch_ups.lock().retain(|group, _| active.contains(group));
         for group in active {
             self.advance(&image, group);
         }
+    }
+
+    /// Exempts from the throttle the copies without which their partitions reject writes. Returns these partitions.
+    fn unthrottle_urgent(&self, image: &MetadataImage, moves: &[GroupId]) -> BTreeSet<GroupId> {
+        let defaults = self.defaults.at(image, None);
+        let rejects_writes = |group: &GroupId| {
+            image.partition(*group).zip(self.liveness.leadership(*group)).is_some_and(
+                |((topic, _, partition), led)| {
+                    (led.isr.len() as i32) < min_insync_replicas(topic, partition, &defaults)
+                },
+            )
+        };
+        let urgent = self.outages.lock().update(moves.iter().copied().filter(rejects_writes), Instant::now());
+        let partitions = urgent.iter().filter_map(|group| image.partition(*group));
+        let copies =
+            partitions.flat_map(|(_, _, p)| newcomers(p).map(|replica| (p.group, raft_id(*replica))));
+        self.groups.set_unthrottled(copies.collect());
+        urgent
     }
 
     fn advance(self: &Arc<Self>, image: &MetadataImage, id: GroupId) {

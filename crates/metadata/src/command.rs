@@ -450,11 +450,15 @@ pub struct RecoverRequest {
     pub copy: Replica,
     /// The end of that log.
     pub end_offset: i64,
-    /// The brokers that should hold the partition afterwards, that of `copy` among them.
+    /// The brokers that should hold the partition afterwards, that of `copy` among them unless the logs are from
+    /// snapshots.
     pub replicas: Vec<BrokerId>,
     /// The brokers whose logs are damaged, and given up like lost ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub damaged: Vec<BrokerId>,
+    /// The lost replicas whose committed entries are a prefix of that log. Their successors begin with those entries.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reused: Vec<Replica>,
     /// The archived records after the end of that log. The partition restores them before it serves clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restoring: Option<Restoring>,

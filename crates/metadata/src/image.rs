@@ -25,6 +25,7 @@ use super::operation::Operation;
 use super::partition::{FIRST_PARTITION_GROUP, GroupId, Partition, Replica};
 use super::placement::{Candidate, Load};
 use super::repair::Repairs;
+use super::snapshot_recovery::SnapshotRecovery;
 use super::timelines::Timelines;
 use super::topic_config::BrokerSettings;
 use super::topic_name::folded;
@@ -122,6 +123,7 @@ pub struct MetadataImage {
     pub(super) next_incarnation: u32,
     pub(super) next_operation: u64,
     pub(super) next_producer_id: i64,
+    pub(super) snapshot_recovery: Option<Arc<SnapshotRecovery>>,
     pub(super) recovered_from: Option<(BrokerId, i64)>,
     pub(super) archive_id: Option<String>,
     pub(super) timelines: Timelines,
@@ -553,6 +555,7 @@ impl PartialEq for MetadataImage {
             && self.restoring == other.restoring
             && self.next_group == other.next_group
             && self.next_producer_id == other.next_producer_id
+            && self.snapshot_recovery == other.snapshot_recovery
             && self.recovered_from == other.recovered_from
             && self.links == other.links
             && self.timelines == other.timelines

@@ -213,7 +213,13 @@ pub fn level_of(command: &Command) -> Level {
         }
         Command::Recover { partitions, lost: _, metadata_from: _, now_ms: _ } => {
             let is_restored = partitions.iter().any(|request| request.restoring.is_some());
-            if is_restored { RECOVER_FROM_ARCHIVE_LEVEL } else { RECOVERY_LEVEL }
+            if partitions.iter().any(|request| !request.reused.is_empty()) {
+                TIMELINE_LEVEL
+            } else if is_restored {
+                RECOVER_FROM_ARCHIVE_LEVEL
+            } else {
+                RECOVERY_LEVEL
+            }
         }
         Command::AlterUsers { changes, hiding_key: _ } => {
             changes.iter().map(level_of_user_change).max().unwrap_or(ACCESS_LEVEL)

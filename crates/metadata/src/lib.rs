@@ -32,6 +32,7 @@ mod read_replicas;
 mod repair;
 mod revision;
 mod snapshot;
+mod snapshot_recovery;
 pub mod timelines;
 mod topic_config;
 mod topic_name;
@@ -68,6 +69,7 @@ pub use read_replicas::ReadReplicaRequest;
 pub use repair::RepairPhase;
 pub use revision::{Revision, Subject};
 pub use snapshot::level_of_snapshot;
+pub use snapshot_recovery::{RestoredBroker, SnapshotRecovery};
 pub use topic_config::{
     BrokerSettings, Compaction, ConfigEntry, ConfigError, ConfigSource, ConfigType, DEAD_LETTERS_ENABLE,
     DynamicDefaults, Effect, Incoming, LEADER_RACKS, MAX_MESSAGE_BYTES_LIMIT, READ_REPLICA_RACKS,

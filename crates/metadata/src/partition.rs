@@ -25,6 +25,13 @@ pub struct Replica {
     pub incarnation: u32,
 }
 
+impl Replica {
+    /// Stands for the empty log in a [`Recovery`] of a partition of which no snapshot has one.
+    pub fn without_log(broker: BrokerId) -> Self {
+        Self { broker, incarnation: 0 }
+    }
+}
+
 /// A partition and the Raft group behind it.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(from = "DeserializeView")]
@@ -92,6 +99,9 @@ pub struct Recovery {
     /// The replica whose log was used. Its broker continues that log under a new Raft node id, as the group's
     /// only initial voter.
     pub copy: Replica,
+    /// The lost replicas whose committed entries are a prefix of that log. Their successors begin with those entries.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reused: Vec<Replica>,
     /// The end of that log.
     pub end_offset: i64,
     /// The end of that log with the records from the archive. New records get the offsets from here on, which lost
@@ -163,7 +173,13 @@ impl Partition {
 
     /// Returns the replica whose log `replica` continues, if `replica` re-bootstrapped the group.
     pub fn predecessor(&self, replica: Replica) -> Option<Replica> {
-        self.recovery.as_ref().filter(|_| self.founders == [replica]).map(|recovery| recovery.copy)
+        let copy = self.recovery.as_ref().filter(|_| self.founders == [replica])?.copy;
+        (copy != Replica::without_log(copy.broker)).then_some(copy)
+    }
+
+    /// Returns the lost replica with whose committed entries a new follower on the broker begins.
+    pub fn reused_log(&self, broker: BrokerId) -> Option<Replica> {
+        self.recovery.as_ref()?.reused.iter().copied().find(|replica| replica.broker == broker)
     }
 
     /// Whether the partition was recovered from one log and does not have its other replicas yet. Such a move cannot

@@ -25,6 +25,7 @@ use super::node_settings::NodeSettings;
 use super::operation::Operation;
 use super::partition::GroupId;
 use super::repair::Repairs;
+use super::snapshot_recovery::SnapshotRecovery;
 use super::timelines::Timelines;
 use super::topic_config::BrokerSettings;
 use super::user::HidingKey;
@@ -60,6 +61,8 @@ struct SerializeView<'a> {
     invited: &'a BTreeMap<BrokerId, Endpoints>,
     retired: &'a BTreeMap<Uuid, BrokerId>,
     operations: Vec<&'a Operation>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    snapshot_recovery: Option<&'a SnapshotRecovery>,
     #[serde(skip_serializing_if = "Option::is_none")]
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -118,6 +121,8 @@ struct Read {
     retired: BTreeMap<Uuid, BrokerId>,
     #[serde(default)]
     operations: Vec<Operation>,
+    #[serde(default)]
+    snapshot_recovery: Option<SnapshotRecovery>,
     #[serde(default)]
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(default)]
@@ -182,6 +187,7 @@ impl Serialize for MetadataImage {
             invited: &self.invited,
             retired: &self.retired,
             operations: self.operations().collect(),
+            snapshot_recovery: self.snapshot_recovery(),
             recovered_from: self.recovered_from,
             archive_id: self.archive_id(),
             following: self.following(),
@@ -224,6 +230,7 @@ impl TryFrom<Read> for MetadataImage {
         image.next_incarnation = read.next_incarnation;
         image.next_operation = read.next_operation;
         image.next_producer_id = read.next_producer_id;
+        image.snapshot_recovery = read.snapshot_recovery.map(Arc::new);
         image.recovered_from = read.recovered_from;
         image.archive_id = read.archive_id;
         image.following = read.following;

@@ -37,5 +37,6 @@ pub use self::replica::proposals::ProposeError;
 pub use self::replica::steady::CommitTime;
 pub use self::runtimes::Runtimes;
 pub use self::storage::machine::{Applied, Payload, StateMachine};
+pub use self::storage::restored;
 pub use self::timing::Timing;
 pub use self::types::{Command, GroupId, METADATA_GROUP, RaftNodeId, Reply};

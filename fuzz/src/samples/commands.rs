@@ -69,6 +69,7 @@ pub fn changes() -> Vec<Command> {
         end_offset: 5,
         replicas: vec![1, 4],
         damaged: vec![],
+        reused: vec![],
         restoring: None,
     };
     let rebalance = OperationKind::Rebalance {

@@ -41,6 +41,7 @@ pub fn wal() -> Vec<Vec<u8>> {
     let directory_id = Uuid::from_u128(2);
     let identity = Identity {
         metadata_incarnation: None,
+        snapshot_mark: None,
         cluster_id: "cluster".into(),
         node_id: 1,
         incarnation: FIRST_INCARNATION,

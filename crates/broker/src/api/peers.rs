@@ -41,6 +41,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.placement, Placement::hand_over_here);
     handlers.serve(&node.placement, Placement::report);
     handlers.serve(&node.placement, Placement::report_logs);
+    handlers.serve(&node.placement, Placement::report_fingerprints);
     handlers.serve(&node.placement, Placement::report_disk_usage);
     handlers.serve(&node.consumer_groups, ConsumerGroups::handle_group_query);
     handlers.serve(&node.transactions, Transactions::register_here);

@@ -62,7 +62,8 @@ pub(crate) fn lost_owner(
         || partition.members().chain(partition.founders.iter().copied()).filter(|it| it.broker == me).min();
     let owner = groups.owner(group).map(replica).or_else(oldest)?;
     let successor = partition.replica_on(me).filter(|new| !image.is_lost(new));
-    let is_continued = successor.and_then(|new| partition.predecessor(new)) == Some(owner);
+    let is_continued =
+        successor.and_then(|new| partition.predecessor(new).or(partition.reused_log(me))) == Some(owner);
     (image.is_lost(&owner) && !is_continued && (log.state().last.is_some() || log.is_quarantined()))
         .then_some(owner)
 }

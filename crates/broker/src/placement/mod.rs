@@ -5,9 +5,10 @@
 //! - [`leadership`]: transferring the leadership of a partition; [`drain`]: keeping leaderships away from a node;
 //! - [`replacement`]: checking and following the replacement of a node that has lost its disk;
 //! - [`recovery`]: continuing partitions that have lost a majority permanently, with what is left of their
-//!   [`logs`].
+//!   [`logs`], which [`fingerprints`] compares.
 
 mod drain;
+mod fingerprints;
 mod leadership;
 mod logs;
 mod moves;

@@ -21,6 +21,7 @@ use crate::data::group_config::{share_policy, share_settings};
 use crate::data::history;
 use crate::data::topics::producer_ids;
 use crate::node::Node;
+use crate::placement::Placement;
 
 /// `serving` is the runtime that serves clients.
 pub(super) fn start_tasks(node: &Node, serving: &Handle) {
@@ -38,6 +39,7 @@ pub(super) fn start_tasks(node: &Node, serving: &Handle) {
     tasks.every("replica moves", mover::TICK_INTERVAL, &mover, async |mover| mover.tick());
     tasks.spawn("controller", node, run_controller);
     tasks.spawn("leadership transfers", &node.context, transfer_leaderships);
+    tasks.spawn("snapshot recovery", &node.placement, Placement::recover_snapshots);
     tasks.spawn("demotion", &node.context, run_demotion);
     tasks.essential("replicas", &Handle::current(), |task, stop| follow_metadata(node.clone(), task, stop));
     // It starts the tasks of the coordinators, which belong where their clients are served.

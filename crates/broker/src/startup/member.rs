@@ -85,6 +85,13 @@ impl Member {
         serve_peers(config, tls, &service, host, tasks).await?;
         let Entry { identity, members } = match known {
             None => joining::enter(&storage.data_dir, &node, &config.formation, &announced).await?,
+            Some(ref identity @ Identity { snapshot_mark: Some(ref mark), .. }) => {
+                let addresses = configured_peers(config).into_values().map(|it| it.raft).collect();
+                let inbox = admission.snapshot_reports();
+                storage
+                    .continue_from_snapshot((&node, identity), mark, &addresses, (inbox, &announced))
+                    .await?
+            }
             Some(identity) => match storage.needed_renewal(&identity) {
                 None => Entry { identity, members: configured_peers(config) },
                 Some(renewal) => {

@@ -91,6 +91,12 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
     let data_dir = DataDir::new(Arc::new(LocalDisk), &config.data_dir);
     let identity = data_dir.identity(config.node_id)?.ok_or_else(no_metadata)?;
     check_user(&config.data_dir.join("identity.json"))?;
+    if let Some(mark) = &identity.snapshot_mark {
+        let command = mark.purpose.command();
+        return Err(RecoveryError::Refused(format!(
+            "the data directory is marked: start the node, or run `{command} --cancel`"
+        )));
+    }
     let dialer = Dialer::new(open_node_tls(config)?);
     let (wal, recovered) = super::storage::open_wal(config, Options::default())?;
     let last = wal.group(METADATA_GROUP).state().last.ok_or_else(no_metadata)?;
@@ -342,7 +348,7 @@ fn check(
 
 /// Checks that a file of the node belongs to the current user: the node must be able to read the files that the
 /// recovery creates. The directory itself may belong to root, as a Kubernetes volume does.
-fn check_user(file: &Path) -> Result<(), RecoveryError> {
+pub(super) fn check_user(file: &Path) -> Result<(), RecoveryError> {
     let owner = std::fs::metadata(file).map(|found| found.uid());
     let is_mine = owner.is_ok_and(|owner| owner == rustix::process::geteuid().as_raw());
     if is_mine {

@@ -20,6 +20,7 @@ mod positions;
 mod readiness;
 mod registration;
 mod renewal;
+mod snapshots;
 mod storage;
 mod watchers;
 
@@ -65,6 +66,7 @@ use member::{founders, known_levels, start_metadata, timing};
 pub use metadata_recovery::{RecoveryError, recover_metadata};
 use port_tls::PortTls;
 use port_tls::open_node_tls;
+pub use snapshots::mark::{MarkAction, mark_snapshot};
 use storage::Storage;
 
 /// A node that runs.

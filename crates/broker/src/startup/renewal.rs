@@ -102,7 +102,7 @@ fn is_corrupt_from(log: &GroupLog, index: u64) -> bool {
     }
 }
 
-async fn remove(log: &GroupLog) -> io::Result<()> {
+pub(super) async fn remove(log: &GroupLog) -> io::Result<()> {
     let (done, removed) = tokio::sync::oneshot::channel();
     log.remove(Box::new(|result| drop(done.send(result))))?;
     removed.await.map_err(io::Error::other)?

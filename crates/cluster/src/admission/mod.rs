@@ -7,6 +7,7 @@
 
 mod address_change;
 mod renewal;
+mod snapshots;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -21,6 +22,7 @@ use uuid::Uuid;
 
 use super::address_book::AddressBook;
 use super::join_secret::{JoinSecret, Request};
+use super::snapshots::{Report, ReportInbox};
 use super::{MetadataLog, ProposalError};
 use chronik_metadata::{BrokerId, Command, Endpoints, MetadataError, MetadataImage, Outcome};
 use chronik_raft::liveness::Liveness;
@@ -67,6 +69,7 @@ pub struct JoinAdmission {
     secret: JoinSecret,
     dialer: Dialer,
     addresses: AddressBook,
+    snapshot_reports: ReportInbox,
     registry: OnceLock<Arc<dyn Registry>>,
     /// When a false claim to each node id was last logged.
     logged: Mutex<BTreeMap<BrokerId, Instant>>,
@@ -75,8 +78,8 @@ pub struct JoinAdmission {
 impl JoinAdmission {
     /// Creates the admission check for a starting node, which neither rejects peers nor accepts joins.
     pub fn new(me: BrokerId, announced: Announced, secret: JoinSecret, dialer: Dialer) -> Self {
-        let (addresses, registry, logged) = Default::default();
-        Self { me, announced, secret, dialer, addresses, registry, logged }
+        let (addresses, snapshot_reports, registry, logged) = Default::default();
+        Self { me, announced, secret, dialer, addresses, snapshot_reports, registry, logged }
     }
 
     /// The addresses of the other nodes, with the changes that were accepted here.
@@ -134,6 +137,11 @@ impl JoinAdmission {
 
 impl Admission for JoinAdmission {
     fn join(&self, registration: Bytes, cluster_id: String, credentials: Credentials) -> BoxFuture<Verdict> {
+        if let Ok(report) = serde_json::from_slice::<Report>(&registration) {
+            let authorized = self.authorize_join(report.broker.id, false, &registration, &credentials);
+            let verdict = authorized.map_or_else(Verdict::Refused, |()| self.respond_to_report(report));
+            return Box::pin(std::future::ready(verdict));
+        }
         let cluster = self.announced.get().cluster.clone();
         let (Some(cluster), Some(registry)) = (cluster, self.registry.get().cloned()) else {
             let verdict = Verdict::Later(format!("node {} is still starting", self.me));

@@ -61,6 +61,8 @@ pub enum Method {
     Vouch = 9,
     /// Report what the node has of groups that have no leader.
     Logs = 10,
+    /// Report checksums of the last entries of logs that were restored from snapshots.
+    Fingerprints = 119,
     /// Read the cluster history topic.
     History = 11,
     /// Report the node's own measurements of the last hour.
@@ -158,6 +160,7 @@ impl Method {
             | Self::Admin
             | Self::Vouch
             | Self::Logs
+            | Self::Fingerprints
             | Self::History
             | Self::Past
             | Self::Traffic

@@ -5,8 +5,9 @@
 //! it is announced, and the directory id before any message is sent.
 
 mod renewal;
+mod snapshots;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chronik_config::{Formation, NODE_IDS, Peer};
@@ -27,6 +28,8 @@ use super::metadata_log::encode;
 use chronik_metadata::{Command, Endpoints, FIRST_INCARNATION, FIRST_LEVEL, Level, Standing};
 use chronik_raft::transport::hello::{self, Announced, Cluster, InitialVoter, Introduction, Joined, Verdict};
 use chronik_raft::transport::{Dialer, PeerAddress};
+
+pub use snapshots::RecoveryRole;
 
 /// The pause between hello requests while a cluster is being bootstrapped.
 const HELLO_PAUSE: Duration = Duration::from_millis(100);
@@ -144,6 +147,16 @@ type PeerAddresses = BTreeMap<i32, String>;
 impl JoiningNode {
     fn as_initial_voter(&self) -> InitialVoter {
         InitialVoter { id: self.id, directory_id: self.directory_id }
+    }
+
+    /// These Raft addresses and those in DNS, each with its dialer.
+    async fn targets(&self, addresses: &BTreeSet<String>) -> Vec<(Dialer, String)> {
+        let mut targets: Vec<_> = addresses.iter().map(|it| (self.dialer.clone(), it.clone())).collect();
+        if let Some(discovery) = &self.discovery {
+            let discovered = discovery.addresses().await.unwrap_or_default();
+            targets.extend(discovered.into_iter().map(|it| (discovery.dialer(&self.dialer), it)));
+        }
+        targets
     }
 
     async fn enter_among_peers(&self, members: BTreeMap<i32, PeerAddress>) -> Result<Entry, JoinError> {
@@ -324,6 +337,7 @@ impl JoiningNode {
             node_id: self.id,
             incarnation,
             metadata_incarnation: None,
+            snapshot_mark: None,
             directory_id: self.directory_id,
             registered: false,
             founders,

@@ -23,12 +23,7 @@ impl JoiningNode {
         let (mut replaces, mut renewal) = (identity.metadata_replica().incarnation, renewal);
         let mut wait_reasons = WaitReasons::default();
         loop {
-            let mut targets: Vec<_> = addresses.iter().map(|it| (self.dialer.clone(), it.clone())).collect();
-            if let Some(discovery) = &self.discovery {
-                let discovered = discovery.addresses().await.unwrap_or_default();
-                targets.extend(discovered.into_iter().map(|it| (discovery.dialer(&self.dialer), it)));
-            }
-            for (number, (dialer, address)) in (0..).zip(targets) {
+            for (number, (dialer, address)) in (0..).zip(self.targets(addresses).await) {
                 let (id, directory_id) = (self.id, self.directory_id);
                 let request = encode(&Command::RenewBroker { id, directory_id, replaces, renewal });
                 let proof = self.secret.prove(Request::Join { registration: &request });

@@ -118,6 +118,7 @@ impl Machines {
             node_id: id,
             incarnation: FIRST_INCARNATION,
             metadata_incarnation: None,
+            snapshot_mark: None,
             directory_id: self.directory(id).directory_id,
             registered,
             founders,

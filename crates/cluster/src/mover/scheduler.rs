@@ -1,6 +1,7 @@
 //! Schedules the moves that a leader works on when there are more than it can handle at a time.
 //!
-//! Moves that replace lost replicas come first. A move that waits for a replica without progress yields its
+//! Moves that writes wait for come first, then those that replace lost replicas.
+//! A move that waits for a replica without progress yields its
 //! slot and is rechecked periodically, in case the replica has returned.
 //!
 //! Must never: read a clock. The caller passes in the time.
@@ -24,6 +25,8 @@ pub(super) struct Candidate {
     pub(super) group: GroupId,
     /// Whether it replaces a lost replica.
     pub(super) repairs: bool,
+    /// Whether the partition rejects writes until it is done.
+    pub(super) is_urgent: bool,
 }
 
 /// The state of the replicas that a move waits for.
@@ -56,7 +59,7 @@ impl MoveScheduler {
         let groups: HashSet<GroupId> = candidates.iter().map(|c| c.group).collect();
         self.waiting.retain(|group, _| groups.contains(group));
         let rests = |c: &Candidate| self.waiting.get(&c.group).and_then(|w| w.rests);
-        candidates.sort_by_key(|c| (rests(c), !c.repairs, c.group));
+        candidates.sort_by_key(|c| (rests(c), !c.is_urgent, !c.repairs, c.group));
         let at_work = candidates.iter().filter(|c| rests(c).is_none()).count();
         let chosen = at_work.min(MAX_ACTIVE_MOVES);
         let resting = (MAX_ACTIVE_MOVES - chosen).max(MAX_STALLED_CHECKS);
@@ -88,11 +91,18 @@ mod tests {
     const DEAD: Awaited = Awaited { matched: 0, alive: false };
 
     fn moves(groups: std::ops::Range<u64>) -> impl Iterator<Item = Candidate> {
-        groups.map(|group| Candidate { group, repairs: false })
+        groups.map(|group| Candidate { group, repairs: false, is_urgent: false })
     }
 
     fn having(matched: u64) -> Awaited {
         Awaited { matched, alive: true }
+    }
+
+    #[test]
+    fn a_move_that_writes_wait_for_precedes_all_repairs() {
+        let candidates =
+            (0..100).map(|group| Candidate { group, repairs: group < 99, is_urgent: group == 99 });
+        assert_eq!(MoveScheduler::default().choose(candidates)[0], 99);
     }
 
     #[test]
@@ -143,7 +153,7 @@ mod tests {
 
     #[test]
     fn what_replaces_lost_replicas_comes_first() {
-        let repair = Candidate { group: 1_000, repairs: true };
+        let repair = Candidate { group: 1_000, repairs: true, is_urgent: false };
         let chosen = MoveScheduler::default().choose(moves(0..100).chain([repair]));
         assert_eq!((chosen[0], chosen.len()), (1_000, 32));
     }

@@ -69,11 +69,13 @@ impl MetadataImage {
         request: &RecoverRequest,
         now_ms: i64,
     ) -> Result<Option<Partition>, MetadataError> {
-        let RecoverRequest { group, copy, end_offset, ref replicas, ref damaged, ref restoring } = *request;
+        let RecoverRequest { group, copy, end_offset, ref replicas, ref damaged, ref restoring, .. } =
+            *request;
         let Some(partition) = self.partition(group).map(|(_, _, partition)| partition.clone()) else {
             return Ok(None);
         };
-        if partition.recovery.as_ref().is_some_and(|done| done.copy == copy) {
+        let is_from_snapshot = self.awaits_snapshot_recovery(&partition);
+        if !is_from_snapshot && partition.recovery.as_ref().is_some_and(|done| done.copy == copy) {
             return Ok(None);
         }
         if self.has_majority(&partition, damaged) {
@@ -85,7 +87,7 @@ impl MetadataImage {
         if !is_kept && (partition.replica_on(copy.broker) != Some(copy) || !is_left(&copy)) {
             return Err(self.bad_move(group, &format!("has no such log on broker {}", copy.broker)));
         }
-        if !replicas.contains(&copy.broker) {
+        if !is_from_snapshot && !replicas.contains(&copy.broker) {
             return Err(self.bad_move(group, "would drop the replica that it is recovered from"));
         }
         self.check_move(&MoveRequest::by_operator(group, replicas.clone()), &partition)?;
@@ -101,11 +103,20 @@ impl MetadataImage {
             };
             target.push(replica);
         }
-        let founders: Vec<Replica> = target.iter().copied().filter(|r| r.broker == copy.broker).collect();
+        let founders = match target.iter().find(|r| r.broker == copy.broker) {
+            Some(founder) => vec![*founder],
+            None => vec![Replica { broker: copy.broker, incarnation: self.allocate_incarnation()? }],
+        };
         let archived_end = restoring.as_ref().or(partition.restoring.as_ref()).map_or(0, |from| from.end);
         let reused_from = (self.level >= REUSED_OFFSETS_LEVEL).then_some(end_offset.max(archived_end));
-        let recovery =
-            Some(Recovery { copy, end_offset, reused_from, at_ms: now_ms, is_over: founders == target });
+        let recovery = Some(Recovery {
+            copy,
+            reused: request.reused.clone(),
+            end_offset,
+            reused_from,
+            at_ms: now_ms,
+            is_over: founders == target,
+        });
         let mut updated =
             Partition { replicas: founders.clone(), founders, moving: None, recovery, ..partition };
         // The new group does not know them. The controller adds new ones.

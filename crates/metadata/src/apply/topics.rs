@@ -99,7 +99,11 @@ impl MetadataImage {
         }
         self.broker_settings.check_topic(&name, &deleted.topic.config)?;
         self.check_partition_count(0, deleted.topic.partitions.len())?;
-        let is_lost = |partition: &&Partition| !self.has_majority(partition, &[]);
+        let is_lost = |partition: &&Partition| {
+            let has_snapshot = self.awaits_snapshot_recovery(partition)
+                && partition.replicas.iter().any(|replica| self.registered(replica.broker));
+            !has_snapshot && !self.has_majority(partition, &[])
+        };
         if let Some(lost) = deleted.topic.partitions.iter().position(|partition| is_lost(&partition)) {
             let reason = format!(
                 "a majority of the brokers that held partition {lost} of the deleted topic '{}' have left the cluster",

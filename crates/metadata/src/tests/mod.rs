@@ -28,6 +28,7 @@ mod repair;
 mod restoring;
 mod revisions;
 mod settings;
+mod snapshot_recovery;
 mod snapshots;
 mod topics;
 mod users;

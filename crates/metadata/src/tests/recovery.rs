@@ -35,6 +35,7 @@ fn from(copy: (BrokerId, u32), replicas: &[BrokerId]) -> RecoverRequest {
         end_offset: 7,
         replicas: replicas.to_vec(),
         damaged: Vec::new(),
+        reused: Vec::new(),
         restoring: None,
     }
 }

@@ -14,6 +14,7 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
+use prost::Message;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 use tracing::error;
@@ -28,6 +29,7 @@ use crate::storage::dirty::DirtySet;
 use crate::storage::flushes::Flushes;
 use crate::storage::log::durable;
 use crate::storage::machine::{Machine, StateMachine};
+use crate::storage::restored;
 use crate::timing::Timing;
 use crate::transport::{Peers, wire};
 use crate::types::{GroupId, RaftNodeId};
@@ -136,6 +138,11 @@ impl Groups {
     /// Changes [`Timing::catch_up_rate`], also for the replicas that are catching up now.
     pub fn set_catch_up_rate(&self, rate: u64) {
         self.inner.common.throttle.set_rate(rate);
+    }
+
+    /// Sets the learners to which that rate does not apply.
+    pub fn set_unthrottled(&self, learners: BTreeSet<(GroupId, RaftNodeId)>) {
+        self.inner.common.throttle.set_exempt(learners);
     }
 
     /// Paces the wakes of groups so that their instances of openraft reserve about this much address space.
@@ -338,6 +345,24 @@ impl Groups {
         self.inner.checkpoints.lock().insert(id, checkpoint.clone());
         rebootstrap(log, me).await?;
         decode_checkpoint(&checkpoint)
+    }
+
+    /// The index up to which [`Self::reuse_log`] keeps the log of a group that does not run.
+    pub fn committed_index(&self, id: GroupId) -> Option<u64> {
+        restored::committed_index(&self.inner.wal.existing_group(id)?, &self.known_checkpoint(id).ok()??)
+    }
+
+    /// Gives the committed entries of an `earlier` replica of this node to `me`, which has not started yet. The caller
+    /// must know that the group's leader has these entries. Does nothing unless the log belongs to `earlier`.
+    pub async fn reuse_log(&self, id: GroupId, me: RaftNodeId, earlier: RaftNodeId) -> io::Result<()> {
+        let checkpoint = self.known_checkpoint(id)?.filter(|checkpoint| checkpoint.replica == earlier.raw());
+        let Some((checkpoint, index)) = checkpoint.zip(self.committed_index(id)) else { return Ok(()) };
+        let log = self.inner.wal.group(id);
+        restored::keep_prefix(&log, index).await?;
+        let checkpoint = Bytes::from(wire::Snapshot { replica: me.raw(), ..checkpoint }.encode_to_vec());
+        // A WAL file that begins meanwhile takes the state from memory.
+        self.inner.checkpoints.lock().insert(id, checkpoint.clone());
+        durable(|done| log.save_app_state(checkpoint, done)).await
     }
 
     /// The application's state in the newest checkpoint of a group that does not run. It is kept until the group runs,

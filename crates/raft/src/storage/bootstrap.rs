@@ -53,16 +53,25 @@ pub(crate) async fn bootstrap(log: &GroupLog, founders: &[RaftNodeId]) -> io::Re
 
 /// Makes this replica the only member of the log's group. The change is durable on return.
 pub(crate) async fn rebootstrap(log: &GroupLog, me: RaftNodeId) -> io::Result<()> {
-    let state = log.state();
-    let known = state.vote.map_or(0, |vote| vote.term).max(state.last.map_or(0, |last| last.term));
-    let (term, leader) = (rebootstrap_term(known), me.raw());
-    let entry =
-        entry_to_wal(Entry { log_id: log_id(term, state.next_index()), payload: voters(&[me]) }, leader);
-    durable(|done| log.save_vote(Vote { term, leader, committed: false }, done)).await?;
+    let log_id = log_id(begin_rebootstrap_term(log, me).await?, log.state().next_index());
+    let entry = entry_to_wal(Entry { log_id, payload: voters(&[me]) }, me.raw());
     durable(|done| log.append(vec![entry], done)).await
 }
 
+/// Votes for this replica in a term that has had no leader. Returns the term once the vote is durable.
+pub(super) async fn begin_rebootstrap_term(log: &GroupLog, me: RaftNodeId) -> io::Result<u64> {
+    let state = log.state();
+    let known = state.vote.map_or(0, |vote| vote.term).max(state.last.map_or(0, |last| last.term));
+    let term = rebootstrap_term(known);
+    durable(|done| log.save_vote(Vote { term, leader: me.raw(), committed: false }, done)).await?;
+    Ok(term)
+}
+
 fn voters(replicas: &[RaftNodeId]) -> EntryPayload {
-    let ids: BTreeSet<u64> = replicas.iter().map(|replica| replica.raw()).collect();
-    EntryPayload::Membership(Membership::new_with_defaults(vec![ids], []))
+    EntryPayload::Membership(membership(replicas))
+}
+
+pub(super) fn membership(voters: &[RaftNodeId]) -> Membership {
+    let ids: BTreeSet<u64> = voters.iter().map(|replica| replica.raw()).collect();
+    Membership::new_with_defaults(vec![ids], [])
 }

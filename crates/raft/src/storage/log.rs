@@ -70,7 +70,7 @@ pub(crate) async fn durable(op: impl FnOnce(chronik_wal::Done) -> Result<(), Wal
 
 /// Like `durable`, for an operation that may have to read the disk first. It runs on a blocking thread, so that it does
 /// not hold up the other groups of this runtime.
-async fn durable_blocking(
+pub(super) async fn durable_blocking(
     log: &GroupLog,
     op: impl FnOnce(&GroupLog, chronik_wal::Done) -> Result<(), WalError> + Send + 'static,
 ) -> io::Result<()> {

@@ -10,3 +10,4 @@ pub(crate) mod machine;
 pub(crate) mod placeholders;
 pub(crate) mod reader;
 pub(crate) mod responders;
+pub mod restored;

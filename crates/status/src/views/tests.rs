@@ -298,8 +298,15 @@ fn a_recovery_with_data_loss_is_reported_for_a_week() {
     let mut image = MetadataImage::clone(&snapshot.image);
     let group = groups(&image)[0];
     let (copy, end_offset) = (Replica { broker: 1, incarnation: 1 }, 1_204);
-    let left =
-        vec![RecoverRequest { group, copy, end_offset, replicas: vec![1], damaged: vec![], restoring: None }];
+    let left = vec![RecoverRequest {
+        group,
+        copy,
+        end_offset,
+        replicas: vec![1],
+        reused: vec![],
+        damaged: vec![],
+        restoring: None,
+    }];
     let lost = [2, 3].map(|id| image.broker(id).unwrap().directory_id).into();
     let (metadata_from, now_ms) = (Some(1), snapshot.taken_at_ms);
     image.apply(Command::Recover { lost, partitions: left, metadata_from, now_ms }).unwrap();

@@ -68,7 +68,7 @@ impl Archive {
     /// Takes over what is new, unless it has just done so or this is no standby.
     pub(in crate::archive) async fn follow_records(&self, followed: &mut Followed) {
         let image = self.context.metadata.image();
-        let Some(cluster) = image.following() else {
+        let Some(cluster) = image.actively_following() else {
             *followed = Followed::default();
             *self.followed_ms.lock() = None;
             self.standby_errors.lock().remove(RECORDS);

@@ -34,7 +34,7 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
         tick.tick().await;
         let image = archive.context.metadata.image();
         let leads = archive.context.metadata.leader() == Some(archive.context.id());
-        let Some(cluster) = image.following().filter(|_| leads) else {
+        let Some(cluster) = image.actively_following().filter(|_| leads) else {
             (seen, compared) = (None, None);
             archive.standby_errors.lock().remove(TOPICS);
             continue;

@@ -364,7 +364,13 @@ impl Partitions {
         let founders = assigned.founders.iter().copied().map(raft_id).collect();
         let partition = LivePartition::new(group, topic.id, index, self.shared.clone());
         let app = Arc::new(PartitionMachine(partition.clone()));
-        match self.groups.start(GroupSpec { id: group, me, founders, predecessor, preference, app }).await {
+        let started = async {
+            if let Some(earlier) = assigned.reused_log(self.me) {
+                self.groups.reuse_log(group, me, raft_id(earlier)).await?;
+            }
+            self.groups.start(GroupSpec { id: group, me, founders, predecessor, preference, app }).await
+        };
+        match started.await {
             Ok(raft) => {
                 raft.set_read_replicas(read_replicas(assigned));
                 if [CONSUMER_OFFSETS, TRANSACTION_STATE].contains(&&*topic.name) {

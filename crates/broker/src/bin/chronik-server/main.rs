@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use chronik_broker::{Host, Resources, StartError};
+use chronik_broker::{Host, MarkAction, Resources, SnapshotUse, StartError};
 use chronik_common::admin::command::ClusterCommand;
 use chronik_common::config::{
     CLUSTER_CONFIG_FILE, ConfigError, Environment, Flags, NodeConfig, load, settings,
@@ -57,6 +57,14 @@ enum Command {
     ///
     /// Run it as the user that the node runs as, with the node's configuration.
     RecoverMetadata(RecoverArgs),
+    /// Roll the cluster back: declare that the disks of all nodes were restored from snapshots.
+    ///
+    /// Run it on every node while that node is stopped, as its user and with its configuration. Then start the nodes.
+    MarkRestored(MarkArgs),
+    /// Make a new cluster of copies of another cluster's disks.
+    ///
+    /// Run it on every copy before it starts, as the node's user and with the clone's addresses in the configuration.
+    MarkCloned(MarkArgs),
     /// Exit with 0 if the node is ready, and with 1 if not. The node needs a `probe_port`.
     Probe(StartArgs),
     /// Print the version.
@@ -75,6 +83,21 @@ struct RecoverArgs {
     /// Continue without the lost nodes. Without this flag, the command only describes this node's copy.
     #[arg(long)]
     accept_loss: bool,
+    #[command(flatten)]
+    node: StartArgs,
+}
+
+#[derive(Args)]
+struct MarkArgs {
+    /// Nodes that have no snapshot; the others continue without them.
+    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    lost: Vec<i32>,
+    /// Continue without everything that came after the snapshots. Without this flag, the command is a preview.
+    #[arg(long)]
+    accept_loss: bool,
+    /// Remove the mark from this node.
+    #[arg(long, conflicts_with_all = ["accept_loss", "lost"])]
+    cancel: bool,
     #[command(flatten)]
     node: StartArgs,
 }
@@ -117,6 +140,8 @@ fn main() -> ExitCode {
             ready.map_or_else(|reason| fail(1, &reason), |()| ExitCode::SUCCESS)
         }
         Command::RecoverMetadata(args) => block_on(None, recover_metadata(args)),
+        Command::MarkRestored(args) => block_on(None, async { mark(args, SnapshotUse::Rollback) }),
+        Command::MarkCloned(args) => block_on(None, async { mark(args, SnapshotUse::Clone) }),
         Command::Cluster { command: None } => start(StartArgs::default(), Some(CLUSTER_CONFIG_FILE.into())),
         Command::Cluster { command: Some(command) } => {
             block_on(None, command.run("chronik-server cluster", &Environment::of_process()))
@@ -184,6 +209,26 @@ async fn recover_metadata(args: RecoverArgs) -> ExitCode {
         Err(e) => return fail(e.exit_code(), &e.to_string()),
     };
     match chronik_broker::recover_metadata(&config, &args.lost, args.accept_loss).await {
+        Ok(summary) => {
+            print!("{summary}");
+            ExitCode::SUCCESS
+        }
+        Err(e) => fail(1, &e.to_string()),
+    }
+}
+
+fn mark(args: MarkArgs, purpose: SnapshotUse) -> ExitCode {
+    let config = match args.node.load(None) {
+        Ok(config) => config,
+        Err(e) => return fail(e.exit_code(), &e.to_string()),
+    };
+    let action = match (args.cancel, args.accept_loss) {
+        (true, _) => MarkAction::Cancel,
+        (false, true) => MarkAction::Mark,
+        (false, false) => MarkAction::Preview,
+    };
+    let host = Host::real(NonZeroUsize::MIN).map_err(Into::into);
+    match host.and_then(|host| chronik_broker::mark_snapshot(&config, &host, purpose, &args.lost, action)) {
         Ok(summary) => {
             print!("{summary}");
             ExitCode::SUCCESS

@@ -10,6 +10,8 @@
 //!
 //! Must never: act unasked, while a majority may be left, or before every log that is not lost has been looked at.
 
+mod snapshots;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::future::ready;
 use std::time::Duration;
@@ -164,8 +166,16 @@ impl Placement {
                         }
                     }
                     (recovery.from, recovery.to) = (Some(copy.broker), replicas.clone());
-                    let restoring = None;
-                    requests.push(RecoverRequest { group, copy, end_offset, replicas, damaged, restoring });
+                    let (restoring, reused) = (None, Vec::new());
+                    requests.push(RecoverRequest {
+                        group,
+                        copy,
+                        end_offset,
+                        replicas,
+                        damaged,
+                        reused,
+                        restoring,
+                    });
                 }
             }
             found.push(recovery);
@@ -180,6 +190,12 @@ impl Placement {
         let mut view = view::view(image, condition, None, &Reports::default());
         for partition in view.partitions.iter_mut().filter(|p| dead.contains(&p.group)) {
             (partition.is_recovered, partition.fixed) = (true, false);
+            if image.partition(partition.group).is_some_and(|(_, _, it)| image.awaits_snapshot_recovery(it)) {
+                // The replicas on restored nodes stay where they are.
+                for replica in &mut partition.replicas {
+                    replica.lost = !image.registered(replica.broker);
+                }
+            }
         }
         let moves = chronik_planner::plan(&view, Goal::Repair).moves.into_iter();
         moves.filter(|m| dead.contains(&m.group)).map(|m| (m.group, m.to)).collect()

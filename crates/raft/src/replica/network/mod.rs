@@ -84,7 +84,7 @@ impl Factory {
     pub(crate) async fn admit(&self, to: RaftNodeId, bytes: usize) {
         let is_learner = self.group != METADATA_GROUP && self.learners.read().contains(&to.raw());
         if is_learner && !self.liveness.is_read_replica_in_sync(self.group, to.broker()) {
-            self.throttle.admit(bytes).await;
+            self.throttle.admit_to((self.group, to), bytes).await;
         }
     }
 

@@ -4,13 +4,17 @@
 //! This is a token bucket that goes into debt. A message of any size is let through when the bucket is not empty, and the next one
 //! waits until the debt is paid. So no message is too large, and the rate holds on average.
 //!
-//! Must never: delay a voter or the metadata. Only learners of partitions are throttled ([`super`] asks which they are).
+//! Must never: delay a voter, the metadata, or a copy that a partition needs to accept writes.
+//! Only learners of partitions are throttled ([`super`] asks which they are).
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
+
+use crate::types::{GroupId, RaftNodeId};
 
 /// The limit of one node, over all groups and peers.
 #[derive(Debug)]
@@ -18,6 +22,8 @@ pub struct Throttle {
     bucket: Mutex<Bucket>,
     /// Wakes the waiting senders when the rate changes.
     changed: Notify,
+    /// The learners that are not throttled.
+    exempt: watch::Sender<BTreeSet<(GroupId, RaftNodeId)>>,
 }
 
 #[derive(Debug)]
@@ -34,7 +40,11 @@ const BURST: Duration = Duration::from_millis(100);
 impl Throttle {
     /// A limit of `rate` bytes per second; 0: none.
     pub fn new(rate: u64) -> Self {
-        Self { bucket: Mutex::new(Bucket { rate, paid_up: Instant::now() }), changed: Notify::new() }
+        Self {
+            bucket: Mutex::new(Bucket { rate, paid_up: Instant::now() }),
+            changed: Notify::new(),
+            exempt: watch::Sender::default(),
+        }
     }
 
     /// Changes the limit. The debt was computed at the old rate, so it is dropped, and the waiting senders queue
@@ -46,6 +56,18 @@ impl Throttle {
             drop(bucket);
             self.changed.notify_waiters();
         }
+    }
+
+    /// Replaces the set of learners that are not throttled. Their waiting senders continue.
+    pub fn set_exempt(&self, learners: BTreeSet<(GroupId, RaftNodeId)>) {
+        self.exempt.send_if_modified(|exempt| std::mem::replace(exempt, learners) != *exempt);
+    }
+
+    /// Waits until `bytes` may be sent, or the learner is exempt.
+    pub async fn admit_to(&self, learner: (GroupId, RaftNodeId), bytes: usize) {
+        let mut exempt = self.exempt.subscribe();
+        let exemption = async { drop(exempt.wait_for(|exempt| exempt.contains(&learner)).await) };
+        tokio::select! { biased; () = exemption => {}, () = self.admit(bytes) => {} }
     }
 
     /// Waits until `bytes` may be sent.
@@ -104,6 +126,19 @@ mod tests {
         };
         tokio::join!(throttle.admit(1000), throttle.admit(1000), raise);
         assert_eq!(start.elapsed().as_secs(), 2, "one is admitted at the change, the other a second later");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_exemption_releases_only_its_learner_and_adds_no_debt() {
+        let (throttle, start, replica) = (Throttle::new(1), Instant::now(), RaftNodeId::new(2, 1));
+        throttle.admit(100).await;
+        tokio::join!(throttle.admit_to((7, replica), 0), async {
+            throttle.set_exempt([(7, replica)].into())
+        });
+        throttle.admit_to((7, replica), 1000).await;
+        assert_eq!(start.elapsed(), Duration::ZERO);
+        throttle.admit_to((8, replica), 1).await;
+        assert_eq!(start.elapsed().as_secs(), 100);
     }
 
     #[test]
