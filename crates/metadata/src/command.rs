@@ -19,6 +19,7 @@ use super::partition::{GroupId, Partition, Replica, Restoring};
 use super::read_replicas::ReadReplicaRequest;
 use super::repair::RepairPhase;
 use super::revision::Revision;
+use super::timelines::TimelineChange;
 use super::user::HidingKey;
 
 /// A change of the cluster's metadata, as it is written to the log (JSON).
@@ -316,6 +317,13 @@ pub enum Command {
         /// The last component of the name of the store's marker object.
         id: String,
     },
+    /// Changes the timelines of the archive.
+    ChangeTimelines {
+        /// The proposer's timeline. The command has no effect if the cluster has left it.
+        current: String,
+        /// The change.
+        change: TimelineChange,
+    },
     /// Lets the cluster follow another one as its standby, or ends that.
     Follow {
         /// The id of the other cluster, from whose archive this one gets everything; `None`: it is promoted.
@@ -442,11 +450,15 @@ pub struct RecoverRequest {
     pub copy: Replica,
     /// The end of that log.
     pub end_offset: i64,
-    /// The brokers that should hold the partition afterwards, that of `copy` among them.
+    /// The brokers that should hold the partition afterwards, that of `copy` among them unless the logs are from
+    /// snapshots.
     pub replicas: Vec<BrokerId>,
     /// The brokers whose logs are damaged, and given up like lost ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub damaged: Vec<BrokerId>,
+    /// The lost replicas whose committed entries are a prefix of that log. Their successors begin with those entries.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reused: Vec<Replica>,
     /// The archived records after the end of that log. The partition restores them before it serves clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restoring: Option<Restoring>,
@@ -543,6 +555,13 @@ pub enum Outcome {
     RepairPhaseSet,
     /// The cluster has an archive id.
     ArchiveIdSet,
+    /// The node may upload to the timeline.
+    ArchiveClaimed {
+        /// The number of its claim.
+        number: u64,
+    },
+    /// The timelines have changed, unless the command was out of date.
+    TimelinesChanged,
     /// The link or its topic is as described.
     LinkChanged,
     /// The topic is back; its groups are to be started.

@@ -25,6 +25,8 @@ use super::node_settings::NodeSettings;
 use super::operation::Operation;
 use super::partition::GroupId;
 use super::repair::Repairs;
+use super::snapshot_recovery::SnapshotRecovery;
+use super::timelines::Timelines;
 use super::topic_config::BrokerSettings;
 use super::user::HidingKey;
 
@@ -60,6 +62,8 @@ struct SerializeView<'a> {
     retired: &'a BTreeMap<Uuid, BrokerId>,
     operations: Vec<&'a Operation>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    snapshot_recovery: Option<&'a SnapshotRecovery>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(skip_serializing_if = "Option::is_none")]
     following: Option<&'a str>,
@@ -67,6 +71,8 @@ struct SerializeView<'a> {
     archive_id: Option<&'a str>,
     #[serde(skip_serializing_if = "Links::is_empty")]
     links: &'a Links,
+    #[serde(skip_serializing_if = "Timelines::is_empty")]
+    timelines: &'a Timelines,
     #[serde(skip_serializing_if = "Repairs::is_empty")]
     repairs: &'a Repairs,
     topics: Vec<&'a Topic>,
@@ -116,6 +122,8 @@ struct Read {
     #[serde(default)]
     operations: Vec<Operation>,
     #[serde(default)]
+    snapshot_recovery: Option<SnapshotRecovery>,
+    #[serde(default)]
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(default)]
     following: Option<String>,
@@ -123,6 +131,8 @@ struct Read {
     archive_id: Option<String>,
     #[serde(default)]
     links: Links,
+    #[serde(default)]
+    timelines: Timelines,
     #[serde(default)]
     repairs: Repairs,
     topics: Vec<Topic>,
@@ -177,10 +187,12 @@ impl Serialize for MetadataImage {
             invited: &self.invited,
             retired: &self.retired,
             operations: self.operations().collect(),
+            snapshot_recovery: self.snapshot_recovery(),
             recovered_from: self.recovered_from,
             archive_id: self.archive_id(),
             following: self.following(),
             links: &self.links,
+            timelines: &self.timelines,
             repairs: &self.repairs,
             topics: self.topics().map(AsRef::as_ref).collect(),
             tombstones: &self.tombstones,
@@ -218,10 +230,12 @@ impl TryFrom<Read> for MetadataImage {
         image.next_incarnation = read.next_incarnation;
         image.next_operation = read.next_operation;
         image.next_producer_id = read.next_producer_id;
+        image.snapshot_recovery = read.snapshot_recovery.map(Arc::new);
         image.recovered_from = read.recovered_from;
         image.archive_id = read.archive_id;
         image.following = read.following;
         image.links = Arc::new(read.links);
+        image.timelines = read.timelines;
         image.repairs = Arc::new(read.repairs);
         image.brokers = Arc::new(read.brokers.into_iter().map(|b| (b.id, b)).collect());
         image.invited = Arc::new(read.invited);
