@@ -102,8 +102,40 @@ def test_a_copy_of_a_live_node_is_rejected(fresh_cluster, topic):
     copy.start()
     assert copy.ended() == 1
     copy.says(f"node 3 is running at {original.at('raft')}")
+    # The copy's supervisor restarts it while the original is down.
+    original.stop()
+    copy.start()
+    assert copy.ended() == 1
+    copy.says("this data directory is a copy")
+    cluster.start()
     cluster.wait_settled()
     assert_registered(cluster)
+    checker.verify(load)
+
+
+def test_an_outdated_copy_replaces_a_stopped_node_only_if_the_operator_allows_it(fresh_cluster, topic):
+    cluster, original, copy = fresh_cluster, fresh_cluster.node(3), fresh_cluster.make_node(3)
+    original.stop()
+    shutil.copytree(original.data, copy.data)
+    cluster.start()
+    load, identity = fill(cluster, topic), original.identity()
+    cluster.wait_settled()
+    original.stop()
+    copy.write_config([*cluster.others(original), copy])
+    copy.start()
+    copy.expect_exit(1)
+    until(lambda: "rebuild_at_new_address" in copy.ctl("health").stdout, "the copy reports why it waits", 60, 0.2)
+    cluster.start()
+    assert copy.ended() == 1
+    assert original.identity() == identity
+    assert_registered(cluster)
+
+    original.stop()
+    cluster.nodes = [*cluster.others(original), copy]
+    copy.settings = clusters.merged(copy.settings, {"rebuild_at_new_address": True})
+    copy.write_config(cluster.nodes)
+    cluster.start()
+    cluster.wait_settled()
     checker.verify(load)
 
 

@@ -1,6 +1,7 @@
 """Nodes expire records, and date them, by the time that a majority of their clocks supports."""
 
 import contextlib
+import json
 import pathlib
 import time
 
@@ -96,3 +97,53 @@ def test_one_of_two_nodes_starts_with_a_wrong_clock_and_stores_the_agreed_time(t
         assert wrong.ctl("topic", "delete", topic, "--yes").returncode == 0
         deleted_ms = until(lambda: deleted_topics(wrong).get(topic), "the topic can be undeleted")
         assert before - 1000 <= deleted_ms <= now_ms() + 1000
+
+
+def stored_bound(node):
+    file = node.data / "clock.json"
+    return json.loads(file.read_text()) if file.exists() else {}
+
+
+def days_ahead(cluster, node, topic):
+    """The distance from the true time to the one by which the node dates a deletion."""
+    checker.create(cluster, topic, 1, len(cluster.nodes))
+    assert node.ctl("topic", "delete", topic, "--yes").returncode == 0
+    return round((until(lambda: deleted_topics(node).get(topic), "the topic can be undeleted") - now_ms()) / DAY_MS)
+
+
+def test_a_majority_that_boots_decades_ago_does_not_date_anything_back(topic):
+    with clusters.Cluster(3, WithClock, QUICK) as three:
+        correct, *wrong = three.nodes
+        until(lambda: all(map(stored_bound, three.nodes)), "all nodes have stored the time")
+        for node in wrong:
+            node.kill()
+            node.set_clock(-20_000)
+        (wrong[0].data / "clock.json").unlink()
+        three.start()
+        until(lambda: "clocks_behind" in linking.findings(three), "health reports the clocks", 60, 0.2)
+        assert [days_ahead(three, node, f"{topic}-{node.id}") for node in (correct, *wrong)] == [0, 0, 0]
+        for node in wrong:
+            node.set_clock(0)
+        until(lambda: "clocks_behind" not in linking.findings(three), "the finding ends", 60, 0.2)
+
+
+def test_a_wrong_bound_outlives_a_restart_expires_nothing_and_can_be_discarded(topic):
+    with clusters.Cluster(1, WithClock, QUICK) as one:
+        (node,) = one.nodes
+        node.set_clock(3650)
+        until(lambda: stored_bound(node).get("time_ms", 0) > now_ms() + DAY_MS, "the node has stored the wrong time")
+        node.kill()
+        node.set_clock(0)
+        one.start()
+        until(lambda: "clock_epoch=1" in node.ctl("health").stdout, "health names the remedy", 60, 0.2)
+        assert days_ahead(one, node, f"{topic}-before") == 3650
+
+        # Both timestamps are valid only by the machine's clock.
+        checker.create(one, topic, 1, 1, config={"retention.ms": DAY_MS, "message.timestamp.before.max.ms": 3 * DAY_MS})
+        write(one, topic, 2)
+        write(one, topic)
+        assert wait_for_deletion(one, topic) == (1, 2)
+
+        assert node.ctl("config", "set", "clock_epoch=1", "--yes").returncode == 0
+        until(lambda: stored_bound(node)["epoch"] == 1, "the node has replaced the bound")
+        assert days_ahead(one, node, f"{topic}-after") == 0

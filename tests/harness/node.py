@@ -115,11 +115,12 @@ class Node(Server):
         return answer is not None and answer[0] == 200
 
     def health(self):
-        """(status, body) of GET /admin/health; None while the node does not answer."""
+        """(status, body) of GET /admin/health; None while the node is down or starting."""
         try:
             return 200, self.admin("/admin/health", key=None)
         except urllib.error.HTTPError as error:
-            return error.code, json.loads(error.read())
+            body = json.loads(error.read())
+            return None if any(reason["code"] == "starting" for reason in body["reasons"]) else (error.code, body)
         except OSError:
             return None
 

@@ -24,7 +24,7 @@ use super::AdminBackend;
 use super::api_error::ApiError;
 use super::caller::{Caller, Principal, on_behalf};
 use super::forward::{Forwarded, SERVED_BY};
-use super::keys::{FirstKey, by_secret, id_of};
+use super::keys::{FirstKey, StoredKey, by_secret, id_of};
 use super::limiter::FailureLimiter;
 use super::records::{AccessLog, right_for};
 use super::rejected_requests::RejectedRequests;
@@ -87,7 +87,7 @@ impl Authenticator {
             |refusal: &ApiError, key: Option<&str>| self.refused.note(refusal.status(), peer, request, key);
         let principal = match forwarded {
             Some(Forwarded(principal)) => principal.clone(),
-            None => identify(&*self.backend, request.headers())
+            None => identify(|id| self.backend.key(id), &self.backend.first_key(), request.headers())
                 .map_err(|refusal| {
                     let peer = peer.filter(|_| refusal.code() == UNAUTHORIZED);
                     let wait = peer.and_then(|peer| self.failures.lock().failed(peer, Instant::now()).err());
@@ -199,9 +199,14 @@ pub(super) fn name(role: Role) -> &'static str {
     }
 }
 
-fn identify(backend: &dyn AdminBackend, headers: &HeaderMap) -> Result<Principal, ApiError> {
+/// Returns the principal of the request's key. `lookup` finds a key by its id.
+pub(super) fn identify(
+    lookup: impl FnOnce(&str) -> Option<StoredKey>,
+    first: &FirstKey,
+    headers: &HeaderMap,
+) -> Result<Principal, ApiError> {
     let offered = offered(headers);
-    if let Some(key) = offered.and_then(|key| by_secret(backend, key)) {
+    if let Some(key) = offered.and_then(|key| by_secret(lookup, key)) {
         if key.has_expired() {
             let detail = format!("the key {} has expired", key.view.id);
             let hint = "an admin can create another: chronikctl key create";
@@ -214,7 +219,6 @@ fn identify(backend: &dyn AdminBackend, headers: &HeaderMap) -> Result<Principal
             allow: key.allow,
         });
     }
-    let first = backend.first_key();
     if matches!(first, FirstKey::Unknown) {
         return Err(Problem::new(
             503,
@@ -237,7 +241,7 @@ fn identify(backend: &dyn AdminBackend, headers: &HeaderMap) -> Result<Principal
 }
 
 /// Returns the key from `X-API-Key` or, without that header, from `Authorization: Bearer`.
-fn offered(headers: &HeaderMap) -> Option<&[u8]> {
+pub(super) fn offered(headers: &HeaderMap) -> Option<&[u8]> {
     if let Some(key) = headers.get(API_KEY_HEADER) {
         return Some(key.as_bytes());
     }

@@ -93,18 +93,17 @@ pub trait KeyStore: Send + Sync + 'static {
 }
 
 /// Returns the key that a text of the form `id.secret` proves, even if it has expired.
-pub(super) fn by_secret(backend: &dyn AdminBackend, offered: &[u8]) -> Option<StoredKey> {
+pub(super) fn by_secret(lookup: impl FnOnce(&str) -> Option<StoredKey>, offered: &[u8]) -> Option<StoredKey> {
     let (id, secret) = std::str::from_utf8(offered).ok()?.split_once('.')?;
-    proven_key(backend, id, secret)
+    proven_key(lookup(id)?, secret)
 }
 
 /// Returns the key of this id if `secret` is its secret and it has not expired.
 pub fn key_with_secret<K: KeyStore + ?Sized>(keys: &K, id: &str, secret: &str) -> Option<StoredKey> {
-    proven_key(keys, id, secret).filter(|key| !key.has_expired())
+    proven_key(keys.key(id)?, secret).filter(|key| !key.has_expired())
 }
 
-fn proven_key<K: KeyStore + ?Sized>(keys: &K, id: &str, secret: &str) -> Option<StoredKey> {
-    let key = keys.key(id)?;
+fn proven_key(key: StoredKey, secret: &str) -> Option<StoredKey> {
     // Compares in constant time, so that the duration does not reveal how much of the hash is right.
     let is_right = bool::from(hash(secret).as_bytes().ct_eq(key.hash.as_bytes()));
     is_right.then_some(key)

@@ -41,6 +41,7 @@ mod router;
 mod server;
 mod settings;
 mod stale_metadata;
+mod starting;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -57,7 +58,7 @@ use chronik_admin_types::{
 use futures::future::BoxFuture;
 
 pub use acls::AclStore;
-pub use api::Api;
+pub use api::{AdminPort, Api};
 pub use caller::Requester;
 pub use dry_run::{DryRun, Proposal};
 pub use forward::Neighbours;
@@ -71,6 +72,7 @@ pub use probes::{Probe, READY, Readiness};
 pub use quotas::QuotaStore;
 pub use records::{RecordClient, RecordStore};
 pub use settings::SettingsStore;
+pub use starting::StartingNode;
 pub use users::UserStore;
 pub use v1::{
     BackupAdmin, GroupAdmin, Linking, NodeAdmin, Observe, PartitionAdmin, Steering, TopicAdmin,

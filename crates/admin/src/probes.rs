@@ -58,11 +58,12 @@ impl Readiness {
 
     /// Serves only the two probes, without TLS, until the future is dropped. The node need not have started.
     pub fn serve(self, listener: TcpListener) -> BoxFuture<'static, ()> {
-        Box::pin(async move {
-            let router =
-                Router::new().route(LIVE, get(live)).route(READY, get(move || ready(respond(self.get()))));
-            serve_within(LIMITS, listener, None, router, CancellationToken::new()).await;
-        })
+        let router = self.router();
+        Box::pin(serve_within(LIMITS, listener, None, move || router.clone(), CancellationToken::new()))
+    }
+
+    pub(super) fn router(self) -> Router {
+        Router::new().route(LIVE, get(live)).route(READY, get(move || ready(respond(self.get()))))
     }
 }
 

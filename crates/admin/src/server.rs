@@ -47,12 +47,13 @@ pub(super) struct Limits {
 pub(super) const LIMITS: Limits =
     Limits { connections: 128, head: Duration::from_secs(5), connection: Duration::from_secs(30) };
 
-/// Serves on a listener until `stop` is cancelled; then open connections are dropped.
+/// Serves on a listener until `stop` is cancelled; then open connections are dropped. `router` is called for each
+/// connection.
 pub(super) async fn serve_within(
     limits: Limits,
     listener: TcpListener,
     tls: Option<Arc<Tls>>,
-    router: Router,
+    router: impl Fn() -> Router,
     stop: CancellationToken,
 ) {
     let unauthenticated = Unauthenticated::default();
@@ -78,7 +79,7 @@ pub(super) async fn serve_within(
             }
         }
         let handle = unauthenticated.register(peer.ip());
-        let serving = serve_one(stream, peer.ip(), handle.clone(), tls.clone(), router.clone(), limits);
+        let serving = serve_one(stream, peer.ip(), handle.clone(), tls.clone(), router(), limits);
         connections.spawn(async move {
             tokio::select! {
                 () = serving => {}

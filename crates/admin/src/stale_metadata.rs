@@ -4,7 +4,7 @@
 //! reject any other request, because operators must be able to repair a cluster without a quorum.
 
 use axum::extract::{Request, State};
-use axum::http::StatusCode;
+use axum::http::{StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::Problem;
@@ -19,11 +19,14 @@ pub(super) fn applies_to(route: &Route) -> bool {
         .any(|object| route.path.contains(object))
 }
 
+/// Whether the caller accepts a response from metadata that may be stale.
+pub(super) fn accepts_stale(uri: &Uri) -> bool {
+    uri.query().unwrap_or_default().split('&').any(|pair| pair == "consistency=stale")
+}
+
 /// Middleware that replaces an unconfirmed 404 with a 503.
 pub(super) async fn confirm(State(backend): Backend, request: Request, next: Next) -> Response {
-    let accepts_stale =
-        request.uri().query().unwrap_or_default().split('&').any(|pair| pair == "consistency=stale");
-    let is_stale = !accepts_stale && !backend.confirm_metadata().await;
+    let is_stale = !accepts_stale(request.uri()) && !backend.confirm_metadata().await;
     let response = next.run(request).await;
     if !is_stale || response.status() != StatusCode::NOT_FOUND {
         return response;

@@ -6,7 +6,7 @@
 //!
 //! Must never: use an address from a response for anything but another announcement.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_raft::liveness::Liveness;
@@ -19,6 +19,7 @@ use super::MetadataLog;
 use super::address_book::{AddressBook, peer_address};
 use super::discovery::{Discovery, MAX_ADDRESSES};
 use super::join_secret::{JoinSecret, Request};
+use super::wait_reasons::WaitReasons;
 
 /// The pause between two rounds of announcements doubles from the first to the last of these.
 const MIN_PAUSE: Duration = Duration::from_millis(200);
@@ -42,6 +43,8 @@ pub struct Announcer {
     pub metadata: MetadataLog,
     /// Which nodes are reachable.
     pub liveness: Liveness,
+    /// Receives the rejections.
+    pub wait_reasons: WaitReasons,
 }
 
 impl Announcer {
@@ -49,20 +52,22 @@ impl Announcer {
     /// node must then stop.
     pub async fn run(self) -> String {
         let (mut changes, mut pause) = (self.addresses.changes(), MIN_PAUSE);
-        let (mut suggested, mut logged) = (BTreeSet::new(), BTreeMap::new());
+        let mut suggested = BTreeSet::new();
         loop {
             if self.is_needed() {
                 for (peer, outcome) in self.announce_to_all(std::mem::take(&mut suggested)).await {
                     match outcome {
                         AnnounceOutcome::Accepted(known) => {
+                            self.wait_reasons.remove(peer);
                             suggested.extend(known.into_iter().take(MAX_ADDRESSES));
                         }
                         AnnounceOutcome::Retired(reason) => self.liveness.retired(peer, &reason),
                         // One member with a wrong address must not stop a node that the others accept.
                         AnnounceOutcome::Duplicate(reason) if !self.is_established() => return reason,
                         AnnounceOutcome::Duplicate(reason) | AnnounceOutcome::Rejected(reason) => {
-                            if logged.insert(peer, reason.clone()).as_ref() != Some(&reason) {
-                                warn!(peer, "this node's address was not accepted: {reason}");
+                            let reason = format!("this node's address was not accepted: {reason}");
+                            if self.wait_reasons.record(peer, &reason) {
+                                warn!(peer, "{reason}");
                             }
                         }
                     }

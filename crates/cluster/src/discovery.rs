@@ -111,7 +111,7 @@ pub struct Discovery {
 
 impl Discovery {
     /// Returns the addresses that the name has now.
-    pub(super) async fn addresses(&self) -> Result<BTreeSet<String>, String> {
+    pub async fn addresses(&self) -> Result<BTreeSet<String>, String> {
         let found = timeout(LOOKUP_TIMEOUT, (self.resolver)(self.name.clone())).await;
         let found = found.unwrap_or_else(|_| Err("the name server does not respond".into()));
         match found {
@@ -125,7 +125,7 @@ impl Discovery {
 
     /// Returns the dialer for these addresses. The certificate at an address of an A or AAAA record must be valid for
     /// the name that was looked up.
-    pub(super) fn dialer(&self, dialer: &Dialer) -> Dialer {
+    pub fn dialer(&self, dialer: &Dialer) -> Dialer {
         match &self.name {
             DnsName::Addresses(name) => dialer.clone().with_server_name(name.host.clone()),
             DnsName::Service(_) => dialer.clone(),

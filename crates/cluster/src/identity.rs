@@ -4,6 +4,8 @@
 //! `identity.json` names the cluster, the node id, the incarnation and the initial voters. A directory
 //! without `identity.json` is fresh, and [`super::joining`] finds out where it belongs.
 //! `peers.json` has the [positions](chronik_raft::transport::positions) of the other nodes.
+//! `clock.json` has the [lower bound of time](super::time_bound). `copy.json` marks a directory that was started while
+//! its original was running.
 //!
 //! All files end with a checksum: a flipped bit in an id would make this node another one. Files of older builds have none.
 //!
@@ -20,6 +22,7 @@ use uuid::Uuid;
 
 use super::checksummed;
 use super::snapshots::SnapshotMark;
+use super::time_bound::TimeBound;
 use chronik_metadata::{FIRST_INCARNATION, FIRST_LEVEL, Level, Renewal, Replica};
 use chronik_raft::transport::hello::{Cluster, InitialVoter};
 use chronik_raft::transport::positions::PeerPosition;
@@ -140,6 +143,14 @@ pub enum IdentityError {
         /// The configured id.
         configured: i32,
     },
+    /// An earlier start has shown that the directory is a copy.
+    #[error(
+        "this data directory is a copy: at an earlier start, its node was running at another address. For a clone of the cluster, run `chronik-server mark-cloned`. To move the node, stop the original, copy its directory again, and delete {path}"
+    )]
+    Copy {
+        /// The file that marks it.
+        path: PathBuf,
+    },
     /// The WAL that belongs to this identity is gone.
     #[error(
         "{path} says that node {node} is a member of its cluster, but the WAL in {wal} is empty: restore the WAL, or start with an empty data directory, so that the node rejoins and copies its data from the other nodes"
@@ -167,6 +178,8 @@ pub enum IdentityError {
 const FILE: &str = "identity.json";
 const DIRECTORY_FILE: &str = "directory.json";
 const PEERS_FILE: &str = "peers.json";
+const CLOCK_FILE: &str = "clock.json";
+const COPY_FILE: &str = "copy.json";
 
 /// The data directory of a node, on the disk that the node runs on.
 #[derive(Clone, Debug)]
@@ -204,6 +217,32 @@ impl DataDir {
     /// Stores the positions of the other nodes durably.
     pub fn store_peer_positions(&self, positions: BTreeMap<i32, PeerPosition>) -> Result<(), IdentityError> {
         self.write(PEERS_FILE, &PeerPositions { positions })
+    }
+
+    /// Reads the stored lower bound of time.
+    pub fn time_bound(&self) -> Result<TimeBound, IdentityError> {
+        Ok(self.read(CLOCK_FILE)?.unwrap_or_default())
+    }
+
+    /// Stores the lower bound of time durably.
+    pub fn store_time_bound(&self, bound: TimeBound) -> Result<(), IdentityError> {
+        self.write(CLOCK_FILE, &bound)
+    }
+
+    /// Records that another directory is in use under this identity.
+    pub fn mark_as_copy(&self, identity: &Identity) -> Result<(), IdentityError> {
+        self.write(COPY_FILE, identity)
+    }
+
+    /// Rejects a directory that was [marked](Self::mark_as_copy), unless its identity has changed since. A supervisor
+    /// restarts a copy again and again, so that it would otherwise run as soon as the original stops.
+    pub fn check_not_copy(&self, identity: Option<&Identity>) -> Result<(), IdentityError> {
+        match self.read::<Identity>(COPY_FILE)? {
+            Some(marked) if Some(&marked) == identity => {
+                Err(IdentityError::Copy { path: self.path.join(COPY_FILE) })
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns the id of the directory: from its identity if it has one, else from `directory.json`. If there is

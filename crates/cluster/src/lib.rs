@@ -54,8 +54,10 @@ pub mod reports;
 pub mod retirement;
 pub mod retry;
 pub mod snapshots;
+pub mod time_bound;
 pub mod view;
 pub mod voters;
+pub mod wait_reasons;
 
 pub use chronik_util::{expiry_ms, now_ms};
 pub use metadata_log::{MetadataLog, ProposalError};

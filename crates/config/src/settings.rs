@@ -60,7 +60,7 @@ declare! {
     /// The port of the admin API on all nodes; 0 for 10000 + `node_id`.
     ADMIN_PORT: u16 = ("admin_port", "CHRONIK_ADMIN_API_PORT", integer(0, 65_535, 0));
 
-    /// A plain HTTP port that serves `/admin/live` and `/admin/ready` before the node has a quorum, on the
+    /// A plain HTTP port that serves `/admin/live` and `/admin/ready`, on the
     /// host of `bind.admin`; 0 for none.
     PROBE_PORT: u16 = ("probe_port", "CHRONIK_PROBE_PORT", integer(0, 65_535, 0));
 
@@ -70,6 +70,13 @@ declare! {
     /// If the data directory is that of a removed node, exit with code 1. The next start moves its contents
     /// into its folder `removed-N` and joins as a new node.
     REJOIN_AFTER_REMOVAL: bool = ("rejoin_after_removal", "CHRONIK_REJOIN_AFTER_REMOVAL", Values::Boolean(false));
+
+    /// Let the cluster rebuild this node if it has both lost acknowledged writes and changed its address. Otherwise
+    /// it waits, because it may be an outdated copy of a node that is only stopped. See disasters.md.
+    REBUILD_AT_NEW_ADDRESS: bool = ("rebuild_at_new_address", "CHRONIK_REBUILD_AT_NEW_ADDRESS", Values::Boolean(false));
+
+    /// Raise this to let the cluster follow clocks that were set back by more than a day. See retention.md.
+    CLOCK_EPOCH: u16 = ("clock_epoch", "CHRONIK_CLOCK_EPOCH", integer(0, 65_535, 0), live);
 
     /// Identifies the pod or machine. `rejoin_after_removal` does not apply to the instance that was removed.
     INSTANCE_ID: Option<String> = ("instance_id", "CHRONIK_INSTANCE_ID", Values::Text);

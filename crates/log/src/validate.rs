@@ -31,6 +31,8 @@ pub struct Limits {
     /// Allowed timestamps in ms since the epoch: the broker's clock less `message.timestamp.before.max.ms` to
     /// the clock plus `message.timestamp.after.max.ms` (1 h by default).
     pub timestamps: RangeInclusive<i64>,
+    /// The same range by the machine's clock, if that differs from the cluster's time. Either range suffices.
+    pub local_timestamps: Option<RangeInclusive<i64>>,
     /// Whether records need a key (`cleanup.policy=compact`).
     pub require_keys: bool,
     /// `max.decompressed.message.bytes`: the largest record of a compressed batch, in bytes; `None`: no limit.
@@ -55,6 +57,7 @@ impl Default for Limits {
             max_message_bytes: 1_048_588, // Kafka's default
             max_expanded_bytes: 64 << 20,
             timestamps: i64::MIN..=i64::MAX,
+            local_timestamps: None,
             require_keys: false,
             max_record_bytes: None,
         }
@@ -191,7 +194,8 @@ fn check_producer(header: &BatchHeader) -> Result<(), BatchError> {
 }
 
 fn check_timestamp(timestamp: i64, limits: &Limits) -> Result<(), BatchError> {
-    if timestamp == NO_TIMESTAMP || limits.timestamps.contains(&timestamp) {
+    let allows = |range: &RangeInclusive<i64>| range.contains(&timestamp);
+    if timestamp == NO_TIMESTAMP || allows(&limits.timestamps) || limits.local_timestamps.iter().any(allows) {
         return Ok(());
     }
     let (min, max) = limits.timestamps.clone().into_inner();
@@ -335,6 +339,15 @@ mod tests {
         let mut none = BatchBuilder::new();
         none.push(-1, None, None);
         assert_eq!(code(&none.finish().unwrap(), &limits(1_000..=1_005)), 0);
+    }
+
+    #[test]
+    fn a_timestamp_must_be_valid_by_one_of_two_clocks() {
+        let limits =
+            |timestamps, local| Limits { timestamps, local_timestamps: Some(local), ..Limits::default() };
+        assert_eq!(code(&valid(), &limits(0..=5, 1_000..=1_005)), 0);
+        assert_eq!(code(&valid(), &limits(1_000..=1_005, 0..=5)), 0);
+        assert_eq!(code(&valid(), &limits(0..=5, 2_000..=2_005)), 32, "it is between them");
     }
 
     #[test]

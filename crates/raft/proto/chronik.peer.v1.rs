@@ -77,6 +77,9 @@ pub struct JoinRequest {
     /// HMAC-SHA256 of the request under the join secret; empty if the node has none.
     #[prost(bytes = "bytes", tag = "5")]
     pub proof: ::prost::bytes::Bytes,
+    /// The Raft address that the node advertises; empty if it states none.
+    #[prost(string, tag = "6")]
+    pub raft: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AnnounceRequest {

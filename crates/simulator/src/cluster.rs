@@ -225,6 +225,8 @@ fn configuration(id: MachineId, formation: Formation, initial_voters: Option<Mac
     let environment = environment.or("CHRONIK_SORT_AFTER_MS", "5000");
     // A run that checks automatic repair switches it on.
     let environment = environment.or("CHRONIK_AUTO_REPAIR", "false");
+    // A machine may change its address and lose writes at once, and no original stays behind.
+    let environment = environment.or("CHRONIK_REBUILD_AT_NEW_ADDRESS", "true");
     let mut config = load(&Flags::default(), &environment).expect("the settings are consistent");
     config.node_id = id;
     config.rack = Some(format!("rack-{id}"));

@@ -39,9 +39,9 @@ pub use hour::{Hour, Latencies, Percentiles, Reading};
 pub use ledger::{GroupObservation, Ledger};
 pub use merged::{MergedReport, NodeReports};
 pub use messages::{
-    ArchiveReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport, LimitReport, LinkReadiness,
-    LinkReport, NodeReport, NodeReportRequest, NoticeReport, RaftGroupReport, ShareGroupReport,
-    StuckGroupReport, TokenKeysReport,
+    ArchiveReport, ClocksBehindReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport,
+    LimitReport, LinkReadiness, LinkReport, NodeReport, NodeReportRequest, NoticeReport, RaftGroupReport,
+    ShareGroupReport, StuckGroupReport, TokenKeysReport,
 };
 pub use rates::Rates;
 pub use since::Since;

@@ -160,6 +160,9 @@ pub struct NodeReport {
     /// The place in the source code at which the node has panicked, if that was within the last hour.
     #[prost(string, optional, tag = "54")]
     pub recent_panic: Option<String>,
+    /// Present while the node dates by the lower bound of time.
+    #[prost(message, optional, tag = "141")]
+    pub clocks_behind: Option<ClocksBehindReport>,
     /// The automatic actions that the node has scheduled, runs or holds back.
     #[prost(message, repeated, tag = "60")]
     pub notices: Vec<NoticeReport>,
@@ -181,6 +184,17 @@ pub struct NodeReport {
     /// The groups that the node ceased to lead after version `since`.
     #[prost(uint64, repeated, tag = "17")]
     pub gone: Vec<u64>,
+}
+
+/// Most clocks are far behind a time that the cluster has reached.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct ClocksBehindReport {
+    /// The distance.
+    #[prost(uint64, tag = "1")]
+    pub by_ms: u64,
+    /// The `clock_epoch` in which the cluster reached that time.
+    #[prost(uint32, tag = "2")]
+    pub epoch: u32,
 }
 
 /// A consumer group that has unread records and whose committed offset is not advancing.

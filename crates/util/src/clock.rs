@@ -47,7 +47,8 @@ impl Default for NodeClock {
 }
 
 impl NodeClock {
-    const UNKNOWN: i64 = i64::MIN;
+    /// The offset of a time on which the node has not agreed yet.
+    pub const UNKNOWN: i64 = i64::MIN;
 
     /// Returns `None` before the first agreement.
     fn read(offset: &AtomicI64, system_ms: i64) -> Option<i64> {

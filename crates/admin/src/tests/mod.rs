@@ -220,7 +220,13 @@ async fn served_within(limits: Limits) -> Served {
     let address = listener.local_addr().unwrap();
     let stop = CancellationToken::new();
     let api = Api::new(node.clone(), node.observer.recorder.clone());
-    tokio::spawn(api.serve_within(limits, listener, stop.clone()));
+    tokio::spawn(crate::server::serve_within(
+        limits,
+        listener,
+        None,
+        move || api.router.clone(),
+        stop.clone(),
+    ));
     Served { node, address, stop: stop.clone(), _stop_at_the_end: stop.drop_guard() }
 }
 

@@ -37,7 +37,7 @@ async fn served(files: TlsFiles, limits: Limits) -> Served {
     let stop = CancellationToken::new();
     let health = || async { Json(Health { healthy: true, node_id: 7, reasons: vec![] }) };
     let router = Router::new().route("/admin/health", get(health));
-    tokio::spawn(serve_within(limits, listener, Some(Arc::new(tls)), router, stop.clone()));
+    tokio::spawn(serve_within(limits, listener, Some(Arc::new(tls)), move || router.clone(), stop.clone()));
     Served { address, _stop_at_the_end: stop.drop_guard() }
 }
 

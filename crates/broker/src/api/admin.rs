@@ -229,14 +229,10 @@ impl AdminBackend for Node {
     }
 
     fn first_key(&self) -> FirstKey {
-        if let Some(key) = &self.context.config.admin_api_key {
-            return FirstKey::Configured(key.clone());
-        }
-        match self.context.metadata.image().admin_key() {
-            Some(key) if key.is_revoked() => FirstKey::Revoked,
-            Some(key) => key.reveal().parse().map_or(FirstKey::Unknown, FirstKey::Drawn),
-            None => FirstKey::Unknown,
-        }
+        super::first_key(
+            self.context.config.admin_api_key.as_ref(),
+            self.context.metadata.image().admin_key(),
+        )
     }
 
     fn metrics(&self) -> BoxFuture<'static, MetricsSnapshot> {

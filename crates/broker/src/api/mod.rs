@@ -20,3 +20,5 @@ mod share_records;
 mod steering;
 mod streams_groups;
 mod transactions;
+
+pub(crate) use access::keys::{first_key, stored_key};

@@ -31,7 +31,7 @@ use chronik_partition::LivePartition;
 use chronik_raft::liveness::{Leadership, Liveness};
 use chronik_raft::transport::hello::InitialVoter;
 use chronik_raft::{GroupId, Groups, METADATA_GROUP, RaftNodeId};
-use chronik_status::ClusterSnapshot;
+use chronik_status::{ClocksBehindReport, ClusterSnapshot};
 use chronik_wal::DiskSpaceLevel;
 
 /// How often leadership is checked while a caller waits for a change of it.
@@ -54,6 +54,8 @@ pub(crate) struct Context {
     pub(crate) caller: Caller,
     pub(crate) automation: Automation,
     pub(crate) voter_selector: VoterSelector,
+    /// Present while this node dates by the lower bound of time.
+    pub(crate) clocks_behind: parking_lot::Mutex<Option<ClocksBehindReport>>,
     /// The nodes that have bootstrapped the cluster.
     pub(crate) initial_voters: Vec<InitialVoter>,
     pub(crate) tasks: Tasks,

@@ -1,5 +1,6 @@
 //! Reads the clocks of all nodes every second, and sets this node's [time](chronik_common::clock) to the one that
-//! a majority [supports](chronik_cluster::agreed_time).
+//! a majority [supports](chronik_cluster::agreed_time). Keeps the [lower bound](chronik_cluster::time_bound) of that
+//! time on disk.
 //!
 //! Must never: count a node twice in a round, or combine readings of different rounds.
 
@@ -10,18 +11,24 @@ use std::time::Duration;
 
 use chronik_cluster::agreed_time::{Reading, agree};
 use chronik_cluster::calls::{Handlers, JsonCall, Method};
+use chronik_cluster::identity::DataDir;
+use chronik_cluster::time_bound::TimeBound;
+use chronik_common::blocking;
 use chronik_common::clock::{self, Bounds, TOLERANCE_MS, monotonic_ms, system_ms};
+use chronik_common::config::settings;
 use chronik_metadata::{AGREED_TIME_LEVEL, BrokerId};
 use chronik_raft::METADATA_GROUP;
+use chronik_status::ClocksBehindReport;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
-use tracing::{info, warn};
+use tracing::{error, info, warn};
 
 use crate::base::context::Context;
-use crate::base::tasks::Task;
+use crate::base::tasks::{RETRY_INTERVAL, Task};
 use crate::status::reported_clock_ms;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -30,6 +37,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 const START_TIMEOUT: Duration = Duration::from_secs(3);
 const START_CALL_TIMEOUT: Duration = Duration::from_secs(1);
 const START_POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The stored bound is replaced when it is off by this much.
+const STORED_BOUND_MAX_AGE_MS: u64 = 10 * 60 * 1000;
 
 /// Requests a node's clock and its agreed time.
 #[derive(Serialize, Deserialize)]
@@ -41,6 +50,8 @@ struct ClockResponse {
     clock_ms: i64,
     /// The earliest and the latest time.
     agreed_ms: Option<[i64; 2]>,
+    #[serde(default)]
+    bound: TimeBound,
 }
 
 impl JsonCall for ClockRequest {
@@ -98,16 +109,25 @@ struct Clocks {
     context: Arc<Context>,
     /// As offsets from the monotonic clock.
     agreed: watch::Sender<Option<Bounds>>,
+    /// Likewise.
+    bound: Mutex<TimeBound>,
+    data_dir: DataDir,
 }
 
 /// Begins to compare clocks. Returns once there is an agreed time, so that the node stores no time from a wrong
 /// clock, or after [`START_TIMEOUT`].
-pub(crate) async fn start(context: Arc<Context>, handlers: &Handlers) {
+pub(crate) async fn start(context: Arc<Context>, data_dir: DataDir, handlers: &Handlers) {
     let (agreed, mut changes) = watch::channel(None);
-    let clocks = Arc::new(Clocks { context, agreed });
+    let stored = data_dir.time_bound().unwrap_or_else(|error| {
+        error!("starting without a lower bound of time; the file is replaced: {error}");
+        TimeBound::default()
+    });
+    let bound = Mutex::new(stored.shifted(-monotonic_ms()));
+    let clocks = Arc::new(Clocks { context, agreed, bound, data_dir });
     handlers.serve(&clocks, |clocks, ClockRequest| ready(Ok(clocks.respond())));
     clocks.context.tasks.spawn("clocks", &clocks, Clocks::run);
     drop(timeout(START_TIMEOUT, changes.wait_for(|agreed| Agreement::of(*agreed).is_reached())).await);
+    clocks.context.tasks.spawn("time bound", &clocks, move |clocks, task| clocks.store_bound(stored, task));
 }
 
 impl Clocks {
@@ -142,12 +162,56 @@ impl Clocks {
         let mut readings = vec![Reading::new(clock_ms, None, Bounds { earliest, latest })];
         loop {
             let agreed = agree(*self.agreed.borrow(), &readings, nodes.len());
-            if let Some(agreed) = agreed {
-                clock::set_agreed(agreed);
-            }
+            self.set_time(agreed, clock_ms.saturating_sub(latest));
             self.agreed.send_replace(agreed);
             let Some(response) = responses.next().await else { return };
-            readings.extend(response);
+            if let Some((reading, reported)) = response {
+                readings.push(reading);
+                let mut bound = self.bound.lock();
+                *bound = reported.max(*bound);
+            }
+        }
+    }
+
+    /// Updates the bound, and sets this node's time. Without an agreed time, nothing expires, and the node dates by
+    /// `own_clock`, which is an offset too.
+    fn set_time(&self, agreed: Option<Bounds>, own_clock: i64) {
+        let epoch = self.context.live_config.get().get(&settings::CLOCK_EPOCH);
+        let mut bound = self.bound.lock();
+        let current = TimeBound { epoch, time_ms: None }.max(*bound);
+        *bound = agreed.map_or(current, |agreed| current.follow(agreed));
+        let time = agreed.unwrap_or(Bounds { earliest: clock::NodeClock::UNKNOWN, latest: own_clock });
+        let latest = bound.date(time.latest);
+        clock::set_agreed(Bounds { latest, ..time });
+
+        let by_ms = latest.abs_diff(time.latest);
+        let behind = (agreed.is_some() && by_ms > 0)
+            .then_some(ClocksBehindReport { by_ms, epoch: bound.epoch.into() });
+        if std::mem::replace(&mut *self.context.clocks_behind.lock(), behind).is_none() && behind.is_some() {
+            warn!(
+                by_ms,
+                "most clocks are far behind a time that the cluster has reached, so this node dates by that time: \
+                 see chronikctl health"
+            );
+        }
+    }
+
+    /// A task of its own, so that a stalled disk does not keep the node from reading the clocks.
+    async fn store_bound(self: Arc<Self>, mut stored: TimeBound, task: Task) {
+        loop {
+            let (bound, data_dir) = (self.bound.lock().shifted(monotonic_ms()), self.data_dir.clone());
+            let age_ms = bound.time_ms.unwrap_or(0).abs_diff(stored.time_ms.unwrap_or(0));
+            if bound.epoch == stored.epoch && age_ms < STORED_BOUND_MAX_AGE_MS {
+                task.succeed();
+            } else if blocking::run(move || data_dir.store_time_bound(bound))
+                .await
+                .is_some_and(|it| task.record(it))
+            {
+                stored = bound;
+            } else {
+                sleep(RETRY_INTERVAL).await;
+            }
+            sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -160,23 +224,26 @@ impl Clocks {
         nodes
     }
 
-    async fn read(&self, node: BrokerId) -> Option<Reading> {
+    async fn read(&self, node: BrokerId) -> Option<(Reading, TimeBound)> {
         let (caller, earliest) = (&self.context.caller, monotonic_ms());
-        let ClockResponse { clock_ms, agreed_ms } = match caller.call(node, ClockRequest).await {
+        let ClockResponse { clock_ms, agreed_ms, bound } = match caller.call(node, ClockRequest).await {
             Ok(response) => response,
             // An older version has its clock only in its status report.
-            Err(_) if self.context.metadata.image().level() < AGREED_TIME_LEVEL => {
-                ClockResponse { clock_ms: reported_clock_ms(caller, node).await?, agreed_ms: None }
-            }
+            Err(_) if self.context.metadata.image().level() < AGREED_TIME_LEVEL => ClockResponse {
+                clock_ms: reported_clock_ms(caller, node).await?,
+                agreed_ms: None,
+                bound: TimeBound::default(),
+            },
             Err(_) => return None,
         };
         let agreed = agreed_ms.map(|[earliest, latest]| Bounds { earliest, latest });
-        Some(Reading::new(clock_ms, agreed, Bounds { earliest, latest: monotonic_ms() }))
+        let latest = monotonic_ms();
+        Some((Reading::new(clock_ms, agreed, Bounds { earliest, latest }), bound.shifted(-latest)))
     }
 
     fn respond(&self) -> ClockResponse {
         let (agreed, now) = (*self.agreed.borrow(), monotonic_ms());
         let agreed_ms = agreed.map(|it| [it.earliest, it.latest].map(|offset| now.saturating_add(offset)));
-        ClockResponse { clock_ms: system_ms(), agreed_ms }
+        ClockResponse { clock_ms: system_ms(), agreed_ms, bound: self.bound.lock().shifted(now) }
     }
 }

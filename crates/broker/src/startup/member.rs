@@ -12,6 +12,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tracing::error;
 
+use super::progress::Progress;
 use super::registration::{joining_node, register};
 use super::storage::Storage;
 use super::watchers::follow_members;
@@ -33,6 +34,7 @@ use chronik_raft::transport::hello::Announced;
 use chronik_raft::transport::server::{Parts, Service, serve, serve_network};
 use chronik_raft::transport::{Dialer, PeerAddress, Peers, Positions};
 use chronik_raft::{Group, GroupSpec, Groups, METADATA_GROUP, RaftNodeId, Timing};
+use chronik_status::views::starting::Stage;
 use chronik_tls::NodeTls;
 
 /// A node that belongs to a cluster: its Raft runs, and others can call it.
@@ -44,7 +46,7 @@ pub(super) struct Member {
     /// Which services answer the other nodes.
     pub(super) handlers: Handlers,
     pub(super) positions: Positions,
-    data_dir: DataDir,
+    pub(super) data_dir: DataDir,
     /// How this node introduces itself to other nodes.
     announced: Announced,
     admission: Arc<JoinAdmission>,
@@ -64,13 +66,16 @@ impl Member {
         tls: Option<&Arc<NodeTls>>,
         host: &Host,
         tasks: &Tasks,
+        progress: &Progress,
     ) -> Result<Self, StartError> {
         let (known, directory_id) = (storage.identity.take(), storage.directory_id);
         let (timing, me) = (timing(config), config.node_id);
         let runtimes = &host.runtimes;
         let dialer = host.network.clone().map_or_else(|| Dialer::new(tls.cloned()), Dialer::over);
-        let node = joining_node(config, directory_id, host, dialer);
+        let node = joining_node(config, directory_id, host, dialer, progress.wait_reasons.clone());
         let announced = Announced::new(joining::introduction(&node, &config.formation, known.as_ref()));
+        progress.set_member(&node, &announced, &storage.wal);
+        progress.begin(if known.is_some() { Stage::Registering } else { Stage::Joining });
         let dialer = node.dialer.clone();
         let admission =
             Arc::new(JoinAdmission::new(me, announced.clone(), node.secret.clone(), dialer.clone()));
@@ -89,14 +94,22 @@ impl Member {
                 let addresses = configured_peers(config).into_values().map(|it| it.raft).collect();
                 let inbox = admission.snapshot_reports();
                 storage
-                    .continue_from_snapshot((&node, identity), mark, &addresses, (inbox, &announced))
+                    .continue_from_snapshot(
+                        (&node, identity),
+                        mark,
+                        &addresses,
+                        (inbox, &announced),
+                        progress,
+                    )
                     .await?
             }
             Some(identity) => match storage.needed_renewal(&identity) {
                 None => Entry { identity, members: configured_peers(config) },
                 Some(renewal) => {
                     let addresses = configured_peers(config).into_values().map(|it| it.raft).collect();
-                    storage.renew(config, (&node, &identity), renewal, addresses, &announced).await?
+                    storage
+                        .renew(config, (&node, &identity), renewal, addresses, &announced, progress)
+                        .await?
                 }
             },
         };
@@ -141,11 +154,14 @@ impl Member {
         config: &NodeConfig,
         host: &Host,
         tasks: &Tasks,
+        progress: &Progress,
     ) -> Result<(MetadataLog, Arc<Group>, Duplicate), StartError> {
         let Self { identity, liveness, peers, groups, handlers, data_dir, announced, admission, .. } = self;
+        progress.begin(Stage::Registering);
         let (founders, levels) = (founders(config, identity), known_levels(config));
         let (metadata, group) =
             start_metadata(groups, liveness, peers, &founders, identity, levels, None).await?;
+        progress.set_metadata(&metadata);
         handlers.serve(&metadata, MetadataLog::propose_for_peer);
         admission.open((metadata.clone(), liveness.clone()));
         tasks.spawn(
@@ -164,7 +180,13 @@ impl Member {
             why = metadata.lost() => return Err(StartError::MetadataLost(why)),
             loss = positions::loss(&self.positions, groups.wal()) => return Err(loss),
             registered = register(config, &*host.wal.disk, identity, &metadata, (peers, &self.positions)) => registered?,
-            why = duplicate.clone() => return Err(StartError::Duplicate(why)),
+            why = duplicate.clone() => {
+                // A directory at the address that it has registered itself may be the original.
+                if metadata.image().broker(config.node_id).is_none_or(|me| me.endpoints.raft != config.advertise.raft) {
+                    data_dir.mark_as_copy(identity)?;
+                }
+                return Err(StartError::Duplicate(why));
+            }
             reason = retirement(&metadata, liveness) => return Err(StartError::Retired(reason)),
             why = group.ended() => return Err(StartError::MetadataStopped(why)),
         }
@@ -193,6 +215,7 @@ impl Member {
             addresses: self.admission.addresses().clone(),
             metadata: metadata.clone(),
             liveness: self.liveness.clone(),
+            wait_reasons: self.me.wait_reasons.clone(),
         };
         let (report, reported) = oneshot::channel();
         let announcing = announcer.run().map(|reason| drop(report.send(reason)));

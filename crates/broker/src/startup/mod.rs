@@ -1,8 +1,9 @@
 //! Starts and stops a node.
 //!
-//! The steps of a start: TLS → the probe port → data directory and WAL ([`storage`]) → the ports for other nodes, the
-//! cluster, a [`renewal`] if the WAL has lost writes, the metadata ([`member`]) → services → Kafka listeners → admin API → [`readiness`]. The caller
-//! supplies the disk, threads, time and random ids ([`host`]).
+//! The steps of a start: TLS → the probe port, and the admin port with the diagnosis ([`progress`]) →
+//! data directory and WAL ([`storage`]) → the ports for other nodes, the cluster, a [`renewal`] if the WAL has
+//! lost writes, the metadata ([`member`]) → services → Kafka listeners → the whole admin API → [`readiness`].
+//! The caller supplies the disk, threads, time and random ids ([`host`]).
 //!
 //! Must never: serve clients before this node's own registration is committed, or say that it is healthy before its replicas
 //! are open.
@@ -15,8 +16,10 @@ mod host;
 mod listen;
 mod member;
 mod metadata_recovery;
+mod peer_states;
 mod port_tls;
 mod positions;
+mod progress;
 mod readiness;
 mod registration;
 mod renewal;
@@ -43,7 +46,7 @@ use crate::base::partitions::Partitions;
 use crate::base::ports::Ports;
 use crate::base::tasks::Tasks;
 use crate::node::Node;
-use chronik_admin::{Api, Readiness};
+use chronik_admin::{AdminPort, Api, Readiness};
 use chronik_cluster::automation::Automation;
 use chronik_cluster::calls::Caller;
 use chronik_cluster::live_config::LiveConfig;
@@ -54,6 +57,7 @@ use chronik_kafka::Listener;
 use chronik_raft::transport::Positions;
 use chronik_raft::{Group, Runtimes};
 use chronik_sasl::Mechanism;
+use chronik_status::views::starting::Stage;
 use chronik_tls::Tls;
 use chronik_wal::{Threads, Wal};
 use registration::announce_listeners;
@@ -66,6 +70,7 @@ use member::{founders, known_levels, start_metadata, timing};
 pub use metadata_recovery::{RecoveryError, recover_metadata};
 use port_tls::PortTls;
 use port_tls::open_node_tls;
+use progress::Progress;
 pub use snapshots::mark::{MarkAction, mark_snapshot};
 use storage::Storage;
 
@@ -160,24 +165,31 @@ pub fn start(
 
 async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> Result<Running, StartError> {
     let tls = PortTls::open(&config)?;
-    let (has_ports, readiness) = (host.network.is_none(), Readiness::default());
-    let mut probes = None;
+    let (has_ports, tasks) = (host.network.is_none(), Tasks::default());
+    let progress = Arc::new(Progress::new(&config, &*host.wal.disk));
+    let readiness = progress.readiness.clone();
+    let admin_port = AdminPort::new(progress.clone(), readiness.clone(), tls.admin.clone());
+    let (mut probes, mut admin_listeners, diagnosis) = (None, Ok(()), tasks.part());
+    progress.begin(Stage::ReadingWal);
     if has_ports {
         listen::add_ipv6_if_needed(&mut config).await;
         probes = serve_probes(&config, &readiness).await?;
+        admin_listeners = serve_admin(&config, &admin_port, &tasks).await;
+        diagnosis.0.every("diagnosis", progress::POLL_INTERVAL, &progress, Progress::poll);
     }
-    readiness.set_not_ready("reading the WAL");
     let storage = Storage::open(&config, &host)?;
-    readiness.set_not_ready("waiting for the cluster");
+    // If the node is running already, the lock of its WAL gives the better error.
+    admin_listeners?;
     let wal = storage.wal.clone();
     let wal_work = (host.wal.threads != Threads::All).then(|| storage::work(wal.clone(), &host));
-    let tasks = Tasks::default();
-    let member = Member::enter(&config, storage, tls.nodes.as_ref(), &host, &tasks).await?;
-    let (metadata, metadata_group, duplicate) = member.register(&config, &host, &tasks).await?;
+    let member = Member::enter(&config, storage, tls.nodes.as_ref(), &host, &tasks, &progress).await?;
+    let (metadata, metadata_group, duplicate) = member.register(&config, &host, &tasks, &progress).await?;
+    drop(diagnosis);
+    progress.begin(Stage::OpeningReplicas);
 
     let ports =
         Ports { tls: tls.shown(), node_tls: tls.nodes, readiness: readiness.clone(), ..Ports::default() };
-    let Member { identity, liveness, peers, groups, handlers, positions, .. } = member;
+    let Member { identity, liveness, peers, groups, handlers, positions, data_dir, .. } = member;
     let (partitions, caller) = (
         Partitions::new(config.node_id, groups.clone()),
         Caller::new(peers, liveness.clone(), handlers.clone()),
@@ -201,13 +213,14 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         caller,
         automation: Automation::default(),
         voter_selector: VoterSelector::default(),
+        clocks_behind: parking_lot::Mutex::default(),
         initial_voters: identity.founders.clone(),
         tasks: tasks.clone(),
         new_id,
         resources,
     };
     let node = Node::new(context, ports, last_lines, keeps_state_files, store, dialer);
-    clocks::start(node.context.clone(), &handlers).await;
+    clocks::start(node.context.clone(), data_dir, &handlers).await;
     peers::serve(&node, &handlers);
     node.context.partitions.reconcile(&node.context.metadata.image()).await;
     background::start_tasks(&node, runtimes.serving());
@@ -220,11 +233,9 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     }
     node.ports.is_serving.store(true, Ordering::Release);
     tasks.spawn("advertised listeners", &node.context, announce_listeners);
-    let api = Api::new(Arc::new(node.clone()), node.history.recorder.clone()).with_tls(tls.admin);
+    let api = Api::new(Arc::new(node.clone()), node.history.recorder.clone());
     peers::serve_admin(&api, &handlers);
-    if has_ports {
-        serve_admin(&node, &api).await?;
-    }
+    admin_port.open(api);
     info!(node = node.id(), cluster = %identity.cluster_id, "serving");
     let readiness = tasks.part();
     readiness.0.spawn("readiness", &node, |node, task| {
@@ -300,11 +311,11 @@ async fn serve_clients(
 }
 
 /// Serves the admin API on every configured address.
-async fn serve_admin(node: &Node, api: &Api) -> Result<(), StartError> {
-    for address in &node.context.config.bind.admin {
+async fn serve_admin(config: &NodeConfig, port: &AdminPort, tasks: &Tasks) -> Result<(), StartError> {
+    for address in &config.bind.admin {
         let listener = bind(address, "the admin API").await?;
         let (name, runtime) = (format!("admin listener {address}"), Handle::current());
-        node.context.tasks.essential(&name, &runtime, |_, stop| api.clone().serve(listener, stop));
+        tasks.essential(&name, &runtime, |_, stop| port.clone().serve(listener, stop));
     }
     Ok(())
 }

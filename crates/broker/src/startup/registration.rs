@@ -21,6 +21,7 @@ use chronik_cluster::discovery::Discovery;
 use chronik_cluster::identity::Identity;
 use chronik_cluster::join_secret::JoinSecret;
 use chronik_cluster::joining::JoiningNode;
+use chronik_cluster::wait_reasons::WaitReasons;
 use chronik_cluster::{MetadataLog, ProposalError};
 use chronik_metadata::{
     ACCESS_LEVEL, AdminKey, Command, Endpoints, MetadataError, MetadataImage, Outcome, Standing,
@@ -42,6 +43,7 @@ pub(super) fn joining_node(
     directory_id: Uuid,
     host: &Host,
     dialer: Dialer,
+    wait_reasons: WaitReasons,
 ) -> JoiningNode {
     let initial_voters = config.get(&settings::INITIAL_VOTERS);
     JoiningNode {
@@ -60,6 +62,7 @@ pub(super) fn joining_node(
         }),
         auto_join: config.get(&settings::AUTO_JOIN),
         secret: JoinSecret::of(config),
+        wait_reasons,
     }
 }
 
@@ -180,10 +183,20 @@ async fn propose_until_done(
     }
 }
 
+const ADMIN_KEY_FILE: &str = "admin.key";
+
+/// Returns the key that an earlier start has stored, if it is readable.
+pub(super) fn stored_admin_key(disk: &dyn Disk, config: &NodeConfig) -> Option<AdminKey> {
+    let content = disk.read_file(&config.data_dir.join(ADMIN_KEY_FILE)).ok()??;
+    // A shortened file must not yield a key that is easy to guess.
+    let key = Uuid::try_parse_ascii(content.trim_ascii()).ok()?;
+    Some(AdminKey::new(key.simple().to_string()))
+}
+
 /// Keeps the admin API key in a file that only its owner may read, and logs the key once, when it first comes to this node. The
 /// file of a revoked key is removed, because it would only mislead people.
 fn keep_admin_key(disk: &dyn Disk, config: &NodeConfig, key: &AdminKey) -> Result<(), StartError> {
-    let path = config.data_dir.join("admin.key");
+    let path = config.data_dir.join(ADMIN_KEY_FILE);
     if key.is_revoked() {
         return match disk.remove_file(&path) {
             Err(source) if source.kind() != std::io::ErrorKind::NotFound => {

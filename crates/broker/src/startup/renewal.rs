@@ -13,17 +13,20 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::sync::Arc;
 
 use chronik_cluster::identity::Identity;
 use chronik_cluster::joining::{Entry, JoiningNode};
-use chronik_common::config::NodeConfig;
+use chronik_common::config::{NodeConfig, settings};
 use chronik_metadata::{MetadataImage, Renewal};
 use chronik_raft::transport::hello::Announced;
 use chronik_raft::{METADATA_GROUP, decode_checkpoint, wire};
+use chronik_status::views::starting::Stage;
 use chronik_wal::{GroupLog, WalError};
 use tracing::{error, info};
 
 use super::StartError;
+use super::progress::Progress;
 use super::storage::Storage;
 
 /// How many bytes of the metadata log are verified at once.
@@ -55,6 +58,7 @@ impl Storage {
         renewal: Renewal,
         mut addresses: BTreeSet<String>,
         announced: &Announced,
+        progress: &Progress,
     ) -> Result<Entry, StartError> {
         let failure = |reason| StartError::NotRenewed {
             reason,
@@ -70,12 +74,18 @@ impl Storage {
         }
         error!(
             "this node has lost acknowledged writes, and votes again only after the other nodes have rebuilt its \
-             replicas. If no majority of intact nodes is left, stop it and run `chronik-server recover-metadata`; see \
-             disasters.md"
+             replicas. If it keeps waiting, `chronikctl health` on this node names the remedy; see disasters.md"
         );
+        progress.set_stored_image(image.map(Arc::new));
+        progress.begin(Stage::Renewing);
         let log = self.wal.group(METADATA_GROUP);
         let last = log.state().last.filter(|_| renewal == Renewal::All && !log.is_quarantined());
         announced.set_outdated_metadata(Some(last.map_or((0, 0), |last| (last.term, last.index))));
+        let mut node = node.clone();
+        if config.get(&settings::REBUILD_AT_NEW_ADDRESS) {
+            // The peers check only an address that the request states.
+            node.dialer = node.dialer.without_sender();
+        }
         let entry = node.renew(identity, renewal, &addresses).await.map_err(|e| failure(e.to_string()))?;
         self.data_dir.store(&entry.identity)?;
         self.checkpoints.remove(&METADATA_GROUP);

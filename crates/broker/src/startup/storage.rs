@@ -35,6 +35,7 @@ impl Storage {
         }
         let data_dir = DataDir::new(disk.clone(), &config.data_dir);
         let known = data_dir.identity(config.node_id)?;
+        data_dir.check_not_copy(known.as_ref())?;
         let (wal, recovered) = open_wal(config, host.wal.clone())?;
         for damage in &recovered.corruptions {
             let consequence =

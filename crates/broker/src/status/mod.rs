@@ -338,6 +338,7 @@ impl StatusService {
             is_starting: !self.ports.is_serving.load(Ordering::Acquire),
             archive: self.archive.report(),
             links: self.links.node_report(),
+            clocks_behind: *self.context.clocks_behind.lock(),
             notices: self.notices(),
             failing_tasks: self.failing_tasks(),
             recent_panic: tasks::recent_panic(),

@@ -1,14 +1,16 @@
 //! Decides whether this node accepts the address that another member announces.
 //!
-//! Must never: follow a node to a new address while a process with its id still responds at the previous one.
+//! Must never: follow a node to a new address while a process with its id still responds at the previous one, or
+//! let an outdated copy keep a node from returning to its registered address.
 
 use chronik_metadata::MetadataImage;
 use chronik_raft::transport::announce::{AnnounceOutcome, Announcement, Credentials};
-use chronik_raft::transport::hello::{self, InitialVoter};
+use chronik_raft::transport::hello::{self, InitialVoter, PeerStatus};
 use chronik_raft::transport::{PeerAddress, Standing};
 use tracing::info;
 
 use super::{JoinAdmission, standing};
+use crate::address_book::peer_address;
 use crate::join_secret::Request;
 
 impl JoinAdmission {
@@ -28,12 +30,19 @@ impl JoinAdmission {
                 return AnnounceOutcome::Rejected(reason);
             }
             if let Some(previous) = previous {
-                if self.is_running_at(&previous, &announcement).await {
-                    return AnnounceOutcome::Duplicate(format!(
+                if let Some(other) = self.other_process_at(&previous, &announcement).await {
+                    let reason = format!(
                         "node {node} is running at {}: stop it before you start its data directory at another \
                          address; to add a node, use an empty data directory and another node_id",
                         previous.raft
-                    ));
+                    );
+                    if image.broker(*node).is_none_or(|broker| peer_address(&broker.endpoints) != *address) {
+                        return AnnounceOutcome::Duplicate(reason);
+                    }
+                    // The other process has not registered. It either will, or finds that it is outdated.
+                    if !other.awaits_renewal {
+                        return AnnounceOutcome::Rejected(reason);
+                    }
                 }
                 info!(peer = node, from = %previous.raft, to = %address.raft, "a node has changed its address");
             }
@@ -67,13 +76,17 @@ impl JoinAdmission {
         }
     }
 
-    /// Whether a process other than the announcing one responds as that node at the address. Both addresses may lead
-    /// to the same process, for instance when a name replaces an IP address.
-    async fn is_running_at(&self, address: &PeerAddress, announcement: &Announcement) -> bool {
+    /// Returns the status of a process that responds as that node at the address, unless it is the announcing one.
+    /// Both addresses may lead to the same process, for instance when a name replaces an IP address.
+    async fn other_process_at(
+        &self,
+        address: &PeerAddress,
+        announcement: &Announcement,
+    ) -> Option<PeerStatus> {
         let me = InitialVoter { id: self.me, directory_id: self.announced.get().directory_id };
-        hello::query(&self.dialer, &address.raft, me).await.is_ok_and(|response| {
+        hello::query(&self.dialer, &address.raft, me).await.ok().filter(|response| {
             response.node_id == announcement.node_id
-                && response.cluster.is_some_and(|cluster| cluster.id == announcement.cluster_id)
+                && response.cluster.as_ref().is_some_and(|cluster| cluster.id == announcement.cluster_id)
                 && response.raft != announcement.address.raft
         })
     }

@@ -152,7 +152,13 @@ impl Admission for JoinAdmission {
                 self.authorize_join(id, false, &registration, &credentials).map_err(Verdict::Refused)
             });
             return match authorized {
-                Ok(()) => Box::pin(renewal::admit(registry, self.addresses.clone(), cluster, id, command)),
+                Ok(()) => Box::pin(renewal::admit(
+                    registry,
+                    self.addresses.clone(),
+                    cluster,
+                    (id, credentials.raft),
+                    command,
+                )),
                 Err(verdict) => Box::pin(std::future::ready(verdict)),
             };
         }

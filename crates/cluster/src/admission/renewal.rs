@@ -1,6 +1,7 @@
 //! Decides on the renewal of a member that has lost acknowledged writes.
 //!
-//! Must never: renew a node that is running. The request then comes from a copy of its data directory.
+//! Must never: renew a node that is running, or that is registered at another address than the request states. The
+//! request may then come from a copy of its data directory, and would invalidate the original.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,12 +18,12 @@ use crate::address_book::AddressBook;
 const RESTART_TIMEOUT: Duration = Duration::from_secs(5);
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Proposes `command`, the renewal of the node `id`.
+/// Proposes `command`, the renewal of the node `id`, which advertises `raft`.
 pub(super) async fn admit(
     registry: Arc<dyn Registry>,
     addresses: AddressBook,
     cluster: Cluster,
-    id: BrokerId,
+    (id, raft): (BrokerId, Option<String>),
     command: Command,
 ) -> Verdict {
     let deadline = Instant::now() + RESTART_TIMEOUT;
@@ -33,6 +34,15 @@ pub(super) async fn admit(
             ));
         }
         tokio::time::sleep(CHECK_INTERVAL).await;
+    }
+    let registered = registry.image().broker(id).map(|broker| broker.endpoints.raft.to_string());
+    if let Some((raft, registered)) = raft.zip(registered)
+        && raft != registered
+    {
+        return Verdict::Later(format!(
+            "node {id} is registered at {registered}, so the data directory at {raft} may be an outdated copy: \
+             stop it and start the original. If there is no original, restart it with rebuild_at_new_address = true"
+        ));
     }
     match registry.propose(command).await {
         Ok(Outcome::BrokerRegistered { incarnation }) => {

@@ -276,7 +276,7 @@ async fn a_member_is_known_by_the_certificate_of_its_host_and_a_newcomer_may_hav
             .join(
                 command.into(),
                 CLUSTER.into(),
-                Credentials { certificate: Some(shown.clone()), proof: Bytes::new() },
+                Credentials { certificate: Some(shown.clone()), ..Credentials::default() },
             )
             .await
     };
@@ -343,7 +343,7 @@ fn moved_to(host: &str) -> Announcement {
 }
 
 fn proof(secret: &str, request: Request<'_>) -> Credentials {
-    Credentials { certificate: None, proof: JoinSecret::new(secret).prove(request) }
+    Credentials { proof: JoinSecret::new(secret).prove(request), ..Credentials::default() }
 }
 
 #[tokio::test]
@@ -393,7 +393,7 @@ async fn with_a_secret_a_join_needs_its_proof() {
 async fn a_node_cannot_move_another_one_with_its_own_certificate() {
     let (fixture, authority, new) = (Fixture::new(), Authority::default(), moved_to("new"));
     let showing =
-        |hosts| Credentials { certificate: Some(authority.certificate(hosts)), proof: Bytes::new() };
+        |hosts| Credentials { certificate: Some(authority.certificate(hosts)), ..Credentials::default() };
     assert!(matches!(fixture.receives(&new, &showing(&["new"])).await, AnnounceOutcome::Rejected(_)));
     assert!(fixture.admission.recognise(2, &authority.certificate(&["new"])).is_err());
     assert!(matches!(
@@ -401,4 +401,22 @@ async fn a_node_cannot_move_another_one_with_its_own_certificate() {
         AnnounceOutcome::Accepted(_)
     ));
     assert!(fixture.admission.recognise(2, &authority.certificate(&["new"])).is_ok());
+}
+
+#[tokio::test]
+async fn a_renewal_from_another_address_than_the_registered_one_is_deferred() {
+    let fixture = Fixture::new();
+    fixture.registry.apply(Command::RaiseLevel { level: chronik_metadata::RENEWAL_LEVEL });
+    let (directory_id, renewal) = (founder(2).directory_id, chronik_metadata::Renewal::All);
+    let request =
+        serde_json::to_vec(&Command::RenewBroker { id: 2, directory_id, replaces: 1, renewal }).unwrap();
+    let from = |raft: &str| {
+        let credentials = Credentials { raft: Some(raft.into()), ..Credentials::default() };
+        fixture.admission.join(request.clone().into(), CLUSTER.into(), credentials)
+    };
+    // A copy's address is accepted before its streams show that it is outdated.
+    fixture.receives(&moved_to("copy"), &Credentials::default()).await;
+    is_put_off(&from("copy:3").await, "registered at host2:3");
+    assert_eq!(fixture.proposals(), 0);
+    assert!(joined(from("host2:3").await).incarnation > 1);
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use chronik_config::{Formation, NODE_IDS, Peer};
 use chronik_util::VersionRange;
 use futures::future::join_all;
-use tracing::{info, warn};
+use tracing::info;
 use uuid::Uuid;
 
 use super::address_book::peer_address;
@@ -25,6 +25,7 @@ use super::discovery::Discovery;
 use super::identity::{DataDir, Identity, IdentityError};
 use super::join_secret::{JoinSecret, Request};
 use super::metadata_log::encode;
+use super::wait_reasons::WaitReasons;
 use chronik_metadata::{Command, Endpoints, FIRST_INCARNATION, FIRST_LEVEL, Level, Standing};
 use chronik_raft::transport::hello::{self, Announced, Cluster, InitialVoter, Introduction, Joined, Verdict};
 use chronik_raft::transport::{Dialer, PeerAddress};
@@ -64,6 +65,8 @@ pub struct JoiningNode {
     pub auto_join: bool,
     /// Proves that it may join.
     pub secret: JoinSecret,
+    /// Why it has not been admitted yet.
+    pub wait_reasons: WaitReasons,
 }
 
 /// The result of bootstrapping or joining a cluster.
@@ -179,7 +182,6 @@ impl JoiningNode {
     /// their announcements.
     async fn enter_by_discovery(&self, discovery: &Discovery) -> Result<Entry, JoinError> {
         let (me, dialer) = (self.as_initial_voter(), discovery.dialer(&self.dialer));
-        let mut wait_reasons = WaitReasons::default();
         loop {
             let mut members = PeerAddresses::new();
             let decision = async {
@@ -208,13 +210,12 @@ impl JoiningNode {
                     return Ok(self.initial_voter_entry(cluster, BTreeMap::new()));
                 }
                 Ok(Decision::Join(cluster)) => {
-                    let attempt =
-                        self.try_join(&dialer, &members, &cluster, self.standing(), &mut wait_reasons);
+                    let attempt = self.try_join(&dialer, &members, &cluster, self.standing());
                     if let Some(entry) = attempt.await? {
                         return Ok(entry);
                     }
                 }
-                Err(reason) => wait_reasons.log_once(self.id, &reason),
+                Err(reason) => self.wait_reasons.log_once(self.id, &reason),
             }
             tokio::time::sleep(LOOKUP_PAUSE).await;
         }
@@ -231,14 +232,13 @@ impl JoiningNode {
         addresses: &PeerAddresses,
         decide: impl Fn(&HelloResponses) -> Result<T, Undecided>,
     ) -> Result<T, BootstrapError> {
-        let mut wait_reasons = WaitReasons::default();
         loop {
             let responses = addresses.iter().map(|(id, address)| async {
                 (*id, hello::query(&self.dialer, address, self.as_initial_voter()).await)
             });
             match decide(&join_all(responses).await.into_iter().collect()) {
                 Ok(decision) => return Ok(decision),
-                Err(Undecided::Wait(reason)) => wait_reasons.log_once(self.id, &reason),
+                Err(Undecided::Wait(reason)) => self.wait_reasons.log_once(self.id, &reason),
                 Err(Undecided::BootstrapError(e)) => return Err(e),
             }
             tokio::time::sleep(HELLO_PAUSE).await;
@@ -270,11 +270,8 @@ impl JoiningNode {
         cluster: &Cluster,
         standing: Standing,
     ) -> Result<Entry, JoinError> {
-        let mut wait_reasons = WaitReasons::default();
         loop {
-            if let Some(entry) =
-                self.try_join(&self.dialer, addresses, cluster, standing, &mut wait_reasons).await?
-            {
+            if let Some(entry) = self.try_join(&self.dialer, addresses, cluster, standing).await? {
                 return Ok(entry);
             }
             tokio::time::sleep(JOIN_PAUSE).await;
@@ -288,8 +285,9 @@ impl JoiningNode {
         addresses: &PeerAddresses,
         cluster: &Cluster,
         standing: Standing,
-        wait_reasons: &mut WaitReasons,
     ) -> Result<Option<Entry>, JoinError> {
+        // The search for the cluster has ended.
+        self.wait_reasons.remove(self.id);
         let registration = encode(&self.registration(standing));
         let proof = self.secret.prove(Request::Join { registration: &registration });
         for (peer, address) in addresses {
@@ -298,12 +296,13 @@ impl JoiningNode {
                 Ok(Verdict::Refused(reason)) => {
                     return Err(JoinError::Refused { cluster: cluster.id.clone(), node: self.id, reason });
                 }
-                Ok(Verdict::Later(reason)) => wait_reasons.log_once(*peer, &reason),
+                Ok(Verdict::Later(reason)) => self.wait_reasons.log_once(*peer, &reason),
                 Ok(Verdict::OtherIncarnation(_)) => {
-                    wait_reasons.log_once(*peer, "unexpected response to a registration");
+                    self.wait_reasons.log_once(*peer, "unexpected response to a registration");
                 }
                 Err(e) => {
-                    wait_reasons.log_once(*peer, &format!("node {peer} at {address} does not answer: {e}"));
+                    self.wait_reasons
+                        .log_once(*peer, &format!("node {peer} at {address} does not answer: {e}"));
                 }
             }
         }
@@ -343,24 +342,6 @@ impl JoiningNode {
             founders,
             founding_level: FIRST_LEVEL,
         }
-    }
-}
-
-/// What a node waits for, by the peer that said so. Each reason is logged once, however many peers give it.
-#[derive(Default)]
-struct WaitReasons(BTreeMap<i32, String>);
-
-impl WaitReasons {
-    fn log_once(&mut self, peer: i32, reason: &str) {
-        if self.is_news(peer, reason) {
-            warn!("waiting for quorum: {reason}");
-        }
-    }
-
-    fn is_news(&mut self, peer: i32, reason: &str) -> bool {
-        let known = self.0.values().any(|r| r == reason);
-        self.0.insert(peer, reason.to_owned());
-        !known
     }
 }
 

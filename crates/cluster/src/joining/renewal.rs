@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use chronik_metadata::{Command, Renewal};
 use chronik_raft::transport::hello::{self, Verdict};
 
-use super::{Entry, JOIN_PAUSE, JoinError, JoiningNode, WaitReasons};
+use super::{Entry, JOIN_PAUSE, JoinError, JoiningNode};
 use crate::identity::Identity;
 use crate::join_secret::Request;
 use crate::metadata_log::encode;
@@ -21,7 +21,6 @@ impl JoiningNode {
         addresses: &BTreeSet<String>,
     ) -> Result<Entry, JoinError> {
         let (mut replaces, mut renewal) = (identity.metadata_replica().incarnation, renewal);
-        let mut wait_reasons = WaitReasons::default();
         loop {
             for (number, (dialer, address)) in (0..).zip(self.targets(addresses).await) {
                 let (id, directory_id) = (self.id, self.directory_id);
@@ -41,8 +40,8 @@ impl JoiningNode {
                     }
                     // Either a response was lost, or the data directory is older than an earlier renewal.
                     Ok(Verdict::OtherIncarnation(present)) => (replaces, renewal) = (present, Renewal::All),
-                    Ok(Verdict::Later(reason)) => wait_reasons.log_once(number, &reason),
-                    Err(e) => wait_reasons.log_once(number, &format!("no response from {address}: {e}")),
+                    Ok(Verdict::Later(reason)) => self.wait_reasons.log_once(number, &reason),
+                    Err(e) => self.wait_reasons.log_once(number, &format!("no response from {address}: {e}")),
                 }
             }
             tokio::time::sleep(JOIN_PAUSE).await;

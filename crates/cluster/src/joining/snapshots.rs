@@ -9,7 +9,7 @@ use chronik_metadata::RestoredBroker;
 use chronik_raft::transport::hello::{self, Joined, Verdict};
 use futures::future::join_all;
 
-use super::{JOIN_PAUSE, JoiningNode, WaitReasons};
+use super::{JOIN_PAUSE, JoiningNode};
 use crate::identity::Identity;
 use crate::join_secret::Request;
 use crate::metadata_log::encode;
@@ -55,7 +55,6 @@ impl JoiningNode {
             peers: BTreeMap::new(),
         };
         inbox.open(own.clone());
-        let mut wait_reasons = WaitReasons::default();
         loop {
             let reports = inbox.reports();
             own.peers = reports.iter().map(|(id, it)| (*id, it.broker.endpoints.raft.to_string())).collect();
@@ -67,14 +66,14 @@ impl JoiningNode {
                     Verdict::Joined(joined) => return RecoveryRole::Follower(joined),
                     Verdict::Refused(reason) => {
                         unmarked.extend(registered.get(&address).copied());
-                        wait_reasons.log_once(number, &format!("{address}: {reason}"));
+                        self.wait_reasons.log_once(number, &format!("{address}: {reason}"));
                     }
-                    Verdict::Later(_) | Verdict::OtherIncarnation(_) => {}
+                    Verdict::Later(_) | Verdict::OtherIncarnation(_) => self.wait_reasons.remove(number),
                 }
             }
             match decide(self.id, image, &inbox.reports(), &unmarked) {
                 Ok(members) => return RecoveryRole::Source(members),
-                Err(reason) => wait_reasons.log_once(0, &reason),
+                Err(reason) => self.wait_reasons.log_once(0, &reason),
             }
             tokio::time::sleep(JOIN_PAUSE).await;
         }

@@ -86,6 +86,7 @@ impl Machines {
             discovery: None,
             auto_join: false,
             secret: JoinSecret::default(),
+            wait_reasons: WaitReasons::default(),
         };
         let announced = Announced::new(introduction(&newcomer, formation, known.as_ref()));
         let admission =
@@ -375,11 +376,11 @@ async fn nodes_with_seeds_join_one_after_the_other_without_an_invitation() {
 
 #[test]
 fn a_reason_to_wait_is_logged_once_however_many_give_it() {
-    let mut wait_reasons = WaitReasons::default();
-    assert!(wait_reasons.is_news(1, "no leader"));
-    assert!(!wait_reasons.is_news(1, "no leader"));
-    assert!(!wait_reasons.is_news(2, "no leader"));
-    assert!(wait_reasons.is_news(1, "not invited"));
-    assert!(!wait_reasons.is_news(2, "not invited"));
-    assert!(wait_reasons.is_news(1, "no leader"), "it had gone");
+    let wait_reasons = WaitReasons::default();
+    assert!(wait_reasons.record(1, "no leader"));
+    assert!(!wait_reasons.record(1, "no leader"));
+    assert!(!wait_reasons.record(2, "no leader"));
+    assert!(wait_reasons.record(1, "not invited"));
+    assert!(!wait_reasons.record(2, "not invited"));
+    assert!(wait_reasons.record(1, "no leader"), "it had gone");
 }

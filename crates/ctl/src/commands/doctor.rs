@@ -107,12 +107,12 @@ impl DoctorArgs {
         let mut checks = vec![check("configuration", Outcome::Ok, "nodes and key are known", "")];
         match client.nodes().await {
             Err(error) => {
-                checks.push(check(
-                    "admin API",
-                    Outcome::Fail,
-                    error.to_string(),
-                    "start a node, or specify another one",
-                ));
+                let remedy = if error.is_starting() {
+                    "see \"chronikctl health\""
+                } else {
+                    "start a node, or specify another one"
+                };
+                checks.push(check("admin API", Outcome::Fail, error.to_string(), remedy));
             }
             Ok(nodes) => {
                 checks.push(check("admin API", Outcome::Ok, "a node responds and accepts the key", ""));
@@ -235,7 +235,7 @@ fn clocks(nodes: &[NodeView], report: &HealthReport) -> Check {
         None => "no other node reported its clock".into(),
     };
     let remedy = "synchronise the clocks, for example with chrony";
-    check("clocks", outcome(report, &["clock_skew"]), found, remedy)
+    check("clocks", outcome(report, &["clock_skew", "clocks_behind"]), found, remedy)
 }
 
 fn disks(nodes: &[NodeView], report: &HealthReport) -> Check {

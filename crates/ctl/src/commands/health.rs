@@ -16,6 +16,8 @@ use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, u
 
 /// The exit code for a cluster that is not healthy.
 const UNHEALTHY: u8 = 10;
+/// At least one for each node, so that none is repeated.
+const MAX_REMEMBERED_ERRORS: usize = 256;
 
 /// The arguments of `health`.
 #[derive(Debug, Clone, Args)]
@@ -72,7 +74,8 @@ impl HealthArgs {
         let mut interrupted = console.interrupted();
         let mut stream = client.watch();
         let mut last_reported = None;
-        let mut lost = false;
+        // The first error of an outage is reported, and then each new diagnosis of a starting node.
+        let mut errors = Vec::new();
         loop {
             let item = tokio::select! {
                 item = stream.next() => item,
@@ -84,16 +87,17 @@ impl HealthArgs {
                 Some(StreamEvent::Item(WatchItem::Delta(delta))) => delta.health,
                 Some(StreamEvent::Connected { .. } | StreamEvent::Item(WatchItem::Past(_))) => None,
                 Some(StreamEvent::Lost { error, .. }) if error.is_passing() => {
-                    if !lost {
+                    if errors.is_empty() || (error.is_starting() && !errors.contains(&error)) {
                         console.note(&format!("No update: {error}"));
+                        errors.insert(0, error);
+                        errors.truncate(MAX_REMEMBERED_ERRORS);
                     }
-                    lost = true;
                     continue;
                 }
                 Some(StreamEvent::Lost { error, .. }) => return Err(error.into()),
                 None => return Err(CommandError::Usage("there is no node to connect to".into())),
             };
-            lost = false;
+            errors.clear();
             let Some(health) = health.filter(|health| last_reported.as_ref() != Some(health)) else {
                 continue;
             };

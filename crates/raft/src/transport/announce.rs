@@ -23,6 +23,8 @@ pub struct Credentials {
     pub certificate: Option<Certificate>,
     /// A MAC of the request under the join secret; empty if the node has no secret.
     pub proof: Bytes,
+    /// The Raft address that its join request states, if any.
+    pub raft: Option<String>,
 }
 
 /// A member's statement of where it listens.

@@ -76,6 +76,12 @@ impl Dialer {
         self.tls.is_some()
     }
 
+    /// Undoes [`Self::with_sender`].
+    #[must_use]
+    pub fn without_sender(self) -> Self {
+        Self { sender: None, ..self }
+    }
+
     /// Connects to the gRPC service at `address`, `host:port`.
     pub(super) async fn connect(&self, address: &str) -> Result<Channel, ConnectError> {
         let connector = Connector { dialer: self.clone(), address: address.to_owned() };

@@ -55,6 +55,7 @@ pub fn health(
     about_leader_racks(&mut findings, snapshot);
     about_losses(&mut findings, snapshot, partitions);
     about_nodes(&mut findings, snapshot, nodes);
+    about_time_bound(&mut findings, snapshot);
     about_automation(&mut findings, snapshot);
     about_missing_reports(&mut findings, snapshot);
     about_tasks(&mut findings, snapshot);
@@ -105,6 +106,7 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "disk_full",
         "disk_low",
         "clock_skew",
+        "clocks_behind",
         "certificate_expired",
         "certificate_expiring",
         "certificate_unusable",
@@ -249,6 +251,24 @@ fn about_metadata(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     };
     let message = |_: &str| format!("no metadata leader: {state}");
     findings.add("no_metadata_leader", severity, vec![METADATA_NAME.to_owned()], message, "node list");
+}
+
+fn about_time_bound(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let reports =
+        || snapshot.reports.iter().filter_map(|(node, known)| Some((node, known.node.clocks_behind?)));
+    let Some((epoch, by_ms)) = reports().map(|(_, behind)| (behind.epoch, behind.by_ms)).max() else {
+        return;
+    };
+    let message = |_: &str| {
+        format!(
+            "most clocks are {} behind a time that the cluster has reached, so records are dated by that time and \
+             do not expire: correct the clocks. If they are correct, run `chronikctl config set clock_epoch={}`",
+            chronik_admin_types::units::duration(by_ms / 1000),
+            epoch.saturating_add(1)
+        )
+    };
+    let nodes = reports().map(|(node, _)| format!("node {node}")).collect();
+    findings.add("clocks_behind", Severity::Warning, nodes, message, "doctor");
 }
 
 /// Without a node's report there is no evidence that it is healthy.

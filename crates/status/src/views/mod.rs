@@ -15,6 +15,7 @@ mod partitions;
 mod progress;
 mod raft;
 mod read_replicas;
+pub mod starting;
 mod stopping;
 mod tasks;
 #[cfg(test)]

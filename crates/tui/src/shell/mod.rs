@@ -208,7 +208,7 @@ async fn first_snapshot(client: &AdminClient, state: &mut State) -> Result<(), T
     }
     match (first, &state.link) {
         (Ok(true), _) => Ok(()),
-        (_, Some(Link::Lost { .. })) => match client.health().await {
+        (_, Some(Link::Lost { .. })) => match client.members().await {
             Err(error) => Err(TopError::Admin(error)),
             Ok(_) => Err(TopError::NoSnapshot),
         },

@@ -138,7 +138,7 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn health(backend: Backend, uri: Uri) -> Result<Json<HealthReport>, ApiError> {
-    // The parameter is accepted but has no effect: health always answers.
+    // The parameter matters only to a node that is starting.
     Query::of(&uri, &[CONSISTENCY])?.is_stale()?;
     let snapshot = backend.cluster_snapshot().await?;
     let operations = backend.operations().await.map(|all| all.operations).unwrap_or_default();

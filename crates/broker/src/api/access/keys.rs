@@ -1,22 +1,16 @@
 //! The keys of the admin API.
 
 use chronik_common::admin::v1::KeyView;
+use chronik_common::config::ApiKey;
 
 use crate::Node;
 use crate::api::problem::problem;
-use chronik_admin::{KeyStore, ResponseFuture, StoredKey};
+use chronik_admin::{FirstKey, KeyStore, ResponseFuture, StoredKey};
 use chronik_metadata::{AccessKey, AdminKey, Command, FIRST_KEY, MetadataImage};
 
 impl KeyStore for Node {
     fn key(&self, id: &str) -> Option<StoredKey> {
-        let image = self.context.metadata.image();
-        let key = image.keys().get(id)?;
-        Some(StoredKey {
-            view: view(key),
-            allow: key.allow.clone(),
-            hash: key.hash.clone(),
-            expires_at_ms: key.expires_at_ms,
-        })
+        stored_key(&self.context.metadata.image(), id)
     }
 
     fn keys(&self) -> Vec<KeyView> {
@@ -37,6 +31,26 @@ impl KeyStore for Node {
             gone => !image.keys().contains_key(gone),
         };
         Box::pin(async move { access.change_keys(Command::RevokeKey { id }, revoked).await.map_err(problem) })
+    }
+}
+
+pub(crate) fn stored_key(image: &MetadataImage, id: &str) -> Option<StoredKey> {
+    let key = image.keys().get(id)?;
+    Some(StoredKey {
+        view: view(key),
+        allow: key.allow.clone(),
+        hash: key.hash.clone(),
+        expires_at_ms: key.expires_at_ms,
+    })
+}
+
+/// Returns the configured key, or else the one that the cluster has generated.
+pub(crate) fn first_key(configured: Option<&ApiKey>, generated: Option<&AdminKey>) -> FirstKey {
+    match (configured, generated) {
+        (Some(key), _) => FirstKey::Configured(key.clone()),
+        (None, Some(key)) if key.is_revoked() => FirstKey::Revoked,
+        (None, Some(key)) => key.reveal().parse().map_or(FirstKey::Unknown, FirstKey::Drawn),
+        (None, None) => FirstKey::Unknown,
     }
 }
 

@@ -17,6 +17,7 @@ use super::{Pipeline, Records};
 use crate::base::errors::{call_failure, from_code};
 use crate::data::transaction_registrar::Writer;
 use chronik_cluster::now_ms;
+use chronik_common::clock::system_ms;
 use chronik_kafka::backend::{Appended, Failure, InTransaction, ProduceOptions, ProduceOutcome, TopicInfo};
 use chronik_log::{BatchHeader, Codec, Compression, Limits, Rules, prepare_if_cheap};
 use chronik_metadata::{Topic, incoming, max_message_bytes, min_insync_replicas};
@@ -353,14 +354,14 @@ impl Records {
             let codec = Codec::from_name(&name)?;
             Some(Compression { codec, level })
         });
-        let timestamps = if incoming.stamps {
-            i64::MIN..=i64::MAX
-        } else {
-            now_ms.saturating_sub(incoming.max_behind_ms)..=now_ms.saturating_add(incoming.max_ahead_ms)
-        };
+        let allowed_at =
+            |ms: i64| ms.saturating_sub(incoming.max_behind_ms)..=ms.saturating_add(incoming.max_ahead_ms);
+        let timestamps = if incoming.stamps { i64::MIN..=i64::MAX } else { allowed_at(now_ms) };
         let limits = Limits {
             max_message_bytes: usize::try_from(max_message_bytes(topic, &defaults)).unwrap_or(0),
             timestamps,
+            // After a suspend, the agreed time lags until the clocks are read again.
+            local_timestamps: Some(system_ms()).filter(|ms| *ms != now_ms).map(allowed_at),
             require_keys: incoming.requires_keys,
             max_record_bytes: incoming.max_record_bytes,
             ..Limits::default()

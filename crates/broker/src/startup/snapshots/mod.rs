@@ -27,10 +27,12 @@ use chronik_cluster::view::raft_id;
 use chronik_metadata::{LEVELS, MetadataImage, Renewal};
 use chronik_raft::transport::hello::{Announced, Joined};
 use chronik_raft::{METADATA_GROUP, restored};
+use chronik_status::views::starting::Stage;
 use chronik_wal::Wal;
 use tracing::warn;
 
 use super::StartError;
+use super::progress::Progress;
 use super::renewal::remove;
 use super::storage::Storage;
 
@@ -42,9 +44,13 @@ impl Storage {
         mark: &SnapshotMark,
         addresses: &BTreeSet<String>,
         (inbox, announced): (&ReportInbox, &Announced),
+        progress: &Progress,
     ) -> Result<Entry, StartError> {
+        // The diagnosis dials no node in this stage, so a clone does not contact its original.
+        progress.begin(Stage::Joining);
         let copy = read_metadata(&self.wal, self.checkpoints.get(&METADATA_GROUP), identity);
         let usable = copy.as_ref().inspect_err(|e| warn!("this snapshot's metadata is not used: {e}")).ok();
+        progress.set_stored_image(usable.map(|copy| copy.image.clone()));
         let role = node.exchange_reports((identity, mark), usable, addresses, inbox).await;
         let is_follower = matches!(role, RecoveryRole::Follower(_));
         let joined = match role {

@@ -118,10 +118,20 @@ fn retried(error: Option<&AdminError>) -> String {
 }
 
 impl AdminError {
+    /// Whether the only nodes that responded do not serve yet.
+    pub fn is_starting(&self) -> bool {
+        matches!(self, Self::Refused { problem, .. } if problem.code == "starting")
+    }
+
+    /// Chooses between this error and that of an earlier node: the earlier one, unless only this node serves.
+    pub(super) fn or_earlier(self, earlier: Option<Self>) -> Self {
+        earlier.filter(|earlier| !earlier.is_starting() || self.is_starting()).unwrap_or(self)
+    }
+
     /// Whether no node can make any change now.
     pub fn is_unavailable(&self) -> bool {
         match self {
-            Self::Refused { problem, .. } => problem.code == "no_leader",
+            Self::Refused { problem, .. } => problem.code == "no_leader" || self.is_starting(),
             other => matches!(other, Self::Unreachable(_)),
         }
     }
@@ -130,6 +140,7 @@ impl AdminError {
     pub fn exit_code(&self) -> u8 {
         match self {
             Self::Unreachable(_) => 3,
+            Self::Refused { .. } if self.is_starting() => 3,
             Self::Unauthorized { .. } => 4,
             Self::Refused { .. } | Self::BadAnswer { .. } | Self::AnswerLost { .. } => 1,
         }

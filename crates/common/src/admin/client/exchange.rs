@@ -120,8 +120,11 @@ async fn read(mut response: reqwest::Response) -> Result<Vec<u8>, String> {
 
 fn understand<T: DeserializeOwned>(url: String, status: StatusCode, body: &[u8]) -> Reply<T> {
     let parsed = serde_json::from_slice::<T>(if status == StatusCode::NO_CONTENT { b"null" } else { body });
-    // An unhealthy node says so with 503 and a body of the expected type.
-    if status.is_success() || (status == StatusCode::SERVICE_UNAVAILABLE && parsed.is_ok()) {
+    // An unhealthy node says so with 503 and a body of the expected type. A problem would also pass for any type
+    // whose fields are all optional.
+    let is_unhealthy =
+        status == StatusCode::SERVICE_UNAVAILABLE && parsed.is_ok() && problem(status, body).is_none();
+    if status.is_success() || is_unhealthy {
         return match parsed {
             Ok(response) => Reply::Received(response),
             Err(error) => Reply::Strange(AdminError::BadAnswer { url, reason: error.to_string() }),

@@ -188,10 +188,10 @@ impl AdminClient {
                 Reply::Received(response) => return Ok(self.note_response(index, response)),
                 Reply::NotSent(attempt) | Reply::Lost(attempt) => unreachable.push(attempt),
                 Reply::Problem { url, problem } if problem.status >= 500 => {
-                    refused = refused.or(Some(AdminError::Refused { url, problem }));
+                    refused = Some(AdminError::Refused { url, problem }.or_earlier(refused));
                 }
                 Reply::Problem { url, problem } => return Err(refusal(url, problem)),
-                Reply::Strange(error) => refused = refused.or(Some(error)),
+                Reply::Strange(error) => refused = Some(error.or_earlier(refused)),
             }
         }
         Err(refused.unwrap_or(AdminError::Unreachable(unreachable)))
@@ -243,7 +243,7 @@ impl AdminClient {
                     continue;
                 }
                 Reply::Problem { url, problem } if did_nothing(&problem) => {
-                    refused = refused.or(Some(AdminError::Refused { url, problem }));
+                    refused = Some(AdminError::Refused { url, problem }.or_earlier(refused));
                     continue;
                 }
                 Reply::Lost(attempt) if lost.is_none() => {

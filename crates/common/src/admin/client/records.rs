@@ -109,7 +109,7 @@ impl AdminClient {
                 }
                 Reply::Problem { url, problem } if problem.status < 500 => return Err(refusal(url, problem)),
                 Reply::Problem { url, problem } if problem.status != 504 => {
-                    refused = refused.or(Some(AdminError::Refused { url, problem }));
+                    refused = Some(AdminError::Refused { url, problem }.or_earlier(refused));
                     continue;
                 }
                 Reply::Problem { url, problem } => AdminError::Refused { url, problem },
@@ -121,7 +121,7 @@ impl AdminClient {
                 self.first.store(index + 1, Ordering::Relaxed);
                 return Err(uncertain);
             }
-            refused = refused.or(Some(uncertain));
+            refused = Some(uncertain.or_earlier(refused));
         }
         Err(refused.or(outdated).unwrap_or(AdminError::Unreachable(unreachable)))
     }

@@ -48,9 +48,13 @@ impl AdminClient {
         self.stale.load(Ordering::Relaxed)
     }
 
-    /// Returns the health of the cluster, and the reasons for it. Needs no quorum.
+    /// Returns the health of the cluster, and the reasons for it. Needs no quorum. If no node serves, returns the
+    /// diagnosis of one that is starting.
     pub async fn health_report(&self) -> Result<HealthReport, AdminError> {
-        self.question("admin/v1/health").await
+        match self.question("admin/v1/health").await {
+            Err(error) if error.is_starting() => self.question("admin/v1/health?consistency=stale").await,
+            response => response,
+        }
     }
 
     /// All nodes.

@@ -77,3 +77,14 @@ async fn each_question_has_its_route() {
     assert_eq!(client(&[node.url()]).members().await.unwrap(), members);
     assert_eq!(node.requests(), ["GET /admin/cluster/members"]);
 }
+
+#[tokio::test]
+async fn a_starting_node_counts_as_unreachable_and_hides_no_other_error() {
+    let starting = FakeNode::refusing(503, "starting").await;
+    let error = client(&[starting.url()]).status().await.unwrap_err();
+    assert_eq!((error.is_starting(), error.is_unavailable(), error.exit_code()), (true, true, 3));
+    let serving = FakeNode::refusing(503, "no_leader").await;
+    for urls in [[starting.url(), serving.url()], [serving.url(), starting.url()]] {
+        assert_eq!(client(&urls).status().await.unwrap_err().exit_code(), 1);
+    }
+}

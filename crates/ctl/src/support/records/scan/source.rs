@@ -26,6 +26,7 @@ impl From<AdminError> for Failure {
     fn from(error: AdminError) -> Self {
         match error {
             AdminError::Unreachable(_) => Self::Cluster(cause(&error)),
+            error if error.is_starting() => Self::Cluster(cause(&error)),
             error if error.is_passing() => Self::Partition(cause(&error)),
             error => Self::Fatal(error),
         }
