@@ -33,6 +33,7 @@ NOT_RUN = {
     ("reference/performance.md", "bash"): "the benchmark takes many minutes; bench/tests tests it",
     ("setup/deployment.md", "sh"): "users, firewalls, services and Prometheus of a real host: they want root",
     ("diagnosis/troubleshooting.md", "sh"): "the journal and the log file of a real host",
+    ("data/timelines.md", "sh"): "these need a copy of the cluster; test_timelines.py has one",
     ("data/backup.md", "sh"): "a standby takes a second cluster; test_archive.py has both",
     ("diagnosis/client-metrics.md", "sh"): "it needs running clients; test_client_metrics.py has the tool and the clients",
     ("applications/share-groups.md", "sh"): "they need running share consumers; test_share_operations.py has them",

@@ -17,6 +17,8 @@
 //!
 //! - [`progress`]: how far a partition is archived; [`schedule`]: how often the slow tasks run;
 //! - [`search`]: what the store has of a partition; [`verify`]: whether that can be read back;
+//! - [`timelines`]: one folder for each history of a cluster; [`inherit`]: the segments that two of them share;
+//!   [`compare`]: whether archived records are those of the live log;
 //! - [`remote_read`]: reads tiered records through a cache; [`shared_task`]: one fetch for many readers;
 //! - [`access`], [`standby`]: the commands that make a cluster match archived settings;
 //! - [`gc`]: deletes expired objects and superseded tails.
@@ -27,6 +29,7 @@
 //! Must never: depend on Raft, on nodes, or on the local log.
 
 pub mod access;
+pub mod compare;
 pub mod coverage;
 pub mod gc;
 pub mod group_settings;
@@ -34,6 +37,7 @@ pub mod history;
 mod http;
 pub mod identity;
 pub mod index;
+pub mod inherit;
 pub mod layout;
 pub mod lazy_store;
 pub mod moments;
@@ -50,6 +54,7 @@ pub mod settings;
 pub mod shared_task;
 pub mod standby;
 pub mod store;
+pub mod timelines;
 pub mod verify;
 mod versions;
 

@@ -9,13 +9,16 @@
 //! | `CLUSTER/settings/ORDER` or `ORDER-TIME` | topics, users, access control lists and quotas. ORDER is the time, unless an earlier name has a later one |
 //! | `CLUSTER/store/RANDOM` | nothing: the [marker](crate::identity) of the store |
 //! | `CLUSTER/nodes/NODE` | nothing: this node has reached the store |
+//! | `CLUSTER/claims/NUMBER-NODE-PROCESS` | nothing: a [claim](chronik_metadata::timelines) |
 //! | `CLUSTER/clock/RANDOM` | nothing: it is written and deleted to read the store's clock |
 //! | `CLUSTER/starts/TIME-NODE` | log start offsets in the first archive format; no longer written |
 //!
+//! CLUSTER is the name of a [timeline](crate::timelines): the cluster id, with a suffix after a fork.
 //! Offsets and times are padded with zeros, so that the order of the names is that of the log.
 //!
 //! Must never: change the form of a name, or fail on names that another program has written.
 
+use chronik_metadata::timelines::Claim;
 use uuid::Uuid;
 
 use crate::coverage::Part;
@@ -110,6 +113,28 @@ pub fn marker(cluster: &str, id: &str) -> String {
 /// The folder in which nodes register.
 pub fn nodes_folder(cluster: &str) -> String {
     format!("{cluster}/nodes")
+}
+
+/// The folder of a timeline's claims.
+pub fn claim_folder(timeline: &str) -> String {
+    format!("{timeline}/claims")
+}
+
+/// A name that sorts just before those of the claims with this number.
+pub fn before_claim(timeline: &str, number: u64) -> String {
+    format!("{}/{number:020}", claim_folder(timeline))
+}
+
+/// The name of a claim.
+pub fn claim(timeline: &str, Claim { number, node, process }: Claim) -> String {
+    format!("{}-{node}-{process:016x}", before_claim(timeline, number))
+}
+
+/// Reads the name of a claim.
+pub fn read_claim(name: &str) -> Option<Claim> {
+    let mut fields = name.rsplit('/').next()?.splitn(3, '-');
+    let (number, node) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
+    Some(Claim { number, node, process: u64::from_str_radix(fields.next()?, 16).ok()? })
 }
 
 /// The folder of the objects by which the store's clock is read.

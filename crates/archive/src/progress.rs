@@ -17,6 +17,9 @@ pub struct UploadProgress {
     pub needs_listing: bool,
     /// The records below this offset are in segments of their own, and no longer only in tails.
     pub settled: i64,
+    /// A [claim](chronik_metadata::timelines) covers the records below this offset: they may be uploaded, and their
+    /// segments are this history's.
+    pub claimed: i64,
     /// Since when there are records that are in no segment.
     pub unsettled_since: Option<Instant>,
     /// The segment after `settled`, if the records before it are missing.
@@ -59,6 +62,7 @@ impl UploadProgress {
             listed: Instant::now(),
             needs_listing: false,
             settled,
+            claimed: 0,
             unsettled_since: None,
             after_gap,
             safe: coverage.bounds().map_or(0, |all| all.end).max(settled),

@@ -10,8 +10,8 @@ use uuid::Uuid;
 use crate::group_settings::GroupSettings;
 use crate::{Store, StoreError, names};
 use chronik_acl::Binding;
-use chronik_metadata::MetadataImage;
 use chronik_metadata::link::Origin;
+use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage};
 use chronik_quota::Quotas;
 use chronik_sasl::Credentials;
 
@@ -49,6 +49,9 @@ pub struct TopicSettings {
     /// Where it is copied from, if it is a linked topic.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
+    /// An earlier timeline, while segments of the topic or of the group offsets are only there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inherits_from: Option<String>,
 }
 
 impl Settings {
@@ -62,6 +65,7 @@ impl Settings {
             replication_factor: topic.replication_factor(),
             config: image.broker_settings().with_inherited(topic),
             origin: image.linked(&topic.id).and_then(|linked| linked.origin()),
+            inherits_from: inherits_from(image, topic.id),
         });
         Self {
             topics: topics.collect(),
@@ -71,6 +75,12 @@ impl Settings {
             groups: Some(image.group_configs().clone()),
         }
     }
+}
+
+/// The current value of [`TopicSettings::inherits_from`].
+pub fn inherits_from(image: &MetadataImage, topic: Uuid) -> Option<String> {
+    let source = |id| Some(image.timelines().source_of_topic(id)?.name.clone());
+    source(topic).or_else(|| source(image.topic(CONSUMER_OFFSETS)?.id))
 }
 
 /// The name of the settings that a cluster had at `at_ms`, or of its last ones.

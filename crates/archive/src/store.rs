@@ -55,6 +55,9 @@ pub enum StoreError {
         /// The path of the marker, with the prefix of the store.
         marker: String,
     },
+    /// The cluster has no timeline that it may use now.
+    #[error("archiving is paused: {0}")]
+    Paused(String),
     /// The store does not respond, or rejects the request.
     #[error("the object store: {0}")]
     Refused(String),
@@ -319,6 +322,22 @@ impl Store {
                 blocking::run(move || providers::hide_from_others(&file)).await;
             }
             Ok(())
+        })
+    }
+
+    /// Copies an object with records within the store. In a directory, the copy is a hard link.
+    ///
+    /// # Errors
+    /// The store cannot copy, or the copy is not complete: a store may respond before it is.
+    pub fn copy<'a>(&'a self, object: &'a Object, name: &'a str) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            let copy = async {
+                let path = self.path(name);
+                self.inner.copy(&self.path(&object.name), &path).await.map_err(request_failed)?;
+                self.confirm_write(&path).await
+            };
+            self.request(&self.usage.puts, copy).await?;
+            self.footer(&Object { name: name.to_owned(), ..*object }).await.map(drop)
         })
     }
 

@@ -7,14 +7,15 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::compare::{Comparison, LiveLog, compare};
 use crate::search::ArchivedLog;
-use crate::{Store, StoreError, names, settings};
-use chronik_admin_types::v1::{ArchivedCluster, VerifiedLog};
+use crate::{Store, StoreError, names, settings, timelines};
+use chronik_admin_types::v1::{ArchivedCluster, LogVerification};
 
 /// How long records are read for one answer. One object more at most.
 const READS_FOR: Duration = Duration::from_secs(2);
 
-/// Describes the clusters in the store. `own` is the id of the caller's cluster.
+/// Describes the clusters in the store. `own` is the caller's timeline.
 pub async fn clusters(store: &Store, own: Option<&str>) -> Result<Vec<ArchivedCluster>, StoreError> {
     let times = async |folder: String| {
         let found = store.list(&folder).await?;
@@ -23,7 +24,7 @@ pub async fn clusters(store: &Store, own: Option<&str>) -> Result<Vec<ArchivedCl
         Ok::<_, StoreError>((times.next(), times.next_back()))
     };
     let mut clusters = Vec::new();
-    for cluster in store.folders("").await? {
+    for cluster in timelines::restorable(store, own).await? {
         let (first_ms, changed_ms) = times(names::settings_folder(&cluster)).await?;
         let (first_tail_ms, last_tail_ms) = times(names::tail_folder(&cluster)).await?;
         let topics = settings::read(store, &cluster, None).await?.unwrap_or_default().topics;
@@ -38,34 +39,47 @@ pub async fn clusters(store: &Store, own: Option<&str>) -> Result<Vec<ArchivedCl
     Ok(clusters)
 }
 
-/// Reads objects with these offsets, until the time for one response is over.
+/// Reads objects with these offsets and compares them with the `live` log, until the time for one response is over.
 pub async fn read_back(
     store: &Store,
     log: &ArchivedLog,
     offsets: Range<i64>,
-) -> Result<VerifiedLog, StoreError> {
-    let (mut verified, began, mut at) = (VerifiedLog::default(), Instant::now(), offsets.start);
+    mut live: Option<&dyn LiveLog>,
+) -> Result<LogVerification, StoreError> {
+    let (mut verified, began, mut at) = (LogVerification::default(), Instant::now(), offsets.start);
     while at < offsets.end {
-        let found = match log.read(store, at).await {
-            Ok(Some(found)) => found,
-            Ok(None) => break,
+        let mut found = match log.read(store, at).await {
+            Ok(Some(found)) if found.offsets.start < offsets.end => found,
+            Ok(_) => break,
             // A tail was deleted after it was listed. The next request lists the objects again.
-            Err(StoreError::Missing(_)) if at > offsets.start => {
-                return Ok(VerifiedLog { next_offset: Some(at), ..verified });
-            }
+            Err(StoreError::Missing(_)) if at > offsets.start => return Ok(verified.continued_at(at)),
             Err(error) => return Err(error),
         };
-        let (first, end) = (found.offsets.start.min(offsets.end), found.offsets.end.min(offsets.end));
+        found.offsets.end = found.offsets.end.min(offsets.end);
+        let Range { start: first, end } = found.offsets;
         verified.missing += first - at;
-        if found.is_intact {
-            verified.records += end - first;
-            verified.bytes += found.records.len() as u64;
-        } else {
-            verified.damaged.push(found.name);
+        let mut comparison = Comparison::Equal(0);
+        if let Some(leader) = live.filter(|_| found.is_intact) {
+            match compare(&found, leader).await {
+                Ok(result) => comparison = result,
+                Err(cause) => (verified.comparison_error, live) = (Some(cause), None),
+            }
+        }
+        match comparison {
+            _ if !found.is_intact => verified.damaged.push(found.name),
+            Comparison::Equal(compared) => {
+                verified.records += end - first;
+                verified.compared += compared;
+                verified.bytes += found.records.len() as u64;
+            }
+            Comparison::Different => {
+                verified.missing += end - first;
+                verified.differing.push(found.name);
+            }
         }
         at = end;
         if at < offsets.end && began.elapsed() >= READS_FOR {
-            return Ok(VerifiedLog { next_offset: Some(at), ..verified });
+            return Ok(verified.continued_at(at));
         }
     }
     verified.missing += (offsets.end - at).max(0);

@@ -125,7 +125,10 @@ impl MetadataState {
         };
         let mut image = (*before).clone();
         let result = image.apply(command);
-        if result.is_ok() {
+        if matches!(result, Ok(Outcome::ArchiveClaimed { .. })) {
+            // Each node makes a claim every few seconds, and no watcher of the image reads them.
+            self.image.store(Arc::new(image));
+        } else if result.is_ok() {
             self.check_knows(image.level())?;
             if let Some(topic) = deleted {
                 self.deleted.note(&topic.name, Instant::now());

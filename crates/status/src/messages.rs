@@ -341,6 +341,9 @@ pub struct ArchiveReport {
     /// Whether the bucket keeps deleted objects as noncurrent versions.
     #[prost(bool, tag = "9")]
     pub is_versioned: bool,
+    /// Whether the node waits for a new timeline. `trouble` then has the cause.
+    #[prost(bool, tag = "10")]
+    pub is_paused: bool,
 }
 
 /// Records of a topic that a consumer group has not read and that retention will delete soon, reported by the group's

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Endpoint, HttpMethod};
+use super::{AuditAction, Endpoint, HttpMethod};
 
 /// The clusters in the object store.
 pub const ARCHIVED_CLUSTERS: Endpoint<(), ArchivedClusters, 0> =
@@ -11,6 +11,20 @@ pub const ARCHIVED_CLUSTERS: Endpoint<(), ArchivedClusters, 0> =
 /// Reads back what the archive has of a partition, from an offset on, for a few seconds.
 pub const VERIFY_BACKUP: Endpoint<(), VerifiedLog, 3> =
     Endpoint::new(HttpMethod::Get, "/admin/v1/backup/verify/{topic}/{partition}/{offset}");
+/// Like [`VERIFY_BACKUP`], with the result of the comparison with the live log.
+pub const VERIFY_LOG: Endpoint<(), LogVerification, 3> =
+    Endpoint::new(VERIFY_BACKUP.method, VERIFY_BACKUP.path);
+/// Resumes paused archiving in a new timeline.
+pub const RESUME_ARCHIVING: Endpoint<TimelineRequest, ChangedTimeline, 0> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/backup/resume").slow();
+/// Lets retention and purges delete from a timeline that no cluster uses.
+pub const ABANDON_TIMELINE: Endpoint<TimelineRequest, ChangedTimeline> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/backup/timelines/{timeline}/abandon").slow();
+
+pub(super) const ACTIONS: &[AuditAction] = &[
+    AuditAction::new("backup.resume").phrase("resumed"),
+    AuditAction::new("backup.abandon").phrase("abandoned"),
+];
 
 /// `GET /admin/v1/backup`: the cluster's backup status.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -74,7 +88,7 @@ pub struct ArchivedClusters {
 /// A cluster in the object store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ArchivedCluster {
-    /// Its id.
+    /// Its id, with a suffix in a later timeline.
     pub cluster: String,
     /// Whether it is the responding cluster.
     pub own: bool,
@@ -99,6 +113,70 @@ pub struct VerifiedLog {
     pub damaged: Vec<String>,
     /// The offset to continue from; absent at the end.
     pub next_offset: Option<i64>,
+}
+
+/// `GET /admin/v1/backup/verify/{topic}/{partition}/{offset}`: what was read back of a partition from an offset on, and
+/// how it compares with the live log.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct LogVerification {
+    /// The number of intact records.
+    pub records: i64,
+    /// The size of their batches in bytes.
+    pub bytes: u64,
+    /// How many records are missing, although they had not been deleted. Those in differing objects count too.
+    pub missing: i64,
+    /// The corrupt objects.
+    pub damaged: Vec<String>,
+    /// The offset to continue from; absent at the end.
+    pub next_offset: Option<i64>,
+    /// How many of the intact records were found equal to the live log. Tiered and compacted ones cannot be compared.
+    #[serde(default)]
+    pub compared: i64,
+    /// The objects that have other records than the live log.
+    #[serde(default)]
+    pub differing: Vec<String>,
+    /// Why the live log could not be read; absent if it could.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comparison_error: Option<String>,
+}
+
+impl LogVerification {
+    /// This result, for a verification that continues at `offset`.
+    #[must_use]
+    pub fn continued_at(self, offset: i64) -> Self {
+        Self { next_offset: Some(offset), ..self }
+    }
+}
+
+/// The request to resume archiving, or to abandon a timeline.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct TimelineRequest {
+    /// Only report what would be done.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// The response to a [`TimelineRequest`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ChangedTimeline {
+    /// The timeline in which archiving continues, or the one that is abandoned.
+    pub timeline: String,
+    /// `false` if that was already so.
+    pub changed: bool,
+}
+
+impl ChangedTimeline {
+    /// A response with these fields.
+    pub fn new(timeline: &str, changed: bool) -> Self {
+        Self { timeline: timeline.to_owned(), changed }
+    }
 }
 
 /// `POST /admin/v1/restore`: creates topics, which then get their records from the archive.

@@ -105,6 +105,7 @@ pub use watch::*;
 const ACTIONS_BY_SUBJECT: &[&[AuditAction]] = &[
     access::ACTIONS,
     acl::ACTIONS,
+    backup::ACTIONS,
     connection::ACTIONS,
     consumer::ACTIONS,
     erasure::ACTIONS,

@@ -1,13 +1,13 @@
 //! Routes that change topics, partitions, nodes, consumer groups and transactions, and the fake node's answers to them.
 
 use chronik_admin_types::v1::{
-    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CopiedOffsets,
-    CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
-    EraseTopicRequest, GroupAnswer, GroupDescription, GroupDetail, GroupListing, GroupSummary,
-    GroupWithTasks, Groups, LeadershipMove, MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport, RestoreRequest,
-    TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest, TypedGroupListing,
-    UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
+    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ChangedTimeline,
+    CopiedOffsets, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer,
+    DrainRequest, EraseTopicRequest, GroupAnswer, GroupDescription, GroupDetail, GroupListing, GroupSummary,
+    GroupWithTasks, Groups, LeadershipMove, LogVerification, MoveReplicasRequest, NodeReplacement,
+    PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport,
+    RestoreRequest, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer,
+    TransferLeaderRequest, TypedGroupListing, UndeleteTopicRequest, UnfinishedTransactions,
 };
 use chronik_admin_types::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -115,8 +115,16 @@ impl BackupAdmin for FakeNode {
         Box::pin(std::future::ready(Ok(ArchivedClusters::default())))
     }
 
-    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<VerifiedLog> {
-        self.changes((topic, from), partition != 9, VerifiedLog::default())
+    fn resume_archiving(&self, request: TimelineRequest) -> ResponseFuture<ChangedTimeline> {
+        self.changes(request, true, ChangedTimeline::default())
+    }
+
+    fn abandon_timeline(&self, name: String, request: TimelineRequest) -> ResponseFuture<ChangedTimeline> {
+        self.changes((name, request), true, ChangedTimeline::default())
+    }
+
+    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<LogVerification> {
+        self.changes((topic, from), partition != 9, LogVerification::default())
     }
 
     fn restore(&self, request: RestoreRequest, _: crate::Requester) -> ResponseFuture<RestoreReport> {

@@ -45,6 +45,7 @@ fn filled(path: &str) -> String {
         ("{name}", "__metadata"),
         ("{user}", "alice"),
         ("{link}", "old"),
+        ("{timeline}", "c1"),
         ("{id}", if path.contains("/keys/") { "k1" } else { "2" }),
     ];
     known.into_iter().fold(path.to_owned(), |path, (parameter, value)| path.replace(parameter, value))

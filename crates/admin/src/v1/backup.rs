@@ -6,8 +6,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
-    ARCHIVED_CLUSTERS, ArchivedClusters, PromoteRequest, Promoted, RestoreReport, RestoreRequest, Role,
-    VERIFY_BACKUP, VerifiedLog,
+    ABANDON_TIMELINE, ARCHIVED_CLUSTERS, ArchivedClusters, ChangedTimeline, LogVerification, PromoteRequest,
+    Promoted, RESUME_ARCHIVING, RestoreReport, RestoreRequest, Role, TimelineRequest, VERIFY_LOG,
 };
 
 use super::number;
@@ -25,12 +25,16 @@ pub trait BackupAdmin {
     /// The clusters in the object store. Problems: `no_archive` (409), `archive_unavailable` (503), as in the next two.
     fn archived_clusters(&self) -> ResponseFuture<ArchivedClusters>;
     /// Reads back what the archive has of a partition, from an offset on.
-    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<VerifiedLog>;
+    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<LogVerification>;
     /// Restores topics from the archive. Problems: `unknown_cluster`, `unknown_topic` (404), `no_archive`, `feature_level_too_low`
     /// (409), `archive_unavailable` (503).
     ///
     /// Users and ACLs are restored only for an admin.
     fn restore(&self, request: RestoreRequest, by: Requester) -> ResponseFuture<RestoreReport>;
+    /// Begins a new timeline if archiving is paused.
+    fn resume_archiving(&self, request: TimelineRequest) -> ResponseFuture<ChangedTimeline>;
+    /// Abandons a timeline. Problems: `unknown_cluster` (404), `timeline_in_use` (409).
+    fn abandon_timeline(&self, name: String, request: TimelineRequest) -> ResponseFuture<ChangedTimeline>;
     /// Promotes a standby. Problem: `not_a_standby` (409).
     fn promote(&self, request: PromoteRequest) -> ResponseFuture<Promoted>;
 }
@@ -45,9 +49,15 @@ pub(super) fn routes() -> Vec<Route> {
         Route::read("partitions", &ARCHIVED_CLUSTERS)
             .summary("List the clusters in the object store.")
             .handler(clusters),
-        Route::read("partitions", &VERIFY_BACKUP)
+        Route::read("partitions", &VERIFY_LOG)
             .summary("Verify a partition's archive by reading it back for a few seconds, starting at an offset.")
             .handler(verify),
+        Route::change("partitions", &RESUME_ARCHIVING)
+            .summary("Resume paused archiving in a new timeline.")
+            .handler(resume),
+        Route::change("partitions", &ABANDON_TIMELINE)
+            .summary("Let retention and purges delete from a timeline that no cluster uses.")
+            .handler(abandon),
         Route::json::<RestoreReport>("partitions", "post", "/admin/v1/restore")
             .summary("Restore topics from the archive. Users and ACLs are restored only with the role admin, which follow requires.")
             .body::<RestoreRequest>().handler(restore),
@@ -89,6 +99,27 @@ async fn promote(State(backend): Backend, body: Body) -> Result<Response, ApiErr
     Ok(Json(audit.record(backend.promote(request)).await?).into_response())
 }
 
+impl RequestBody for TimelineRequest {
+    const EXAMPLE: &str = r#"{"dry_run": true}"#;
+}
+
+async fn resume(State(backend): Backend, body: Body) -> Result<Json<ChangedTimeline>, ApiError> {
+    let request: TimelineRequest = read(body).await?;
+    let audit = Audit::new("backup.resume", "archiving".to_owned(), request.dry_run, request.reason.as_ref());
+    audit.record(backend.resume_archiving(request)).await.map(Json)
+}
+
+async fn abandon(
+    State(backend): Backend,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<ChangedTimeline>, ApiError> {
+    let request: TimelineRequest = read(body).await?;
+    let audit =
+        Audit::new("backup.abandon", format!("timeline {name}"), request.dry_run, request.reason.as_ref());
+    audit.record(backend.abandon_timeline(name, request)).await.map(Json)
+}
+
 async fn clusters(State(backend): Backend) -> Result<Json<ArchivedClusters>, ApiError> {
     Ok(Json(backend.archived_clusters().await?))
 }
@@ -96,7 +127,7 @@ async fn clusters(State(backend): Backend) -> Result<Json<ArchivedClusters>, Api
 async fn verify(
     State(backend): Backend,
     Path((topic, partition, from)): Path<(String, String, String)>,
-) -> Result<Json<VerifiedLog>, ApiError> {
+) -> Result<Json<LogVerification>, ApiError> {
     let partition = number(&partition, "a partition")?;
     let from = from.parse().ok().filter(|offset| *offset >= 0).ok_or_else(|| {
         let detail = "an offset must be a non-negative integer";

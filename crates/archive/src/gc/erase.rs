@@ -16,16 +16,7 @@ const REWRITTEN_AT_ONCE: usize = 2;
 
 /// Erases the records of these topics. Returns the names of the corrupt tails, whose contents are unknown.
 pub async fn erase(store: &Store, cluster: &str, topics: &BTreeSet<Uuid>) -> Result<Vec<String>, StoreError> {
-    let mut tails = store.list(&names::tail_folder(cluster)).await?;
-    tails.retain(|tail| names::read_time(&tail.name).is_some());
-    let inspect = async |tail: Object| match store.footer(&tail).await {
-        Ok(footer) => Ok(footer.runs.iter().any(|run| topics.contains(&run.topic)).then_some(tail.name)),
-        Err(StoreError::Missing(_)) => Ok(None),
-        Err(StoreError::Corrupt(_)) => Ok(Some(tail.name)),
-        Err(error) => Err(error),
-    };
-    let affected: Vec<_> = stream::iter(tails).map(inspect).buffered(READ_AT_ONCE).try_collect().await?;
-    let affected: Vec<String> = affected.into_iter().flatten().collect();
+    let affected = tails_with(store, cluster, topics).await?;
     let rewrite = async |name: String| match store.read_all(&name).await {
         Ok(tail) => match object::without_topics(tail.into(), topics) {
             Ok(rest) => store.write(&name, vec![rest]).await.map(|()| None),
@@ -41,6 +32,35 @@ pub async fn erase(store: &Store, cluster: &str, topics: &BTreeSet<Uuid>) -> Res
         store.delete(segments.into_iter().map(|segment| segment.name).collect()).await?;
     }
     Ok(corrupt.into_iter().flatten().collect())
+}
+
+/// Whether a timeline may have records of these topics.
+pub async fn has_records(store: &Store, timeline: &str, topics: &BTreeSet<Uuid>) -> Result<bool, StoreError> {
+    // A directory keeps its empty folders.
+    for topic in &with_segments(store, timeline).await? & topics {
+        if !store.list(&format!("{}/{topic}", names::log_folder(timeline))).await?.is_empty() {
+            return Ok(true);
+        }
+    }
+    Ok(!tails_with(store, timeline, topics).await?.is_empty())
+}
+
+/// The names of the tails that have runs of these topics, or are corrupt.
+async fn tails_with(
+    store: &Store,
+    cluster: &str,
+    topics: &BTreeSet<Uuid>,
+) -> Result<Vec<String>, StoreError> {
+    let mut tails = store.list(&names::tail_folder(cluster)).await?;
+    tails.retain(|tail| names::read_time(&tail.name).is_some());
+    let inspect = async |tail: Object| match store.footer(&tail).await {
+        Ok(footer) => Ok(footer.runs.iter().any(|run| topics.contains(&run.topic)).then_some(tail.name)),
+        Err(StoreError::Missing(_)) => Ok(None),
+        Err(StoreError::Corrupt(_)) => Ok(Some(tail.name)),
+        Err(error) => Err(error),
+    };
+    let affected: Vec<_> = stream::iter(tails).map(inspect).buffered(READ_AT_ONCE).try_collect().await?;
+    Ok(affected.into_iter().flatten().collect())
 }
 
 /// The ids of the topics that have a folder of segments.

@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::shared_task::{SharedTask, begin};
-use crate::{Coverage, Layout, Part, PartitionKey, Store, StoreError, names};
+use crate::{Coverage, Layout, Part, PartitionKey, RemoteSegment, Store, StoreError, names};
 use cache::{Cache, Local};
 use chronik_log::batches;
 use chronik_util::blocking;
@@ -55,12 +55,21 @@ pub struct ReadScope {
     pub first_kept: i64,
     /// The first offset on the disks.
     pub local_start: i64,
-    /// Whether it was ever cleaned. Then a compacted copy is written before more records leave the disks.
-    pub is_cleaned: bool,
+    /// The offset below which it is cleaned, if it ever was. Then a compacted copy is written before more records
+    /// leave the disks.
+    pub cleaned: Option<i64>,
+}
+
+impl ReadScope {
+    /// A copy that is cleaned further than the log may lack records that only another history has replaced.
+    pub(crate) fn may_read(&self, segment: &RemoteSegment) -> bool {
+        segment.copy.is_none_or(|copy| Some(copy.cleaned) <= self.cleaned)
+    }
 }
 
 /// The remote segments of a partition, as last listed.
 struct Log {
+    timeline: String,
     layout: Layout,
     /// The size of each object of the layout, in bytes.
     sizes: Vec<u64>,
@@ -152,7 +161,7 @@ impl SegmentFetcher {
         if log.seen.recovered_ms != seen.recovered_ms {
             log = list(Some((log, false))).await?;
         }
-        while seen.is_cleaned && log.seen.local_start < seen.local_start {
+        while log.timeline != cluster || seen.cleaned.is_some() && log.seen.local_start < seen.local_start {
             log = list(Some((log, false))).await?;
         }
         if log.find(offset).is_none() {
@@ -181,7 +190,7 @@ impl SegmentFetcher {
         /// The position of that field in a batch header.
         const MAX_TIMESTAMP: Range<u64> = 35..43;
         let mut log = self.list(store, cluster, key, seen, None).await.ok()?;
-        if log.find(offset).is_none() {
+        if log.timeline != cluster || log.find(offset).is_none() {
             log = self.list(store, cluster, key, seen, Some((log, false))).await.ok()?;
         }
         let wanted = log.object(cluster, key, log.find(offset)?)?;
@@ -268,11 +277,12 @@ async fn list(
     let all = known.iter().flat_map(|log| log.layout.0.iter().copied().zip(log.sizes.iter().copied()));
     let (mut parts, mut sizes): (Vec<_>, Vec<_>) = all.filter(|((_, copy), _)| copy.is_none()).unzip();
     let last = parts.last().map(|(part, _)| *part);
-    for segment in store.segments_after(&cluster, topic, partition, last).await? {
+    let listed = store.segments_after(&cluster, topic, partition, last).await?;
+    for segment in listed.into_iter().filter(|segment| seen.may_read(segment)) {
         parts.push((segment.part, segment.copy));
         sizes.push(segment.object.size);
     }
     let layout = Layout(parts);
     let coverage = layout.coverage(layout.choose(None, seen.first_kept));
-    Ok(Arc::new(Log { layout, sizes, coverage, seen }))
+    Ok(Arc::new(Log { timeline: cluster, layout, sizes, coverage, seen }))
 }

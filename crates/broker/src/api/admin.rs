@@ -7,13 +7,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chronik_common::admin::v1::{
-    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ClientFilter,
-    ClientList, ConfigView, CopiedOffsets, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
-    DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance, GroupAnswer, GroupWithTasks,
-    HealthReport, MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted, RackTraffic,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreReport, RestoreRequest, TopicAnswer,
-    TopicClients, TopicErasures, TrafficFilter, TransferLeaderAnswer, TransferLeaderRequest,
-    TypedGroupListing, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
+    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ChangedTimeline,
+    ClientFilter, ClientList, ConfigView, CopiedOffsets, CreateTopicRequest, DeleteGroupRequest,
+    DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance,
+    GroupAnswer, GroupWithTasks, HealthReport, LogVerification, MoveReplicasRequest, NodeReplacement,
+    PromoteRequest, Promoted, RackTraffic, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest,
+    RestoreReport, RestoreRequest, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter,
+    TransferLeaderAnswer, TransferLeaderRequest, TypedGroupListing, UndeleteTopicRequest,
+    UnfinishedTransactions,
 };
 use chronik_common::admin::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -111,7 +112,15 @@ impl BackupAdmin for Node {
         respond(&self.archive, async move |archive| archive.clusters().await)
     }
 
-    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<VerifiedLog> {
+    fn resume_archiving(&self, request: TimelineRequest) -> ResponseFuture<ChangedTimeline> {
+        respond(&self.archive, async move |archive| archive.resume(request).await)
+    }
+
+    fn abandon_timeline(&self, name: String, request: TimelineRequest) -> ResponseFuture<ChangedTimeline> {
+        respond(&self.archive, async move |archive| archive.abandon(&name, request).await)
+    }
+
+    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<LogVerification> {
         respond(&self.archive, async move |archive| archive.verify_step(topic, partition, from).await)
     }
 

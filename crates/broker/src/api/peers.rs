@@ -54,6 +54,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.status, StatusService::report_status);
     handlers.serve(&node.status, StatusService::report_health_history);
     handlers.serve(&node.archive, Archive::fence_here);
+    handlers.serve(&node.archive, Archive::report_checksums);
     handlers.serve(&node.status, StatusService::report_traffic);
     handlers.serve(&node.status, StatusService::report_clients);
     handlers.serve(&node.links, Links::handle_peer);

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 use super::Archive;
-use chronik_archive::gc::erase::{erase, topics_named, with_segments};
+use chronik_archive::gc::erase::{erase, has_records, topics_named, with_segments};
 use chronik_archive::gc::expired::store_time_ms;
-use chronik_archive::{StoreError, names};
+use chronik_archive::{StoreError, names, timelines};
 use chronik_metadata::MetadataImage;
+use chronik_metadata::timelines::Fork;
 
 impl Archive {
     /// Returns a check of whether the uploads have ended that this node has begun so far.
@@ -26,32 +27,63 @@ impl Archive {
         let _write = self.writes.begin();
         let image = self.context.metadata.image();
         let Some(cluster) = self.archived_cluster(&image) else { return Ok(None) };
-        let erased = async {
-            let store = self.own_store().await?;
-            // This upload shows whether the store has the marker now, and whether it is versioned.
-            store_time_ms(&store, cluster, (self.context.new_id)()).await?;
-            let corrupt = erase(&store, cluster, &image.erased_topics()).await?;
-            let of_corrupt = corrupt.first().map(|name| {
-                format!("the archive has corrupt shared objects, such as {name} ({} in all)", corrupt.len())
-            });
-            let folders =
-                image.unfinished_erasures().map(|(id, _)| format!("{}/{id}", names::log_folder(cluster)));
-            let folders = [names::tail_folder(cluster)].into_iter().chain(folders).collect();
-            let name = store.name();
-            let of_versions = match store.keeps_versions(folders).await {
-                Ok(false) => None,
-                Ok(true) => {
-                    Some(format!("noncurrent versions in {name}, until a lifecycle rule expires them"))
-                }
-                Err(cause) => {
-                    Some(format!("any noncurrent versions in {name}, which could not be listed: {cause}"))
-                }
-            };
-            Ok::<_, StoreError>(of_corrupt.into_iter().chain(of_versions).reduce(|a, b| format!("{a}; {b}")))
-        }
-        .await;
+        let erased = self.erase_in_timelines(&image, cluster).await;
+        let erased = erased.map(|remains| (!remains.is_empty()).then(|| remains.join("; ")));
         self.record_outcome("erasure", erased.clone().map(drop).map_err(Into::into));
         erased
+    }
+
+    /// Erases in the current timeline and in the abandoned ones. Returns where records may remain.
+    async fn erase_in_timelines(
+        &self,
+        image: &MetadataImage,
+        current: &str,
+    ) -> Result<Vec<String>, StoreError> {
+        let (mut own, mut remains, mut folders) = (Vec::new(), Vec::new(), Vec::new());
+        if !self.fork().is_some_and(Fork::awaits_operator) {
+            let store = self.own_store().await?;
+            self.claim(&store, current).await?;
+            // This upload shows whether the store has the marker now, and whether it is versioned.
+            let now_ms = store_time_ms(&store, current, (self.context.new_id)()).await?;
+            own.push(current);
+            for earlier in image.timelines().earlier() {
+                if timelines::is_deletable(&store, earlier, now_ms).await? {
+                    own.push(&earlier.name);
+                }
+            }
+        }
+        let store = self.store().await?;
+        let topics: BTreeSet<Uuid> = image.unfinished_erasures().map(|(id, _)| id).collect();
+        for timeline in &own {
+            let corrupt = erase(&store, timeline, &image.erased_topics()).await?;
+            remains.extend(corrupt.first().map(|name| {
+                format!("the archive has corrupt shared objects, such as {name} ({} in all)", corrupt.len())
+            }));
+            folders.push(names::tail_folder(timeline));
+            folders.extend(topics.iter().map(|id| format!("{}/{id}", names::log_folder(timeline))));
+        }
+        for other in timelines::related(&store, image).await? {
+            if !own.contains(&other.as_str()) && has_records(&store, &other, &topics).await? {
+                let remedy = if image.shares_id_with(&other) && !own.is_empty() {
+                    format!(
+                        "if no cluster uses it, run chronikctl backup abandon {other} and repeat the purge"
+                    )
+                } else {
+                    "purge the topic in that cluster too".to_owned()
+                };
+                remains
+                    .push(format!("timeline {other} of the archive, which has another history ({remedy})"));
+            }
+        }
+        let name = store.name();
+        remains.extend(match store.keeps_versions(folders).await {
+            Ok(false) => None,
+            Ok(true) => Some(format!("noncurrent versions in {name}, until a lifecycle rule expires them")),
+            Err(cause) => {
+                Some(format!("any noncurrent versions in {name}, which could not be listed: {cause}"))
+            }
+        });
+        Ok(remains)
     }
 
     /// Clears the error of an erasure that this node no longer attempts.
@@ -71,14 +103,19 @@ impl Archive {
         let mut known: BTreeSet<Uuid> = image.topics().map(|topic| topic.id).collect();
         known.extend(image.deleted_topics().keys());
         known.extend(image.tombstones().iter().map(|topic| topic.id));
-        let store = self.own_store().await?;
-        if !always && with_segments(&store, cluster).await?.is_subset(&known) {
-            return Ok(BTreeSet::new());
+        let store = if self.fork().is_some() { self.store().await? } else { self.own_store().await? };
+        let mut forgotten = BTreeSet::new();
+        for timeline in store.folders("").await? {
+            if (timeline == cluster || image.shares_id_with(&timeline))
+                && (always || !with_segments(&store, &timeline).await?.is_subset(&known))
+            {
+                forgotten.extend(&topics_named(&store, &timeline, name).await? - &known);
+            }
         }
-        Ok(&topics_named(&store, cluster, name).await? - &known)
+        Ok(forgotten)
     }
 
     fn archived_cluster<'i>(&self, image: &'i MetadataImage) -> Option<&'i str> {
-        image.cluster_id().filter(|_| self.context.config.object_store.is_some())
+        image.timeline().filter(|_| self.context.config.object_store.is_some())
     }
 }

@@ -16,6 +16,7 @@ use super::Archive;
 use crate::base::errors::TIMEOUT;
 use chronik_archive::{Store, StoreError, identity, names, settings};
 use chronik_cluster::ProposalError;
+use chronik_metadata::timelines::Fork;
 use chronik_metadata::{ARCHIVE_ID_LEVEL, Command, is_tiered};
 use chronik_raft::METADATA_GROUP;
 
@@ -53,15 +54,18 @@ impl Archive {
     pub(super) async fn store(&self) -> Result<Store, StoreError> {
         let (store, image) = (self.lazy_store.store().await?, self.context.metadata.image());
         let state = self.identity.state.lock();
-        Ok(match image.cluster_id().zip(image.archive_id().or(state.accepted.as_deref())) {
+        // A clone may have a store of its own.
+        let timeline = image.timeline().filter(|_| image.timelines().fork() != Some(Fork::Clone));
+        Ok(match timeline.zip(image.archive_id().or(state.accepted.as_deref())) {
             Some((cluster, id)) => store.requiring(&names::marker(cluster, id)),
             None => store,
         })
     }
 
-    /// The store, if it has the cluster's archive.
+    /// The store, if it has the cluster's archive, and this history may write to its timeline.
     pub(super) async fn own_store(&self) -> Result<Store, StoreError> {
         let _identifying = self.identity.identifying.lock().await;
+        self.check_not_paused()?;
         while !self.is_identified()
             && !Box::pin(self.identify()).await.inspect_err(|error| self.note_foreign(error))?
         {
@@ -72,7 +76,11 @@ impl Archive {
             }
             sleep(POLL).await;
         }
-        self.store().await
+        let (store, image) = (self.store().await?, self.context.metadata.image());
+        if let Some(timeline) = image.timeline().filter(|_| self.needs_first_claim()) {
+            self.claim(&store, timeline).await.inspect_err(|error| self.note_foreign(error))?;
+        }
+        Ok(store)
     }
 
     /// Drops the upload progress if `error` shows that the marker is missing. That pauses retention until the
@@ -99,7 +107,7 @@ impl Archive {
             metadata.catch_up(TIMEOUT).await.map_err(failed)?;
         }
         let (store, image) = (self.store().await?, metadata.image());
-        let Some(cluster) = image.cluster_id() else { return Ok(false) };
+        let Some(cluster) = image.timeline() else { return Ok(false) };
         let mut markers = identity::markers(&store, cluster).await?;
         let known =
             image.archive_id().map(ToOwned::to_owned).or_else(|| self.identity.state.lock().accepted.clone());

@@ -6,6 +6,7 @@
 //! - [`gc`]: deleting expired objects and superseded tails (objects shared by many partitions);
 //! - [`erase`]: erasing deleted topics on request, after the [`writes`] that are in flight;
 //! - [`identity`]: whether this node's store has the cluster's archive;
+//! - [`timelines`]: whether that archive has this history of the cluster; [`live_log`]: the log to compare it with;
 //! - [`standby`]: a standby cluster;
 //! - [`recovery`]: what is there of partitions that have lost their disks;
 //! - [`restore`]: restoring topics, their records, committed offsets, share groups and access rules;
@@ -24,6 +25,7 @@ mod erase;
 mod gc;
 mod identity;
 mod in_flight;
+mod live_log;
 mod recovery;
 mod remote_read;
 mod restore;
@@ -32,6 +34,7 @@ mod standby;
 mod status;
 #[cfg(test)]
 mod tests;
+mod timelines;
 mod upload;
 mod verify;
 mod writes;
@@ -56,6 +59,8 @@ use chronik_archive::progress::UploadProgress;
 use chronik_archive::schedule::Schedule;
 use chronik_archive::{Moments, Run, Starts, Store, StoreError};
 use chronik_common::admin::v1::{PromoteRequest, Promoted, RestoreReport, RestoreRequest};
+use chronik_metadata::is_tiered;
+use chronik_metadata::timelines::Fork;
 use chronik_partition::{LivePartition, ReadError};
 use chronik_raft::GroupId;
 use in_flight::InFlight;
@@ -73,6 +78,7 @@ pub(crate) struct Archive {
     worklist: Worklist,
     writes: writes::Writes,
     identity: identity::Identity,
+    writer: timelines::claims::Writer,
     /// Where the logs on this node began recently, whether it leads them or not.
     starts: Mutex<HashMap<GroupId, Starts>>,
     /// When the logs on this node had which end, whether it leads them or not.
@@ -123,6 +129,7 @@ impl Archive {
         context.partitions.set_remote_log(remote_reader.clone());
         Self {
             worklist: context.partitions.worklist(),
+            writer: timelines::claims::Writer::new(&context),
             context,
             audit,
             consumer_groups,
@@ -155,6 +162,7 @@ impl Archive {
         tasks.spawn("share state copy", &self.share_copy, ShareCopy::run);
         if self.context.config.object_store.is_some() {
             tasks.every("archive offsets", upload::MOMENT, self, async |archive| archive.note_offsets());
+            tasks.spawn("archive timelines", self, timelines::run);
             tasks.spawn("archive tails", self, upload::run);
             tasks.spawn("archive segments", self, upload::segments::run);
             tasks.spawn("archive compacted copies", self, upload::compacted::run);
@@ -163,6 +171,10 @@ impl Archive {
             tasks.spawn("restore", self, restore::records::run);
             tasks.spawn("standby topics", self, standby::topics::run);
         }
+    }
+
+    fn leads_metadata(&self) -> bool {
+        self.context.metadata.leader() == Some(self.context.id())
     }
 
     /// Records the outcome of a pass that uploads. Its errors are part of the finding about the archive.
@@ -210,6 +222,12 @@ impl Archive {
         if image.partition(group).is_some_and(|(_, _, partition)| partition.restoring.is_some()) {
             return wanted;
         }
+        // A clone needs no backup until the operator requests one.
+        if image.timelines().fork() == Some(Fork::Clone)
+            && image.partition(group).is_some_and(|(topic, ..)| !is_tiered(topic))
+        {
+            return wanted;
+        }
         self.settled(group).min(wanted)
     }
 
@@ -220,7 +238,7 @@ impl Archive {
             .lock()
             .get(&group)
             .filter(|progress| !progress.needs_copy)
-            .map_or(0, |progress| progress.settled)
+            .map_or(0, |progress| progress.settled.min(progress.claimed))
     }
 
     /// Returns the offset below which consumers can read a partition from the archive. If its log was

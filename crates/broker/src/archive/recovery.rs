@@ -2,9 +2,10 @@
 //!
 //! Only committed records are archived. So what is there beyond the end of the log that is left was acknowledged.
 //!
-//! Must never: take another topic's records for those of the partition.
+//! Must never: take the records of another topic or history for those of the partition.
 
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 
 use chronik_archive::StoreError;
 use chronik_metadata::{MetadataImage, RECOVER_FROM_ARCHIVE_LEVEL, Restoring};
@@ -23,14 +24,29 @@ impl Archive {
         let mut found = HashMap::new();
         let has_archive =
             self.context.config.object_store.is_some() && image.level() >= RECOVER_FROM_ARCHIVE_LEVEL;
-        let Some(cluster) = image.cluster_id().filter(|_| has_archive && !ends.is_empty()) else {
+        let Some(current) = image.timeline().filter(|_| has_archive && !ends.is_empty()) else {
             return Ok(found);
         };
         let partitions: Vec<_> =
             ends.iter().filter_map(|(group, end)| Some((image.partition(*group)?, *end))).collect();
         let topics = partitions.iter().map(|((topic, ..), _)| topic.id).collect();
-        let search = Search::begin(self.store().await?, cluster, &topics, None).await?;
+        let (store, mut searches) = (self.store().await?, HashMap::new());
+        let is_current_own = match self.check_claims(&store, current).await {
+            Err(_) if self.fork().is_some() => image.timelines().continues_logs(),
+            checked => checked.map(|_| true)?,
+        };
         for ((topic, index, partition), start) in partitions {
+            let cluster = match image.timelines().source(topic.id, index) {
+                Some(source) if source.continues_logs => source.name.as_str(),
+                None if is_current_own => current,
+                _ => continue,
+            };
+            let search = match searches.entry(cluster) {
+                Entry::Occupied(search) => search.into_mut(),
+                Entry::Vacant(search) => {
+                    search.insert(Search::begin(store.clone(), cluster, &topics, None).await?)
+                }
+            };
             let log = search.log(topic.id, index, Copies::Only(None)).await?;
             let Some(end) = log.end().filter(|end| *end > start) else { continue };
             let missing = log.lacks(&(start..end));

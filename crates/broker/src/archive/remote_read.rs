@@ -14,7 +14,7 @@ use crate::base::context::Context;
 use chronik_archive::lazy_store::LazyStore;
 use chronik_archive::remote_read::{CachedSegment, ReadScope, SegmentFetcher};
 use chronik_archive::{PartitionKey, StoreError};
-use chronik_partition::RemoteLogReader;
+use chronik_partition::{LivePartition, RemoteLogReader};
 
 /// The records that are in the object store alone.
 pub(super) struct RemoteReader {
@@ -47,7 +47,7 @@ impl RemoteLogReader for RemoteReader {
     fn segment_timestamp(&self, topic: Uuid, partition: i32, offset: i64) -> BoxFuture<'_, Option<i64>> {
         let read = async move {
             let (store, key) = (self.lazy_store.store().await.ok()?, (topic, partition));
-            let (cluster, seen) = self.locate(key).ok()?;
+            let (cluster, seen) = self.locate(key).await.ok()?;
             self.segments.first_timestamp(&store, &cluster, key, seen, offset).await
         };
         read.boxed()
@@ -69,22 +69,38 @@ impl RemoteReader {
     /// Returns the segment that has a record, once it is in the cache.
     async fn fetch(&self, key: PartitionKey, offset: i64) -> Result<CachedSegment, StoreError> {
         let store = self.lazy_store.store().await?;
-        let (cluster, seen) = self.locate(key)?;
+        let (cluster, seen) = self.locate(key).await?;
         self.segments.fetch(&store, &cluster, key, seen, offset).await
     }
 
-    /// The cluster id, and the state of the partition that decides which objects are read.
-    fn locate(&self, key: PartitionKey) -> Result<(String, ReadScope), StoreError> {
+    /// The timeline and the state of the partition, which decide which objects are read.
+    async fn locate(&self, key: PartitionKey) -> Result<(String, ReadScope), StoreError> {
         let stopping = || StoreError::Refused("the node is stopping".to_owned());
         let context = self.context.upgrade().ok_or_else(stopping)?;
-        let image = context.metadata.image();
-        let cluster = image.cluster_id().unwrap_or_default();
+        let mut image = context.metadata.image();
+        // Once the partition has inherited, it tiers records at offsets where the earlier timeline has others.
+        if image.timelines().fork().is_some() || image.timelines().source(key.0, key.1).is_some() {
+            image = context.current_image().await.map_err(|error| StoreError::Paused(error.message))?;
+        }
+        let source = image.timelines().source(key.0, key.1).map(|source| source.name.as_str());
         let partition = image.topic_by_id(&key.0).and_then(|topic| topic.partitions.get(key.1 as usize));
         let recovered_ms = partition.and_then(|partition| Some(partition.recovery.as_ref()?.at_ms));
         let live =
             partition.and_then(|partition| context.partitions.get(partition.group)).ok_or_else(stopping)?;
-        let (first_kept, local_start) = (live.first_kept(), live.local_log_start_offset());
-        let seen = ReadScope { recovered_ms, first_kept, local_start, is_cleaned: live.cleaning().is_some() };
-        Ok((cluster.to_owned(), seen))
+        Ok((
+            source.or(image.timeline()).unwrap_or_default().to_owned(),
+            ReadScope { recovered_ms, ..read_scope(&live) },
+        ))
+    }
+}
+
+/// The part of a [`ReadScope`] that the log knows.
+pub(super) fn read_scope(partition: &LivePartition) -> ReadScope {
+    let (first_kept, local_start) = (partition.first_kept(), partition.local_log_start_offset());
+    ReadScope {
+        recovered_ms: None,
+        first_kept,
+        local_start,
+        cleaned: partition.cleaning().map(|order| order.below),
     }
 }

@@ -32,7 +32,7 @@ impl Archive {
         cluster: &str,
         last: &mut Option<ArchivedSettings>,
     ) -> Result<(), StoreError> {
-        if self.context.metadata.leader() != Some(self.context.id()) {
+        if !self.leads_metadata() {
             *last = None;
             return Ok(());
         }
@@ -50,6 +50,7 @@ impl Archive {
             same.checked = Instant::now();
         } else if self.context.metadata.catch_up(TIMEOUT).await.is_ok() {
             let (json, name) = (current()?, names::settings(cluster, now_ms(), newest.as_deref()));
+            self.claim(store, cluster).await?;
             // If the upload fails, the object may be there all the same.
             *last = None;
             store.write(&name, vec![Bytes::from(json.clone())]).await?;

@@ -55,15 +55,17 @@ impl Archive {
     pub(crate) fn report(&self) -> Option<ArchiveReport> {
         let config = self.context.config.object_store.as_ref()?;
         let identity = self.identity.state.lock().clone();
+        let paused = self.check_not_paused().err().map(|cause| cause.to_string());
         Some(ArchiveReport {
+            is_paused: paused.is_some(),
             store: format!("{} {}", config.backend, config.bucket),
             behind_since_ms: self.behind_since_ms(),
-            trouble: self
-                .errors
-                .lock()
-                .values()
-                .next_back()
-                .cloned()
+            trouble: paused
+                .map(|cause| match self.errors.lock().get(super::timelines::TIMELINES) {
+                    Some(error) => format!("{cause}; the last attempt failed: {error}"),
+                    None => cause,
+                })
+                .or_else(|| self.errors.lock().values().next_back().cloned())
                 .or_else(|| self.share_copy.error())
                 .unwrap_or_default(),
             store_ids: identity.markers,

@@ -6,14 +6,16 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{ArchivedClusters, VerifiedLog};
+use chronik_common::admin::v1::{ArchivedClusters, LogVerification};
 use futures::FutureExt;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::Archive;
+use super::live_log::LeaderLog;
 use super::restore::{lost, no_archive};
-use crate::base::errors::{ServiceError, partition_named};
+use crate::base::errors::{ServiceError, partition_named, unavailable};
+use chronik_archive::compare::LiveLog;
 use chronik_archive::search::{ArchivedLog, Copies, Extent, Search};
 use chronik_archive::shared_task::{SharedTask, begin};
 use chronik_archive::verify::{clusters, read_back};
@@ -31,10 +33,12 @@ const MAX_STEPS: usize = 4;
 
 /// The steps whose result no client has received, by topic, partition and offset, with the time of the last
 /// request.
-pub(super) type Steps = HashMap<(String, i32, i64), (SharedTask<Result<VerifiedLog, ServiceError>>, Instant)>;
+pub(super) type Steps =
+    HashMap<(String, i32, i64), (SharedTask<Result<LogVerification, ServiceError>>, Instant)>;
 
 /// The tails of the topic that was verified last.
 pub(super) struct Verified {
+    timeline: String,
     topic: Uuid,
     search: Search,
     used: Instant,
@@ -45,7 +49,7 @@ impl Archive {
     pub(crate) async fn clusters(&self) -> Result<ArchivedClusters, ServiceError> {
         let store = self.store_for_operators().await?;
         let image = self.context.metadata.image();
-        let clusters = clusters(&store, image.cluster_id()).await.map_err(|e| lost(&e))?;
+        let clusters = clusters(&store, image.timeline()).await.map_err(|e| lost(&e))?;
         Ok(ArchivedClusters { clusters })
     }
 
@@ -56,7 +60,7 @@ impl Archive {
         topic: String,
         partition: i32,
         from: i64,
-    ) -> Result<VerifiedLog, ServiceError> {
+    ) -> Result<LogVerification, ServiceError> {
         let (key, archive) = ((topic.clone(), partition, from), self.clone());
         let step = {
             let mut steps = self.verifying.lock();
@@ -69,7 +73,7 @@ impl Archive {
         };
         let Some(step) = step else { return self.verify(&key.0, partition, from).await };
         let Ok(result) = tokio::time::timeout(RESPONDS_WITHIN, step).await else {
-            return Ok(VerifiedLog { next_offset: Some(from), ..VerifiedLog::default() });
+            return Ok(LogVerification::default().continued_at(from));
         };
         self.verifying.lock().remove(&key);
         result
@@ -81,13 +85,22 @@ impl Archive {
         topic: &str,
         partition: i32,
         from: i64,
-    ) -> Result<VerifiedLog, ServiceError> {
+    ) -> Result<LogVerification, ServiceError> {
         let image = self.context.metadata.image();
         partition_named(&image, topic, partition)?;
         let store = self.store_for_operators().await?;
-        let Some((cluster, topic)) = image.cluster_id().zip(image.topic(topic)) else {
-            return Ok(VerifiedLog::default());
+        let Some((cluster, topic)) = image.timeline().zip(image.topic(topic)) else {
+            return Ok(LogVerification::default());
         };
+        self.check_claims(&store, cluster).await.map_err(|e| lost(&e))?;
+        if let Some(source) = image.timelines().source(topic.id, partition) {
+            let detail = format!("topic {} is still being copied from timeline {}", topic.name, source.name);
+            return Err(unavailable(
+                "archive_unavailable",
+                detail,
+                "try again when chronikctl backup status shows no lag",
+            ));
+        }
         let log = self.log_to_verify(&store, cluster, topic.id, partition).await.map_err(|e| lost(&e))?;
         let Extent { mut start, mut end, .. } =
             log.extent(&store).await.map_err(|e| lost(&e))?.unwrap_or_default();
@@ -100,7 +113,9 @@ impl Archive {
                 self.moments.lock().get(&live.id()).and_then(|moments| moments.end_at(now_ms() - LATE_MS));
             (start, end) = (start.max(live.bounds().0), end.max(late.unwrap_or(0)));
         }
-        let verified = read_back(&store, &log, start.max(from)..end).await.map_err(|e| lost(&e))?;
+        let leader = assigned.map(|assigned| LeaderLog { context: &self.context, group: assigned.group });
+        let leader = leader.as_ref().map(|leader| leader as &dyn LiveLog);
+        let verified = read_back(&store, &log, start.max(from)..end, leader).await.map_err(|e| lost(&e))?;
         if let Some((live, term)) =
             live.filter(|_| verified.missing > 0).and_then(|live| Some((live.clone(), live.ready_term()?)))
         {
@@ -117,11 +132,13 @@ impl Archive {
         topic: Uuid,
         partition: i32,
     ) -> Result<ArchivedLog, StoreError> {
-        let known = self.verified.lock().take().filter(|known| known.topic == topic);
+        let known =
+            self.verified.lock().take().filter(|known| known.topic == topic && known.timeline == cluster);
         let mut search = known.map_or_else(|| Search::new(store.clone(), cluster), |known| known.search);
         search.refresh(|of, _| of == topic).await?;
         let log = search.log(topic, partition, Copies::Best).await;
-        *self.verified.lock() = Some(Verified { topic, search, used: Instant::now() });
+        *self.verified.lock() =
+            Some(Verified { timeline: cluster.to_owned(), topic, search, used: Instant::now() });
         log
     }
 
@@ -133,7 +150,7 @@ impl Archive {
         self.verified.lock().take_if(|known| known.used.elapsed() >= REMEMBERED);
     }
 
-    async fn store_for_operators(&self) -> Result<Store, ServiceError> {
+    pub(super) async fn store_for_operators(&self) -> Result<Store, ServiceError> {
         if self.context.config.object_store.is_none() {
             return Err(no_archive());
         }

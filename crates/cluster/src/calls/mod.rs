@@ -110,6 +110,8 @@ pub enum Method {
     Link = 40,
     /// Keep producers out of the node's replicas of an empty topic, or let them in again.
     Fence = 41,
+    /// Report the checksums of a partition's batches, at its leader.
+    BatchChecksums = 131,
     /// Look up the readable offsets of partitions for an operator, at their leader.
     RecordOffsets = 50,
     /// Read or search records for an operator, at the partition's leader.
@@ -171,6 +173,7 @@ impl Method {
             | Self::Cleaned
             | Self::Link
             | Self::Fence
+            | Self::BatchChecksums
             | Self::Register
             | Self::WriteMarkers
             | Self::Unfinished

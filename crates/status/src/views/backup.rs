@@ -7,9 +7,12 @@ use super::health::Findings;
 use super::partitions::name;
 use crate::ClusterSnapshot;
 use chronik_metadata::Restoring;
+use chronik_metadata::timelines::Fork;
 
 /// Records should be in the archive after this time, in milliseconds. A slow store may take a few rounds.
 const LATE_MS: i64 = 60_000;
+/// How long health names a timeline that was left and not abandoned, in milliseconds.
+const FORK_NOTICE_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 
 /// Returns how far each node has archived what it leads.
 pub fn backup(snapshot: &ClusterSnapshot) -> BackupStatus {
@@ -19,7 +22,9 @@ pub fn backup(snapshot: &ClusterSnapshot) -> BackupStatus {
         NodeBackup {
             node_id: *id,
             store: archive.map(|archive| archive.store.clone()),
-            behind_ms: archive.map(|archive| behind_ms(archive.behind_since_ms)),
+            behind_ms: archive
+                .filter(|archive| !archive.is_paused)
+                .map(|archive| behind_ms(archive.behind_since_ms)),
             trouble: archive.map(|archive| archive.trouble.clone()).filter(|trouble| !trouble.is_empty()),
         }
     };
@@ -63,6 +68,7 @@ fn restoring(snapshot: &ClusterSnapshot) -> Option<RestoreProgress> {
 /// Adds what keeps records out of the archive, and partitions that wait for records from there.
 pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     about_losses(findings, snapshot);
+    about_timelines(findings, snapshot);
     let versioned =
         snapshot.reports.values().filter_map(|known| known.node.archive.as_ref()).find(|it| it.is_versioned);
     findings.add(
@@ -113,6 +119,37 @@ pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnaps
         followed.into_iter().collect(),
         |other| format!("this is the standby of {other}: writes are rejected until it is promoted"),
         "backup status",
+    );
+}
+
+/// Adds the nodes that wait for a new timeline, and the timelines that the cluster has left without the operator.
+fn about_timelines(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let timelines = snapshot.image.timelines();
+    let archives = snapshot.reports.iter().filter_map(|(id, known)| Some((id, known.node.archive.as_ref()?)));
+    let paused: Vec<_> = archives.filter(|(_, archive)| archive.is_paused).collect();
+    findings.add(
+        "archive_paused",
+        if timelines.fork() == Some(Fork::Clone) { Severity::Info } else { Severity::Warning },
+        paused.iter().map(|(id, _)| format!("node {id}")).collect(),
+        |_| paused.first().map(|(_, archive)| archive.trouble.clone()).unwrap_or_default(),
+        "backup status",
+    );
+    let left = timelines.earlier().iter().rfind(|earlier| {
+        earlier.ended_ms.is_none()
+            && snapshot.image.shares_id_with(&earlier.name)
+            && snapshot.taken_at_ms < earlier.at_ms + FORK_NOTICE_MS
+    });
+    findings.add(
+        "archive_forked",
+        Severity::Info,
+        left.map(|earlier| earlier.name.clone()).into_iter().collect(),
+        |name| {
+            format!(
+                "the archive continues in a new timeline, and the earlier one is kept: if no cluster needs it, \
+                 run chronikctl backup abandon {name}"
+            )
+        },
+        "backup list",
     );
 }
 

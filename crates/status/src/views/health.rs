@@ -101,6 +101,7 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "records_refused",
         "archive_behind",
         "archive_incomplete",
+        "archive_paused",
         "archive_split",
         "archive_versioned",
         "disk_full",

@@ -32,6 +32,10 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     let mut pause = archive.schedule.sweeps;
     loop {
         tokio::time::sleep(pause).await;
+        if archive.fork().is_some() {
+            task.succeed();
+            continue;
+        }
         let result = clean().await.map(|objects| info!(objects, "deleted expired objects from the archive"));
         pause = if task.record(result) { archive.schedule.daily } else { archive.schedule.sweeps };
     }
@@ -41,7 +45,7 @@ impl Archive {
     /// The agreed time or the store's, whichever is earlier.
     async fn safe_now_ms(&self) -> Result<i64, StoreError> {
         let (store, image) = (self.own_store().await?, self.context.metadata.image());
-        let Some(cluster) = image.cluster_id() else { return Ok(0) };
+        let Some(cluster) = image.timeline() else { return Ok(0) };
         Ok(store_time_ms(&store, cluster, (self.context.new_id)()).await?.min(expiry_ms()))
     }
 
@@ -49,10 +53,11 @@ impl Archive {
     pub(in crate::archive) async fn clean(&self, now_ms: i64) -> Result<usize, StoreError> {
         let store = self.own_store().await?;
         let image = self.context.metadata.image();
-        let (Some(cluster), Some(config)) = (image.cluster_id(), &self.context.config.object_store) else {
+        let (Some(cluster), Some(config)) = (image.timeline(), &self.context.config.object_store) else {
             return Ok(0);
         };
         let until_ms = now_ms.saturating_sub(millis(config.keep_deleted));
+        self.claim(&store, cluster).await?;
         let then = Search::begin(store.clone(), cluster, &HashSet::new(), Some(until_ms)).await?;
         let needed = being_restored(&self.context.metadata.image());
         let clean = async |LedPartition { partition, progress }: LedPartition| {
@@ -66,8 +71,9 @@ impl Archive {
         };
         let counts = futures::stream::iter(self.with_progress()).map(clean).buffer_unordered(AT_ONCE);
         let mut count = counts.try_fold(0, async |sum, count| Ok(sum + count)).await?;
-        if self.context.metadata.leader() == Some(self.context.id()) {
+        if self.leads_metadata() {
             count += clean_topics(&store, cluster, &self.context.metadata.image(), until_ms).await?;
+            self.delete_abandoned(&store, now_ms, until_ms).await?;
         }
         Ok(count)
     }

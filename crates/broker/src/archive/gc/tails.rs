@@ -6,14 +6,14 @@ use tracing::debug;
 
 use crate::archive::Archive;
 use crate::base::tasks::Task;
-use chronik_archive::{StoreError, gc};
+use chronik_archive::{StoreError, gc, timelines};
 use chronik_cluster::expiry_ms;
 
 pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     let mut pause = archive.schedule.sweeps;
     loop {
         tokio::time::sleep(pause).await;
-        let leads = archive.context.metadata.leader() == Some(archive.context.id());
+        let leads = archive.leads_metadata() && archive.fork().is_none();
         let result = if leads { archive.sweep(expiry_ms()).await } else { Ok(0) };
         let result = result.map(|tails| debug!(tails, "deleted shared objects (tail/) from the archive"));
         // A new leader, and one that has failed, does not wait for a whole interval.
@@ -26,7 +26,11 @@ impl Archive {
     pub(in crate::archive) async fn sweep(&self, now_ms: i64) -> Result<usize, StoreError> {
         let _write = self.writes.begin();
         let (store, image) = (self.own_store().await?, self.context.metadata.image());
-        let Some(cluster) = image.cluster_id() else { return Ok(0) };
-        gc::tails::sweep(&store, cluster, self.context.id(), &image, self.schedule, now_ms).await
+        let Some(cluster) = image.timeline() else { return Ok(0) };
+        let last_claim = self.claim(&store, cluster).await?;
+        let count =
+            gc::tails::sweep(&store, cluster, self.context.id(), &image, self.schedule, now_ms).await?;
+        timelines::delete_claims(&store, cluster, last_claim).await?;
+        Ok(count)
     }
 }

@@ -30,7 +30,7 @@ use chronik_admin::Requester;
 use chronik_archive::access::{self, Way};
 use chronik_archive::search::{Copies, Extent, Search};
 use chronik_archive::settings::{self, Settings, TopicSettings};
-use chronik_archive::{Store, StoreError, group_settings};
+use chronik_archive::{Store, StoreError, group_settings, timelines};
 use chronik_cluster::ProposalError;
 use chronik_metadata::{
     COMPACTED_COPY_LEVEL, CONSUMER_OFFSETS, CONSUMER_PROTOCOL_LEVEL, Command, MetadataError, RELINK_LEVEL,
@@ -87,10 +87,17 @@ impl Archive {
             self.context.metadata.propose(command, TIMEOUT).await?;
         }
         let found = settings::read(&store, &cluster, at_ms).await.map_err(|e| lost(&e))?;
-        let Some(settings) = found else {
+        let Some(mut settings) = found else {
             let detail = format!("cluster {cluster} has nothing in the archive from that time");
             return Err(unknown("unknown_cluster", detail, None, "chronikctl backup list"));
         };
+        let image = self.context.metadata.image();
+        if image.timeline() == Some(&cluster) && self.fork().is_none() {
+            // The metadata is more recent than the archived settings.
+            for topic in &mut settings.topics {
+                topic.inherits_from = settings::inherits_from(&image, topic.id);
+            }
+        }
         let chosen = choose(&settings, &cluster, topic.as_deref())?;
         let offsets = settings.topics.iter().find(|topic| topic.name == CONSUMER_OFFSETS);
         let wanted = chosen
@@ -115,7 +122,7 @@ impl Archive {
         let shares = self.check_shares(&search, &chosen).await?;
         report.warnings.extend(self.share_warning(&shares));
         // A running group keeps its settings. Others need theirs before the first consumer fetches.
-        if self.context.metadata.image().cluster_id() != Some(&cluster) {
+        if !self.context.metadata.image().shares_id_with(&cluster) {
             let only = topic.as_ref().map(|_| shares.snapshots.all_groups());
             let mut commands = self.missing_group_settings(&settings, only);
             let names: Vec<_> =
@@ -167,14 +174,17 @@ impl Archive {
                 self.restore_access(&settings, &cluster, &by).await?;
             }
         }
+        if at_ms.is_none() && !image.shares_id_with(&cluster) {
+            report.warnings.extend(self.successor_warning(&cluster).await.map_err(|e| lost(&e))?);
+        }
         report.restored = response;
         Ok(report)
     }
 
     /// The cluster from whose archive is restored.
     async fn cluster_of(&self, store: &Store, request: &RestoreRequest) -> Result<String, ServiceError> {
-        let all = store.folders("").await.map_err(|e| lost(&e))?;
-        let own = self.context.metadata.image().cluster_id().unwrap_or_default().to_owned();
+        let own = self.context.metadata.image().timeline().unwrap_or_default().to_owned();
+        let all = timelines::restorable(store, Some(&own)).await.map_err(|e| lost(&e))?;
         let others: Vec<&str> = all.iter().map(String::as_str).filter(|id| **id != *own).collect();
         match (&request.cluster, &request.topic, &*others) {
             (Some(named), ..) if all.contains(named) => Ok(named.clone()),
@@ -187,7 +197,9 @@ impl Archive {
                 let known: Vec<&str> = all.iter().map(String::as_str).collect();
                 Err(unknown("unknown_cluster", detail, nearest(named, &known), "chronikctl backup list"))
             }
-            (None, Some(_), _) => Ok(own),
+            (None, Some(_), _) => {
+                self.check_claims(store, &own).await.map(|_| own.clone()).map_err(|e| lost(&e))
+            }
             (None, None, [only]) => Ok((*only).to_owned()),
             (None, None, []) => {
                 let hint = "to restore one of this cluster's own topics, specify the topic";
@@ -251,6 +263,12 @@ impl Archive {
         if self.context.metadata.image().erased_topics().contains(&from.id) {
             return Ok(Some("its records were erased by chronikctl topic purge".to_owned()));
         }
+        if let Some(source) = &from.inherits_from {
+            return Ok(Some(format!(
+                "its records are not yet copied to this timeline; try again later, or restore a time before the fork \
+                 with --cluster-id {source} --at TIME"
+            )));
+        }
         let nodes = self.context.metadata.image().brokers().len() as i16;
         let mut config = from.config.clone();
         // An operator who compacted all topics by mistake wants their earlier records back.
@@ -286,7 +304,7 @@ impl Archive {
     /// Rejects following another cluster if that would replace anything here.
     async fn check_may_follow(&self, cluster: &str) -> Result<(), ServiceError> {
         let image = self.context.metadata.image();
-        if image.cluster_id() == Some(cluster) {
+        if image.timeline() == Some(cluster) {
             let hint = "specify the other cluster: see chronikctl backup list";
             return Err(conflict("invalid_request", "a cluster cannot follow itself", hint));
         }

@@ -70,6 +70,7 @@ impl Archive {
             let lost = |e: StoreError| archive_lost(&e);
             obstacles = self.follow_topics(&cluster, &mut None).await.map_err(lost)?;
             groups = self.follow_offsets(&cluster, true, &mut obstacles).await.map_err(lost)?;
+            obstacles.extend(self.successor_warning(&cluster).await.map_err(lost)?);
             groups += self.count_share_groups(&cluster, &mut obstacles).await.map_err(lost)?;
         }
         let end = Command::Follow { cluster: None };

@@ -84,7 +84,8 @@ impl Archive {
     ) -> Result<(), ArchiveError> {
         let (store, image) = (self.store().await?, self.context.metadata.image());
         let (cluster, topic, index) =
-            (image.cluster_id().unwrap_or_default(), partition.topic(), partition.index());
+            (image.timeline().unwrap_or_default(), partition.topic(), partition.index());
+        self.claim(&store, cluster).await?;
         let mut next = copy.start;
         while next < copy.end {
             // The markers stay, because consumers of a tiered topic need the aborted transactions that they

@@ -30,7 +30,7 @@ use chronik_archive::{
     History, Layout, MAX_OBJECT_BYTES, ObjectBuilder, RemoteSegment, Run, Start, Store, StoreError, names,
 };
 use chronik_cluster::now_ms;
-use chronik_metadata::{COMPACTED_COPY_LEVEL, MetadataImage, is_tiered};
+use chronik_metadata::{COMPACTED_COPY_LEVEL, MetadataImage, TIMELINE_LEVEL, is_tiered};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
 
@@ -49,6 +49,14 @@ const LOST_LISTED: Duration = Duration::from_mins(1);
 pub(super) struct LedPartition {
     pub(super) partition: Arc<LivePartition>,
     pub(super) progress: UploadProgress,
+}
+
+impl LedPartition {
+    /// The size of the batches from `offset` on that may be uploaded.
+    fn claimed_bytes_from(&self, offset: i64) -> u64 {
+        let unclaimed = self.partition.bytes_from(self.progress.claimed);
+        self.partition.bytes_from(offset).saturating_sub(unclaimed)
+    }
 }
 
 /// A tail that is being filled.
@@ -101,17 +109,49 @@ impl Archive {
         }
         let store = self.own_store().await?;
         let image = self.context.metadata.image();
-        let Some(cluster) = image.cluster_id() else { return Ok(()) };
+        let Some(cluster) = image.timeline() else { return Ok(()) };
         let records = async {
-            let (led, found) = self.led(&store, cluster, &image).await;
+            let (mut led, found) = self.led(&store, cluster, &image).await;
             self.note_offsets();
+            self.claim_records(&store, cluster, &mut led).await?;
             self.archive_tail(&store, cluster, led).await.and(found)
         };
+        // Without claims, only the logs can show that the timeline has another history.
+        if image.level() < TIMELINE_LEVEL {
+            drop(self.led(&store, cluster, &image).await);
+        }
         let (records, settings, identity) =
             tokio::join!(records, self.archive_settings(&store, cluster, settings), async {
                 store.check_marker().await.inspect_err(|error| self.note_foreign(error))
             });
         records.and(Ok(settings.and(identity)?))
+    }
+
+    /// Makes a claim for the new records and log starts of these partitions, or as a heartbeat.
+    async fn claim_records(
+        &self,
+        store: &Store,
+        cluster: &str,
+        led: &mut [LedPartition],
+    ) -> Result<(), StoreError> {
+        let mut is_due = self.is_heartbeat_due() || !self.notes.lock().is_empty();
+        for LedPartition { partition, progress } in &mut *led {
+            let (end, starts) = (partition.bounds().1, self.starts.lock());
+            is_due |= progress.claimed < end
+                || starts.get(&partition.id()).is_some_and(|all| !all.after(progress.start).is_empty());
+            progress.claimed = end;
+        }
+        if is_due {
+            self.claim(store, cluster).await?;
+            for LedPartition { partition, progress } in led {
+                self.update(partition, progress.term, |known| {
+                    if known.listed == progress.listed {
+                        known.claimed = progress.claimed;
+                    }
+                });
+            }
+        }
+        Ok(())
     }
 
     /// The partitions that this node leads and archives, and how far they are.
@@ -122,8 +162,9 @@ impl Archive {
         image: &MetadataImage,
     ) -> (Vec<LedPartition>, Result<(), ArchiveError>) {
         let leads = |partition: Arc<LivePartition>| {
-            let (topic, _, assigned) =
-                image.partition(partition.id()).filter(|_| partition.bounds().1 > 0)?;
+            let (topic, _, assigned) = image
+                .partition(partition.id())
+                .filter(|_| partition.bounds().1 > 0 && !self.is_inheriting(&partition))?;
             // A standby need not archive its copy yet, unless the disks cannot hold it.
             (assigned.restoring.is_none() || is_tiered(topic)).then_some((partition.ready_term()?, partition))
         };
@@ -183,12 +224,19 @@ impl Archive {
             cleaned: partition.cleaning().filter(|_| has_copies).map_or(0, |order| order.below),
         };
         let segments = store.segments(cluster, partition.topic(), partition.index()).await?;
+        self.check_archived_ends(store, cluster, partition, &segments).await?;
         let mut progress = UploadProgress::of(&own_layout(partition, &segments), offsets, term);
         let mut uploads = self.uploads.lock();
         let known = uploads.get(&partition.id()).copied();
         if let Some(known) = known.filter(|known| known.term == term) {
             (progress.safe, progress.start) = (progress.safe.max(known.safe), known.start);
             progress.unsettled_since = known.unsettled_since;
+            // Segments that this leader has not written count only after the next claim.
+            progress.claimed = if progress.settled > known.settled {
+                known.claimed.min(known.settled)
+            } else {
+                known.claimed
+            };
         }
         if progress.lost > known.map_or(0, |known| known.lost) {
             let (topic, partition, records) = (partition.topic(), partition.index(), progress.lost);
@@ -224,13 +272,12 @@ impl Archive {
         tail: &mut Tail,
     ) -> Result<(), ArchiveError> {
         let mut result = Ok(());
-        for LedPartition { partition, progress: before } in led {
-            let (mut progress, end) = (before, partition.bounds().1);
-            let is_few = || {
-                partition.bytes_from(if progress.has_gap() { progress.safe } else { progress.settled })
-                    < MIN_SEGMENT_BYTES
-            };
-            if progress.safe < end && is_few() {
+        for one in led {
+            let (mut progress, end) = (one.progress, one.progress.claimed);
+            let first = if progress.has_gap() { progress.safe } else { progress.settled };
+            let has_few = progress.safe < end && one.claimed_bytes_from(first) < MIN_SEGMENT_BYTES;
+            let LedPartition { partition, progress: before } = one;
+            if has_few {
                 match self.gather(&partition, progress.term, progress.safe..end, MAX_OBJECT_BYTES).await {
                     Ok(Some(gathered)) => {
                         progress.safe = gathered.run.end;
@@ -302,7 +349,8 @@ impl Archive {
             self.uploads.lock().iter().map(|(group, progress)| (*group, *progress)).collect();
         let led = |(group, progress): (GroupId, UploadProgress)| {
             let partition = self.context.partitions.get(group)?;
-            (partition.ready_term() == Some(progress.term)).then_some(LedPartition { partition, progress })
+            (partition.ready_term() == Some(progress.term) && !self.is_inheriting(&partition))
+                .then_some(LedPartition { partition, progress })
         };
         uploads.into_iter().filter_map(led).collect()
     }

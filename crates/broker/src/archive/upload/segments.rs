@@ -41,7 +41,7 @@ impl Archive {
         let image = self.context.metadata.image();
         let mut due = self.with_progress();
         due.retain(|led| self.is_due(led));
-        let Some(cluster) = image.cluster_id().filter(|_| !due.is_empty()) else { return Ok(()) };
+        let Some(cluster) = image.timeline().filter(|_| !due.is_empty()) else { return Ok(()) };
         let (store, until) = (&self.store().await?, Instant::now() + UPLOAD_INTERVAL);
         due.sort_by_key(|led| led.progress.unsettled_since);
         let (large, small): (Vec<LedPartition>, Vec<LedPartition>) = due.into_iter().partition(is_large);
@@ -75,7 +75,7 @@ impl Archive {
             progress.needs_copy && partition.cleaning().is_some_and(|order| order.below == progress.settled)
         };
         !progress.needs_listing
-            && progress.settled < partition.bounds().1
+            && progress.settled < progress.claimed
             && (progress.after_gap.is_some() || is_needed_by_copy() || is_large(led) || has_waited())
     }
 
@@ -96,9 +96,8 @@ impl Archive {
             let LedPartition { partition, progress } = &led;
             // A segment replaces all later ones of earlier terms. So one that fills a gap gets the term of
             // the segment after it.
-            let (term, limit) = progress
-                .after_gap
-                .map_or((progress.term, partition.bounds().1), |next| (next.term, next.first));
+            let (term, limit) =
+                progress.after_gap.map_or((progress.term, progress.claimed), |next| (next.term, next.first));
             let Some(gathered) = self.gather(partition, term, progress.settled..limit, most).await? else {
                 break;
             };
@@ -126,5 +125,5 @@ impl Archive {
 }
 
 fn is_large(led: &LedPartition) -> bool {
-    led.partition.bytes_from(led.progress.settled) >= MIN_SEGMENT_BYTES
+    led.claimed_bytes_from(led.progress.settled) >= MIN_SEGMENT_BYTES
 }

@@ -1,9 +1,11 @@
 //! `backup …`: what of the cluster is in an object store.
 
+mod timeline;
+
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, duration, grouped};
 use chronik_common::admin::v1::{
-    ArchivedCluster, ArchivedClusters, BackupStatus, Following, RestoreProgress, VerifiedLog,
+    ArchivedCluster, ArchivedClusters, BackupStatus, Following, LogVerification, RestoreProgress, VERIFY_LOG,
 };
 use chronik_common::screen::{hanging, line};
 use clap::{Args, Subcommand};
@@ -22,13 +24,21 @@ pub enum BackupCommand {
     /// Show the backup lag and the archive status of each node
     #[command(after_help = help_end(&["backup status", "backup status -o json"]))]
     Status(CommonArgs),
-    /// List the clusters in the object store
+    /// List the clusters in the object store, and their timelines
     #[command(after_help = help_end(&["backup list"]))]
     List(CommonArgs),
-    /// Read this cluster's topics back from the archive and verify their checksums
+    /// Read this cluster's topics back from the archive and compare them with the live logs
     ///
     /// This reads all archived data, which takes time and may incur charges from the storage provider.
     Verify(VerifyArgs),
+    /// Resume archiving in a new timeline, after it was paused in a clone or a restored cluster
+    ///
+    /// The store copies the segments from before the fork, so the new timeline takes as much space as they do.
+    Resume(timeline::ResumeArgs),
+    /// Let retention and purges delete an earlier timeline of this cluster
+    ///
+    /// The timeline stays restorable for as long as deleted topics do, a week by default.
+    Abandon(timeline::AbandonArgs),
 }
 
 /// The arguments of `backup verify`.
@@ -50,6 +60,8 @@ impl BackupCommand {
             Self::Status(common) => status(call, &common).await,
             Self::List(common) => list(call, &common).await,
             Self::Verify(args) => args.run(call).await,
+            Self::Resume(args) => args.run(call).await,
+            Self::Abandon(args) => args.run(call).await,
         }
     }
 }
@@ -98,7 +110,7 @@ struct VerifiedTopics<'t> {
 struct VerifiedTopic {
     topic: String,
     #[serde(flatten)]
-    found: VerifiedLog,
+    found: LogVerification,
 }
 
 impl VerifyArgs {
@@ -110,17 +122,20 @@ impl VerifyArgs {
         }
         let mut all = Vec::new();
         for topic in topics {
-            let mut found = VerifiedLog::default();
+            let mut found = LogVerification::default();
             for partition in 0..topic.partitions {
                 let mut next = Some(0);
                 while let Some(from) = next {
-                    let VerifiedLog { records, bytes, missing, damaged, next_offset } =
-                        client.verify(&topic.topic, partition, from).await?;
-                    found.records += records;
-                    found.bytes += bytes;
-                    found.missing += missing;
-                    found.damaged.extend(damaged);
-                    next = next_offset;
+                    let place = [&*topic.topic, &partition.to_string(), &from.to_string()];
+                    let step = client.fetch(&VERIFY_LOG, place, &[]).await?;
+                    found.records += step.records;
+                    found.bytes += step.bytes;
+                    found.missing += step.missing;
+                    found.compared += step.compared;
+                    found.damaged.extend(step.damaged);
+                    found.differing.extend(step.differing);
+                    found.comparison_error = found.comparison_error.or(step.comparison_error);
+                    next = step.next_offset;
                 }
             }
             all.push(VerifiedTopic { topic: topic.topic, found });
@@ -144,29 +159,47 @@ fn is_empty(topics: &[VerifiedTopic]) -> bool {
     topics.iter().all(|topic| topic.found.records == 0)
 }
 
-const VERIFIED: [Column; 5] = [
+const VERIFIED: [Column; 6] = [
     text("TOPIC", 0),
     number("RECORDS", 0),
     number("SIZE", 1),
     number("CORRUPT OBJECTS", 0),
     number("MISSING", 0),
+    number("EQUAL TO LOG", 0),
 ];
 
 fn render_verified(topics: &[VerifiedTopic], width: Option<u16>) -> String {
     let row = |VerifiedTopic { topic, found }: &VerifiedTopic| {
         let number = |records: i64| grouped(records.unsigned_abs());
         let damaged = found.damaged.len().to_string();
-        vec![topic.clone(), number(found.records), bytes(found.bytes), damaged, number(found.missing)]
+        vec![
+            topic.clone(),
+            number(found.records),
+            bytes(found.bytes),
+            damaged,
+            number(found.missing),
+            number(found.compared),
+        ]
     };
     let mut out = render(&VERIFIED, &topics.iter().map(row).collect::<Vec<_>>(), width);
     for object in topics.iter().flat_map(|topic| &topic.found.damaged) {
         line(&mut out, format_args!("corrupt: {object}"));
     }
+    for VerifiedTopic { topic, found } in topics {
+        for object in &found.differing {
+            line(&mut out, format_args!("differs from the log: {object}"));
+        }
+        if let Some(cause) = &found.comparison_error {
+            hanging(&mut out, "unknown: ", &format!("{topic} was not compared with its log: {cause}"), width);
+        }
+    }
     out.push('\n');
     hanging(
         &mut out,
         "",
-        if is_empty(topics) {
+        if topics.iter().any(|topic| !topic.found.differing.is_empty()) {
+            "The archive has records of another history. See \"Objects that differ\" in timelines.md."
+        } else if is_empty(topics) {
             "Nothing was verified: the archive has no intact record of these topics."
         } else {
             "Records of the last minute may not be archived yet."
@@ -297,9 +330,11 @@ mod tests {
         ];
         let damaged =
             vec!["28ec…/log/1hG7…/0/00000000000000000000-00000000000000000700-0000000003".to_owned()];
-        let verified = |topic: &str, damaged| VerifiedTopic {
-            topic: topic.into(),
-            found: VerifiedLog { records: 6_060_051, bytes: 3 << 30, missing: 0, damaged, next_offset: None },
+        let verified = |topic: &str, damaged| {
+            let mut found = LogVerification::default();
+            (found.records, found.compared, found.bytes, found.damaged) =
+                (6_060_051, 60_051, 3 << 30, damaged);
+            VerifiedTopic { topic: topic.into(), found }
         };
         let shown = [
             render_clusters(&ArchivedClusters { clusters }, Some(120)),

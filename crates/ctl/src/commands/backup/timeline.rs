@@ -1,0 +1,84 @@
+//! `backup resume` and `backup abandon`: the operator's decisions about the timelines of the archive.
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::v1::{ABANDON_TIMELINE, ChangedTimeline, RESUME_ARCHIVING, TimelineRequest};
+use chronik_common::screen::hanging;
+use clap::Args;
+
+use crate::support::call::{Call, help_end, render_response};
+use crate::support::confirm::{ChangeArgs, Risk};
+
+/// The arguments of `backup resume`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["backup resume --dry-run", "backup resume"]))]
+pub struct ResumeArgs {
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `backup abandon`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["backup abandon 28ec53d931a948c58c8cff9c2c402d97 --yes"]))]
+pub struct AbandonArgs {
+    /// The timeline, as backup list shows it
+    pub timeline: String,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl ResumeArgs {
+    pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        call.pass(&self.change, "resume archiving", Risk::Harmless)?;
+        let response = client.send(&RESUME_ARCHIVING, [], &request(&self.change)).await?;
+        let name = &response.timeline;
+        let text = match (response.changed, self.change.dry_run) {
+            (false, _) => format!("Archiving is not paused. The timeline is {name}."),
+            (true, true) => "Archiving would resume in a new timeline. Nothing was changed.".to_owned(),
+            (true, false) => format!("Archiving resumes in timeline {name}: see chronikctl backup status."),
+        };
+        report(&self.common, &response, &text)
+    }
+}
+
+impl AbandonArgs {
+    pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let (client, name) = (call.client(&self.common)?, &self.timeline);
+        call.pass(&self.change, &format!("abandon timeline {name}"), Risk::Destructive)?;
+        let response = client.send(&ABANDON_TIMELINE, [name], &request(&self.change)).await?;
+        let text = match (response.changed, self.change.dry_run) {
+            (false, _) => format!("Timeline {name} is already abandoned."),
+            (true, true) => format!("Timeline {name} would be abandoned. Nothing was changed."),
+            (true, false) => format!(
+                "Timeline {name} is abandoned, and will be deleted after object_store.keep_deleted_ms."
+            ),
+        };
+        report(&self.common, &response, &text)
+    }
+}
+
+fn request(change: &ChangeArgs) -> TimelineRequest {
+    let mut request = TimelineRequest::default();
+    (request.dry_run, request.reason) = (change.dry_run, change.intent.reason.clone());
+    request
+}
+
+fn report(common: &CommonArgs, response: &ChangedTimeline, text: &str) -> Result<Report, CommandError> {
+    let shown = |width| {
+        let mut out = String::new();
+        hanging(&mut out, "", text, width);
+        out
+    };
+    render_response(common, "ChangedTimeline", response, shown, || vec![response.timeline.clone()])
+}

@@ -1,0 +1,184 @@
+"""Copies of a cluster that share its object store keep their histories apart, also without the operator's commands."""
+
+import collections
+import contextlib
+import json
+import shutil
+
+import checker
+import cluster as clusters
+import pytest
+from linking import ctl, findings, producer_of, send, values
+from sessions import keep, literals, prompt, session
+from waiting import until
+
+pytestmark = [pytest.mark.kills, pytest.mark.timeout(400)]
+
+SECONDS = 90
+TOPICS = {
+    "plain": {"segment.ms": "1000"},
+    "tiered": {"segment.ms": "1000", "remote.storage.enable": "true", "local.retention.ms": "1"},
+}
+
+
+class NodeWithoutClaims(clusters.Node):
+    """Stays at the last feature level without timelines, until `is_upgraded` is set."""
+
+    is_upgraded = False
+
+    def environment(self):
+        return super().environment() | ({} if self.is_upgraded else {"CHRONIK_NEWEST_FEATURE_LEVEL": "18"})
+
+
+@pytest.fixture
+def store(tmp_path):
+    (tmp_path / "store").mkdir()
+    return tmp_path / "store"
+
+
+def single_node(store, node_class=clusters.Node):
+    archive = {"backend": "local", "bucket": str(store)}
+    settings = {"retention_check_interval_ms": 500, "feature_level_after_ms": 1000, "object_store": archive}
+    return clusters.Cluster(1, node_class, clusters.merged(clusters.SMALL_FILES, settings))
+
+
+def write(cluster, kind):
+    producer = producer_of(cluster)
+    for topic in TOPICS:
+        send(producer, topic, [kind] * 20)
+
+
+def wait_archived(cluster, records):
+    """Waits until so many records of each topic can be restored, and the tiered ones have left the disk."""
+
+    def restorable(topic):
+        plan = cluster.nodes[0].ctl("restore", topic, "--as", "plan", "--dry-run", "-o", "json")
+        return plan.returncode == 0 and json.loads(plan.stdout)["topics"][0]["records"]
+
+    until(lambda: all(restorable(topic) == records for topic in TOPICS), "all is archived", SECONDS, 0.5)
+    until(lambda: ctl(cluster, "backup", "verify", "tiered")["topics"][0]["compared"] == 0, "all is tiered", SECONDS, 0.5)
+
+
+def kinds(cluster, topic):
+    return collections.Counter(value for _, value in values(cluster, topic))
+
+
+def restored(cluster, name, *options):
+    ctl(cluster, "restore", "plain", "--as", name, *options)
+    return kinds(cluster, name)
+
+
+def snapshot_between_writes(cluster, snapshot):
+    """Writes "shared" records, copies the node's disk, and writes "original" ones."""
+    for topic, config in TOPICS.items():
+        checker.create(cluster, topic, 1, 1, config=config)
+    write(cluster, "shared")
+    wait_archived(cluster, 20)
+    cluster.nodes[0].stop()
+    shutil.copytree(cluster.nodes[0].data, snapshot)
+    cluster.start()
+    write(cluster, "original")
+    wait_archived(cluster, 40)
+
+
+def start_from(cluster, snapshot):
+    node = cluster.nodes[0]
+    if node.is_running():
+        node.kill()
+    shutil.rmtree(node.data, ignore_errors=True)
+    shutil.copytree(snapshot, node.data)
+    cluster.start()
+
+
+def objects(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def timeline(cluster):
+    return next(entry["cluster"] for entry in ctl(cluster, "backup", "list")["clusters"] if entry["own"])
+
+
+@session("backup abandon")
+def test_a_rollback_continues_in_a_new_timeline_and_the_earlier_one_stays_until_it_is_purged(store, tmp_path):
+    with single_node(store) as cluster:
+        snapshot_between_writes(cluster, tmp_path / "snapshot")
+        earlier = timeline(cluster)
+        cluster.nodes[0].kill()
+        before = objects(store / earlier)
+        start_from(cluster, tmp_path / "snapshot")
+        write(cluster, "new")
+        wait_archived(cluster, 40)
+        assert kinds(cluster, "tiered") == restored(cluster, "current") == {"shared": 20, "new": 20}
+        assert restored(cluster, "earlier", "--cluster-id", earlier) == {"shared": 20, "original": 20}
+        assert findings(cluster)["archive_forked"]["objects"] == [earlier]
+
+        ctl(cluster, "topic", "delete", "tiered", "--yes")
+        [erasure] = ctl(cluster, "topic", "purge", "tiered", "--yes", codes=[10])["topics"]
+        assert f"backup abandon {earlier}" in erasure["unverified"][0]
+        assert objects(store / earlier) == before
+
+        until(lambda: cluster.nodes[0].ctl("backup", "abandon", earlier, "--dry-run").returncode == 0, "it is unused", SECONDS, 1)
+        with prompt(cluster, tmp_path) as terminal:
+            lines = [f"chronikctl backup abandon {earlier} --yes"] * 2
+            keep("backup abandon", [terminal.run(line) for line in lines], {**literals(cluster, tmp_path), earlier: "<id>"})
+        assert "current timeline" in cluster.nodes[0].ctl("backup", "abandon", timeline(cluster), "--yes").stderr
+        ctl(cluster, "topic", "purge", "tiered", "--yes")
+        assert not list(store.glob(f"*/log/{erasure['topic_id']}/*/*"))
+
+
+@session("backup resume")
+def test_a_clone_serves_without_touching_the_archive_until_it_gets_its_own_timeline(store, tmp_path):
+    with single_node(store) as original, contextlib.closing(single_node(store)) as clone:
+        snapshot_between_writes(original, tmp_path / "snapshot")
+        first = timeline(original)
+        original.nodes[0].stop()
+        before = objects(store)
+        start_from(clone, tmp_path / "snapshot")
+        write(clone, "test")
+        paused = until(lambda: findings(clone).get("archive_paused"), "the clone pauses", SECONDS)
+        assert "chronikctl backup resume" in paused["message"] and paused["severity"] == "warning"
+        assert kinds(clone, "tiered") == {"shared": 20, "test": 20}
+        for command in (["backup", "verify"], ["restore", "plain", "--as", "copy"]):
+            assert "another history" in clone.nodes[0].ctl(*command).stderr
+        with prompt(clone, tmp_path) as terminal:
+            keep("backup resume", [terminal.run("chronikctl backup resume --dry-run")], literals(clone, tmp_path))
+        assert objects(store) == before
+
+        original.start()
+        write(original, "original")
+        assert [ctl(clone, "backup", "resume")["changed"] for _ in range(2)] == [True, False]
+        wait_archived(clone, 40)
+        wait_archived(original, 60)
+        assert kinds(clone, "tiered") == restored(clone, "copy") == {"shared": 20, "test": 20}
+        assert kinds(original, "tiered") == restored(original, "copy") == {"shared": 20, "original": 40}
+        assert timeline(original) == first
+        assert "has written to timeline" in clone.nodes[0].ctl("backup", "abandon", first, "--yes").stderr
+
+        # An earlier version would have put the clone's segments into the original's folder.
+        shutil.copytree(store / timeline(clone) / "log", tmp_path / "foreign")
+        for segment in (tmp_path / "foreign").glob(f"*/0/{20:020}-*"):
+            target = store / first / "log" / segment.relative_to(tmp_path / "foreign")
+            if target.parent.exists():
+                segment.rename(target.with_name(target.name[:-2] + "99"))
+        [verified] = ctl(original, "backup", "verify", "plain", codes=[10])["topics"]
+        assert verified["differing"] and verified["compared"] == 20
+
+
+def test_a_rollback_of_a_cluster_without_claims_is_found_by_its_logs(store, tmp_path):
+    with single_node(store, NodeWithoutClaims) as cluster:
+        snapshot_between_writes(cluster, tmp_path / "snapshot")
+        start_from(cluster, tmp_path / "snapshot")
+        until(lambda: "archive_paused" in findings(cluster), "archiving pauses", SECONDS)
+        write(cluster, "new")
+        cluster.nodes[0].stop()
+        cluster.nodes[0].is_upgraded = True
+        cluster.start()
+
+        def has_resumed():
+            cluster.nodes[0].ctl("backup", "resume")
+            return "archive_forked" in findings(cluster)
+
+        # The log now has as many records as the archive, in the same leader epoch.
+        until(has_resumed, "a new timeline begins", SECONDS, 1)
+        wait_archived(cluster, 40)
+        assert kinds(cluster, "tiered") == restored(cluster, "current") == {"shared": 20, "new": 20}
