@@ -34,6 +34,7 @@ NOT_RUN = {
     ("reference/performance.md", "bash"): "the benchmark takes many minutes; bench/tests tests it",
     ("setup/deployment.md", "sh"): "users, firewalls, services and Prometheus of a real host: they want root",
     ("diagnosis/troubleshooting.md", "sh"): "the journal and the log file of a real host",
+    ("data/timelines.md", "sh"): "these need a copy of the cluster; test_timelines.py has one",
     ("data/backup.md", "sh"): "a standby takes a second cluster; test_archive.py has both",
     ("diagnosis/client-metrics.md", "sh"): "it needs running clients; test_client_metrics.py has the tool and the clients",
     ("applications/share-groups.md", "sh"): "they need running share consumers; test_share_operations.py has them",
@@ -151,7 +152,7 @@ def test_every_finding_has_its_entry():
     promised = set(re.findall(r"`(\w+)`", described["description"]))
     views = REPOSITORY / "crates/status/src/views"
     files = ("health.rs", "differences.rs", "backup.rs", "transactions.rs", "clients.rs", "read_replicas.rs", "links.rs")
-    files += ("leader_racks.rs", "tasks.rs", "tolerance.rs", "limits.rs")
+    files += ("leader_racks.rs", "tasks.rs", "tolerance.rs", "limits.rs", "starting.rs")
     source = "".join((views / page).read_text() for page in (*files, "progress.rs", "access.rs", "groups.rs", "automation.rs"))
     made = set(re.findall(r'\b(?:add\(|add_listed\(|report\(findings,)\s*"(\w+)"', source))
     explained = re.findall(r"^\| `(\w+)` \| (?:critical|warning|info) \|", (DOCS / "diagnosis/troubleshooting.md").read_text(), re.M)

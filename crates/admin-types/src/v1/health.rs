@@ -55,6 +55,7 @@ pub struct Finding {
     /// `disk_low`, `clock_skew`, `certificate_expired`, `certificate_expiring`, `version_mismatch`, `operation_blocked`,
     /// `wrong_answer`, `records_refused`, `archive_behind`, `restoring`, `standby`, `open_ports`, `unread_records_expire`,
     /// `replicas_differ`, `long_transactions`, `unsupported_requests`, `archive_incomplete`, `archive_split`, `archive_versioned`,
+    /// `archive_paused`, `archive_forked`,
     /// `offset_memory_full`, `limit_near`, `limit_reached`, `leader_racks_unmet`, `commits_slow`,
     /// `read_replicas_behind`, `read_rack_empty`, `link`, `link_failing`, `link_stopped`,
     /// `link_overtaken`, `link_unverified`, `link_restored`, `link_source_written`, `link_deleted`, `node_overloaded`,
@@ -62,7 +63,7 @@ pub struct Finding {
     /// `disk_stalled`, `disk_slow`, `thread_blocked`, `wal_port_unreachable`, `raft_port_unreachable`,
     /// `commits_stuck`, `blocked_partitions`, `listener_missing`, `token_keys_missing`, `token_keys_stale`,
     /// `share_window_blocked`, `dead_letters_failing`, `dead_letters_uncovered`, `share_records_discarded`,
-    /// `dead_letter_topic_unusable`,
+    /// `dead_letter_topic_unusable`, `clocks_behind`, `node_not_serving`,
     /// `certificate_unusable`, `stuck_groups`, `inactive_groups`, `node_starting`, `node_not_reporting`,
     /// `task_failing`, `node_panicked`, `rack_tolerance_reduced`, `no_fault_tolerance`, `too_few_racks`,
     /// `voter_unregistered`, `sorting_lags`.

@@ -37,12 +37,13 @@ impl Storage {
         }
         let data_dir = DataDir::new(disk.clone(), &config.data_dir);
         let known = data_dir.identity(config.node_id)?;
+        data_dir.check_not_copy(known.as_ref())?;
         let (wal, recovered) = read_wal(config, host.wal.clone())?;
         for damage in &recovered.corruptions {
             let consequence = if damage.groups.is_empty() {
                 ""
             } else {
-                "; this node does not serve the affected groups. If the directory is an incomplete copy, stop the node and complete it"
+                "; this node does not serve the affected groups. If the directory is an incomplete copy, stop the node and add the missing files"
             };
             error!("WAL corruption: {damage:?}{consequence}");
         }
