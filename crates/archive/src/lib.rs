@@ -19,6 +19,7 @@
 //! - [`search`]: what the store has of a partition; [`verify`]: whether that can be read back;
 //! - [`timelines`]: one folder for each history of a cluster; [`inherit`]: the segments that two of them share;
 //!   [`compare`]: whether archived records are those of the live log;
+//! - [`transactions`]: which transactions the store has whole;
 //! - [`remote_read`]: reads tiered records through a cache; [`shared_task`]: one fetch for many readers;
 //! - [`access`], [`standby`]: the commands that make a cluster match archived settings;
 //! - [`gc`]: deletes expired objects and superseded tails.
@@ -55,6 +56,7 @@ pub mod shared_task;
 pub mod standby;
 pub mod store;
 pub mod timelines;
+pub mod transactions;
 pub mod verify;
 mod versions;
 

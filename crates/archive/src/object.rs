@@ -6,7 +6,7 @@
 //!
 //! Must never: return records whose checksum is wrong.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -16,6 +16,7 @@ use uuid::Uuid;
 
 use crate::history::{History, PartitionKey};
 use crate::moments::Moment;
+use crate::transactions::Commits;
 
 const MAGIC: &[u8; 8] = b"CHRONIK1";
 const TRAILER: usize = 4 + 4 + MAGIC.len();
@@ -95,9 +96,17 @@ pub struct Footer {
     /// Where partitions began and ended. Only shared objects and indexes have these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub histories: Vec<History>,
+    /// The commit markers of the runs that have any, by [`Run::at`]; `None` in objects of versions up to 2.5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commits: Option<BTreeMap<u64, Vec<Commits>>>,
 }
 
 impl Footer {
+    /// The commit markers of one of its runs; `None` if only the records show them.
+    pub fn commits_of(&self, run: &Run) -> Option<Vec<Commits>> {
+        Some(self.commits.as_ref()?.get(&run.at).cloned().unwrap_or_default())
+    }
+
     /// The footer with its trailer.
     fn encode(&self) -> Bytes {
         let footer = serde_json::to_vec(self).unwrap_or_default();
@@ -140,6 +149,8 @@ impl ObjectBuilder {
         run.crc = pieces.iter().fold(0, |crc, piece| crc32c::crc32c_append(crc, piece));
         run.bytes = pieces.iter().map(|piece| piece.len() as u64).sum();
         self.bytes += run.bytes;
+        let commits = Some(Commits::of_run(&pieces)).filter(|commits| !commits.is_empty());
+        self.footer.commits.get_or_insert_default().extend(commits.map(|commits| (run.at, commits)));
         self.pieces.extend(pieces);
         self.footer.runs.push(run);
     }

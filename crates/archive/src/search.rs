@@ -10,6 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use uuid::Uuid;
 
+use crate::transactions::Commits;
 use crate::{
     Bounds, CompactedCopy, Coverage, History, Layout, Moment, Object, Part, PartitionKey, RemoteSegment, Run,
     Store, StoreError, index, names,
@@ -20,8 +21,11 @@ use chronik_log::{BatchHeader, batches};
 /// The store has another clock.
 const SKEW_MS: i64 = 60_000;
 
-/// Records of a partition in a tail.
-type InTail = (Arc<Object>, Run);
+/// For how many runs of a partition in tails the commit markers are remembered: those of over two minutes.
+const RECENT_RUNS: usize = 32;
+
+/// Records of a partition in a tail, with their commit markers if these are known.
+type InTail = (Arc<Object>, Run, Option<Vec<Commits>>);
 
 /// An object with a part of a log. Of a tail, the run is known.
 struct Source {
@@ -29,6 +33,7 @@ struct Source {
     copy: Option<CompactedCopy>,
     object: Arc<Object>,
     run: Option<Run>,
+    commits: Option<Vec<Commits>>,
 }
 
 /// A cluster in the store, as it was at one time or as it is. Its tails and indexes are read once, and not for each partition.
@@ -110,18 +115,22 @@ impl Search {
             .as_ref()
             .is_none_or(|read| read.is_empty() && !listed.is_empty() || !read.is_subset(&listed));
         for runs in tails.values_mut() {
-            runs.retain(|(object, _)| listed.contains(&object.name));
+            runs.retain(|(object, ..)| listed.contains(&object.name));
         }
         let mut add = |history: &History| bounds.entry(history.key()).or_default().add(history, *at_ms);
         let mut unread = new.len();
-        let visited = store.visit_footers(new, |object, footer| {
+        let visited = store.visit_footers(new, |object, mut footer| {
             let object = Arc::new(object);
             unread -= 1;
             footer.histories.iter().for_each(&mut add);
-            for run in footer.runs {
+            for run in std::mem::take(&mut footer.runs) {
                 add(&History::of_run(&run, object.written_ms));
                 if !run.is_note() && wanted(run.topic, run.partition) {
-                    tails.entry(run.key()).or_default().push((object.clone(), run));
+                    let (runs, commits) = (tails.entry(run.key()).or_default(), footer.commits_of(&run));
+                    runs.push((object.clone(), run, commits));
+                    if let Some((.., old)) = runs.iter_mut().nth_back(RECENT_RUNS) {
+                        old.take_if(|commits| !commits.is_empty());
+                    }
                 }
             }
         });
@@ -144,8 +153,22 @@ impl Search {
     /// Forgets what tails have of a partition before `offset`.
     pub fn forget(&mut self, topic: Uuid, partition: i32, offset: i64) {
         if let Some(runs) = self.tails.get_mut(&(topic, partition)) {
-            runs.retain(|(_, run)| run.end > offset);
+            runs.retain(|(_, run, _)| run.end > offset);
         }
+    }
+
+    /// Forgets all but the last minutes of what tails have of each partition.
+    pub fn forget_old_runs(&mut self) {
+        for runs in self.tails.values_mut() {
+            runs.sort_by_key(|(_, run, _)| (run.term, run.end));
+            runs.drain(..runs.len().saturating_sub(RECENT_RUNS));
+            runs.shrink_to(2 * RECENT_RUNS);
+        }
+    }
+
+    /// The id of the cluster.
+    pub fn cluster(&self) -> &str {
+        &self.cluster
     }
 
     /// Where a partition began and ended, as far as tails and indexes say.
@@ -186,11 +209,19 @@ impl Search {
             copy,
             object: Arc::new(object),
             run: None,
+            commits: None,
         });
-        let tails = self.tails.get(&(topic, partition)).into_iter().flatten().map(|(object, run)| {
-            let part = Part { term: run.term, first: run.first, end: run.end };
-            Source { part, copy: None, object: object.clone(), run: Some(run.clone()) }
-        });
+        let tails =
+            self.tails.get(&(topic, partition)).into_iter().flatten().map(|(object, run, commits)| {
+                let part = Part { term: run.term, first: run.first, end: run.end };
+                Source {
+                    part,
+                    copy: None,
+                    object: object.clone(),
+                    run: Some(run.clone()),
+                    commits: commits.clone(),
+                }
+            });
         let (sources, bounds) = (segments.chain(tails).collect::<Vec<_>>(), self.bounds(topic, partition));
         let layout = Layout(sources.iter().map(|source| (source.part, source.copy)).collect());
         let copy = match copies {
@@ -329,6 +360,48 @@ impl ArchivedLog {
         self.coverage.lacks(offsets)
     }
 
+    /// The last runs within these offsets, in log order: those of `span_ms`, and one more. Compacted copies are
+    /// left out.
+    pub async fn recent(
+        &self,
+        store: &Store,
+        within: Range<i64>,
+        span_ms: i64,
+    ) -> Result<Vec<RecentRun>, StoreError> {
+        let (mut runs, mut newest_ms) = (Vec::new(), None);
+        for (number, covered) in self.coverage.0.iter().rev() {
+            let offsets = covered.start.max(within.start)..covered.end.min(within.end);
+            let Some(source) =
+                self.sources.get(*number).filter(|it| it.copy.is_none() && !offsets.is_empty())
+            else {
+                continue;
+            };
+            let (run, commits) = match &source.run {
+                Some(run) => (Some(run.clone()), source.commits.clone()),
+                None => match store.footer(&source.object).await {
+                    Ok(footer) => (
+                        footer.runs.first().cloned(),
+                        footer.runs.first().and_then(|run| footer.commits_of(run)),
+                    ),
+                    Err(StoreError::Corrupt(_)) => (None, None),
+                    Err(error) => return Err(error),
+                },
+            };
+            let written_ms = |offset| {
+                let mut moments = run.iter().flat_map(|run| &run.moments);
+                moments.find(|moment| moment.1 > offset).map_or(source.object.written_ms, |moment| moment.0)
+            };
+            let (first_ms, last_ms) = (written_ms(offsets.start), written_ms(offsets.end - 1));
+            let commits = commits.filter(|commits| commits.is_empty() || offsets.end == source.part.end);
+            runs.push(RecentRun { offsets, first_ms, last_ms, commits });
+            if last_ms.saturating_add(span_ms) < *newest_ms.get_or_insert(last_ms) {
+                break;
+            }
+        }
+        runs.reverse();
+        Ok(runs)
+    }
+
     /// Reads the records that follow `offset`, from one object. `None`: there are none.
     pub async fn read(&self, store: &Store, offset: i64) -> Result<Option<ArchivedRange>, StoreError> {
         let Some((source, offsets)) = self.coverage.from(offset) else { return Ok(None) };
@@ -342,6 +415,19 @@ impl ArchivedLog {
             records,
         }))
     }
+}
+
+/// A run near the end of a log.
+#[derive(Debug, Clone)]
+pub struct RecentRun {
+    /// The offsets that count.
+    pub offsets: Range<i64>,
+    /// When the first of them was written.
+    pub first_ms: i64,
+    /// When the last was written.
+    pub last_ms: i64,
+    /// The commit markers up to the last offset; `None` if only the records show them.
+    pub commits: Option<Vec<Commits>>,
 }
 
 /// Records from the archive.

@@ -35,9 +35,9 @@ pub struct LogRecovery {
 
 impl LogRecovery {
     /// Returns where a group continues whose offset refers to lost records. It would skip the new ones otherwise.
-    pub(crate) fn rewinds(self, committed: &CommittedOffset) -> Option<i64> {
-        (committed.commit_timestamp_ms <= self.at_ms && committed.offset > self.reused_from)
-            .then_some(self.reused_from)
+    pub(crate) fn rewind(all: &[Self], committed: &CommittedOffset) -> Option<i64> {
+        let later = all.iter().filter(|recovery| committed.commit_timestamp_ms <= recovery.at_ms);
+        later.map(|recovery| recovery.reused_from).min().filter(|from| committed.offset > *from)
     }
 }
 
@@ -80,9 +80,9 @@ pub trait Catalog: Send + Sync + 'static {
     /// Returns the name of the topic with this id.
     fn topic_name(&self, id: Uuid) -> Option<StrBytes>;
 
-    /// Returns the last recovery of a partition, if it had one.
-    fn recovery(&self, _topic: &str, _partition: i32) -> Option<LogRecovery> {
-        None
+    /// Returns the recoveries of a partition.
+    fn recoveries(&self, _topic: &str, _partition: i32) -> Vec<LogRecovery> {
+        Vec::new()
     }
 
     /// Returns the names of all topics.

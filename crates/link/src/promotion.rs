@@ -46,7 +46,12 @@ pub fn blocker(
             let behind =
                 behind.map(|lag| format!(", {} behind when it was last seen", count(lag as u64, "record")));
             let (end, behind) = (here.end, behind.unwrap_or_default());
-            return lasting(format!("records from offset {end} on may be missing{behind}: {error}"));
+            let open = if here.has_open_transaction {
+                "; a promotion aborts its open transactions, which may be committed in other partitions"
+            } else {
+                ""
+            };
+            return lasting(format!("records from offset {end} on may be missing{behind}: {error}{open}"));
         }
     };
     if source.log_end > first.log_end {
@@ -133,6 +138,9 @@ mod tests {
         ] {
             assert!(blocker(&linked, 0, here.as_ref().zip(Some(2)), &idle(end)).is_some());
         }
+        let open = PartitionReport { has_open_transaction: true, ..here.clone() };
+        let forced = blocker(&linked, 0, Some((&open, 2)), &Err("unreachable".into())).unwrap();
+        assert!(forced.text.contains("aborts its open transactions"));
         let with =
             |kind| LinkedTopic { faults: vec![Fault { partition: 0, kind, offset: 1 }], ..linked.clone() };
         let blocks = |kind| blocker(&with(kind), 0, Some((&here, 2)), &idle(end)).is_some();

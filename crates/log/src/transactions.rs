@@ -30,7 +30,7 @@ pub struct Participant {
     /// The coordinator epoch of its last marker; −1: it has none.
     pub coordinator_epoch: i32,
     /// The serial of its last marker.
-    ended: i64,
+    pub ended: i64,
 }
 
 impl Default for Participant {

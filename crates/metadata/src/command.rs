@@ -329,6 +329,11 @@ pub enum Command {
         /// The id of the other cluster, from whose archive this one gets everything; `None`: it is promoted.
         cluster: Option<String>,
     },
+    /// Promotes a standby whose partitions must abort some of their last transactions. No effect on another cluster.
+    Promote {
+        /// The transactions, by partition.
+        aborted: Vec<(GroupId, Vec<crate::AbortedAfter>)>,
+    },
     /// Changes a cluster link, or one of its topics.
     Link {
         /// The change.

@@ -282,16 +282,12 @@ impl MetadataImage {
         incarnation < self.next_incarnation
     }
 
-    /// The lowest producer id that may be allocated now. A producer keeps its id when it moves to a restored
-    /// or promoted cluster, so each cluster uses a range of its own. The ids stay below 2^53, which JSON
-    /// readers can represent.
+    /// The lowest producer id that may be allocated now.
     pub fn lowest_producer_id(&self) -> i64 {
         let Some(id) = self.cluster_id().filter(|_| self.level() >= crate::level::PRODUCER_IDS_LEVEL) else {
             return 0;
         };
-        // FNV-1a. Every node must compute the same number, in every version.
-        let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
-        (1 << 40) + (id.bytes().fold(0xcbf2_9ce4_8422_2325, step) >> 12) as i64
+        crate::ProducerIdRange::of(id).lowest()
     }
 
     /// Whether this image includes the command that allocated the producer id.

@@ -248,6 +248,12 @@ pub fn level_of(command: &Command) -> Level {
         Command::SetTopicAside { id: _, now_ms: _ }
         | Command::ForgetTopics { topics: _ }
         | Command::UndeleteTopic { id: _, name: _ } => UNDELETE_LEVEL,
+        Command::RestoreTopic { partitions, .. }
+            if partitions.iter().any(|from| !from.aborted.is_empty()) =>
+        {
+            TIMELINE_LEVEL
+        }
+        Command::Promote { aborted: _ } => TIMELINE_LEVEL,
         Command::RestoreTopic { partitions, .. } if partitions.iter().any(|from| from.at_ms.is_some()) => {
             SHARE_GROUPS_LEVEL
         }

@@ -27,6 +27,7 @@ mod node_settings;
 mod operation;
 mod partition;
 mod placement;
+mod producer_ids;
 mod racks;
 mod read_replicas;
 mod repair;
@@ -61,9 +62,11 @@ pub use level::{
 pub use node_settings::NodeSettings;
 pub use operation::{Operation, OperationKind, OperationResult, OperationState, Progress};
 pub use partition::{
-    FIRST_PARTITION_GROUP, GroupId, METADATA_GROUP, Move, Partition, Recovery, Replica, Restoring, brokers_of,
+    AbortedAfter, FIRST_PARTITION_GROUP, GroupId, METADATA_GROUP, Move, Partition, Recovery, Replica,
+    Restoring, brokers_of,
 };
 pub use placement::{Candidate, Load, place};
+pub use producer_ids::ProducerIdRange;
 pub use racks::RackLayout;
 pub use read_replicas::ReadReplicaRequest;
 pub use repair::RepairPhase;

@@ -85,6 +85,18 @@ pub struct Restoring {
     /// The time whose state the share groups get; `None` for the latest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_ms: Option<i64>,
+    /// The transactions that the archive does not have whole, ordered by producer id.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub aborted: Vec<AbortedAfter>,
+}
+
+/// The last transactions of a producer, whose commit markers a restore replaces with abort markers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AbortedAfter {
+    /// The producer id.
+    pub producer_id: i64,
+    /// The greatest serial that stays committed.
+    pub serial: i64,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
@@ -108,11 +120,21 @@ pub struct Recovery {
     /// records may have had. `None` below feature level 16.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reused_from: Option<i64>,
+    /// `reused_from` and `at_ms` of the earlier recoveries that reused lower offsets.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier: Vec<(i64, i64)>,
     /// When, in milliseconds since 1970.
     pub at_ms: i64,
     /// Whether the partition has all its other replicas again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_over: bool,
+}
+
+impl Recovery {
+    /// The first reused offset and the time, of the earlier recoveries and of this one.
+    pub fn reuses(&self) -> impl Iterator<Item = (i64, i64)> {
+        self.earlier.iter().copied().chain(self.reused_from.map(|from| (from, self.at_ms)))
+    }
 }
 
 /// A change of a partition's replicas. The partition's leader drives the membership of the Raft group to exactly

@@ -66,6 +66,11 @@ impl LivePartition {
         self.state.lock().transactions().of(producer.id).is_open_in(producer.epoch)
     }
 
+    /// The serial of the producer's last marker; 0 if the partition knows of none.
+    pub fn last_serial(&self, producer_id: i64) -> i64 {
+        self.state.lock().transactions().of(producer_id).ended
+    }
+
     /// The open transactions, the oldest first.
     pub fn open_transactions(&self) -> Vec<OpenTransaction> {
         let state = self.state.lock();

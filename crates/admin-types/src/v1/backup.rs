@@ -232,7 +232,7 @@ pub struct RestoreReport {
     /// What is restored.
     #[serde(flatten)]
     pub restored: RestoreAnswer,
-    /// The groups that do not get their offsets, each with the cause and the remedy.
+    /// The groups that do not get their offsets, and the transactions that are aborted or may be incomplete.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }

@@ -7,6 +7,9 @@ use super::{AuditAction, Endpoint, Hazard, HttpMethod};
 use crate::decimal;
 
 /// Recovers partitions that have lost a majority of their replicas; a dry run only reports what survives.
+pub const RECOVER_PARTITIONS: Endpoint<RecoveryRequest, RecoveryReport, 0> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/recovery");
+/// [`RECOVER_PARTITIONS`] without the warnings.
 pub const RECOVER: Endpoint<RecoveryRequest, RecoveryAnswer, 0> =
     Endpoint::new(HttpMethod::Post, "/admin/v1/recovery");
 
@@ -44,6 +47,18 @@ pub struct RecoveryAnswer {
     /// Why the archive, which may have more, could not be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_trouble: Option<String>,
+}
+
+/// A [`RecoveryAnswer`] with its warnings.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct RecoveryReport {
+    /// The partitions and nodes.
+    #[serde(flatten)]
+    pub recovered: RecoveryAnswer,
+    /// The transactions that are aborted, may be incomplete, or have an unknown outcome.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// A partition that has lost a majority of its replicas.

@@ -5,7 +5,7 @@ use chronik_admin_types::v1::{
     CopiedOffsets, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer,
     DrainRequest, EraseTopicRequest, GroupAnswer, GroupDescription, GroupDetail, GroupListing, GroupSummary,
     GroupWithTasks, Groups, LeadershipMove, LogVerification, MoveReplicasRequest, NodeReplacement,
-    PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport,
+    PromoteRequest, Promoted, RecoveryReport, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport,
     RestoreRequest, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer,
     TransferLeaderRequest, TypedGroupListing, UndeleteTopicRequest, UnfinishedTransactions,
 };
@@ -104,9 +104,9 @@ impl PartitionAdmin for FakeNode {
         self.changes(call, partition != 9, operation(OperationKind::MoveReplicas))
     }
 
-    fn recover(&self, request: RecoveryRequest) -> ResponseFuture<RecoveryAnswer> {
+    fn recover(&self, request: RecoveryRequest) -> ResponseFuture<RecoveryReport> {
         let known = !request.lost.contains(&9);
-        self.changes(request, known, RecoveryAnswer::default())
+        self.changes(request, known, RecoveryReport::default())
     }
 }
 

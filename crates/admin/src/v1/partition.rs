@@ -7,7 +7,7 @@ use axum::http::header::IF_MATCH;
 use axum::http::{HeaderMap, StatusCode};
 use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{
-    MOVE_REPLICAS, MoveReplicasRequest, RECOVER, RecoveryAnswer, RecoveryRequest, TRANSFER_LEADER,
+    MOVE_REPLICAS, MoveReplicasRequest, RECOVER_PARTITIONS, RecoveryReport, RecoveryRequest, TRANSFER_LEADER,
     TransferLeaderAnswer, TransferLeaderRequest,
 };
 
@@ -40,7 +40,7 @@ pub trait PartitionAdmin {
     ) -> ResponseFuture<OperationView>;
     /// Recovers partitions that have permanently lost a majority of their replicas, each from a surviving
     /// log. Problems: `unknown_node` (404), `node_alive`, `too_few_nodes`, `feature_level_too_low` (409).
-    fn recover(&self, request: RecoveryRequest) -> ResponseFuture<RecoveryAnswer>;
+    fn recover(&self, request: RecoveryRequest) -> ResponseFuture<RecoveryReport>;
 }
 
 impl RequestBody for TransferLeaderRequest {
@@ -65,7 +65,7 @@ pub(super) fn routes() -> Vec<Route> {
             .headers(&[("If-Match", "the leader epoch in quotes: 412 if it does not match")])
             .statuses(ACCEPTED_OR_DRY_RUN)
             .handler(move_replicas),
-        Route::change("partitions", &RECOVER)
+        Route::change("partitions", &RECOVER_PARTITIONS)
             .summary("Recover partitions that have permanently lost a majority of their replicas, from the surviving ones.")
             .handler(recover),
     ]
@@ -111,7 +111,7 @@ fn expected_epoch(headers: &HeaderMap) -> Result<Option<i32>, ApiError> {
     })
 }
 
-async fn recover(State(backend): Backend, body: Body) -> Result<Json<RecoveryAnswer>, ApiError> {
+async fn recover(State(backend): Backend, body: Body) -> Result<Json<RecoveryReport>, ApiError> {
     let request: RecoveryRequest = read(body).await?;
     let lost = request.lost.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
     let object = if lost.is_empty() { "partitions".to_owned() } else { format!("nodes {lost}") };

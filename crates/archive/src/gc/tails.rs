@@ -95,7 +95,7 @@ struct Sweep<'s> {
 impl Sweep<'_> {
     /// Takes over all that is only in this tail, except the records of the `erased` topics.
     async fn take(&mut self, tail: &Object, erased: &BTreeSet<Uuid>) -> Result<(), StoreError> {
-        let Footer { mut runs, histories } = self.store.footer(tail).await?;
+        let Footer { mut runs, histories, .. } = self.store.footer(tail).await?;
         runs.retain(|run| !erased.contains(&run.topic));
         for history in histories {
             self.history(history.key()).starts.extend(history.starts);

@@ -11,7 +11,7 @@ use chronik_common::admin::v1::{
     ClientFilter, ClientList, ConfigView, CopiedOffsets, CreateTopicRequest, DeleteGroupRequest,
     DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance,
     GroupAnswer, GroupWithTasks, HealthReport, LogVerification, MoveReplicasRequest, NodeReplacement,
-    PromoteRequest, Promoted, RackTraffic, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest,
+    PromoteRequest, Promoted, RackTraffic, RecoveryReport, RecoveryRequest, ResetOffsetsRequest,
     RestoreReport, RestoreRequest, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter,
     TransferLeaderAnswer, TransferLeaderRequest, TypedGroupListing, UndeleteTopicRequest,
     UnfinishedTransactions,
@@ -102,8 +102,9 @@ impl PartitionAdmin for Node {
         })
     }
 
-    fn recover(&self, request: RecoveryRequest) -> ResponseFuture<RecoveryAnswer> {
-        respond(&self.placement, async move |placement| placement.recover(request).await)
+    fn recover(&self, request: RecoveryRequest) -> ResponseFuture<RecoveryReport> {
+        let transactions = self.transactions.clone();
+        respond(&self.placement, async move |placement| placement.recover(request, &transactions).await)
     }
 }
 

@@ -47,6 +47,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.transactions, Transactions::register_here);
     handlers.serve(&node.transactions, Transactions::write_markers_here);
     handlers.serve(&node.transactions, Transactions::report_unfinished);
+    handlers.serve(&node.transactions, Transactions::report_outcomes);
     handlers.serve(&node.transactions, Transactions::abort_here);
     handlers.serve(&node.topic_changes, TopicChanges::handle_topic_query);
     handlers.serve(&node.usage, Usage::report_ledger);

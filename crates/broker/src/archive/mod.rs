@@ -35,6 +35,7 @@ mod status;
 #[cfg(test)]
 mod tests;
 mod timelines;
+mod transactions;
 mod upload;
 mod verify;
 mod writes;

@@ -60,6 +60,7 @@ impl Archive {
                 missing,
                 follows: false,
                 copy_ms: None,
+                aborted: Vec::new(),
                 at_ms: None,
             };
             found.insert(partition.group, from);

@@ -18,10 +18,11 @@ use chronik_cluster::{MetadataLog, now_ms};
 use chronik_common::config::NodeConfig;
 use chronik_coordinator::records::OffsetFormat;
 use chronik_coordinator::{
-    Catalog, GroupSettings, KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep,
+    Catalog, GroupSettings, KnownTopic, LogRecovery, Logged, OffsetStore, StateLog, StateRecord,
+    TransactionStep,
 };
 use chronik_log::{BatchBuilder, BatchHeader, BatchSummary, Marker, RecordSet, batches};
-use chronik_metadata::{CONSUMER_PROTOCOL_LEVEL, OFFSET_RECORD_LEVEL};
+use chronik_metadata::{CONSUMER_PROTOCOL_LEVEL, OFFSET_RECORD_LEVEL, Recovery};
 use chronik_partition::{AppendError, Appending, DeleteError, LivePartition, NewBatch};
 
 /// One of the two topics.
@@ -38,6 +39,10 @@ pub struct StateTopic {
 const REPLAY_BYTES: usize = 1024 * 1024;
 /// How long the coordinator waits for the newest metadata.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long superseded records stay if there is an archive. A restore needs every recent decision, and the offsets
+/// from before the transactions that it aborts.
+const SUPERSEDED_MAX_AGE: Duration =
+    Duration::from_millis(chronik_archive::transactions::MAX_LAG_MS.unsigned_abs());
 
 impl StateTopic {
     pub(crate) fn new(context: &Context, name: &'static str) -> Self {
@@ -104,11 +109,15 @@ impl Catalog for StateTopic {
         self.metadata.image().topic_by_id(&id).map(|topic| StrBytes::from_string(topic.name.clone()))
     }
 
-    fn recovery(&self, topic: &str, partition: i32) -> Option<chronik_coordinator::LogRecovery> {
+    fn recoveries(&self, topic: &str, partition: i32) -> Vec<LogRecovery> {
         let image = self.metadata.image();
-        let recovery =
-            image.topic(topic)?.partitions.get(usize::try_from(partition).ok()?)?.recovery.as_ref()?;
-        Some(chronik_coordinator::LogRecovery { reused_from: recovery.reused_from?, at_ms: recovery.at_ms })
+        let last = image
+            .topic(topic)
+            .and_then(|it| it.partitions.get(usize::try_from(partition).ok()?)?.recovery.as_ref());
+        last.into_iter()
+            .flat_map(Recovery::reuses)
+            .map(|(reused_from, at_ms)| LogRecovery { reused_from, at_ms })
+            .collect()
     }
 
     fn topic_names(&self) -> Vec<StrBytes> {
@@ -197,6 +206,15 @@ impl StateLog for StateTopic {
 
     async fn let_begin(&self, partition: u32, offset: i64) -> Result<(), i16> {
         let partition = self.partition(partition).ok_or_else(not_coordinator)?;
+        if self.config.object_store.is_some() {
+            let partition = Arc::downgrade(&partition);
+            tokio::spawn(async move {
+                tokio::time::sleep(SUPERSEDED_MAX_AGE).await;
+                // After a failure the log stays longer, until it is rewritten again.
+                partition.upgrade()?.propose_log_start(offset).await.ok()
+            });
+            return Ok(());
+        }
         let moved = partition.propose_log_start(offset).await;
         moved.map(drop).map_err(|e| match e {
             DeleteError::NotLeader => not_coordinator(),

@@ -20,7 +20,8 @@ use chronik_coordinator::partition_for;
 use chronik_coordinator::transactions::{PATIENCE, Protocol};
 use chronik_kafka::backend::InTransaction;
 use chronik_log::ProducerEpoch;
-use chronik_metadata::TRANSACTION_STATE;
+use chronik_metadata::{MetadataImage, TIMELINE_LEVEL, TRANSACTION_STATE};
+use chronik_partition::{LivePartition, OpenTransaction};
 use chronik_raft::GroupId;
 
 /// A producer that writes within a transaction.
@@ -76,12 +77,25 @@ impl Registrar {
         group: GroupId,
     ) -> impl Future<Output = Result<i64, ResponseError>> + Send + use<> {
         let (responder, response) = oneshot::channel();
-        let mut gathered = self.gathered.lock();
-        if !gathered.contains_key(&writer) {
-            tokio::spawn(self.clone().register_gathered(writer.clone()));
+        if !self.is_in_doubt(group, writer.producer.id) {
+            let mut gathered = self.gathered.lock();
+            if !gathered.contains_key(&writer) {
+                tokio::spawn(self.clone().register_gathered(writer.clone()));
+            }
+            gathered.entry(writer).or_default().push((group, responder));
         }
-        gathered.entry(writer).or_default().push((group, responder));
         async move { response.await.unwrap_or(Err(ResponseError::CoordinatorNotAvailable)) }
+    }
+
+    /// Whether the producer may have a transaction [in doubt](in_doubt) in a partition on this node.
+    pub(crate) fn is_in_doubt(&self, group: GroupId, producer_id: i64) -> bool {
+        let image = self.context.metadata.image();
+        let partition = recovered_end(&image, group).and_then(|_| self.context.partitions.get(group));
+        // Only a ready leader has applied its whole log.
+        partition.is_some_and(|partition| {
+            partition.ready_term().is_none()
+                || in_doubt(&image, &partition).iter().any(|open| open.producer.id == producer_id)
+        })
     }
 
     async fn register_gathered(self: Arc<Self>, writer: Writer) {
@@ -101,6 +115,18 @@ impl Registrar {
             let _ = responder.send(result);
         }
     }
+}
+
+/// The open transactions whose markers a recovery of the partition may have lost.
+pub(crate) fn in_doubt(image: &MetadataImage, partition: &LivePartition) -> Vec<OpenTransaction> {
+    let Some(end) = recovered_end(image, partition.id()) else { return Vec::new() };
+    partition.open_transactions().into_iter().take_while(|open| open.first < end).collect()
+}
+
+fn recovered_end(image: &MetadataImage, group: GroupId) -> Option<i64> {
+    let end = image.partition(group)?.2.recovery.as_ref()?.reused_from;
+    // A link copies the lost markers again.
+    end.filter(|_| image.level() >= TIMELINE_LEVEL && !image.is_linked(group))
 }
 
 /// Calls the coordinator of a transactional id once.

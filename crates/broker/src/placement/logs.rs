@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::Placement;
 use chronik_cluster::calls::{JsonCall, Method};
 use chronik_cluster::view::{raft_id, replica};
+use chronik_log::ProducerEpoch;
 use chronik_metadata::{BrokerId, Replica};
 use chronik_raft::GroupId;
 
@@ -32,6 +33,9 @@ pub(crate) struct Log {
     pub(crate) voters: Vec<Vec<Replica>>,
     /// The log as the admin API shows it.
     pub(crate) view: ReplicaLog,
+    /// The producers with an open transaction in the applied entries, each with the serial of its last marker.
+    #[serde(default)]
+    pub(crate) open: Vec<(ProducerEpoch, i64)>,
 }
 
 /// Asks a node for its logs of these groups.
@@ -93,7 +97,12 @@ impl Placement {
         let (log_start_offset, high_watermark) = running.as_ref().map_or((purged, purged), |p| p.bounds());
         let sets = group.map(|group| group.members().voter_sets).unwrap_or_default();
         let end_offset = i64::try_from(state.end).unwrap_or(i64::MAX);
+        let open = running.iter().flat_map(|partition| {
+            let producers = partition.open_transactions().into_iter().map(|open| open.producer);
+            producers.map(|producer| (producer, partition.last_serial(producer.id)))
+        });
         Some(Log {
+            open: open.collect(),
             group: id,
             replica: replica(owner),
             last: state.last.map(|last| (last.term, last.index)),

@@ -106,6 +106,8 @@ pub enum Method {
     Unfinished = 26,
     /// Abort a transaction for an operator, at its coordinator.
     AbortTransaction = 27,
+    /// Looks up the outcomes of transactions that are open at the end of a recovered log.
+    TransactionOutcomes = 28,
     /// Report on the linked partitions that the node leads, or compare one with its source.
     Link = 40,
     /// Keep producers out of the node's replicas of an empty topic, or let them in again.
@@ -178,6 +180,7 @@ impl Method {
             | Self::WriteMarkers
             | Self::Unfinished
             | Self::AbortTransaction
+            | Self::TransactionOutcomes
             | Self::Effect => Class::Bulk,
         }
     }

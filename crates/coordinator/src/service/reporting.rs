@@ -161,7 +161,7 @@ fn reported(entry: &Entry, catalog: &dyn Catalog) -> GroupReport {
         let committed = offsets.of_topic(topic, topics);
         committed.map(move |(partition, at)| {
             let since_ms = offsets.since_ms(topic, partition).unwrap_or(at.commit_timestamp_ms);
-            let rewound = catalog.recovery(topic, partition).and_then(|recovery| recovery.rewinds(at));
+            let rewound = crate::LogRecovery::rewind(&catalog.recoveries(topic, partition), at);
             ((topic.to_string(), partition, rewound.unwrap_or(at.offset)), since_ms)
         })
     });

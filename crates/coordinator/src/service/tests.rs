@@ -52,7 +52,7 @@ struct Log {
     /// The deleted topics that can be brought back.
     kept_topics: Mutex<Vec<Uuid>>,
     /// The recovery that every partition has had.
-    recovery: Mutex<Option<crate::LogRecovery>>,
+    recoveries: Mutex<Vec<crate::LogRecovery>>,
 }
 
 /// The number of each topic that was deleted (0) or created again. All other topics exist, and are the first of their
@@ -135,8 +135,8 @@ impl Catalog for Node {
         self.topic_names().into_iter().find(|name| self.topic(name).is_some_and(|topic| topic.id == id))
     }
 
-    fn recovery(&self, _: &str, _: i32) -> Option<crate::LogRecovery> {
-        *self.log.recovery.lock()
+    fn recoveries(&self, _: &str, _: i32) -> Vec<crate::LogRecovery> {
+        self.log.recoveries.lock().clone()
     }
 
     fn topic_names(&self) -> Vec<StrBytes> {

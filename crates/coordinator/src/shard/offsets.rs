@@ -242,7 +242,7 @@ impl Shard {
         let describe = |topic: &StrBytes, p: i32, offset: Option<&CommittedOffset>| {
             let is_unstable = unstable.contains(&(topic.clone(), p));
             let offset = offset.cloned().map(|committed| {
-                match self.catalog.recovery(topic, p).and_then(|recovery| recovery.rewinds(&committed)) {
+                match crate::LogRecovery::rewind(&self.catalog.recoveries(topic, p), &committed) {
                     Some(offset) => CommittedOffset { offset, leader_epoch: -1, ..committed },
                     None => committed,
                 }

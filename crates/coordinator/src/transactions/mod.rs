@@ -17,6 +17,7 @@
 //! - `ledger`: the ids of one partition; `shard`: the task around them.
 
 mod ledger;
+pub mod lookup;
 mod records;
 mod shard;
 mod transaction;
@@ -32,7 +33,7 @@ use kafka_protocol::ResponseError;
 use parking_lot::Mutex;
 
 use self::ledger::{LEADERSHIP_PROBE_ID, Ledger};
-pub use self::records::State;
+pub use self::records::{State, decode_key};
 use self::shard::Shard;
 pub use self::transaction::{Ending, Partitions, Phase, Protocol, Rejection, Transaction};
 use crate::StateLog;

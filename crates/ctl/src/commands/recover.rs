@@ -3,8 +3,10 @@
 //! Without `--accept-loss` it only shows what is left of them.
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
-use chronik_common::admin::v1::{PartitionRecovery, RecoveryAnswer, RecoveryRequest, ReplicaLog};
-use chronik_common::screen::{line, paragraph};
+use chronik_common::admin::v1::{
+    PartitionRecovery, RECOVER_PARTITIONS, RecoveryAnswer, RecoveryRequest, ReplicaLog,
+};
+use chronik_common::screen::{hanging, line, paragraph};
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
@@ -51,22 +53,38 @@ impl RecoverArgs {
             dry_run,
             reason: self.change.intent.reason.clone(),
         };
-        let mut found = client.recover(&request(true)).await?;
+        let mut response = client.send(&RECOVER_PARTITIONS, [], &request(true)).await?;
         let goes_on = self.accept_loss && !self.change.dry_run;
         if goes_on {
+            let found = &response.recovered;
             if call.decides(&self.change) && !found.partitions.is_empty() {
-                call.session.console.note(&table(&found.partitions, chronik_common::screen::width()));
+                let width = chronik_common::screen::width();
+                call.session.console.note(&with_warnings(
+                    table(&found.partitions, width),
+                    &response.warnings,
+                    width,
+                ));
             }
-            call.pass(&self.change, &effect(&self.lost, &found), Risk::Destructive)?;
-            found = client.recover(&request(false)).await?;
+            call.pass(&self.change, &effect(&self.lost, found), Risk::Destructive)?;
+            response = client.send(&RECOVER_PARTITIONS, [], &request(false)).await?;
         }
+        let found = &response.recovered;
         let names = || found.partitions.iter().map(name).collect();
         let next = |purpose: &str, words: &str| call.next(purpose, words, &self.common);
-        let table = |width| render_recovery(&found, &self.lost, goes_on, next, width);
-        let report = render_response(&self.common, "Recovery", &found, table, names)?;
+        let table = |width| {
+            with_warnings(render_recovery(found, &self.lost, goes_on, next, width), &response.warnings, width)
+        };
+        let report = render_response(&self.common, "Recovery", &response, table, names)?;
         let is_blocked = found.partitions.iter().any(|p| p.obstacle.is_some());
         Ok(Report { exit_code: if is_blocked { BLOCKED } else { 0 }, ..report })
     }
+}
+
+fn with_warnings(mut out: String, warnings: &[String], width: Option<u16>) -> String {
+    for warning in warnings {
+        hanging(&mut out, "Warning: ", warning, width);
+    }
+    out
 }
 
 fn name(partition: &PartitionRecovery) -> String {

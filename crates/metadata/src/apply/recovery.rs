@@ -15,11 +15,11 @@ use crate::error::MetadataError;
 use crate::image::MetadataImage;
 use crate::level::{RECOVERY_LEVEL, RENEWAL_LEVEL, REUSED_OFFSETS_LEVEL};
 use crate::partition::{Partition, Recovery, Replica};
+use crate::producer_ids::PRODUCER_IDS_SKIPPED;
 
 /// How far the counters are advanced if the metadata has lost the end of its log: numbers from there may be in use.
 const GROUPS_SKIPPED: u64 = 1_000_000;
 const INCARNATIONS_SKIPPED: u32 = 1_000_000;
-const PRODUCER_IDS_SKIPPED: i64 = 1 << 40;
 
 impl MetadataImage {
     pub(super) fn recover(
@@ -109,11 +109,16 @@ impl MetadataImage {
         };
         let archived_end = restoring.as_ref().or(partition.restoring.as_ref()).map_or(0, |from| from.end);
         let reused_from = (self.level >= REUSED_OFFSETS_LEVEL).then_some(end_offset.max(archived_end));
+        let earlier = partition.recovery.iter().flat_map(Recovery::reuses);
+        let earlier = earlier
+            .filter(|(from, _)| self.level >= crate::TIMELINE_LEVEL && Some(*from) < reused_from)
+            .collect();
         let recovery = Some(Recovery {
             copy,
             reused: request.reused.clone(),
             end_offset,
             reused_from,
+            earlier,
             at_ms: now_ms,
             is_over: founders == target,
         });

@@ -146,6 +146,19 @@ impl MetadataImage {
         Ok(Outcome::TopicCreated(topic))
     }
 
+    pub(super) fn promote_standby(&mut self, aborted: Vec<(GroupId, Vec<crate::AbortedAfter>)>) -> Outcome {
+        if self.following.take().is_some() {
+            let changed = |(group, aborted)| {
+                let mut partition = self.partition(group)?.2.clone();
+                partition.restoring.as_mut()?.aborted = aborted;
+                Some(partition)
+            };
+            let changed: Vec<_> = aborted.into_iter().filter_map(changed).collect();
+            self.put_partitions(changed);
+        }
+        Outcome::FollowingChanged
+    }
+
     pub(super) fn finish_restore(&mut self, group: GroupId) -> Outcome {
         let restored = self.partition(group).filter(|(_, _, partition)| partition.restoring.is_some());
         if let Some((topic, index, _)) = restored {
@@ -370,6 +383,7 @@ impl MetadataImage {
             partition.restoring = followed.clone().map(|from| Restoring {
                 partition: index,
                 copy_ms: None,
+                aborted: Vec::new(),
                 start: 0,
                 end: 0,
                 missing: 0,

@@ -169,6 +169,7 @@ fn the_first_reused_offset_is_recorded_once_all_nodes_can_store_it() {
             missing: 0,
             follows: false,
             copy_ms: None,
+            aborted: Vec::new(),
             at_ms: None,
         });
         image.apply(recover(&[1, 2], vec![request])).unwrap();
@@ -178,6 +179,22 @@ fn the_first_reused_offset_is_recorded_once_all_nodes_can_store_it() {
         [reused_from(15, None), reused_from(16, None), reused_from(16, Some(9))],
         [None, Some(7), Some(9)]
     );
+}
+
+#[test]
+fn a_second_recovery_keeps_the_lower_reused_offset_of_the_first() {
+    let reuses = |level, end_offset| {
+        let mut image = before();
+        image.level = level;
+        image.apply(recover(&[1, 2], vec![from((3, 1), &[4, 3])])).unwrap();
+        let copy = partition(&image, 1).replica_on(4).unwrap();
+        image
+            .apply(recover(&[3], vec![RecoverRequest { end_offset, ..from((4, copy.incarnation), &[4]) }]))
+            .unwrap();
+        let recovery = partition(&image, 1).recovery.clone().unwrap();
+        recovery.reuses().map(|(from, _)| from).collect::<Vec<_>>()
+    };
+    assert_eq!([reuses(19, 20), reuses(19, 5), reuses(18, 20)], [vec![7, 20], vec![5], vec![20]]);
 }
 
 fn renew(id: BrokerId, replaces: u32, renewal: Renewal) -> Command {

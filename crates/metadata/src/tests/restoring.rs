@@ -13,6 +13,7 @@ fn restore(name: &str, id: u128, bounds: &[(i64, i64)]) -> Command {
             start,
             end,
             copy_ms: None,
+            aborted: Vec::new(),
             at_ms: None,
             missing: 0,
             follows: false,

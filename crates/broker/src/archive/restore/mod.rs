@@ -12,7 +12,7 @@ mod placeholders;
 pub(super) mod records;
 pub(super) mod shares;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,12 +24,14 @@ use twox_hash::XxHash3_64;
 use uuid::{Builder, Uuid};
 
 use super::Archive;
+use super::transactions::{Plan, has_transactions, settled_end};
 use crate::base::errors::{ServiceError, conflict, failure, shortened, unavailable, unknown};
 use crate::data::group_config::{self, dead_letter_rights};
 use chronik_admin::Requester;
 use chronik_archive::access::{self, Way};
 use chronik_archive::search::{Copies, Extent, Search};
 use chronik_archive::settings::{self, Settings, TopicSettings};
+use chronik_archive::transactions::Dependencies;
 use chronik_archive::{Store, StoreError, group_settings, timelines};
 use chronik_cluster::ProposalError;
 use chronik_metadata::{
@@ -44,6 +46,15 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const AT_ONCE: usize = 16;
 /// The settings that let a topic's records expire.
 const RETENTION: [&str; 2] = ["retention.ms", "retention.bytes"];
+
+/// What a new topic does with an archived one.
+#[derive(Clone, Copy)]
+pub(super) enum Goal<'a> {
+    /// It gets the records once.
+    Restore(&'a Plan),
+    /// It follows the cluster that has these settings.
+    Follow(&'a Settings),
+}
 
 impl Archive {
     /// Restores topics. If that takes long, the response is `restore_running`, and the same request asks again.
@@ -99,22 +110,12 @@ impl Archive {
             }
         }
         let chosen = choose(&settings, &cluster, topic.as_deref())?;
-        let offsets = settings.topics.iter().find(|topic| topic.name == CONSUMER_OFFSETS);
-        let wanted = chosen
-            .iter()
-            .copied()
-            .chain(offsets)
-            .map(|topic| topic.id)
-            .chain([SHARE_GROUP_STATE_ID])
-            .collect();
+        let wanted = searched(&settings, &chosen);
         let search = Search::begin(store, &cluster, &wanted, at_ms).await.map_err(|e| lost(&e))?;
         let (mut with_offsets, mut report) = (BTreeSet::new(), RestoreReport::default());
-        let groups = match offsets {
-            Some(offsets) => {
-                committed(&search, offsets, &chosen, &mut report.warnings).await.map_err(|e| lost(&e))?
-            }
-            None => Committed::new(),
-        };
+        let planned = self.plan(&search, &settings, &chosen, follows, &mut report.warnings);
+        let (plan, groups) = planned.await.map_err(|e| lost(&e))?;
+        let goal = if follows { Goal::Follow(&settings) } else { Goal::Restore(&plan) };
         // A single topic, or an earlier time: an operator who restores old records wants to read them, so
         // they must not expire.
         let keeps_all = topic.is_some() || at_ms.is_some();
@@ -134,7 +135,7 @@ impl Archive {
         }
         for from in &chosen {
             let name = new_name.as_ref().unwrap_or(&from.name);
-            let partitions = self.extents(&search, &cluster, from, follows).await.map_err(|e| lost(&e))?;
+            let partitions = self.extents(&search, &cluster, from, goal).await.map_err(|e| lost(&e))?;
             let records = partitions.iter().map(|from| from.end - from.start - from.missing).sum();
             let missing = partitions.iter().map(|from| from.missing).sum();
             let ends: Vec<i64> = partitions.iter().map(|from| from.end).collect();
@@ -181,6 +182,24 @@ impl Archive {
         Ok(report)
     }
 
+    /// Selects the transactions to abort, and reads the offsets of groups without them.
+    async fn plan(
+        &self,
+        search: &Search,
+        settings: &Settings,
+        topics: &[&TopicSettings],
+        follows: bool,
+        warnings: &mut Vec<String>,
+    ) -> Result<(Plan, Committed), StoreError> {
+        let mut plan = Plan::default();
+        if !follows {
+            plan = self.plan_transactions(search, settings, topics, Dependencies::All, warnings).await?;
+            warnings.extend(plan.gap_warnings(search, topics).await?);
+        }
+        let groups = committed(search, settings, topics, &plan, warnings).await?;
+        Ok((plan, groups))
+    }
+
     /// The cluster from whose archive is restored.
     async fn cluster_of(&self, store: &Store, request: &RestoreRequest) -> Result<String, ServiceError> {
         let own = self.context.metadata.image().timeline().unwrap_or_default().to_owned();
@@ -222,30 +241,41 @@ impl Archive {
         existing.filter(|id| id.as_u64_pair().0 == new.as_u64_pair().0).unwrap_or(new)
     }
 
-    /// What each partition of the topic gets. One that `follows` gets what is there without a gap, since the rest may only be late,
+    /// What each partition of the topic gets. One that follows gets what is there without a gap, since the rest may only be late,
     /// and also the records that can be undeleted.
     pub(super) async fn extents(
         &self,
         search: &Search,
         cluster: &str,
         topic: &TopicSettings,
-        follows: bool,
+        goal: Goal<'_>,
     ) -> Result<Vec<Restoring>, StoreError> {
+        let follows = matches!(goal, Goal::Follow(_));
         let has_copies = self.context.metadata.image().level() >= COMPACTED_COPY_LEVEL;
         let extent = async |partition| {
             let log = search
                 .log(topic.id, partition, if has_copies { Copies::Best } else { Copies::Only(None) })
                 .await?;
-            let Extent { mut start, mut end, mut missing } =
-                log.extent(&search.store).await?.unwrap_or_default();
-            if follows {
-                let kept = search.bounds(topic.id, partition).current_start().map(|start| start.kept);
-                start = kept.filter(|kept| log.reaches(*kept) >= start).unwrap_or(start);
-                (end, missing) = (log.reaches(start), 0);
+            let Extent { mut start, mut end, .. } = log.extent(&search.store).await?.unwrap_or_default();
+            let mut aborted = Vec::new();
+            match goal {
+                Goal::Restore(plan) => {
+                    end = end.min(plan.end((topic.id, partition))).max(start);
+                    aborted = plan.aborted((topic.id, partition));
+                }
+                Goal::Follow(settings) => {
+                    let kept = search.bounds(topic.id, partition).current_start().map(|start| start.kept);
+                    start = kept.filter(|kept| log.reaches(*kept) >= start).unwrap_or(start);
+                    end = log.reaches(start);
+                    if has_transactions(settings) {
+                        end = settled_end(&search.store, &log, end).await?.max(start);
+                    }
+                }
             }
+            let missing = log.lacks(&(start..end));
             let (cluster, topic, copy_ms) = (cluster.to_owned(), topic.id, log.copy.map(|copy| copy.ms));
             let at_ms = search.at_ms.filter(|_| self.has_share_groups());
-            Ok(Restoring { cluster, topic, partition, start, end, missing, follows, copy_ms, at_ms })
+            Ok(Restoring { cluster, topic, partition, start, end, missing, follows, copy_ms, at_ms, aborted })
         };
         futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await
     }
@@ -454,6 +484,13 @@ fn choose<'s>(
         return Err(unknown("unknown_topic", detail, nearest(named, &names), &list.to_string()));
     }
     Ok(found)
+}
+
+/// The topics whose records are needed to restore the `chosen` ones. A transaction may reach into any topic.
+pub(super) fn searched(settings: &Settings, chosen: &[&TopicSettings]) -> HashSet<Uuid> {
+    let needs_all = has_transactions(settings);
+    let others = settings.topics.iter().filter(|topic| needs_all || topic.name == CONSUMER_OFFSETS);
+    chosen.iter().copied().chain(others).map(|topic| topic.id).chain([SHARE_GROUP_STATE_ID]).collect()
 }
 
 fn not_empty(topic: &str) -> ServiceError {

@@ -2,22 +2,23 @@
 //!
 //! Must never: apply the offsets of a transaction whose marker may be missing from the archive.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
 use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Search};
-use chronik_archive::settings::TopicSettings;
+use chronik_archive::settings::{Settings, TopicSettings};
 use chronik_cluster::retry::{Backoff, retry};
 use chronik_coordinator::records::{CommittedOffset, Key};
 use chronik_coordinator::{Logged, StateRecord, is_copy};
 use chronik_link::shown;
 use chronik_log::Outcome;
-use chronik_metadata::LINK_LEVEL;
+use chronik_metadata::{CONSUMER_OFFSETS, LINK_LEVEL};
 use tokio::time::Instant;
 use tracing::warn;
 
 use crate::archive::Archive;
+use crate::archive::transactions::{Plan, is_aborted};
 use crate::coordinators::state_topic::visit_batch;
 
 /// How long a coordinator may take to be elected, and to learn of a restored topic.
@@ -91,17 +92,25 @@ impl Archive {
 struct Replay {
     /// The records of open transactions, by producer id.
     pending: HashMap<i64, Vec<StateRecord>>,
+    /// The records of the transactions that the restore aborts. The coordinator repeats committed records outside
+    /// of transactions when it rewrites its log.
+    revoked: HashSet<StateRecord>,
     /// The offset after the last batch.
     end: i64,
 }
 
 impl Replay {
+    fn revoke(&mut self, producer_id: i64) {
+        self.revoked.extend(self.pending.remove(&producer_id).into_iter().flatten());
+    }
+
     fn batch(&mut self, base_offset: i64, batch: &[u8], apply: &mut (impl FnMut(StateRecord) + Send)) {
         // A gap may have held an abort marker. The producer's next commit must not take its place.
         if base_offset > self.end {
             self.pending.clear();
         }
         let offsets = visit_batch(batch, &mut |logged| match logged {
+            Logged::Record(record) if self.revoked.contains(&record) => {}
             Logged::Record(record) => apply(record),
             Logged::Pending(producer_id, record) => self.pending.entry(producer_id).or_default().push(record),
             Logged::Marker(producer_id, outcome) => {
@@ -117,13 +126,17 @@ impl Replay {
 /// has lost a part of the log.
 pub(in crate::archive) async fn committed(
     search: &Search,
-    offsets: &TopicSettings,
+    settings: &Settings,
     topics: &[&TopicSettings],
+    plan: &Plan,
     warnings: &mut Vec<String>,
 ) -> Result<Committed, StoreError> {
     let known: HashMap<&str, &TopicSettings> =
         topics.iter().map(|topic| (topic.name.as_str(), *topic)).collect();
     let mut all = Committed::new();
+    let Some(offsets) = settings.topics.iter().find(|topic| topic.name == CONSUMER_OFFSETS) else {
+        return Ok(all);
+    };
     let mut apply = |(key, value): StateRecord| {
         let Ok(Key::Offset { group, topic, partition }) = Key::decode(key) else { return };
         let Some(wanted) = known.get(topic.as_str()) else { return };
@@ -147,10 +160,14 @@ pub(in crate::archive) async fn committed(
         let Some(extent) = log.extent(&search.store).await? else { continue };
         is_incomplete |= extent.missing > 0;
         let (mut at, mut replay) = (extent.start, Replay::default());
-        while let Some(found) = log.read(&search.store, at).await?.filter(|_| at < extent.end) {
-            for (header, batch) in
-                found.batches().into_iter().filter(|(header, _)| header.base_offset < extent.end)
+        let (aborted, end) =
+            (plan.aborted((offsets.id, partition)), extent.end.min(plan.end((offsets.id, partition))));
+        while let Some(found) = log.read(&search.store, at).await?.filter(|_| at < end) {
+            for (header, batch) in found.batches().into_iter().filter(|(header, _)| header.base_offset < end)
             {
+                if is_aborted(&aborted, &header, &batch) {
+                    replay.revoke(header.producer_id);
+                }
                 replay.batch(header.base_offset, &batch, &mut apply);
             }
             is_incomplete |= !found.is_intact;
@@ -189,5 +206,24 @@ mod tests {
             replay.batch(base_offset, &batch, &mut |(key, _)| applied.push(key));
         }
         assert_eq!(applied, ["a", "b"]);
+    }
+
+    #[test]
+    fn a_rewritten_log_does_not_bring_back_the_offsets_of_an_aborted_transaction() {
+        let offset = |mut batch: BatchBuilder, value: &str| {
+            batch.push(0, Some(b"key"), Some(value.as_bytes()));
+            batch.finish().unwrap()
+        };
+        let (mut replay, mut applied) = (Replay::default(), Vec::new());
+        let mut apply = |(_, value): StateRecord| applied.extend(value);
+        replay.batch(
+            0,
+            &offset(BatchBuilder::transactional(ProducerEpoch { id: 1, epoch: 0 }, 0), "7"),
+            &mut apply,
+        );
+        replay.revoke(1);
+        replay.batch(1, &offset(BatchBuilder::new(), "7"), &mut apply);
+        replay.batch(2, &offset(BatchBuilder::new(), "3"), &mut apply);
+        assert_eq!(applied, ["3"]);
     }
 }

@@ -20,6 +20,7 @@ use super::shares::{SharesByTime, read_by_time};
 use crate::archive::Archive;
 use crate::archive::standby::log_start::follow_start;
 use crate::archive::standby::records::{Followed, compacted_log};
+use crate::archive::transactions::CommitRule;
 use crate::base::tasks::Task;
 use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::{Store, StoreError};
@@ -72,6 +73,10 @@ pub(in crate::archive) enum RestoreError {
         "the records from offset {0} on were compacted before they were copied here; delete the topic here to copy it again"
     )]
     Compacted(i64),
+    #[error(
+        "the transaction that ends at offset {0} is not completely archived; see backup status in the other cluster"
+    )]
+    Withheld(i64),
     #[error("the partition no longer follows the archive")]
     Over,
     #[error("{0}")]
@@ -87,6 +92,15 @@ pub(in crate::archive) struct LedPartition {
     pub(in crate::archive) term: u64,
     pub(in crate::archive) name: String,
     pub(in crate::archive) from: Restoring,
+    /// Whether the cluster was a standby when `from` was read. Its promotion changes `from`.
+    is_standby: bool,
+}
+
+impl LedPartition {
+    /// Whether it has followed another one and must now stop following.
+    fn is_promoted(&self) -> bool {
+        self.from.follows && !self.is_standby
+    }
 }
 
 /// Restores the partitions that this node leads, and lets those of a standby follow. No other task does either, so no
@@ -127,6 +141,7 @@ impl Archive {
                 term,
                 name,
                 from,
+                is_standby: image.following().is_some(),
             })
         };
         image.restores().filter_map(|group| self.context.partitions.get(group)).filter_map(led).collect()
@@ -153,7 +168,7 @@ impl Archive {
                     warn!(cluster, "cannot restore partitions; retrying: {e}");
                     is_well = false;
                     if silent.get_or_insert_with(Instant::now).elapsed() >= LAST_RECORDS_WITHIN {
-                        for one in wanted.iter().filter(|one| self.is_promoted(one)) {
+                        for one in wanted.iter().filter(|one| one.is_promoted()) {
                             self.go_on_without(one).await;
                         }
                     }
@@ -162,9 +177,10 @@ impl Archive {
             };
             *silent = None;
             self.raise_leader_epochs(&search, &wanted).await;
-            let groups: BTreeSet<_> = wanted.iter().map(|one| one.partition.id()).collect();
+            // A promotion may count on records that were archived after this search.
+            let groups: BTreeSet<_> = wanted.iter().map(|one| (one.partition.id(), one.is_standby)).collect();
             let mut wanted = self.led_from_archive(|_, _, _| true);
-            wanted.retain(|one| groups.contains(&one.partition.id()));
+            wanted.retain(|one| groups.contains(&(one.partition.id(), one.is_standby)));
             let restore_records =
                 async |one: LedPartition| match self.restore_records(&search, &shares, &one).await {
                     Ok(()) => {
@@ -175,7 +191,7 @@ impl Archive {
                         warn!(partition = one.name, "cannot restore the partition; retrying: {e}");
                         // What is beyond that can never be appended.
                         let is_own = one.from.topic == one.partition.topic();
-                        if matches!(e, RestoreError::Taken(_)) && (is_own || self.is_promoted(&one)) {
+                        if matches!(e, RestoreError::Taken(_)) && (is_own || one.is_promoted()) {
                             self.go_on_without(&one).await;
                         }
                         false
@@ -197,7 +213,7 @@ impl Archive {
         let mut log = search.log(from.topic, from.partition, Copies::Only(from.copy_ms)).await?;
         let at = partition.bounds().1.max(from.start);
         // After a promotion, an erased record that stays is better than a gap in the live ones.
-        if self.is_promoted(one)
+        if one.is_promoted()
             && log.reaches(at) < search.noted(from.topic, from.partition)
             && let Some(compacted) = compacted_log(search, one).await?
         {
@@ -213,8 +229,8 @@ impl Archive {
         if gone > 0 && !from.follows {
             return Err(RestoreError::Gone(gone));
         }
-        let end = log.end().filter(|_| self.is_promoted(one)).map_or(from.end, |end| end.max(from.end));
-        self.copy(&search.store, &log, one, at..end, true).await?;
+        let end = log.end().filter(|_| one.is_promoted()).map_or(from.end, |end| end.max(from.end));
+        self.copy(&search.store, &log, one, at..end, true, CommitRule::Abort(&from.aborted)).await?;
         Self::complete(one).await?;
         if from.follows
             && let Some(start) = search.bounds(from.topic, from.partition).current_start()
@@ -237,6 +253,7 @@ impl Archive {
         LedPartition { partition, term, .. }: &LedPartition,
         Range { start: mut at, end }: Range<i64>,
         takes_the_rest: bool,
+        commits: CommitRule<'_>,
     ) -> Result<i64, RestoreError> {
         while at < end {
             let Some(found) = log.read(store, at).await? else { break };
@@ -260,6 +277,10 @@ impl Archive {
                         .await?;
                     continue;
                 }
+                let Some(batch) = commits.apply(&header, batch) else {
+                    run.append_to(partition, *term, is_linked).await?;
+                    return Err(RestoreError::Withheld(header.base_offset));
+                };
                 if run.is_full() || run.end != header.base_offset {
                     std::mem::take(&mut run).append_to(partition, *term, is_linked).await?;
                     (run.first, run.end) = (header.base_offset, header.base_offset);
@@ -270,11 +291,6 @@ impl Archive {
             at = found.offsets.end;
         }
         Ok(partition.bounds().1)
-    }
-
-    /// Whether a partition has followed another one and must now stop following.
-    fn is_promoted(&self, one: &LedPartition) -> bool {
-        one.from.follows && self.context.metadata.image().following().is_none()
     }
 
     /// Lets a partition of a promoted cluster continue with what it has: the archive may be lost.
@@ -307,9 +323,9 @@ impl Archive {
     /// Lets a complete partition accept writes, or its link continue, unless the cluster is a standby.
     async fn finish(
         &self,
-        LedPartition { partition, term, from, .. }: &LedPartition,
+        LedPartition { partition, term, from, is_standby, .. }: &LedPartition,
     ) -> Result<(), RestoreError> {
-        if from.follows && self.context.metadata.image().following().is_some() {
+        if from.follows && *is_standby {
             return Ok(());
         }
         let propose = async |command: Command| {

@@ -24,13 +24,16 @@ use tracing::info;
 
 use super::Archive;
 use super::restore::offsets::{Committed, are_copies, committed};
+use super::restore::searched;
 use super::restore::shares::ArchivedShares;
+use super::transactions::Plan;
 use crate::base::errors::{ServiceError, conflict, unavailable};
 use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Search};
 use chronik_archive::settings::{self, TopicSettings};
 use chronik_archive::standby::followed;
-use chronik_metadata::{CONSUMER_OFFSETS, Command, MetadataImage, SHARE_GROUP_STATE_ID};
+use chronik_archive::transactions::Dependencies;
+use chronik_metadata::{Command, MetadataImage, SHARE_GROUP_STATE_ID};
 
 /// How long the metadata may take.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,6 +41,8 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 const SETTLES_WITHIN: Duration = Duration::from_mins(1);
 /// How often that is looked at.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const UNCHECKED_TRANSACTIONS: &str = "the last records and offsets in the archive; transactions of the last seconds may be \
+    incomplete, and groups may process up to five minutes of input again";
 
 impl Archive {
     /// Ends that this cluster follows another one. It then takes records itself.
@@ -65,15 +70,17 @@ impl Archive {
 
     async fn carry_out_promotion(self: Arc<Self>, request: PromoteRequest) -> Result<Promoted, ServiceError> {
         let cluster = self.followed_cluster()?;
-        let (mut groups, mut obstacles) = (0, Vec::new());
-        if !request.without_archive {
+        let (mut groups, mut plan, mut obstacles) = (0, Plan::default(), Vec::new());
+        if request.without_archive {
+            obstacles.push(UNCHECKED_TRANSACTIONS.to_owned());
+        } else {
             let lost = |e: StoreError| archive_lost(&e);
             obstacles = self.follow_topics(&cluster, &mut None).await.map_err(lost)?;
-            groups = self.follow_offsets(&cluster, true, &mut obstacles).await.map_err(lost)?;
+            (groups, plan) = self.follow_offsets(&cluster, true, &mut obstacles).await.map_err(lost)?;
             obstacles.extend(self.successor_warning(&cluster).await.map_err(lost)?);
             groups += self.count_share_groups(&cluster, &mut obstacles).await.map_err(lost)?;
         }
-        let end = Command::Follow { cluster: None };
+        let end = promotion(&self.context.metadata.image(), &plan);
         self.context.metadata.propose(end, METADATA_TIMEOUT).await?;
         info!(cluster, "this cluster was promoted and is no longer a standby");
         let deadline = Instant::now() + SETTLES_WITHIN;
@@ -85,24 +92,28 @@ impl Archive {
         Ok(Promoted { cluster, groups, waiting, obstacles })
     }
 
-    /// Gives the groups here the offsets that they have committed there, as far as the records will be here. Returns how many have some.
+    /// Gives the groups here the offsets that they have committed there, as far as the records will be here.
+    /// Returns how many have some, and the transactions whose offsets are left out.
     async fn follow_offsets(
         &self,
         cluster: &str,
         is_promotion: bool,
         obstacles: &mut Vec<String>,
-    ) -> Result<u64, StoreError> {
+    ) -> Result<(u64, Plan), StoreError> {
         let _alone = self.following.lock().await;
         let store = self.store().await?;
-        let Some(settings) = settings::read(&store, cluster, None).await? else { return Ok(0) };
-        let Some(offsets) = settings.topics.iter().find(|topic| topic.name == CONSUMER_OFFSETS) else {
-            return Ok(0);
+        let Some(settings) = settings::read(&store, cluster, None).await? else {
+            return Ok((0, Plan::default()));
         };
         let topics: Vec<_> = settings.topics.iter().filter(|topic| !topic.internal).collect();
-        let wanted =
-            topics.iter().filter(|_| is_promotion).map(|topic| topic.id).chain([offsets.id]).collect();
+        let restored = if is_promotion { &topics[..] } else { &[] };
+        let wanted = searched(&settings, restored);
         let search = Search::begin(store, cluster, &wanted, None).await?;
-        let groups = committed(&search, offsets, &topics, obstacles).await?;
+        let plan = self
+            .plan_transactions(&search, &settings, restored, Dependencies::SharedPartitions, obstacles)
+            .await?;
+        obstacles.extend(plan.gap_warnings(&search, restored).await?);
+        let groups = committed(&search, &settings, &topics, &plan, obstacles).await?;
         let (ends, mut count) = (self.ends(&search, &topics, &groups, is_promotion).await?, 0);
         for (group, offsets) in &groups {
             let limited = offsets.iter().filter_map(|(at, (offset, metadata, _))| {
@@ -118,7 +129,7 @@ impl Archive {
                 obstacles.push(self.offsets_warning(group, &here).await);
             }
         }
-        Ok(count)
+        Ok((count, plan))
     }
 
     /// Counts the share groups that the partitions import with their last records.
@@ -171,6 +182,16 @@ impl Archive {
         }
         Ok(ends)
     }
+}
+
+/// The command that promotes the cluster.
+fn promotion(image: &MetadataImage, plan: &Plan) -> Command {
+    let of_partition = |group| {
+        let from = image.partition(group)?.2.restoring.as_ref()?;
+        Some((group, plan.aborted((from.topic, from.partition)))).filter(|(_, aborted)| !aborted.is_empty())
+    };
+    let aborted: Vec<_> = image.restores().filter_map(of_partition).collect();
+    if aborted.is_empty() { Command::Follow { cluster: None } } else { Command::Promote { aborted } }
 }
 
 fn archive_lost(error: &StoreError) -> ServiceError {

@@ -22,8 +22,12 @@ use super::log_start::follow_start;
 use crate::archive::Archive;
 use crate::archive::restore::records::{LedPartition, RestoreError};
 use crate::archive::restore::shares::ArchivedShares;
+use crate::archive::transactions::CommitRule;
+use crate::archive::transactions::survey::Survey;
 use crate::archive::upload::UPLOAD_INTERVAL;
+use chronik_archive::StoreError;
 use chronik_archive::search::{ArchivedLog, Copies, Search};
+use chronik_archive::transactions::{Cut, Dependencies};
 use chronik_cluster::now_ms;
 use chronik_metadata::SHARE_GROUP_STATE_ID;
 use chronik_partition::LivePartition;
@@ -34,6 +38,8 @@ const CHECK_INTERVAL: Duration = Duration::from_mins(10);
 /// How long records are waited for that are missing while later ones are there. By then they have become a
 /// segment, if they can.
 const MISSED_FOR: Duration = Duration::from_mins(20);
+/// How long a partition waits for the rest of a transaction before the status reports it.
+const WITHHELD_TIMEOUT: Duration = Duration::from_secs(30);
 /// The key of errors with records.
 const RECORDS: &str = "records";
 /// How many partitions get records at the same time, and how many of them from segments, which are larger.
@@ -44,7 +50,15 @@ const CONCURRENT_SEGMENTS: usize = 3;
 #[derive(Default)]
 pub(in crate::archive) struct Followed {
     known: Option<StandbyPartition>,
+    /// The transactions in all partitions. They are examined once a partition has reached a commit marker.
+    transactions: Option<(Search, Survey)>,
     last: Option<Instant>,
+}
+
+impl Followed {
+    fn is_withheld(&self) -> bool {
+        self.known.iter().flat_map(|known| known.looks.values()).any(|look| look.withheld.is_some())
+    }
 }
 
 struct StandbyPartition {
@@ -62,6 +76,33 @@ struct Look {
     at: Option<Instant>,
     /// Since when its next records have been missing.
     stuck: Option<Instant>,
+    /// The offset of the commit marker before which it waits, and since when.
+    withheld: Option<(i64, Instant)>,
+}
+
+impl Look {
+    /// Notes the result of a round. Returns it, except for the usual short wait before a commit marker.
+    fn note(&mut self, result: Result<(), RestoreError>) -> Result<(), RestoreError> {
+        match result {
+            Ok(()) => (self.stuck, self.withheld) = (None, None),
+            Err(RestoreError::Missing(_) | RestoreError::Corrupt(_)) => {
+                self.stuck.get_or_insert_with(Instant::now);
+            }
+            Err(RestoreError::Withheld(offset)) => {
+                let since = self
+                    .withheld
+                    .filter(|(at, _)| *at == offset)
+                    .map_or_else(Instant::now, |(_, since)| since);
+                (self.stuck, self.withheld) = (None, Some((offset, since)));
+                if since.elapsed() < WITHHELD_TIMEOUT {
+                    return Ok(());
+                }
+            }
+            // That says nothing of the records.
+            Err(_) => {}
+        }
+        result
+    }
 }
 
 impl Archive {
@@ -79,10 +120,15 @@ impl Archive {
         }
         followed.last = Some(Instant::now());
         let began_ms = now_ms();
-        let errors = match self.follow_round(cluster, &mut followed.known).await {
-            Ok(errors) => errors,
-            Err(e) => vec![e.to_string()],
-        };
+        let cut = self.whole_transactions(cluster, followed).await;
+        let round =
+            self.follow_round(cluster, &mut followed.known, cut.as_ref().ok().and_then(Option::as_ref));
+        let mut errors = round.await.unwrap_or_else(|e| vec![e.to_string()]);
+        errors.extend(cut.err().map(|e| e.to_string()));
+        if errors.is_empty() && followed.transactions.is_none() && followed.is_withheld() {
+            followed.last = None;
+            return;
+        }
         let mut last_errors = self.standby_errors.lock();
         if errors.is_empty() {
             last_errors.remove(RECORDS);
@@ -96,11 +142,28 @@ impl Archive {
         }
     }
 
+    /// Selects the transactions whose commit markers may be appended; `None` until a partition needs that.
+    async fn whole_transactions(
+        &self,
+        cluster: &str,
+        followed: &mut Followed,
+    ) -> Result<Option<Cut>, StoreError> {
+        if followed.transactions.is_none() && followed.is_withheld() {
+            followed.transactions = Some((Search::new(self.store().await?, cluster), Survey::default()));
+        }
+        let Some((search, survey)) = &mut followed.transactions else { return Ok(None) };
+        search.refresh(|_, _| true).await?;
+        let cut = survey.update(search, &[], Dependencies::SharedPartitions).await;
+        search.forget_old_runs();
+        cut.map(Some)
+    }
+
     /// Returns what keeps partitions from following.
     async fn follow_round(
         &self,
         cluster: &str,
         known: &mut Option<StandbyPartition>,
+        cut: Option<&Cut>,
     ) -> Result<Vec<String>, RestoreError> {
         // A promoted cluster must learn of its promotion before it copies another record.
         let newest = self.context.metadata.catch_up(METADATA_TIMEOUT).await;
@@ -133,7 +196,8 @@ impl Archive {
         let (all, turns) = (&*search, Semaphore::new(CONCURRENT_SEGMENTS));
         let follow = async |one: &LedPartition| {
             let mut look = looks.get(&one.partition.id()).copied().unwrap_or_default();
-            let result = self.follow(all, one, &mut look, &turns).await;
+            let result = self.follow(all, one, &mut look, &turns, cut).await;
+            let result = look.note(result);
             let start = all.bounds(one.from.topic, one.from.partition).start;
             let moved =
                 OptionFuture::from(start.map(|start| follow_start(one, start.offset, start.kept))).await;
@@ -143,14 +207,6 @@ impl Archive {
             } else {
                 Ok(())
             };
-            match &result {
-                Ok(()) => look.stuck = None,
-                Err(RestoreError::Missing(_) | RestoreError::Corrupt(_)) => {
-                    look.stuck.get_or_insert_with(Instant::now);
-                }
-                // That says nothing of the records.
-                Err(_) => {}
-            }
             (
                 one.partition.id(),
                 look,
@@ -181,15 +237,20 @@ impl Archive {
         one: &LedPartition,
         look: &mut Look,
         turns: &Semaphore,
+        cut: Option<&Cut>,
     ) -> Result<(), RestoreError> {
-        let LedPartition { partition, term, name, from } = one;
+        let LedPartition { partition, term, name, from, .. } = one;
         let (end, start) = (partition.bounds().1, search.bounds(from.topic, from.partition).start);
         let (mut log, mut _turn) = (search.tail(from.topic, from.partition), None);
         if log.next(end) != Some(end) {
             let is_due = look.at.is_none_or(|at| {
                 at.elapsed() >= if start.is_some() || end == 0 { self.schedule.daily } else { CHECK_INTERVAL }
             });
-            if log.next(end).is_none() && search.noted(from.topic, from.partition) <= end && !is_due {
+            if log.next(end).is_none()
+                && search.noted(from.topic, from.partition) <= end
+                && !is_due
+                && look.withheld.is_none()
+            {
                 return Ok(());
             }
             _turn = turns.acquire().await.ok();
@@ -221,7 +282,10 @@ impl Archive {
             );
         }
         partition.skip_to(*term, next).await?;
-        let reached = self.copy(&search.store, &log, one, next..log.reaches(next), gives_up).await?;
+        // The transactions of a linked topic have their coordinators in a third cluster.
+        let is_linked = self.context.metadata.image().is_linked(partition.id());
+        let commits = if is_linked { CommitRule::Abort(&[]) } else { CommitRule::Await(cut) };
+        let reached = self.copy(&search.store, &log, one, next..log.reaches(next), gives_up, commits).await?;
         // An archive of the first format has the log start only in its runs.
         if let Some(theirs) =
             log.log_start().filter(|theirs| start.is_none() && *theirs > partition.bounds().0)

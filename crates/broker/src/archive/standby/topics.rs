@@ -9,11 +9,12 @@ use tokio::time::{Instant, MissedTickBehavior};
 use tracing::{info, warn};
 
 use crate::archive::Archive;
+use crate::archive::restore::Goal;
 use crate::archive::upload::UPLOAD_INTERVAL;
 use crate::base::tasks::Task;
 use chronik_archive::access::{self, Way};
 use chronik_archive::search::Search;
-use chronik_archive::settings::{self, TopicSettings};
+use chronik_archive::settings::{self, Settings, TopicSettings};
 use chronik_archive::standby::{alteration, followed, origin_change};
 use chronik_archive::{Store, StoreError, group_settings};
 use chronik_cluster::now_ms;
@@ -119,7 +120,7 @@ impl Archive {
             let done = self.propose_audited(command, &entry).await;
             obstacles.extend(done.err().map(|e| e.to_string()));
         }
-        obstacles.extend(self.create_followed(store, cluster, new).await?);
+        obstacles.extend(self.create_followed(store, cluster, &theirs, new).await?);
         // What has failed is tried again in the next round.
         *seen = newest.filter(|_| obstacles.is_empty());
         Ok(obstacles)
@@ -135,6 +136,7 @@ impl Archive {
         &self,
         store: Store,
         cluster: &str,
+        settings: &Settings,
         new: Vec<&TopicSettings>,
     ) -> Result<Vec<String>, StoreError> {
         let mut obstacles = Vec::new();
@@ -144,7 +146,7 @@ impl Archive {
         let ids = new.iter().map(|topic| topic.id).collect();
         let search = Search::begin(store, cluster, &ids, None).await?;
         for from in new {
-            let partitions = self.extents(&search, cluster, from, true).await?;
+            let partitions = self.extents(&search, cluster, from, Goal::Follow(settings)).await?;
             let id = self.new_id(cluster, from, &from.name, None);
             let created = self.create(&from.name, id, from, partitions, false, false).await;
             match created {

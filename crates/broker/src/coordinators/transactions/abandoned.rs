@@ -52,6 +52,7 @@ pub(crate) fn start_tasks(service: &Arc<Transactions>) {
         it.coordinator.follow_leadership();
     });
     tasks.spawn("abandoned transactions", service, watch);
+    tasks.spawn("recovered transactions", service, super::recovered::run);
 }
 
 async fn watch(service: Arc<Transactions>, task: Task) {

@@ -109,6 +109,11 @@ impl Markers {
 impl Transactions {
     /// Answers a coordinator.
     pub(crate) async fn write_markers_here(self: Arc<Self>, call: WriteMarkers) -> Result<Vec<bool>, String> {
-        Ok(join_all(call.groups.into_iter().map(|group| self.markers.append(group, call.marker))).await)
+        let (service, WriteMarkers { marker, groups }) = (&*self, call);
+        let append = |group| async move {
+            !service.registrar.is_in_doubt(group, marker.producer_id())
+                && service.markers.append(group, marker).await
+        };
+        Ok(join_all(groups.into_iter().map(append)).await)
     }
 }

@@ -5,15 +5,18 @@
 //!   transaction;
 //! - [`markers`]: the coordinator sends the outcome to the leaders;
 //! - [`unfinished`]: which transactions the coordinators know; [`abandoned`]: leaders end those that none knows;
+//! - [`recovered`]: leaders end those whose markers a recovery may have lost;
 //! - [`admin`]: the requests of the admin API. Those of Kafka clients are in [`crate::api`].
 
 mod abandoned;
 mod admin;
 mod markers;
+mod recovered;
 #[cfg(test)]
 mod tests;
 mod unfinished;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::base::context::Context;
@@ -28,6 +31,9 @@ use markers::Markers;
 
 use crate::data::transaction_registrar::{Register, Registrar, Writer};
 pub(crate) use abandoned::start_tasks;
+
+/// The most producers that a warning names.
+const MAX_LISTED: usize = 100;
 
 /// The service for transactions.
 pub(crate) struct Transactions {
@@ -78,4 +84,20 @@ impl Transactions {
             .await
             .map_err(|error| error.code()))
     }
+}
+
+/// Names a producer for an operator, by its transactional id if that is known.
+pub(crate) fn producer_name(producer_id: i64, transactional_id: Option<&str>) -> String {
+    match transactional_id.filter(|id| !id.is_empty()) {
+        Some(id) => format!("'{}'", chronik_link::shown(id)),
+        None => format!("producer {producer_id}"),
+    }
+}
+
+/// Lists names in a warning, each once; `None` if there are none.
+pub(crate) fn listed(names: impl IntoIterator<Item = String>) -> Option<String> {
+    let all = BTreeSet::from_iter(names);
+    let more = (all.len() > MAX_LISTED).then(|| format!("and {} more", all.len() - MAX_LISTED));
+    let shown: Vec<_> = all.into_iter().take(MAX_LISTED).chain(more).collect();
+    (!shown.is_empty()).then(|| shown.join(", "))
 }

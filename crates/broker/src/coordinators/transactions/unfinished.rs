@@ -134,8 +134,11 @@ impl Transactions {
 
     /// Aborts a transaction at its coordinator. `INVALID_TXN_STATE`: it is decided already.
     pub(crate) async fn abort(&self, transaction: &Unfinished) -> Result<(), ResponseError> {
-        let call = Abort { id: transaction.id.clone(), serial: transaction.serial };
-        call_coordinator(&self.context, &transaction.id, call).await
+        self.abort_serial(&transaction.id, transaction.serial).await
+    }
+
+    pub(super) async fn abort_serial(&self, id: &str, serial: i64) -> Result<(), ResponseError> {
+        call_coordinator(&self.context, id, Abort { id: id.to_owned(), serial }).await
     }
 
     /// Aborts a transaction that this node coordinates.

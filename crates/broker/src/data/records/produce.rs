@@ -229,7 +229,10 @@ impl Records {
         // The commit of a transaction waits for its batches.
         let is_pipelined = writer.is_none()
             && conn.as_ref().is_some_and(|conn| conn.overlap.arrive(tokio::time::Instant::now()));
-        let newcomer = writer.filter(|writer| !partition.is_in_transaction(writer.producer));
+        let newcomer = writer.filter(|writer| {
+            self.registrar.is_in_doubt(group, writer.producer.id)
+                || !partition.is_in_transaction(writer.producer)
+        });
         let ready = match prepare_if_cheap(&records, &rules) {
             Some(batch) if newcomer.is_none() && !self.preparing.is_busy(source) => {
                 return Either::Left(wait_for_commit(append(&partition, batch, insists, None, is_pipelined)));

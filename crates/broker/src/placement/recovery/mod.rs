@@ -16,16 +16,21 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::future::ready;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryRequest};
+use chronik_common::admin::v1::{
+    LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryReport, RecoveryRequest,
+};
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::Placement;
 use super::logs::{Log, Logs};
 use crate::base::errors::{ServiceError, TIMEOUT, conflict};
+use crate::coordinators::transactions::Transactions;
 use chronik_cluster::reports::Reports;
 use chronik_cluster::retry::{Backoff, retry};
 use chronik_cluster::{ProposalError, now_ms, view};
+use chronik_coordinator::transactions::Partitions;
+use chronik_coordinator::transactions::lookup::InDoubt;
 use chronik_metadata::{
     BrokerId, Command, GroupId, MetadataError, MetadataImage, Partition, RecoverRequest, Replica, brokers_of,
 };
@@ -38,7 +43,11 @@ const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(15);
 const AT_ONCE: usize = 500;
 
 impl Placement {
-    pub(crate) async fn recover(&self, request: RecoveryRequest) -> Result<RecoveryAnswer, ServiceError> {
+    pub(crate) async fn recover(
+        &self,
+        request: RecoveryRequest,
+        transactions: &Transactions,
+    ) -> Result<RecoveryReport, ServiceError> {
         let leader = || {
             ready(self.context.metadata.leader().ok_or(ServiceError::from(ProposalError::NoLeader(TIMEOUT))))
         };
@@ -67,12 +76,16 @@ impl Placement {
             let group = self.context.metadata.group_of(&recovery.topic, recovery.partition);
             recovery.archived_end = group.and_then(|group| Some(archived.get(&group)?.end));
         }
+        let (mut report, (partitions, doubts)) =
+            (RecoveryReport::default(), open_transactions(&image, &requests, &logs));
+        report.warnings = transactions.prepare_recovery(&partitions, &doubts, request.dry_run).await;
         if !request.dry_run {
             self.give_up(&request.lost, &lost, requests).await?;
         }
         let is_down = |id: &BrokerId| !self.context.liveness.is_alive(*id);
         let down = without.brokers().keys().copied().filter(is_down).collect();
-        Ok(RecoveryAnswer { partitions: found, down, archive_trouble })
+        report.recovered = RecoveryAnswer { partitions: found, down, archive_trouble };
+        Ok(report)
     }
 
     /// The data directories of the nodes that are declared lost; nodes that were removed before have none.
@@ -204,6 +217,29 @@ impl Placement {
 
 fn order(lost: &BTreeSet<Uuid>, partitions: Vec<RecoverRequest>) -> Command {
     Command::Recover { lost: lost.clone(), partitions, metadata_from: None, now_ms: now_ms() }
+}
+
+/// The partitions of these requests, and the transactions that are open at the ends of their chosen logs.
+fn open_transactions(
+    image: &MetadataImage,
+    requests: &[RecoverRequest],
+    logs: &Logs,
+) -> (Partitions, Vec<InDoubt>) {
+    let (mut partitions, mut doubts, recovered_ms) = (Partitions::new(), Vec::new(), now_ms());
+    for request in requests.iter().filter(|request| !image.is_linked(request.group)) {
+        let Some((topic, index, _)) = image.partition(request.group) else { continue };
+        let log = logs.get(&request.copy.broker).and_then(|logs| logs.get(&request.group));
+        for &(producer, last_serial) in log.iter().flat_map(|log| &log.open) {
+            doubts.push(InDoubt {
+                producer,
+                partition: (topic.name.clone(), index),
+                last_serial,
+                recovered_ms,
+            });
+        }
+        partitions.insert((topic.name.clone(), index));
+    }
+    (partitions, doubts)
 }
 
 /// The replicas whose disks are not lost.

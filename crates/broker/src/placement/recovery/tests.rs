@@ -22,7 +22,7 @@ fn log(node_id: BrokerId, last: (u64, u64), condition: LogCondition) -> Log {
         end_offset: last.1.try_into().unwrap(),
     };
     let voters = vec![(1..=3).map(replica).collect()];
-    Log { group: GROUP, replica: replica(node_id), last: Some(last), voters, view }
+    Log { group: GROUP, replica: replica(node_id), last: Some(last), voters, view, open: Vec::new() }
 }
 
 /// A partition on all of three nodes, after some of them were lost.

@@ -267,8 +267,9 @@ async fn an_offset_among_the_records_that_a_recovery_lost_skips_no_new_ones() {
     let log = Arc::<Log>::default();
     let c = Coordinator::new(Node::leading(&log, 1), CoordinatorConfig::default());
     assert_eq!([commit_simple(&c, 8, 0, 30).await, commit_simple(&c, 8, 1, 90).await], [0, 0]);
-    for (at_ms, expected) in [(i64::MAX, 50), (-1, 90)] {
-        *log.recovery.lock() = Some(crate::LogRecovery { reused_from: 50, at_ms });
+    for (first_ms, second_ms, expected) in [(i64::MAX, i64::MAX, 50), (-1, i64::MAX, 70), (-1, -1, 90)] {
+        let recovery = |reused_from, at_ms| crate::LogRecovery { reused_from, at_ms };
+        *log.recoveries.lock() = vec![recovery(50, first_ms), recovery(70, second_ms)];
         assert_eq!(committed(&c).await, [(0, 30), (1, expected)]);
         assert_eq!(c.report_one("g").await.unwrap().unwrap().offsets[1].2, expected);
     }

@@ -1,0 +1,54 @@
+"""Transactions whose markers a recovery has lost get the outcome that their coordinator has logged."""
+
+import cluster as clusters
+import pytest
+import transactional
+import wire
+from confluent_kafka import KafkaException
+from confluent_kafka.admin import AdminClient, NewTopic
+from linking import begin_transaction, ctl, send
+from transactional import SECONDS
+from waiting import until
+
+
+@pytest.mark.kills
+@pytest.mark.timeout(300)
+def test_the_next_commit_of_a_producer_does_not_decide_its_recovered_transaction(topic):
+    with clusters.Cluster(5, settings={"broker": {"offsets_topic_num_partitions": 1}}) as cluster:
+        producers = {name: begin_transaction(cluster, name) for name in ("aborted", "committed", "open")}
+        admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
+        (coordinator,) = cluster.partitions("__transaction_state").values()
+        lost = [number for number in range(1, 6) if number not in coordinator.replicas]
+        survivor = next(number for number in coordinator.replicas if number != coordinator.leader)
+        admin.create_topics([NewTopic(topic, 1, replica_assignment=[[*lost, survivor]])])[topic].result(30)
+        for name in ("aborted", "committed"):
+            send(producers[name], topic, [name])
+        copy = cluster.node(survivor)
+        with wire.Connection(copy.address) as connection:
+            until(lambda: b"committed" in connection.fetch(topic, 0, 0).records, "the survivor has the records", 60)
+        copy.stop()
+        producers["aborted"].abort_transaction(SECONDS)
+        producers["committed"].commit_transaction(SECONDS)
+        assert transactional.values(cluster, topic) == ["committed"]
+        send(producers["open"], topic, ["lost"])
+        for node in [cluster.node(number) for number in lost]:
+            node.kill()
+            cluster.nodes.remove(node)
+            cluster.removed.append(node)
+        copy.start()
+
+        recover = ["recover", "--lost", ",".join(map(str, lost))]
+
+        def is_previewed():
+            preview = cluster.answering[0].ctl(*recover, "-o", "json").stdout
+            return "aborts the open transactions of 'open'" in preview and "obstacle" not in preview
+
+        until(is_previewed, "the preview names the open transaction", 90)
+        warnings = ctl(cluster, *recover, "--accept-loss", "--yes")["warnings"]
+        producers["aborted"].begin_transaction()
+        send(producers["aborted"], topic, ["next"])
+        producers["aborted"].commit_transaction(SECONDS)
+        assert transactional.values(cluster, topic) == ["committed", "next"]
+        assert "such as those of 'committed'" in warnings[0]
+        with pytest.raises(KafkaException):
+            producers["open"].commit_transaction(SECONDS)
