@@ -129,6 +129,7 @@ def test_a_rollback_reuses_the_logs_after_a_failed_start_and_can_be_repeated(top
             expected.append(word)
             assert words(cluster, topic) == expected
         assert one.identity()["cluster_id"] == cluster_id
+        assert not any("move step timed out" in node.log_text() for node in cluster.nodes), "a new voter was throttled"
 
 
 def test_topics_replicas_and_offsets_may_change_between_the_snapshots():
@@ -172,31 +173,39 @@ def test_topics_replicas_and_offsets_may_change_between_the_snapshots():
 
 def test_a_log_of_another_history_is_copied_again_without_the_throttle(topic):
     """Two histories begin at the same snapshots, so they use the same terms. Node 1 is restored from the first."""
+    size, first, other = 4 << 20, ["a1", "a2", "a3"], ["b1", "b2", "b3"]
+
+    def write(history):
+        """A replica stores its commit index with its next write."""
+        for word in history:
+            append(cluster, topic, word)
+            checker.wait_for_equal_bounds(cluster, topic, 0)
+
     with clusters.Cluster(2, settings=HELD) as cluster:
         one, two = cluster.nodes
         create(cluster, topic, [1, 2])
-        checker.filled(cluster, topic, 1, 4 << 20)
+        checker.filled(cluster, topic, 1, size)
         for node in cluster.nodes:
             node.kill()
         for node in cluster.nodes:
             copy(node.data, node.directory / "snapshot")
         cluster.start()
-        append(cluster, topic, "first")
-        checker.wait_for_equal_bounds(cluster, topic, 0)
+        write(first)
         two.kill()
         one.stop()
         copy(one.data, one.directory / "first")
         for node in cluster.nodes:
             copy(node.directory / "snapshot", node.data)
         cluster.start()
-        append(cluster, topic, "other")
+        write(other)
         one.kill()
         copy(one.directory / "first", one.data)
 
         mark_and_start(cluster, "mark-restored")
         append(cluster, topic, "new")
         cluster.wait_settled()
-        assert words(cluster, topic) in (["first", "new"], ["other", "new"])
+        assert words(cluster, topic) in ([*first, "new"], [*other, "new"])
+        assert max(map(written_bytes, cluster.nodes)) > size / 2
 
 
 def test_a_clone_runs_beside_its_original_and_never_contacts_it(topic):
@@ -241,7 +250,8 @@ def test_a_large_cluster_accepts_writes_within_a_minute_of_the_command(topic):
         for node in cluster.nodes:
             for partition in range(partitions):
                 append(cluster, topic, f"before{node.id}", partition)
-            cluster.wait_settled()
+            for partition in range(partitions):
+                checker.wait_for_equal_bounds(cluster, topic, partition)
             snapshot(node)
         restore(cluster)
         os.sync()

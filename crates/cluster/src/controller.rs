@@ -261,7 +261,9 @@ impl Controller {
             return Ok(());
         }
         (self.sound, self.repair_retry) = (None, None);
-        if image.lost_groups().next().is_none() {
+        let is_restored =
+            |group| image.partition(group).is_some_and(|(_, _, it)| image.awaits_snapshot_recovery(it));
+        if image.lost_groups().all(is_restored) {
             self.sound = Some((generation, alive));
             return Ok(());
         }

@@ -118,7 +118,7 @@ impl Mover {
         }
     }
 
-    /// Exempts from the throttle the copies without which their partitions reject writes. Returns these partitions.
+    /// Exempts from the throttle the copies that writes wait for. Returns the partitions that reject writes.
     fn unthrottle_urgent(&self, image: &MetadataImage, moves: &[GroupId]) -> BTreeSet<GroupId> {
         let defaults = self.defaults.at(image, None);
         let rejects_writes = |group: &GroupId| {
@@ -129,9 +129,14 @@ impl Mover {
             )
         };
         let urgent = self.outages.lock().update(moves.iter().copied().filter(rejects_writes), Instant::now());
-        let partitions = urgent.iter().filter_map(|group| image.partition(*group));
         let copies =
-            partitions.flat_map(|(_, _, p)| newcomers(p).map(|replica| (p.group, raft_id(*replica))));
+            moves.iter().filter_map(|group| image.partition(*group)).flat_map(|(_, _, partition)| {
+                let (group, is_urgent) = (partition.group, urgent.contains(&partition.group));
+                // A learner's acknowledgement is needed from the moment that its promotion is appended.
+                let voters = self.groups.get(group).map(|it| it.members().voters()).unwrap_or_default();
+                let added = newcomers(partition).map(|replica| raft_id(*replica));
+                added.filter(move |id| is_urgent || voters.contains(id)).map(move |id| (group, id))
+            });
         self.groups.set_unthrottled(copies.collect());
         urgent
     }

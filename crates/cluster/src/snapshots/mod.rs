@@ -94,9 +94,11 @@ impl ReportInbox {
     /// Stores a report on the node `me`. The error is for the sender's log.
     pub(crate) fn receive(&self, me: BrokerId, report: Report) -> Result<(), String> {
         let (mut reports, sender) = (self.0.lock(), report.broker.id);
-        let Some(own) = reports.get(&me).filter(|own| own.purpose == report.purpose) else {
+        // This node may still be reading its metadata. The sender repeats the report.
+        let Some(own) = reports.get(&me) else { return Ok(()) };
+        if own.purpose != report.purpose {
             return Err(format!("node {me} was started without `{}`", report.purpose.command()));
-        };
+        }
         // If the cloning is repeated, some nodes may have the new cluster id already.
         let is_same_clone =
             own.purpose == SnapshotUse::Clone && !own.founders.is_empty() && own.founders == report.founders;

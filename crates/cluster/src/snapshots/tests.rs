@@ -73,5 +73,4 @@ fn a_node_is_lost_only_if_it_does_not_run() {
 fn reports_of_another_cluster_or_purpose_are_rejected() {
     assert_waits(&[Report { cluster_id: "other".into(), ..report(1, 9, &[2]) }], "belongs to cluster c");
     assert_waits(&[Report { purpose: SnapshotUse::Clone, ..report(1, 9, &[2]) }], "mark-cloned");
-    assert!(ReportInbox::default().receive(2, report(1, 4, &[])).is_err());
 }
