@@ -253,7 +253,6 @@ pub fn level_of(command: &Command) -> Level {
         {
             TIMELINE_LEVEL
         }
-        Command::Promote { aborted: _ } => TIMELINE_LEVEL,
         Command::RestoreTopic { partitions, .. } if partitions.iter().any(|from| from.at_ms.is_some()) => {
             SHARE_GROUPS_LEVEL
         }
@@ -288,7 +287,9 @@ pub fn level_of(command: &Command) -> Level {
         Command::RenewBroker { id: _, directory_id: _, replaces: _, renewal: _ } => RENEWAL_LEVEL,
         Command::RemoveInitialVoter { id: _, directory_id: _ } => PLACEMENT_LEVEL,
         Command::SetArchiveId { id: _ } => ARCHIVE_ID_LEVEL,
-        Command::ChangeTimelines { current: _, change: _ } => TIMELINE_LEVEL,
+        Command::ChangeTimelines { current: _, change: _ } | Command::Promote { aborted: _ } => {
+            TIMELINE_LEVEL
+        }
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,
         Command::SetClusterId { cluster_id: _, level: _ }

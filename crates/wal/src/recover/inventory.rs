@@ -57,7 +57,7 @@ impl<'a> Inventory<'a> {
         for text in names(&**disk, segment_dir)? {
             match Name::parse(&text) {
                 Some(name) if segments.contains_key(&name.number) && !is_listed(name) => {
-                    duplicates.push(name)
+                    duplicates.push(name);
                 }
                 Some(name) => duplicates.extend(segments.insert(name.number, name)),
                 None => unfinished
