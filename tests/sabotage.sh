@@ -100,6 +100,7 @@ simulator_options() { # NAME
     damage-*) echo --sweep --minutes 600 ;;
     repair-*) echo --repair --minutes 25 ;;
     racks-*) echo --racks ;;
+    histories-* | archive-restore-splits-transactions) echo --histories --faults-every 10 ;;
     archive-*) echo --archive --minutes 70 ;;
     liveness-*) echo --minutes 0 ;;
     demotion-*) echo --slow-nodes --minutes 0 ;;

@@ -122,10 +122,7 @@ pub fn run(
             break;
         }
         trace.line(now, format_args!("the cluster is lost"));
-        primary.cluster.machines.values_mut().for_each(|machine| {
-            machine.cut_power();
-            machine.lose_disk();
-        });
+        primary.cluster.destroy();
         primary = std::mem::replace(&mut standby, found(now));
     }
     let mut liveness = Summary::default();

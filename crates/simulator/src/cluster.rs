@@ -54,9 +54,9 @@ impl Cluster {
     /// Starts a cluster of so many nodes, which bootstrap it together. In every third cluster without a store they run an older
     /// version. With an odd seed they find each other by DNS.
     pub fn new(size: MachineId, seed: u64, trace: Trace, store: Option<SharedStore>) -> Self {
-        let mut random = StdRng::seed_from_u64(seed);
-        let network = Network::new(random.next_u64());
-        let address = |id, port| network.dns().address(id, port);
+        let mut cluster = Self::empty(seed, trace, store);
+        cluster.discovery = (seed % 2 == 1).then_some(size);
+        let address = |id, port| cluster.network.dns().address(id, port);
         let peer = |id| Peer {
             id,
             kafka: address(id, 9092),
@@ -64,24 +64,29 @@ impl Cluster {
             raft: address(id, RAFT_PORT),
         };
         let formation = Formation::Peers((1..=size).map(peer).collect());
-        let mut cluster = Self {
-            machines: BTreeMap::new(),
-            network,
-            now: Duration::ZERO,
-            endpoints: Endpoints::default(),
-            trace,
-            findings: Vec::new(),
-            uplink: Uplink::default(),
-            store,
-            discovery: (seed % 2 == 1).then_some(size),
-            random,
-        };
         let older = cluster.random.random_ratio(1, 3).then(|| cluster.random.random_range(1..LEVELS.newest));
         let older = older.filter(|_| cluster.store.is_none());
         for id in 1..=size {
             cluster.add(id, formation.clone(), older);
         }
         cluster
+    }
+
+    /// A network without machines.
+    pub fn empty(seed: u64, trace: Trace, store: Option<SharedStore>) -> Self {
+        let mut random = StdRng::seed_from_u64(seed);
+        Self {
+            machines: BTreeMap::new(),
+            network: Network::new(random.next_u64()),
+            now: Duration::ZERO,
+            endpoints: Endpoints::default(),
+            trace,
+            findings: Vec::new(),
+            uplink: Uplink::default(),
+            store,
+            discovery: None,
+            random,
+        }
     }
 
     /// Adds a machine whose node joins the cluster, and starts it.
@@ -122,13 +127,18 @@ impl Cluster {
             config.upkeep.undelete_within = Some(KEEP_DELETED);
             config.upkeep.retention_check_interval = RETENTION_CHECK;
         }
+        self.install(config).start();
+    }
+
+    /// Adds a machine with an empty disk, which is off.
+    pub fn install(&mut self, config: NodeConfig) -> &mut Machine {
+        let id = config.node_id;
         let mut machine = Machine::new(id, config, self.network.clone(), self.random.next_u64());
         machine.store.clone_from(&self.store);
         machine.uplink = self.uplink.clone();
         machine.update_addresses();
-        machine.start();
         self.network.dns().list(id);
-        self.machines.insert(id, machine);
+        self.machines.entry(id).insert_entry(machine).into_mut()
     }
 
     /// Updates all configurations after machines have moved. Nodes that serve keep running with their old ones.
@@ -149,6 +159,14 @@ impl Cluster {
                 machine.kill();
                 machine.start();
             }
+        }
+    }
+
+    /// Cuts the power of all machines, and destroys their disks.
+    pub fn destroy(&mut self) {
+        for machine in self.machines.values_mut() {
+            machine.cut_power();
+            machine.lose_disk();
         }
     }
 

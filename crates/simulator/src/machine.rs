@@ -213,6 +213,11 @@ impl Machine {
         self.config.formation = formation;
     }
 
+    /// The configuration for the node's next start.
+    pub fn config_mut(&mut self) -> &mut NodeConfig {
+        &mut self.config
+    }
+
     /// Changes the node's rack, from its next start on.
     pub fn set_rack(&mut self, rack: String) {
         self.config.rack = Some(rack);

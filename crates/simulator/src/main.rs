@@ -17,6 +17,7 @@
 //! - [`ambush`]: faults in the middle of each step of a transaction.
 //! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store; [`link`]: a cluster link in
 //!   place of the standby.
+//! - [`histories`]: a run that rolls back and clones whole clusters from [`snapshots`].
 //! - [`expiry`]: a run that checks when the records of slow topics, and their bytes, disappear; [`clocks`]: its
 //!   wrong clocks and idle days.
 //! - [`verdicts`]: a run that checks a link's verdicts against [`kafka_model`], a source with Kafka's faults.
@@ -38,6 +39,7 @@ mod drive;
 mod expiry;
 mod groups;
 mod health;
+mod histories;
 mod judge;
 mod kafka_model;
 mod link;
@@ -51,6 +53,7 @@ mod resources;
 mod run;
 mod shares;
 mod slow_nodes;
+mod snapshots;
 mod store;
 mod sweep;
 mod system;
@@ -155,6 +158,9 @@ struct Args {
     /// Run each operation of the admin API while leaders change and while a node is down
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "repair", "shares", "slow_nodes", "sweep", "health_rounds", "nodes"])]
     admin: bool,
+    /// Roll back and clone clusters that share an object store, and check that each reads its own records
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "repair", "shares", "slow_nodes", "sweep", "admin", "racks", "pressure", "finite", "health_rounds", "nodes"])]
+    histories: bool,
     /// The number of transactional producers
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(2..))]
     transactional: u16,
@@ -229,6 +235,9 @@ fn simulate(args: &Args) -> ExitCode {
         (line, findings.join("\n"), findings.is_empty())
     } else if args.admin {
         let (line, findings) = admin::run(plan, &trace);
+        (line, findings.join("\n"), findings.is_empty())
+    } else if args.histories {
+        let (line, findings) = histories::run(plan, &trace);
         (line, findings.join("\n"), findings.is_empty())
     } else if args.verdicts {
         let (line, findings) = verdicts::run(plan, &trace);

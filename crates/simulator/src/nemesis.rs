@@ -214,6 +214,11 @@ impl Nemesis {
         self.next += now;
     }
 
+    /// Sets the time of the next fault.
+    pub fn set_next_fault(&mut self, at: Duration) {
+        self.next = at;
+    }
+
     /// Breaks something if it is time to, and repairs what was broken for long enough.
     pub fn act(&mut self, cluster: &mut Cluster) {
         let now = cluster.now;

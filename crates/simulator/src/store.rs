@@ -35,13 +35,20 @@ struct Conditions {
     /// When the conditions change next.
     until: Duration,
     faults: u64,
+    messages: u64,
 }
 
 impl SharedStore {
     pub fn new(seed: u64) -> Self {
         let random = StdRng::seed_from_u64(seed);
-        let conditions =
-            Conditions { random, longest_ms: QUICK_MS, lost: 0.0, until: Duration::ZERO, faults: 0 };
+        let conditions = Conditions {
+            random,
+            longest_ms: QUICK_MS,
+            lost: 0.0,
+            until: Duration::ZERO,
+            faults: 0,
+            messages: 0,
+        };
         Self { objects: Store::in_memory(), way: Arc::new(Way(Mutex::new(conditions))) }
     }
 
@@ -67,6 +74,17 @@ impl SharedStore {
         Some(format!("the store takes up to {} ms and loses {} of the requests", way.longest_ms, way.lost))
     }
 
+    /// Ends the current fault.
+    pub fn repair(&self) {
+        let mut way = self.way.0.lock();
+        (way.longest_ms, way.lost, way.until) = (QUICK_MS, 0.0, Duration::ZERO);
+    }
+
+    /// The number of requests and responses so far. It rises whenever a node changes an object.
+    pub fn messages(&self) -> u64 {
+        self.way.0.lock().messages
+    }
+
     /// How many faults there were.
     pub fn faults(&self) -> u64 {
         self.way.0.lock().faults
@@ -75,7 +93,8 @@ impl SharedStore {
 
 impl Link for Way {
     fn carry(&self) -> BoxFuture<'static, Result<(), StoreError>> {
-        let Conditions { random, longest_ms, lost, .. } = &mut *self.0.lock();
+        let Conditions { random, longest_ms, lost, messages, .. } = &mut *self.0.lock();
+        *messages += 1;
         let (delay, is_lost) =
             (Duration::from_millis(random.random_range(0..*longest_ms)), random.random_bool(*lost));
         let carry = async move {

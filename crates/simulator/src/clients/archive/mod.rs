@@ -5,11 +5,13 @@
 //! and a promoted cluster must have ([`checks`]).
 
 mod checks;
+pub mod histories;
 mod job_audit;
 mod jobs;
 mod link;
 mod linked_archive;
 mod model;
+pub mod pipeline;
 mod queues;
 mod requests;
 mod sweep;

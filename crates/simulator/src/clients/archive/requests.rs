@@ -89,7 +89,19 @@ impl Session {
         &mut self,
         question: impl FnOnce(Node) -> F + Send + 'static,
     ) -> Option<Result<T, ResponseError>> {
-        let coordinator = coordinator_of(self, Coordinated::Transaction, TRANSACTIONAL_ID).await?;
+        self.call_coordinator_of(TRANSACTIONAL_ID, question).await
+    }
+
+    /// The same for any transactional id.
+    pub(super) async fn call_coordinator_of<
+        T: Send + 'static,
+        F: Future<Output = Result<T, ResponseError>> + Send + 'static,
+    >(
+        &mut self,
+        id: &str,
+        question: impl FnOnce(Node) -> F + Send + 'static,
+    ) -> Option<Result<T, ResponseError>> {
+        let coordinator = coordinator_of(self, Coordinated::Transaction, id).await?;
         let (_, endpoint, _) = self.connect(Some(coordinator))?;
         self.call(&endpoint, question).await.filter(is_final)
     }
@@ -154,6 +166,16 @@ impl Session {
         id: Uuid,
     ) -> Option<(Range<i64>, Records)> {
         let (_, offsets) = self.offsets(name, Some(id)).await?;
+        Some((offsets.clone(), self.read_range(replica, (name, id), offsets).await?))
+    }
+
+    /// Reads the committed records at these offsets.
+    pub(super) async fn read_range(
+        &mut self,
+        replica: Option<MachineId>,
+        (name, id): (&str, Uuid),
+        offsets: Range<i64>,
+    ) -> Option<Records> {
         let (mut next, mut found) = (offsets.start, Records::new());
         while next < offsets.end {
             let read = async move |node: Node, _, topic| {
@@ -202,7 +224,7 @@ impl Session {
             }
         }
         found.retain(|offset, _| *offset < offsets.end);
-        Some((offsets, found))
+        Some(found)
     }
 
     /// What `chronikctl backup status` shows, unless health reports missing leaders, nodes or objects.

@@ -35,7 +35,7 @@ pub async fn run(mut session: Session, notes: SharedNotes) {
             });
         }
         let group = id_of(session.random.random_range(0..producers));
-        if let Some(offset @ 0..) = offset_of(&mut session, &group, false).await {
+        if let Some(offset @ 0..) = offset_of(&mut session, &group, TOPIC, false).await {
             notes.lock().history.push(Event::Offset { cursor: group.into(), offset });
         }
     }
@@ -60,7 +60,7 @@ pub async fn audit(mut session: Session, notes: SharedNotes, patience: Duration)
         }
         for group in (0..producers).map(id_of) {
             let offset = loop {
-                match offset_of(&mut session, &group, true).await {
+                match offset_of(&mut session, &group, TOPIC, true).await {
                     Some(offset) => break Some(offset).filter(|offset| *offset >= 0),
                     None => sleep(Duration::from_secs(1)).await,
                 }
@@ -110,10 +110,10 @@ fn committed(read: &ReadOutcome, next: &mut i64) -> Vec<(i64, u64)> {
 }
 
 /// The offset that a group has committed; -1 if there is none.
-async fn offset_of(session: &mut Session, group: &str, stable: bool) -> Option<i64> {
+pub async fn offset_of(session: &mut Session, group: &str, topic: &str, stable: bool) -> Option<i64> {
     let node = coordinator(session, group).await;
     let (_, endpoint, _) = session.connect(node)?;
-    let (client, request) = (client(session, 7), fetch_request(group, TOPIC, 0).with_require_stable(stable));
+    let (client, request) = (client(session, 7), fetch_request(group, topic, 0).with_require_stable(stable));
     let response =
         session.call(&endpoint, async move |node| node.call_coordinator(client, request).await).await?;
     let found = response.topics.first()?.partitions.first()?;

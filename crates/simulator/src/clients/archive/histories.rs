@@ -1,0 +1,148 @@
+//! The operator of a cluster that runs the [pipeline](super::pipeline), and is rolled back, cloned or restored.
+
+use std::time::Duration;
+
+use chronik_admin::{BackupAdmin, Requester, TopicAdmin};
+use chronik_admin_types::v1::{
+    DeleteTopicRequest, EraseTopicRequest, PromoteRequest, RestoreRequest, TimelineRequest,
+};
+use chronik_broker::Node;
+use chronik_kafka::Backend;
+use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
+use tokio::time::sleep;
+
+use super::checks::STEADILY;
+use super::pipeline::{TIERED_TOPICS, TOPICS};
+use super::requests::until;
+use crate::clients::session::Connection;
+use crate::clients::{Session, patient};
+
+/// Waits until an idle cluster has archived everything, and verifies the archive. Returns its timeline.
+pub async fn wait_archived(mut session: Session) -> Result<String, String> {
+    let mut status = None;
+    until!(format!("everything is archived: {status:?}"), {
+        for pause in [Duration::ZERO, STEADILY] {
+            sleep(pause).await;
+            status = session.backup().await;
+            status
+                .as_ref()
+                .filter(|it| it.behind_ms == Some(0) && it.nodes.iter().all(|node| node.trouble.is_none()))?;
+        }
+        Some(())
+    });
+    for name in TOPICS {
+        let mut next = Some(0);
+        while let Some(offset) = next {
+            let verify = async move |node: Node| node.verify_backup(name.to_owned(), 0, offset).await;
+            let report = until!(format!("{name} is verified"), session.call_any(verify).await?.ok());
+            if report.missing > 0 || !report.damaged.is_empty() {
+                return Err(format!("The archive of {name} is faulty: {report:?}."));
+            }
+            next = report.next_offset;
+        }
+    }
+    let timeline = until!("the store lists the cluster's timeline", {
+        let all = session.call_any(async |node| node.archived_clusters().await).await?.ok()?.clusters;
+        all.into_iter().find(|it| it.own && it.topics >= TOPICS.len() as u64)
+    });
+    session.trace(format_args!("has archived everything in {}", timeline.cluster));
+    Ok(timeline.cluster)
+}
+
+/// Waits until the records that the tiered topics have now are only in the store.
+pub async fn wait_tiered(mut session: Session) -> Result<(), String> {
+    for name in TIERED_TOPICS {
+        let end = until!(format!("{name} is served"), offset(&mut session, name, OffsetSpec::Latest).await);
+        until!(
+            format!("{name} is tiered up to offset {end}"),
+            offset(&mut session, name, OffsetSpec::EarliestLocal).await.filter(|start| *start >= end)
+        );
+    }
+    Ok(())
+}
+
+async fn offset(session: &mut Session, name: &str, spec: OffsetSpec) -> Option<i64> {
+    let query = OffsetQuery { partition: 0, spec, current_leader_epoch: None, read_committed: false };
+    let list = async move |node: Node, connection: Connection, topic| {
+        node.list_offset(&connection, topic, query).await
+    };
+    Some(session.call_leader(name, None, list).await?.ok()?.offset)
+}
+
+/// Waits until health reports that archiving is paused, and resumes it.
+pub async fn resume_archiving(mut session: Session) -> Result<(), String> {
+    until!("health reports that archiving is paused", {
+        let report = session.call_any(patient::health).await??;
+        report.findings.into_iter().find(|finding| finding.code == "archive_paused")
+    });
+    let resume = async |node: Node| node.resume_archiving(TimelineRequest::default()).await;
+    until!("archiving is resumed", session.call_any(resume).await?.ok());
+    session.trace(format_args!("resumes archiving"));
+    Ok(())
+}
+
+/// Deletes all topics permanently, and requests a purge of the first, which the cluster may reject.
+pub async fn delete_topics(mut session: Session) -> Result<(), String> {
+    for name in TOPICS {
+        let delete = async move |node: Node| {
+            node.delete_topic(
+                name.to_owned(),
+                DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() },
+            )
+            .await
+        };
+        until!(
+            format!("{name} is deleted"),
+            session.call_any(delete).await?.err().is_none_or(|problem| problem.status == 404).then_some(())
+        );
+    }
+    session.rest().await;
+    let purge = async |node: Node| node.erase_topic(TOPICS[0].to_owned(), EraseTopicRequest::default()).await;
+    let response = session.call_any(purge).await;
+    session.trace(format_args!("has deleted its topics, and purges one: {response:?}"));
+    Ok(())
+}
+
+/// How much of a timeline is restored.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Extent {
+    /// The state at this time, in milliseconds since 1970.
+    Until(i64),
+    Latest,
+    /// The cluster becomes a standby.
+    Follow,
+}
+
+/// Restores a timeline into an empty cluster. Returns the warnings.
+pub async fn restore(mut session: Session, timeline: String, extent: Extent) -> Result<Vec<String>, String> {
+    let at_ms = if let Extent::Until(at_ms) = extent { Some(at_ms) } else { None };
+    let request = RestoreRequest {
+        cluster: Some(timeline.clone()),
+        at_ms,
+        follow: extent == Extent::Follow,
+        ..RestoreRequest::default()
+    };
+    let mut problem = None;
+    let report = until!(format!("{timeline} is restored: {problem:?}"), {
+        let request = request.clone();
+        let response =
+            session.call_any(async move |node| node.restore(request, Requester::default()).await).await?;
+        response.map_err(|error| problem = Some(error)).ok()
+    });
+    session.trace(format_args!("restores {report:?}"));
+    if report.restored.topics.iter().any(|topic| topic.missing > 0 || topic.obstacle.is_some()) {
+        return Err(format!("The restore is incomplete: {report:?}."));
+    }
+    Ok(report.warnings)
+}
+
+/// Promotes a standby. Returns the warnings.
+pub async fn promote(mut session: Session) -> Result<Vec<String>, String> {
+    let mut problem = None;
+    let report = until!(format!("the standby is promoted: {problem:?}"), {
+        let response = session.call_any(async |node| node.promote(PromoteRequest::default()).await).await?;
+        response.map_err(|error| problem = Some(error)).ok()
+    });
+    session.trace(format_args!("is promoted: {report:?}"));
+    Ok(report.obstacles)
+}

@@ -1,0 +1,316 @@
+//! A run that rolls back and clones whole clusters, which share an object store and run an
+//! [exactly-once application](crate::clients::archive::pipeline). In the end, production is lost at a random
+//! instant, and the application continues on a restore and on a promoted standby. The README has the rules.
+
+mod owners;
+mod world;
+
+use std::time::Duration;
+
+use chronik_broker::SnapshotUse;
+use rand::{Rng, RngExt};
+
+use crate::clients::archive::histories::{self as operator, Extent};
+use crate::clients::archive::pipeline::{Ledger, Pipeline, Progress};
+use crate::cluster::Cluster;
+use crate::network::MachineId;
+use crate::run::{Plan, processor_time};
+use crate::snapshots::{self, Snapshots};
+use crate::store::KEEP_DELETED;
+use crate::system::date_ms;
+use crate::trace::Trace;
+use world::SiteId::{self, Production};
+use world::World;
+
+/// The heartbeat interval and the election timeout, which are long to save CPU time.
+const TIMING: (Duration, Duration) = (Duration::from_millis(400), Duration::from_millis(1600));
+const RETENTION_CHECK_INTERVAL: Duration = Duration::from_secs(3);
+/// The longest time between the first and the last of staggered snapshots.
+const SNAPSHOT_SPREAD: Duration = Duration::from_secs(6);
+/// `keep_deleted_ms` of a cluster whose garbage collection the run waits for.
+const SHORT_KEEP_DELETED: Duration = Duration::from_mins(1);
+
+/// How a copy of production is made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Method {
+    /// Simultaneous snapshots are simply started.
+    Unmarked,
+    /// The operator marks simultaneous snapshots as restored or cloned.
+    Marked,
+    /// The same with staggered snapshots.
+    Staggered,
+}
+
+/// The number of nodes, and the method of the first fork.
+const CASES: [(MachineId, Method); 5] = [
+    (1, Method::Unmarked),
+    (1, Method::Marked),
+    (3, Method::Unmarked),
+    (3, Method::Marked),
+    (3, Method::Staggered),
+];
+
+struct Scenario {
+    world: World,
+    /// Production's timeline, and the work that it has certainly archived there.
+    timeline: String,
+    archived: Progress,
+    /// The stages that have begun, in words.
+    stages: Vec<String>,
+}
+
+/// Runs the clusters. Returns a summary in one line, and what was wrong, in whole sentences.
+pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
+    let began = processor_time();
+    let (nodes, method) = CASES[(plan.seed / 2) as usize % CASES.len()];
+    let mut scenario = Scenario {
+        world: World::new(plan, trace),
+        timeline: String::new(),
+        archived: Progress::default(),
+        stages: Vec::new(),
+    };
+    let result = scenario.run(nodes, method, plan.seed.is_multiple_of(2));
+    let Scenario { world, stages, .. } = scenario;
+    let (virtually, really) =
+        (world.now().as_secs_f64(), processor_time().saturating_sub(began).as_secs_f64());
+    let line = format!(
+        "seed {}: {}, cluster of {nodes}, {}, {} faults in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
+        plan.seed,
+        if result.is_ok() { "good" } else { "BAD" },
+        stages.join(", "),
+        world.faults + world.store.faults(),
+        virtually / 60.0,
+        virtually / really,
+        trace.checksum()
+    );
+    (line, result.err().into_iter().collect())
+}
+
+impl Scenario {
+    fn run(&mut self, nodes: MachineId, mut method: Method, mut rolls_back: bool) -> Result<(), String> {
+        self.bootstrap(Production, nodes);
+        self.world.call(Production, Pipeline::create_topics)?;
+        self.world.start_pipeline(Production);
+        self.world.pass(3..6)?;
+        self.checkpoint()?;
+        loop {
+            let is_last = self.world.random.random_ratio(3, 4);
+            if rolls_back {
+                self.roll_back(method, is_last)?;
+            } else {
+                self.clone_production(method)?;
+            }
+            if is_last {
+                return self.lose_production(nodes);
+            }
+            method = CASES[self.world.random.random_range(0..if nodes == 1 { 2 } else { CASES.len() })].1;
+            rolls_back = self.world.random.random();
+        }
+    }
+
+    fn roll_back(&mut self, method: Method, is_last: bool) -> Result<(), String> {
+        self.stages.push(format!("rollback ({method:?})"));
+        let (mut copy, ledger) = self.copy_production(method)?;
+        let has_diverged = self.world.random.random();
+        if has_diverged {
+            self.checkpoint()?;
+        }
+        let abandoned = self.world.destroy(Production).fork(self.archived);
+        let (old_timeline, forked_at) = (self.timeline.clone(), self.world.now());
+        // With so short a retention, later snapshots could outlive their tiered records.
+        let expires = is_last && method != Method::Unmarked && self.world.random.random_ratio(1, 3);
+        if expires {
+            shorten_retention(&mut copy);
+        }
+        if method != Method::Unmarked {
+            snapshots::mark(&mut copy, SnapshotUse::Rollback)?;
+        }
+        self.world.add(Production, copy);
+        self.world.start_faults(Production);
+        self.continue_pipeline(Production, ledger)?;
+        self.checkpoint()?;
+        self.world.call(Production, operator::wait_tiered)?;
+        // A history that has archived nothing since the snapshots needs no timeline of its own.
+        let is_separate = has_diverged || self.timeline != old_timeline;
+        if expires {
+            self.wait_for_garbage_collection()?;
+        } else if is_separate && self.world.now() < forked_at + KEEP_DELETED * 3 / 4 {
+            self.stages.push("restore of the abandoned history".into());
+            self.check_restore(old_timeline, Extent::Latest, abandoned)?;
+        }
+        self.world.audit(Production)
+    }
+
+    fn clone_production(&mut self, method: Method) -> Result<(), String> {
+        self.stages.push(format!("clone ({method:?})"));
+        let (mut copy, ledger) = self.copy_production(method)?;
+        let has_moved = self.world.random.random_ratio(2, 3);
+        if has_moved {
+            copy.machines.keys().for_each(|id| copy.network.dns().rename(*id));
+            copy.update_addresses();
+        }
+        let pauses = has_moved || method != Method::Unmarked;
+        // An unmarked clone looks like the original itself until that writes to the store again. At new
+        // addresses it waits for a heartbeat, which no fault may delay.
+        let needs_heartbeat = method == Method::Unmarked && has_moved && self.world.random.random();
+        if needs_heartbeat {
+            self.world.stop_faults();
+        } else if method == Method::Unmarked {
+            self.checkpoint()?;
+            self.world.start_pipeline(Production);
+        }
+        shorten_retention(&mut copy);
+        if method != Method::Unmarked {
+            snapshots::mark(&mut copy, SnapshotUse::Clone)?;
+        }
+        self.world.add(SiteId::Clone, copy);
+        if !needs_heartbeat {
+            self.world.start_faults(SiteId::Clone);
+        }
+        self.continue_pipeline(SiteId::Clone, ledger)?;
+        self.world.stop_faults();
+        self.world.stop_pipeline(SiteId::Clone)?;
+        self.checkpoint()?;
+        self.world.audit(SiteId::Clone)?;
+        if self.world.random.random_ratio(2, 3) {
+            self.stages.push("restore of the clone".into());
+            if pauses {
+                self.world.call(SiteId::Clone, operator::resume_archiving)?;
+            }
+            let timeline = self.world.call(SiteId::Clone, operator::wait_archived)?;
+            self.world.call(SiteId::Clone, operator::wait_tiered)?;
+            self.world.audit(SiteId::Clone)?;
+            let ledger = self.world.site(SiteId::Clone).pipeline.ledger();
+            self.check_restore(timeline, Extent::Latest, ledger)?;
+        }
+        self.world.call(SiteId::Clone, operator::delete_topics)?;
+        self.world.pass(10..20)?;
+        if self.world.random.random_ratio(1, 3) {
+            self.wait_for_garbage_collection()?;
+        }
+        self.world.destroy(SiteId::Clone);
+        self.world.call(Production, operator::wait_tiered)?;
+        self.world.audit(Production)
+    }
+
+    /// Destroys production in the middle of its work. A standby and a restore must continue that work.
+    fn lose_production(&mut self, nodes: MachineId) -> Result<(), String> {
+        self.stages.push("promotion".into());
+        let standby_nodes = if self.world.random.random_ratio(1, 3) { nodes } else { 1 };
+        self.bootstrap(SiteId::Standby, standby_nodes);
+        self.world.call(SiteId::Standby, |session| {
+            operator::restore(session, self.timeline.clone(), Extent::Follow)
+        })?;
+        self.world.start_pipeline(Production);
+        self.world.start_faults(Production);
+        self.world.start_faults(SiteId::Standby);
+        self.world.pass(3..10)?;
+        let at_ms = date_ms();
+        self.world.pass(3..10)?;
+        let ledger = self.world.destroy(Production).fork(self.archived);
+        self.world.stop_faults();
+        let warnings = self.world.call(SiteId::Standby, operator::promote)?;
+        self.check_successor(SiteId::Standby, ledger.clone(), &warnings)?;
+        self.stages.push("restore".into());
+        self.check_restore(self.timeline.clone(), Extent::Latest, ledger.clone())?;
+        self.stages.push("restore to a time".into());
+        self.check_restore(self.timeline.clone(), Extent::Until(at_ms), ledger)
+    }
+
+    /// Takes snapshots while production works under faults, and lets it continue. Returns a cluster with
+    /// these disks, which is off, and its ledger.
+    fn copy_production(&mut self, method: Method) -> Result<(Cluster, Ledger), String> {
+        let world = &mut self.world;
+        let first_pass = snapshots::first_pass(&world.site(Production).cluster);
+        world.start_pipeline(Production);
+        world.start_faults(Production);
+        world.pass(2..25)?;
+        let durable = world.site(Production).pipeline.ledger().durable;
+        let spread = if method == Method::Staggered { SNAPSHOT_SPREAD } else { Duration::ZERO };
+        let mut snapshots = Snapshots::schedule(&mut world.site(Production).cluster, spread);
+        while !snapshots.take_due(&mut world.site(Production).cluster) {
+            world.step()?;
+        }
+        let mut ledger = world.site(Production).pipeline.ledger().fork(durable);
+        if method == Method::Staggered {
+            ledger.allow_torn_transactions();
+        }
+        if world.random.random() {
+            snapshots.add_leftovers(&first_pass)?;
+        }
+        world.pass(2..20)?;
+        let mut copy =
+            Cluster::empty(world.random.next_u64(), world.trace.clone(), Some(world.store.clone()));
+        snapshots.restore(&mut copy);
+        Ok((copy, ledger))
+    }
+
+    /// Starts the application as soon as a copy serves, and lets it work for a while.
+    fn continue_pipeline(&mut self, id: SiteId, ledger: Ledger) -> Result<(), String> {
+        self.world.attach(id, ledger)?;
+        self.world.start_pipeline(id);
+        self.world.pass(5..25)
+    }
+
+    /// Ends the faults and production's application. Production must then archive everything unaided.
+    fn checkpoint(&mut self) -> Result<(), String> {
+        self.world.stop_faults();
+        self.world.stop_pipeline(Production)?;
+        self.timeline = self.world.call(Production, operator::wait_archived)?;
+        self.archived = self.world.site(Production).pipeline.ledger().durable;
+        Ok(())
+    }
+
+    fn check_restore(&mut self, timeline: String, extent: Extent, ledger: Ledger) -> Result<(), String> {
+        self.bootstrap(SiteId::Restore, 1);
+        let warnings =
+            self.world.call(SiteId::Restore, |session| operator::restore(session, timeline, extent))?;
+        self.check_successor(SiteId::Restore, ledger, &warnings)
+    }
+
+    /// Checks a cluster that has its records from the archive, before and after the application continues there.
+    fn check_successor(&mut self, id: SiteId, ledger: Ledger, warnings: &[String]) -> Result<(), String> {
+        // No object is lost, and no fault since the last checkpoint has lasted for a minute.
+        if let Some(warning) = warnings.iter().find(|warning| warning.contains("may be incomplete")) {
+            return Err(format!("{id:?} warns about an undamaged archive: {warning}"));
+        }
+        self.world.attach(id, ledger)?;
+        self.world.audit(id)?;
+        self.world.start_pipeline(id);
+        self.world.pass(1..3)?;
+        self.world.stop_pipeline(id)?;
+        self.world.audit(id)?;
+        self.world.destroy(id);
+        Ok(())
+    }
+
+    fn wait_for_garbage_collection(&mut self) -> Result<(), String> {
+        self.stages.push("garbage collection".into());
+        let seconds = SHORT_KEEP_DELETED.as_secs();
+        self.world.pass(seconds * 3 / 2..seconds * 2)
+    }
+
+    fn bootstrap(&mut self, id: SiteId, nodes: MachineId) {
+        let world = &mut self.world;
+        let mut cluster =
+            Cluster::new(nodes, world.random.next_u64(), world.trace.clone(), Some(world.store.clone()));
+        cluster.destroy();
+        for machine in cluster.machines.values_mut() {
+            machine.set_timing(TIMING);
+            machine.set_retention_check_interval(RETENTION_CHECK_INTERVAL);
+            if nodes == 1 {
+                let config = machine.config_mut();
+                (config.replication_factor, config.min_insync_replicas) = (1, 1);
+            }
+        }
+        world.add(id, cluster);
+    }
+}
+
+fn shorten_retention(cluster: &mut Cluster) {
+    for store in
+        cluster.machines.values_mut().filter_map(|machine| machine.config_mut().object_store.as_mut())
+    {
+        store.keep_deleted = SHORT_KEEP_DELETED;
+    }
+}
