@@ -128,7 +128,7 @@ pub fn add_leftovers(disk: &MemoryDisk, earlier: &MemoryDisk) -> Result<usize, S
         let (wal, recovered) = read_wal(disk).map_err(|error| error.to_string())?;
         let log = |id| (id, wal.group(id).is_quarantined(), wal.group(id).state());
         Ok::<_, String>((
-            (recovered.has_lost_writes, Vec::from_iter(wal.groups().into_iter().map(log))),
+            (recovered.has_lost_writes, wal.groups().into_iter().map(log).collect::<Vec<_>>()),
             recovered.corruptions,
         ))
     };

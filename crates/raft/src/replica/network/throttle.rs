@@ -133,7 +133,7 @@ mod tests {
         let (throttle, start, replica) = (Throttle::new(1), Instant::now(), RaftNodeId::new(2, 1));
         throttle.admit(100).await;
         tokio::join!(throttle.admit_to((7, replica), 0), async {
-            throttle.set_exempt([(7, replica)].into())
+            throttle.set_exempt([(7, replica)].into());
         });
         throttle.admit_to((7, replica), 1000).await;
         assert_eq!(start.elapsed(), Duration::ZERO);
