@@ -110,6 +110,7 @@ def test_a_rollback_continues_in_a_new_timeline_and_the_earlier_one_stays_until_
         wait_archived(cluster, 40)
         assert kinds(cluster, "tiered") == restored(cluster, "current") == {"shared": 20, "new": 20}
         assert restored(cluster, "earlier", "--cluster-id", earlier) == {"shared": 20, "original": 20}
+        assert "--cluster-id" in cluster.nodes[0].ctl("restore", "plain", "--as", "old", "--at", "1h").stderr
         assert findings(cluster)["archive_forked"]["objects"] == [earlier]
 
         ctl(cluster, "topic", "delete", "tiered", "--yes")
@@ -138,6 +139,7 @@ def test_a_clone_serves_without_touching_the_archive_until_it_gets_its_own_timel
         paused = until(lambda: findings(clone).get("archive_paused"), "the clone pauses", SECONDS)
         assert "chronikctl backup resume" in paused["message"] and paused["severity"] == "warning"
         assert kinds(clone, "tiered") == {"shared": 20, "test": 20}
+        assert [entry["own"] for entry in ctl(clone, "backup", "list")["clusters"]] == [False]
         for command in (["backup", "verify"], ["restore", "plain", "--as", "copy"]):
             assert "another history" in clone.nodes[0].ctl(*command).stderr
         with prompt(clone, tmp_path) as terminal:

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::Archive;
+use super::timelines::TIMELINES;
 use chronik_admin::ArchiveMetrics;
 use chronik_archive::progress::UploadProgress;
 use chronik_archive::schedule::millis;
@@ -46,7 +47,7 @@ impl Archive {
             ],
             failed_requests: count(|usage| &usage.failures),
             uploaded_bytes: count(|usage| &usage.uploaded_bytes),
-            standby_lag_seconds: self.followed_ms.lock().map(age),
+            standby_lag_seconds: self.current_as_of_ms().map(age),
             is_standby_failing: is_standby.then(|| !self.standby_errors.lock().is_empty()),
         })
     }
@@ -61,7 +62,7 @@ impl Archive {
             store: format!("{} {}", config.backend, config.bucket),
             behind_since_ms: self.behind_since_ms(),
             trouble: paused
-                .map(|cause| match self.errors.lock().get(super::timelines::TIMELINES) {
+                .map(|cause| match self.errors.lock().get(TIMELINES) {
                     Some(error) => format!("{cause}; the last attempt failed: {error}"),
                     None => cause,
                 })
@@ -72,9 +73,15 @@ impl Archive {
             is_foreign: identity.is_foreign,
             is_versioned: self.lazy_store.opened().is_some_and(|store| store.is_versioned()),
             incomplete: self.lost().into_iter().map(|(group, _)| group).collect(),
-            followed_ms: *self.followed_ms.lock(),
+            followed_ms: self.current_as_of_ms(),
             follow_trouble: self.standby_errors.lock().values().cloned().collect::<Vec<_>>().join("; "),
         })
+    }
+
+    /// The time up to which a standby has its primary's records. It is unknown once the primary has left the timeline.
+    fn current_as_of_ms(&self) -> Option<i64> {
+        let has_ended = self.standby_errors.lock().contains_key(TIMELINES);
+        self.followed_ms.lock().filter(|_| !has_ended)
     }
 
     /// When the oldest record or change of a share group was written that is not in the archive yet, in milliseconds since 1970.

@@ -49,7 +49,9 @@ impl Archive {
     pub(crate) async fn clusters(&self) -> Result<ArchivedClusters, ServiceError> {
         let store = self.store_for_operators().await?;
         let image = self.context.metadata.image();
-        let clusters = clusters(&store, image.timeline()).await.map_err(|e| lost(&e))?;
+        let clusters = clusters(&store, image.timeline().filter(|_| self.fork().is_none()))
+            .await
+            .map_err(|e| lost(&e))?;
         Ok(ArchivedClusters { clusters })
     }
 

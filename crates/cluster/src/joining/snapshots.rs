@@ -52,6 +52,7 @@ impl JoiningNode {
             cluster_id: identity.cluster_id.clone(),
             founders: identity.founders.clone(),
             metadata: copy.map(|copy| copy.last),
+            history: image.and_then(crate::snapshots::history),
             peers: BTreeMap::new(),
         };
         inbox.open(own.clone());

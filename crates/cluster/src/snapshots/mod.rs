@@ -71,6 +71,8 @@ pub(crate) struct Report {
     pub(crate) founders: Vec<InitialVoter>,
     /// [`MetadataCopy::last`], if the node has a usable copy.
     pub(crate) metadata: Option<(u64, u64)>,
+    /// The [`history`] of that copy.
+    pub(crate) history: Option<(BrokerId, i64)>,
     /// The Raft addresses of the nodes whose reports it has, including its own.
     pub(crate) peers: BTreeMap<BrokerId, String>,
 }
@@ -112,6 +114,11 @@ impl ReportInbox {
     }
 }
 
+/// Identifies the history of a cluster that was rolled back or cloned, by its last recovery.
+pub(crate) fn history(image: &MetadataImage) -> Option<(BrokerId, i64)> {
+    image.snapshot_recovery().and(image.recovered_from())
+}
+
 /// Returns the members that continue, if `me` is the source. `image` is its copy of the metadata, and `unmarked` are the
 /// members that run without a mark. The error says what the node waits for.
 pub(crate) fn decide(
@@ -129,7 +136,24 @@ pub(crate) fn decide(
     };
     let command = source.purpose.command();
     if let Some(id) = unmarked.first() {
-        return Err(format!("node {id} is running: stop it, and run `{command}` there or add --cancel here"));
+        return Err(format!(
+            "node {id} is running without a mark. If its disk was restored too, stop it and run `{command}` there. If \
+             this node is a copy that is to run beside it, stop this node, give it peers of its own and run \
+             `chronik-server mark-cloned`"
+        ));
+    }
+    // This node may have recovered with these marks already, and then crashed.
+    let is_foreign = |report: &&Report| {
+        report.metadata.is_some()
+            && report.history != source.history
+            && image.snapshot_recovery().and_then(|it| it.incarnation(&report.broker.mark)).is_none()
+    };
+    if let Some(other) = reports.values().find(is_foreign) {
+        return Err(format!(
+            "the snapshots of nodes {me} and {} belong to different histories, because a rollback or a cloning lies \
+             between them: restore all nodes from one set of snapshots",
+            other.broker.id
+        ));
     }
     let is_member = |broker: &RestoredBroker| {
         image.broker(broker.id).is_some_and(|member| member.directory_id == broker.directory_id)

@@ -14,6 +14,7 @@ fn report(id: BrokerId, index: u64, peers: &[BrokerId]) -> Report {
         cluster_id: "c".into(),
         founders: Vec::new(),
         metadata: Some((1, index)),
+        history: None,
         peers: peers.iter().map(|peer| (*peer, String::new())).collect(),
     }
 }
@@ -73,4 +74,10 @@ fn a_node_is_lost_only_if_it_does_not_run() {
 fn reports_of_another_cluster_or_purpose_are_rejected() {
     assert_waits(&[Report { cluster_id: "other".into(), ..report(1, 9, &[2]) }], "belongs to cluster c");
     assert_waits(&[Report { purpose: SnapshotUse::Clone, ..report(1, 9, &[2]) }], "mark-cloned");
+}
+
+#[test]
+fn snapshots_of_different_histories_are_not_merged() {
+    let others = [report(1, 4, &[2]), Report { history: Some((1, 7)), ..report(3, 4, &[2]) }];
+    assert_waits(&others, "nodes 2 and 3 belong to different histories");
 }

@@ -112,12 +112,25 @@ pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnaps
         |n| format!("{n} being restored from the archive: clients wait until the restore completes"),
         "backup status",
     );
-    let followed = snapshot.image.following().map(|cluster| format!("cluster {cluster}"));
+    about_the_standby(findings, snapshot);
+}
+
+/// Adds that this is a standby, as a warning if an error has stopped it.
+fn about_the_standby(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let Some(cluster) = snapshot.image.following() else { return };
+    let mut archives = snapshot.reports.values().filter_map(|known| known.node.archive.as_ref());
+    let stopped = archives.find(|archive| {
+        !archive.follow_trouble.is_empty()
+            && archive.followed_ms.is_none_or(|ms| snapshot.taken_at_ms - ms > LATE_MS)
+    });
     findings.add(
         "standby",
-        Severity::Info,
-        followed.into_iter().collect(),
-        |other| format!("this is the standby of {other}: writes are rejected until it is promoted"),
+        if stopped.is_some() { Severity::Warning } else { Severity::Info },
+        vec![format!("cluster {cluster}")],
+        |other| match stopped {
+            Some(archive) => format!("this standby of {other} is not following: {}", archive.follow_trouble),
+            None => format!("this is the standby of {other}: writes are rejected until it is promoted"),
+        },
         "backup status",
     );
 }

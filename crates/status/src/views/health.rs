@@ -337,15 +337,16 @@ fn about_losses(
     partitions: &[impl Borrow<PartitionView>],
 ) {
     let is_recent = |at_ms: i64| snapshot.taken_at_ms - at_ms < LOSS_REPORTED_MS;
+    let cause = match snapshot.image.snapshot_recovery() {
+        Some(_) => "a restore of snapshots or a loss of quorum",
+        None => "a loss of quorum",
+    };
     let metadata = snapshot.image.recovered_from().filter(|(_, at_ms)| is_recent(*at_ms));
     findings.add(
         "recovered_metadata",
         Severity::Info,
         metadata.iter().map(|(node, _)| format!("node {node}")).collect(),
-        |_| {
-            "the metadata was recovered from one node after losing its quorum: recent changes may be missing"
-                .into()
-        },
+        |_| format!("the metadata was recovered from one node after {cause}: recent changes may be missing"),
         "topic list",
     );
     let is_reported = |p: &&PartitionView| p.recovered.as_ref().is_some_and(|r| is_recent(r.at_ms));
@@ -355,7 +356,7 @@ fn about_losses(
         "recovered_partitions",
         Severity::Info,
         recovered.iter().map(|p| name(&p.topic, p.partition)).collect(),
-        |n| format!("{n} recovered from one replica after the others were lost: acknowledged records may be missing"),
+        |n| format!("{n} recovered from one replica after {cause}: acknowledged records may be missing"),
         &next.unwrap_or_default(),
     );
 }

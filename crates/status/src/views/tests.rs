@@ -478,3 +478,23 @@ fn a_live_node_is_not_healthy_until_it_reports_that_it_serves() {
     snapshot.missing = vec![2];
     assert_eq!(outline(&snapshot), "Degraded; node_not_reporting node 2");
 }
+
+#[test]
+fn a_standby_that_an_error_has_stopped_is_not_healthy() {
+    let mut snapshot = cluster_snapshot();
+    let now = snapshot.taken_at_ms;
+    Arc::make_mut(&mut snapshot.image).apply(Command::Follow { cluster: Some("primary".into()) }).unwrap();
+    for (error, followed_ms, expected) in [
+        ("", None, Severity::Info),
+        ("timed out", Some(now), Severity::Info),
+        ("timed out", Some(now - 61_000), Severity::Warning),
+        ("its timeline has ended", None, Severity::Warning),
+    ] {
+        change_known(&mut snapshot, 1, |known| {
+            let archive = known.node.archive.get_or_insert_default();
+            (archive.follow_trouble, archive.followed_ms) = (error.into(), followed_ms);
+        });
+        let finding = report(&snapshot).findings.into_iter().find(|it| it.code == "standby").unwrap();
+        assert_eq!(finding.severity, expected, "{error}");
+    }
+}

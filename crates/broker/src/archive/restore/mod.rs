@@ -98,18 +98,28 @@ impl Archive {
             self.context.metadata.propose(command, TIMEOUT).await?;
         }
         let found = settings::read(&store, &cluster, at_ms).await.map_err(|e| lost(&e))?;
+        let image = self.context.metadata.image();
+        let naming_earlier = |error: ServiceError| match image.timelines().earlier().last() {
+            Some(earlier) if image.timeline() == Some(&cluster) => {
+                let remedy = format!(
+                    "{}; for the time before this timeline, use --cluster-id {}",
+                    error.remedy, earlier.name
+                );
+                ServiceError { remedy, ..error }
+            }
+            _ => error,
+        };
         let Some(mut settings) = found else {
             let detail = format!("cluster {cluster} has nothing in the archive from that time");
-            return Err(unknown("unknown_cluster", detail, None, "chronikctl backup list"));
+            return Err(naming_earlier(unknown("unknown_cluster", detail, None, "chronikctl backup list")));
         };
-        let image = self.context.metadata.image();
         if image.timeline() == Some(&cluster) && self.fork().is_none() {
             // The metadata is more recent than the archived settings.
             for topic in &mut settings.topics {
                 topic.inherits_from = settings::inherits_from(&image, topic.id);
             }
         }
-        let chosen = choose(&settings, &cluster, topic.as_deref())?;
+        let chosen = choose(&settings, &cluster, topic.as_deref()).map_err(naming_earlier)?;
         let wanted = searched(&settings, &chosen);
         let search = Search::begin(store, &cluster, &wanted, at_ms).await.map_err(|e| lost(&e))?;
         let (mut with_offsets, mut report) = (BTreeSet::new(), RestoreReport::default());
