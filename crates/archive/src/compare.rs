@@ -1,4 +1,4 @@
-//! Compares archived records with the live log, by the offsets and checksums of their batches.
+//! Compares archived records with the live log, by the offsets, checksums and leader epochs of their batches.
 //!
 //! Must never: report a difference that compaction, retention or tiering has caused.
 
@@ -25,6 +25,8 @@ pub struct Checksums {
     pub batches: Vec<(i64, u32)>,
     /// The end of the log.
     pub log_end: i64,
+    /// The leader epoch of the last requested offset. The log knows it for tiered records too.
+    pub last_epoch: Option<i32>,
 }
 
 impl Checksums {
@@ -34,7 +36,7 @@ impl Checksums {
         let counts = |header: &BatchHeader| header.count > 0 && offsets.contains(&header.base_offset);
         let headers = batches(records).map_while(Result::ok).map(|(header, _)| header).filter(counts);
         let batches = headers.map(|header| (header.base_offset, header.crc)).collect();
-        Self { offsets, batches, log_end }
+        Self { offsets, batches, log_end, last_epoch: None }
     }
 }
 
@@ -52,7 +54,14 @@ pub async fn compare(archived: &ArchivedRange, log: &dyn LiveLog) -> Result<Comp
     let (Range { start: mut at, end }, mut equal) = (archived.offsets.clone(), 0);
     while at < end {
         let live = log.checksums(at..end).await?;
-        if end > live.log_end || Checksums::of(&archived.records, live.offsets.clone(), live.log_end) != live
+        let is_of_later_epoch = |header: BatchHeader| {
+            header.count > 0
+                && header.base_offset < end
+                && live.last_epoch.is_some_and(|last| header.leader_epoch > last)
+        };
+        if end > live.log_end
+            || Checksums::of(&archived.records, live.offsets.clone(), end).batches != live.batches
+            || batches(&archived.records).map_while(Result::ok).any(|(header, _)| is_of_later_epoch(header))
         {
             return Ok(Comparison::Different);
         }

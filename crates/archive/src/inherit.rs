@@ -42,6 +42,7 @@ impl SharedSegments {
         Box::pin(async move {
             let mut all = store.segments(source, key.0, key.1).await?;
             all.retain(|segment| scope.may_read(segment));
+            let all = without_foreign(store, all, scope.local_start, log).await?;
             let layout = Layout::of(&all);
             let coverage = layout.coverage(layout.choose(None, scope.first_kept)).0.into_iter();
             let mut segments: Vec<_> =
@@ -124,6 +125,30 @@ impl SharedSegments {
     }
 }
 
+/// Removes the segments with which a clone of version 2.5 or earlier has hidden tiered records.
+async fn without_foreign(
+    store: &Store,
+    mut all: Vec<RemoteSegment>,
+    local_start: i64,
+    log: &dyn LiveLog,
+) -> Result<Vec<RemoteSegment>, StoreError> {
+    all.sort_by_key(|segment| segment.part);
+    let (mut own, mut end) = (Vec::new(), 0);
+    for segment in all {
+        let tiered = segment.part.first..segment.part.end.min(local_start);
+        if segment.copy.is_none() && !tiered.is_empty() {
+            if tiered.start < end
+                && compare_segment(store, &segment, &tiered, log).await? == Comparison::Different
+            {
+                continue;
+            }
+            end = end.max(tiered.end);
+        }
+        own.push(segment);
+    }
+    Ok(own)
+}
+
 /// Compares these offsets of a segment with the log. Nothing of a corrupt segment is compared.
 pub async fn compare_segment(
     store: &Store,
@@ -191,7 +216,12 @@ mod tests {
         fn checksums(&self, offsets: Range<i64>) -> BoxFuture<'_, Result<Checksums, String>> {
             let start = offsets.start.max(self.local_start);
             let offsets = start..offsets.end.min(start + 2);
-            Box::pin(async move { Ok(Checksums::of(&self.records(offsets.clone()).concat(), offsets, END)) })
+            Box::pin(async move {
+                Ok(Checksums {
+                    last_epoch: Some(1),
+                    ..Checksums::of(&self.records(offsets.clone()).concat(), offsets, END)
+                })
+            })
         }
     }
 
@@ -242,6 +272,18 @@ mod tests {
                 );
             }
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn tiered_records_that_an_older_clone_has_hidden_are_inherited() {
+        let (store, mut foreign) = (store().await, Log { local_start: 0, fork: 0 }.records(3..4).concat());
+        foreign[12..16].copy_from_slice(&30_i32.to_be_bytes());
+        store.write_segment("old", run(30, 3, 4), vec![foreign.into()]).await.unwrap();
+        let (log, scope) =
+            (Log { local_start: END, fork: END }, ReadScope { local_start: END, ..ReadScope::default() });
+        let shared = SharedSegments::find(&store, "old", KEY, scope, &log).await.unwrap();
+        shared.copy_to(&store, "new", 1).await.unwrap();
+        assert_eq!(verify(&store, "new", Copies::Best, END).await, (END, 0));
     }
 
     #[tokio::test(start_paused = true)]

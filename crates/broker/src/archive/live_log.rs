@@ -60,7 +60,7 @@ impl Archive {
         if offsets.end > partition.bounds().1 {
             partition.confirm_leadership().await.ok_or(PeerError::NotLeader)?;
         }
-        let log_end = partition.bounds().1;
+        let (log_end, last_epoch) = (partition.bounds().1, partition.epoch_of(offsets.end.saturating_sub(1)));
         let first_unchanged = || {
             let cleaned = partition.cleaning().map_or(0, |order| order.below);
             offsets.start.max(partition.local_log_start_offset()).max(cleaned)
@@ -68,12 +68,13 @@ impl Archive {
         loop {
             let (start, end) = (first_unchanged(), offsets.end.min(log_end));
             if start >= end {
-                return Ok(Checksums { log_end, ..Checksums::default() });
+                return Ok(Checksums { log_end, last_epoch, ..Checksums::default() });
             }
             let read = partition.read_kept(start..end, READ_BYTES).await;
             if first_unchanged() == start {
                 let slice = read.map_err(|error| error.to_string())?;
-                return Ok(Checksums::of(&slice.pieces.concat(), start..slice.offsets.end.min(end), log_end));
+                let read = Checksums::of(&slice.pieces.concat(), start..slice.offsets.end.min(end), log_end);
+                return Ok(Checksums { last_epoch, ..read });
             }
         }
     }

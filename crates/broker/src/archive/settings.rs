@@ -41,7 +41,9 @@ impl Archive {
                 .map_err(|e| StoreError::Refused(e.to_string()))
         };
         let json = current()?;
-        let same = last.as_mut().filter(|last| last.json == json);
+        let same = last
+            .as_mut()
+            .filter(|last| last.json == json && last.name.starts_with(&names::settings_folder(cluster)));
         if same.as_ref().is_some_and(|same| same.checked.elapsed() < CHECKED) {
             return Ok(());
         }

@@ -104,7 +104,11 @@ fn describe(config: &NodeConfig, identity: &Identity, copy: &std::io::Result<Met
 fn consequences(image: Option<&MetadataImage>, purpose: SnapshotUse, lost: &[BrokerId]) -> String {
     let mut text = if purpose == SnapshotUse::Clone { CLONE_EFFECT } else { ROLLBACK_EFFECT }.to_owned();
     if !lost.is_empty() {
-        let _ = writeln!(text, "Nodes {} are removed, with the records that only they have.", listed(lost));
+        let _ = writeln!(
+            text,
+            "These nodes are removed, with the records that only they have: {}.",
+            listed(lost)
+        );
     }
     if image.is_some_and(|image| image.level() < TIMELINE_LEVEL) {
         let _ =
