@@ -175,7 +175,7 @@ impl Timelines {
 
     /// Records that the metadata continues from a copy that may lack the last claims.
     pub(super) fn note_metadata_recovery(&mut self) {
-        self.is_metadata_recovered = self.last_claim > 0;
+        self.is_metadata_recovered = true;
     }
 
     /// Records that the disks were restored from snapshots. A clone stays paused.
@@ -351,6 +351,16 @@ mod tests {
         begin(&mut image, "c", "c.1");
         begin(&mut image, "c", "c.2");
         assert_eq!((claim(&mut image, 1), image.timeline()), (None, Some("c.1")));
+    }
+
+    #[test]
+    fn a_recovery_continues_from_the_archive_even_if_it_has_lost_all_claims() {
+        let (mut image, (lost, partitions)) = (cluster(), Default::default());
+        image.apply(Command::Recover { lost, partitions, metadata_from: Some(1), now_ms: 1 }).unwrap();
+        image.timelines.diverge(Fork::SuspectedClone);
+        assert!(image.timelines.continues_logs());
+        image.timelines.note_rollback();
+        assert!(!image.timelines.continues_logs());
     }
 
     #[test]

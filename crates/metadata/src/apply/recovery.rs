@@ -36,7 +36,7 @@ impl MetadataImage {
                 return Err(MetadataError::LastBroker { id: broker.id });
             }
         }
-        if metadata_from.is_some() {
+        if metadata_from.is_some() && self.level >= crate::TIMELINE_LEVEL {
             after.timelines.note_metadata_recovery();
         }
         after.level = after.level.max(RECOVERY_LEVEL);
