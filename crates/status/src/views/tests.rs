@@ -483,7 +483,9 @@ fn a_live_node_is_not_healthy_until_it_reports_that_it_serves() {
 fn a_standby_that_an_error_has_stopped_is_not_healthy() {
     let mut snapshot = cluster_snapshot();
     let now = snapshot.taken_at_ms;
-    Arc::make_mut(&mut snapshot.image).apply(Command::Follow { cluster: Some("primary".into()) }).unwrap();
+    let image = Arc::make_mut(&mut snapshot.image);
+    image.apply(Command::RaiseLevel { level: chronik_metadata::LEVELS.newest }).unwrap();
+    image.apply(Command::Follow { cluster: Some("primary".into()) }).unwrap();
     for (error, followed_ms, expected) in [
         ("", None, Severity::Info),
         ("timed out", Some(now), Severity::Info),
