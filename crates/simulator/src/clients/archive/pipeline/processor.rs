@@ -46,9 +46,10 @@ impl Processor {
     pub async fn run(mut self, pipeline: &Pipeline) -> Result<(), String> {
         let (number, mut state, mut last_success) = (self.number, None, Instant::now());
         while last_success.elapsed() < PATIENCE {
-            let (identity, offset) = match state {
-                Some(state) => state,
-                None => until!(format!("processor {number} starts"), self.init().await),
+            let (identity, offset) = if let Some(state) = state {
+                state
+            } else {
+                until!(format!("processor {number} starts"), self.init().await)
             };
             state = Some((identity, offset));
             if pipeline.is_stopping.load(Relaxed) && offset >= pipeline.ledger.lock().inputs.len() {
