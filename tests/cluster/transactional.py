@@ -138,9 +138,13 @@ def answer(ask, what):
 
 def ends(cluster, topic, partitions=1, isolation="read_uncommitted"):
     """The high watermark of each partition; with `read_committed` its last stable offset."""
-    with contextlib.closing(consumer_of(cluster, "nobody", isolation)) as consumer:
-        ask = lambda: [consumer.get_watermark_offsets(TopicPartition(topic, index), 10)[1] for index in range(partitions)]
-        return answer(ask, f"the ends of {topic} are told")
+
+    def ask():
+        # A consumer that has cached a partition without a leader can keep failing, so each attempt has its own.
+        with contextlib.closing(consumer_of(cluster, "nobody", isolation)) as consumer:
+            return [consumer.get_watermark_offsets(TopicPartition(topic, index), 10)[1] for index in range(partitions)]
+
+    return answer(ask, f"the ends of {topic} are told")
 
 
 def offsets_by(consumer, topic, partitions, seconds):
