@@ -11,6 +11,18 @@ from watchdog import WATCHDOG, file_name
 KEPT_LOGS = pathlib.Path(os.environ.get("CHRONIK_TEST_LOGS", REPOSITORY / "target" / "test-logs"))
 START_TIME = time.strftime("%Y%m%d-%H%M%S")
 HAS_FAILED = pytest.StashKey()
+# These files take about a minute or more. They start first, so that no worker runs one while the others have finished.
+LONG_FILES = {
+    "test_background_tasks.py",
+    "test_clients.py",
+    "test_finding_events.py",
+    "test_guide.py",
+    "test_kill.py",
+    "test_security.py",
+    "test_snapshots.py",
+    "test_stored_data.py",
+    "test_timelines.py",
+}
 
 
 def pytest_configure():
@@ -18,6 +30,7 @@ def pytest_configure():
 
 
 def pytest_collection_modifyitems(items):
+    items.sort(key=lambda item: item.path.name not in LONG_FILES)
     for item in items:
         if item.get_closest_marker("root") and os.geteuid() != 0:
             item.add_marker(pytest.mark.skip(reason="only root can make network namespaces and boot machines"))

@@ -20,10 +20,15 @@ def pytest_collection_modifyitems(items):
     items.sort(key=lambda item: item.get_closest_marker("kills") is not None)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def cluster():
-    """Three nodes for all tests that leave them alive. They have the thread layout of a small machine."""
+    """Three nodes for the tests of one file that leave them alive. They have the thread layout of a small machine.
+
+    They end with the file, because a few idle seconds cost as much CPU time as a start.
+    """
     with clusters.Cluster(3, settings=clusters.UNHURRIED, threads=2) as running:
+        running.wait_in_sync("__cluster_history")
+        running.wait_settled()
         yield running
 
 

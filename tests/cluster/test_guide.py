@@ -9,6 +9,7 @@ What a fence says is what is done with its block:
     sh        not run; it must be shell, its commands exist and so do the files of this repository (see NOT_RUN)
 """
 
+import functools
 import json
 import re
 import subprocess
@@ -137,10 +138,11 @@ def commands():
 
 
 def test_every_command_that_is_not_run_exists(tmp_path):
+    help_of = functools.cache(lambda *words: ctl(*words, "--help", home=tmp_path))
     for command, page in commands():
         words = re.match(r"(?:[a-z][a-z-]*(?:\s+|$))*", command)[0].split()
         flags = re.findall(r"(?<!\S)--?[a-z][a-z-]*", command)
-        shown = ctl(*words, "--help", home=tmp_path)
+        shown = help_of(*words)
         assert shown.returncode == 0, f"{page}: `chronikctl {command}`: {shown.stderr}"
         unknown = [flag for flag in flags if not re.search(rf"(?<![\w-]){flag}(?![\w-])", shown.stdout)]
         assert not unknown, f"{page}: `chronikctl {command}`: there is no {unknown}"

@@ -394,7 +394,9 @@ def test_where_an_operator_moves_partitions_the_balancer_leaves_them(topic):
 
 @pytest.mark.timeout(420)
 @pytest.mark.parametrize("node_class", [clusters.Node, ConventionalNode], ids=["one peer", "no configuration"])
-def test_one_node_becomes_three_and_no_client_is_restarted(topic, node_class, default_ports):
+def test_one_node_becomes_three_and_no_client_is_restarted(topic, node_class, request):
+    if node_class is ConventionalNode:
+        request.getfixturevalue("default_ports")
     by_hand, by_rebalance, read_in_part = (f"{topic}-{name}" for name in ("by-hand", "by-rebalance", "read-in-part"))
     records = [("one-key", f"value {number}") for number in range(10)]
     with clusters.Cluster(1, node_class) as growing:
