@@ -14,6 +14,7 @@ HAS_FAILED = pytest.StashKey()
 # These files take about a minute or more. They start first, so that no worker runs one while the others have finished.
 LONG_FILES = {
     "test_background_tasks.py",
+    "test_balance.py",
     "test_clients.py",
     "test_finding_events.py",
     "test_guide.py",

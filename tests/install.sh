@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Installs what the tests of real clients need, by package name and only what is missing:
 # Debian packages, and in tests/ a Python environment, kafkajs, franz-go, and Kafka's own tools and programs.
-# install.sh --all: also Kafka 3.9, old clients, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, MinIO, container
-# tools and Kubernetes, for the slow tests.
+# install.sh --all: also Kafka 3.9, old clients, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, MinIO, packaging
+# and container tools and Kubernetes, for the slow tests.
 # install.sh kafka-suites: only Apache Kafka's integration tests and their adapter; --all includes them.
 # install.sh python: only the Python environment and openssl, which the first tier of tests/run.sh needs.
 # install.sh release: only the tools of deploy/release.sh and tests/lint-project.sh; --all includes them.
@@ -64,20 +64,20 @@ debian_packages() { # [--all]
         return
     fi
     # Without root, the tests that need these are skipped.
-    have adduser adduser
     have faketime faketime
-    have dpkg-shlibdeps dpkg-dev
     have fish fish
     have ip iproute2
-    have logrotate logrotate
     have nft nftables
     have sudo sudo
     have systemctl systemd
     have telnet telnet
     have zsh zsh
     if [ "${1:-}" = --all ]; then
+        have adduser adduser
         have buildah buildah
         have dnsmasq dnsmasq-base
+        have dpkg-shlibdeps dpkg-dev
+        have logrotate logrotate
         have runc runc
         have umoci umoci
     fi

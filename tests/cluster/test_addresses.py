@@ -69,6 +69,7 @@ def test_a_node_moves_under_load_while_the_others_keep_their_files(fresh_cluster
     assert moved.identity() == identity
 
 
+@pytest.mark.slow
 def test_all_nodes_move_at_once_and_then_take_each_others_addresses(topic, tmp_path):
     authority = Authority(tmp_path / "tls")
     authority.certify("node")
@@ -113,6 +114,7 @@ def test_a_copy_of_a_live_node_is_rejected(fresh_cluster, topic):
     checker.verify(load)
 
 
+@pytest.mark.slow
 def test_an_outdated_copy_replaces_a_stopped_node_only_if_the_operator_allows_it(fresh_cluster, topic):
     cluster, original, copy = fresh_cluster, fresh_cluster.node(3), fresh_cluster.make_node(3)
     original.stop()

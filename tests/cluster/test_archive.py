@@ -91,6 +91,7 @@ def test_a_cluster_that_is_lost_comes_back_on_new_machines(store, topic):
         assert "alice" in str(found.nodes[0].admin("/admin/v1/users"))
 
 
+@pytest.mark.slow
 def test_nobody_notices_a_store_that_fails_and_nothing_is_deleted_that_is_not_there(store, topic):
     with archived_in(store) as cluster:
         checker.create(cluster, topic, 3, config={"retention.ms": 1})

@@ -72,6 +72,7 @@ def wait_until_clearly_busy(cluster):
     until(is_busy, lambda: f"node 1 leads 1.2 MiB/s: {dry_run(cluster)}", LOAD_KNOWN_SECONDS)
 
 
+@pytest.mark.slow
 def test_a_rebalance_spreads_leaders_by_load_and_its_plan_says_so_before(topic):
     running, hot, idle = lopsided(topic, leader_load_check_interval_ms=0)
     with running as cluster:
@@ -96,6 +97,7 @@ def test_a_rebalance_spreads_leaders_by_load_and_its_plan_says_so_before(topic):
         checker.verify(load)
 
 
+@pytest.mark.slow
 def test_a_rebalance_waits_for_a_node_that_pauses(topic):
     running, hot, idle = lopsided(topic, leader_load_check_interval_ms=0)
     with running as cluster:
@@ -113,6 +115,7 @@ def test_a_rebalance_waits_for_a_node_that_pauses(topic):
         checker.verify(load)
 
 
+@pytest.mark.slow
 def test_a_rebalance_stops_waiting_for_a_node_that_stays_down(topic):
     running, hot, idle = lopsided(topic, leader_load_check_interval_ms=0)
     with running as cluster:

@@ -91,6 +91,7 @@ def test_a_partition_with_one_replica_is_missed(fresh_cluster, topic):
 
 
 @pytest.mark.kills
+@pytest.mark.slow
 def test_nobody_notices_when_all_nodes_are_restarted_by_the_plan(fresh_cluster, topic):
     checker.create(fresh_cluster, topic, 3)
     leader = fresh_cluster.metadata_leader()

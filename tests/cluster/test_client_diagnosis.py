@@ -153,6 +153,7 @@ def node():
 
 
 @pytest.mark.alone
+@pytest.mark.slow
 def test_each_problem_is_named_and_cured_by_its_remedy(secured, running):
     node = secured.nodes[0]
     passwords = {user: report(node, f"user create {user}")["password"] for user in ("shop", "reader", "member", "intern")}

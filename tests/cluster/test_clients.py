@@ -8,9 +8,9 @@ import pytest
 from cluster import until
 
 
-def case(client, *more, smoke=False):
+def case(client, *more, smoke=False, slow=False):
     """Java's cases are slow, because each of their steps starts a JVM."""
-    marks = [pytest.mark.slow] if client is clients.JAVA else [pytest.mark.smoke] if smoke else []
+    marks = [pytest.mark.slow] if slow or client is clients.JAVA else [pytest.mark.smoke] if smoke else []
     return pytest.param(client, *more, marks=marks)
 
 
@@ -52,8 +52,15 @@ def test_creates_and_deletes_a_topic(cluster, make_topic, client):
     until(lambda: not any(cluster.partitions(topic, ask=node) for node in cluster.nodes), f"{topic} is gone from all nodes")
 
 
-@each_client
-@pytest.mark.parametrize("acks", ["0", "1", "all"])
+@pytest.mark.parametrize(
+    ("client", "acks"),
+    [
+        case(client, acks, slow=acks != "all" and client is not clients.CONFLUENT)
+        for client in clients.ALL
+        for acks in ("0", "1", "all")
+    ],
+    ids=str,
+)
 def test_what_is_produced_is_read_back_once_and_in_order(cluster, make_topic, client, acks):
     topic = make_topic(3)
     client.produce(cluster, topic, KEYED + UNKEYED, acks=acks)

@@ -96,6 +96,7 @@ def test_a_group_under_load_switches_to_the_new_protocol_and_back_member_by_memb
     assert [error for member in members for error in member.errors] == []
 
 
+@pytest.mark.slow
 def test_java_shares_a_group_with_classic_members_and_kafka_reads_its_records(nodes, admin, topic):
     checker.create(nodes, topic, 3)
     with Feed(nodes.bootstrap, topic, 3) as feed, Member(nodes.bootstrap, topic, [topic], "cooperative-sticky") as old:
@@ -214,6 +215,7 @@ def test_offsets_in_a_transaction_are_fenced_by_membership(nodes, topic):
 
 
 @pytest.mark.kills
+@pytest.mark.slow
 def test_members_keep_their_partitions_when_the_coordinator_dies(topic):
     with clusters.Cluster(3, settings={"broker": QUICK}) as cluster, contextlib.ExitStack() as stack:
         checker.create(cluster, topic, 6)

@@ -12,6 +12,7 @@ import hosts
 import pytest
 from cluster import until
 from confluent_kafka import Consumer, TopicPartition
+from marks import slow_except
 
 PARTITIONS = 3  # as many as nodes: each leads one of them
 # What librdkafka does unless it is told otherwise.
@@ -76,6 +77,7 @@ def consumer(scattered, topic):
     consumer.close()
 
 
+@pytest.mark.slow
 def test_health_reports_a_leader_whose_batches_wait_although_all_nodes_are_alive(network, scattered, topic):
     def overloaded():
         findings = scattered.request("/admin/v1/health")["findings"]
@@ -96,8 +98,8 @@ def test_health_reports_a_leader_whose_batches_wait_although_all_nodes_are_alive
     checker.verify(load)
 
 
-@pytest.mark.parametrize("reset", [False, True], ids=["silent", "reset"])
-@pytest.mark.parametrize("shape", SHAPES)
+@pytest.mark.parametrize("reset", [False, pytest.param(True, marks=pytest.mark.slow)], ids=["silent", "reset"])
+@pytest.mark.parametrize("shape", slow_except(SHAPES, "link", "island"))
 def test_clients_go_on_while_nodes_cannot_talk(network, scattered, consumer, topic, shape, reset):
     quiet = checker.create(scattered, f"{topic}-quiet", PARTITIONS)
     checker.create(scattered, topic, PARTITIONS)

@@ -160,6 +160,7 @@ def test_a_damaged_record_of_the_only_replica_is_all_that_is_missing(small_files
     until(lambda: health(node)[0] == 200, "the damage is gone with the topic")
 
 
+@pytest.mark.slow
 def test_a_partition_moves_away_from_a_damaged_leader(small_files, topic):
     """What the new replica needs, the leader cannot read: it comes from the other one. Of two, neither can be spared before."""
     with load_with_damage(small_files, topic, [1, 2]) as (load, leader, _):
@@ -171,6 +172,7 @@ def test_a_partition_moves_away_from_a_damaged_leader(small_files, topic):
     until(lambda: health(leader)[0] == 200, "the damage is gone with the replica")
 
 
+@pytest.mark.slow
 def test_consumers_get_a_damaged_record_from_the_next_leader(small_files, topic):
     with load_with_damage(small_files, topic, [1, 2, 3]) as (load, leader, _):
         assert fetch_damaged(leader, topic).error != 0

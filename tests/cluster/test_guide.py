@@ -17,6 +17,7 @@ import subprocess
 import pytest
 from cluster import REPOSITORY
 from guide import DOCS, Block, Shell, blocks, environment, pages, prose
+from marks import slow_except
 from node import ctl_binary
 from server import free_ports, ports_in_use
 from waiting import until
@@ -71,7 +72,7 @@ def shell(default_ports):
 
 
 @pytest.mark.kills
-@pytest.mark.parametrize("page", PAGES)
+@pytest.mark.parametrize("page", slow_except(PAGES, QUICK_START))
 def test_the_blocks_of_a_page_run(page, shell):
     for block in list(filter(is_run, blocks(QUICK_START)))[: BEGINS_AFTER.get(page)]:
         shell.run(block)

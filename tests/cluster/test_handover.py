@@ -52,6 +52,7 @@ def epochs(cluster, topic, partition):
     return {wire.producer_of(batch)[1] for _, _, batch in wire.whole_batches(log)}
 
 
+@pytest.mark.slow
 def test_leaders_that_have_not_heard_of_the_new_order_hand_over_by_it_all_the_same(fresh_cluster, topic):
     checker.create(fresh_cluster, topic, PARTITIONS)
     admin = AdminClient({"bootstrap.servers": fresh_cluster.bootstrap})

@@ -99,6 +99,7 @@ def test_a_last_attempt_is_alone_among_all_partitions(node):
     assert [len(poll) for poll in polls if any(record.delivery_count() == 3 for record in poll)] == [1] * 12
 
 
+@pytest.mark.slow
 def test_a_lock_outlasts_the_throttle_time_of_its_fetch(node):
     queue = Queue(node, "throttled", {})
     queue.ctl("quota", "set", "--client-id", "throttled", "consumer_byte_rate=20000")
@@ -109,6 +110,7 @@ def test_a_lock_outlasts_the_throttle_time_of_its_fetch(node):
     assert queue.describe()["lag"] == 0
 
 
+@pytest.mark.slow
 def test_a_delivery_that_ends_without_a_request_has_the_current_limit(node):
     queue = Queue(node, "limit", {"share.delivery.count.limit": "2", "share.record.lock.duration.ms": "10000"})
     queue.put(["job"])
@@ -120,6 +122,7 @@ def test_a_delivery_that_ends_without_a_request_has_the_current_limit(node):
         assert queue.discarded() == 0
 
 
+@pytest.mark.slow
 def test_redeliver_reports_the_jobs_that_are_no_longer_listed_and_their_letters_bring_them_back(node):
     queue = Queue(node, "scattered", {LETTERS: "dlq.scattered"})
     queue.ctl("topic", "create", "dlq.scattered", *OPT_IN)

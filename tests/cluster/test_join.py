@@ -61,6 +61,7 @@ def test_a_node_that_is_added_and_then_started_is_a_full_member(fresh_cluster, t
     checker.verify(load)
 
 
+@pytest.mark.slow
 def test_a_cluster_that_grew_outlives_the_nodes_that_a_smaller_one_could_not_lose(fresh_cluster, topic):
     """With five voters two may die: the new ones really vote."""
     create(fresh_cluster, topic)
@@ -113,6 +114,7 @@ def test_a_node_joins_while_another_one_is_dead(fresh_cluster, topic):
     fresh_cluster.wait_settled()
 
 
+@pytest.mark.slow
 def test_a_node_that_dies_while_it_joins_joins_when_it_comes_back(fresh_cluster, topic):
     create(fresh_cluster, topic)
     node = fresh_cluster.new_node()
@@ -393,7 +395,9 @@ def test_where_an_operator_moves_partitions_the_balancer_leaves_them(topic):
 
 
 @pytest.mark.timeout(420)
-@pytest.mark.parametrize("node_class", [clusters.Node, ConventionalNode], ids=["one peer", "no configuration"])
+@pytest.mark.parametrize(
+    "node_class", [clusters.Node, pytest.param(ConventionalNode, marks=pytest.mark.slow)], ids=["one peer", "no configuration"]
+)
 def test_one_node_becomes_three_and_no_client_is_restarted(topic, node_class, request):
     if node_class is ConventionalNode:
         request.getfixturevalue("default_ports")

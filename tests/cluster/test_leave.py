@@ -275,6 +275,7 @@ def test_a_command_that_waited_long_enough_says_that_the_operation_goes_on(slow_
     slow_four.finish_removal(slow_four.node(leaving), until(slow_four.running_operation, "the operation is known"))
 
 
+@pytest.mark.slow
 def test_a_cancelled_removal_leaves_the_node_in_full_service(held_four, topic):
     filled(held_four, topic)
     staying = held_four.node(4)
@@ -296,6 +297,7 @@ def test_a_cancelled_removal_leaves_the_node_in_full_service(held_four, topic):
     held_four.remove_node(staying)
 
 
+@pytest.mark.slow
 def test_a_removal_is_cancelled_at_a_node_that_has_not_heard_of_it_yet(topic):
     """Nor of what it moves: all of that goes back."""
     # A completed move is not undone, so none may complete before the cancellation.
@@ -323,6 +325,7 @@ def test_a_removal_is_cancelled_at_a_node_that_has_not_heard_of_it_yet(topic):
             set_move_rate(four, HELD["replica_move_rate"])
 
 
+@pytest.mark.slow
 def test_no_move_starts_for_a_removal_that_was_cancelled_while_it_was_planned(topic):
     with clusters.Cluster(4, settings=HELD | {"cluster.raft": {"election_timeout_ms": 8000}}) as four:
         four.wait_settled()
@@ -368,6 +371,7 @@ def test_one_after_the_other_down_to_one(topic):
         checker.verify(load)
 
 
+@pytest.mark.slow
 def test_a_consumer_group_survives_the_removal_of_its_coordinator(four, topic):
     create(four, topic, partitions=1)
     records = [("one-key", f"value {number}") for number in range(20)]
@@ -405,6 +409,7 @@ def test_a_dead_node_is_out_at_once_and_its_replicas_are_made_again(four, topic)
     checker.verify(load)
 
 
+@pytest.mark.slow
 def test_a_dead_metadata_leader_is_removed_by_force(four, topic):
     create(four, topic)
     with checker.Load(four, topic, PARTITIONS) as load:
@@ -427,6 +432,7 @@ def test_a_dead_node_leaves_without_force_too_as_the_others_hold_all_it_held(fou
     four.wait_settled()
 
 
+@pytest.mark.slow
 def test_a_replacement_for_a_dead_node(four, topic):
     create(four, topic)
     with checker.Load(four, topic, PARTITIONS) as load:
@@ -444,6 +450,7 @@ def test_a_replacement_for_a_dead_node(four, topic):
 # In between
 
 
+@pytest.mark.slow
 def test_a_removal_supersedes_the_automatic_rebalance_which_resumes_afterwards(topic):
     with clusters.Cluster(3, settings=HELD) as growing:
         written = filled(growing, topic)
@@ -469,6 +476,7 @@ def test_a_removal_supersedes_the_automatic_rebalance_which_resumes_afterwards(t
         checker.verify(written)
 
 
+@pytest.mark.slow
 def test_a_dead_node_is_removed_although_a_rebalance_runs(topic):
     """At night nobody waits for replicas to be spread evenly before the lost ones are made again."""
     with clusters.Cluster(3, settings=SLOW) as growing:
@@ -487,6 +495,7 @@ def test_a_dead_node_is_removed_although_a_rebalance_runs(topic):
         checker.verify(written)
 
 
+@pytest.mark.slow
 def test_a_removal_goes_on_after_the_node_that_leaves_was_killed(slow_four, topic):
     written = filled(slow_four, topic)
     leaving = slow_four.others(slow_four.metadata_leader())[0]

@@ -124,6 +124,7 @@ def test_an_unmodified_client_moves_lists_and_cancels(slow_five, topic):
 # Pace
 
 
+@pytest.mark.slow
 def test_a_move_keeps_to_its_rate_and_spares_the_clients(slow_five, topic):
     written = create_filled(slow_five, topic)
     busy = create(slow_five, f"{topic}-busy")
@@ -146,6 +147,7 @@ def test_a_move_keeps_to_its_rate_and_spares_the_clients(slow_five, topic):
     checker.verify(written)
 
 
+@pytest.mark.slow
 def test_a_cancelled_move_leaves_the_partition_where_it_was(slow_five, topic):
     written = create_filled(slow_five, topic)
     with checker.Load(slow_five, create(slow_five, f"{topic}-load"), 1, 200) as load:
@@ -175,6 +177,7 @@ def test_a_topic_can_be_deleted_while_it_moves(slow_five, topic):
 # In between
 
 
+@pytest.mark.slow
 def test_a_move_goes_on_after_all_nodes_were_killed(slow_five, topic):
     written = create_filled(slow_five, topic)
     slow_five.move(topic, 0, [4, 5, 1])
@@ -186,6 +189,7 @@ def test_a_move_goes_on_after_all_nodes_were_killed(slow_five, topic):
     checker.verify(written)
 
 
+@pytest.mark.slow
 def test_a_move_is_cancelled_at_a_node_that_has_not_heard_of_it_yet(topic):
     """Whether there is something to cancel is for the metadata to say, not for what one node knows."""
     with clusters.Cluster(5, settings={"replica_move_rate": RATE, **clusters.UNHURRIED}) as five:
@@ -205,6 +209,7 @@ def test_a_move_is_cancelled_at_a_node_that_has_not_heard_of_it_yet(topic):
         checker.verify(written)
 
 
+@pytest.mark.slow
 def test_a_move_to_a_dead_node_waits_for_it_and_can_be_cancelled(five, topic):
     create(five, topic)
     with checker.Load(five, topic, 1) as load:

@@ -59,6 +59,7 @@ class Load:
         return self.seconds, bool(self.throttled)
 
 
+@pytest.mark.slow
 def test_clients_are_held_to_their_rate_alone_or_together_and_others_are_not(cluster, topic):
     clients.CONFLUENT.run(cluster, "create", topic=topic, partitions=1, replication=3)
     cluster.wait_in_sync(topic)

@@ -234,6 +234,7 @@ def storage(node):
     return node.admin("/admin/v1/storage") if node.is_answering() else None
 
 
+@pytest.mark.slow
 def test_the_disk_stays_bounded_while_ten_times_more_is_written_and_one_topic_is_kept(topic):
     """Every WAL file holds something of the topic that is kept: what lives must not keep what is dead."""
     kept, busy = f"{topic}-kept", f"{topic}-busy"
@@ -278,6 +279,7 @@ def test_a_deleted_topic_frees_its_space_once_it_cannot_be_undeleted(topic):
         checker.verify(load)
 
 
+@pytest.mark.slow
 def test_a_deleted_topic_frees_the_space_of_a_node_that_was_away(topic):
     gone = f"{topic}-gone"
     with clusters.Cluster(3, settings=clusters.merged(QUICK, {"undelete_within_ms": 0})) as three:
@@ -289,6 +291,7 @@ def test_a_deleted_topic_frees_the_space_of_a_node_that_was_away(topic):
         wait_for_disk(three.nodes, 10 * FILE, "the disk after the deletion")
 
 
+@pytest.mark.slow
 def test_a_replica_that_moved_away_frees_its_space(topic):
     with clusters.Cluster(4, settings=QUICK) as four:
         checker.create(four, topic)
@@ -312,6 +315,7 @@ def test_storage_says_what_the_wal_takes_and_what_pins_it(three, topic):
         assert told["files"], "it lists its files"
 
 
+@pytest.mark.slow
 def test_a_consumer_is_not_disturbed_by_the_purge_of_what_it_has_read(three, topic):
     """It reads on without a reset while the log is cut off behind it."""
     checker.create(three, topic, config={"retention.bytes": 2 * MIB})

@@ -111,6 +111,7 @@ def test_a_producer_outlives_its_topic(cluster, topic, client):
 @pytest.mark.alone
 @pytest.mark.kills
 @pytest.mark.timeout(400)
+@pytest.mark.slow
 def test_a_producer_ends_after_all_nodes_stood_still(fresh_cluster, topic):
     """Java's, with most partitions of which it writes the first batch while nobody is in sync."""
     admin = AdminClient({"bootstrap.servers": fresh_cluster.bootstrap})

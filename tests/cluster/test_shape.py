@@ -76,6 +76,7 @@ def one_round(cluster, load, story):
 
 
 @pytest.mark.timeout(180 + 240 * ROUNDS)
+@pytest.mark.slow
 def test_the_whole_cycle_again_and_again_under_load(fresh_cluster, topic):
     story = Story()
     checker.create(fresh_cluster, topic, PARTITIONS, REPLICAS)

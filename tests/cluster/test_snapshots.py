@@ -132,6 +132,7 @@ def test_a_rollback_reuses_the_logs_after_a_failed_start_and_can_be_repeated(top
         assert not any("move step timed out" in node.log_text() for node in cluster.nodes), "a new voter was throttled"
 
 
+@pytest.mark.slow
 def test_topics_replicas_and_offsets_may_change_between_the_snapshots():
     with clusters.Cluster(3, settings={"auto_rebalance": False}) as cluster:
         one, two, three = cluster.nodes

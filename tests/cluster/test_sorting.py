@@ -138,6 +138,7 @@ def test_records_are_sorted_once_the_feature_level_has_risen_and_a_replay_then_r
         assert 0 < cost < 1.5 * len(written[3]) < scattered / 4
 
 
+@pytest.mark.slow
 def test_the_scrub_of_unsorted_records_keeps_to_its_rate_on_the_disk(topic):
     rate = 64 << 10
     with Cluster(1, settings=merged(SETTINGS, {"sort_after_ms": 0, "scrub_rate": rate})) as cluster:

@@ -57,6 +57,7 @@ def read(cluster, topic, numbers):
     consumer.close()
 
 
+@pytest.mark.slow
 def test_old_records_leave_the_disks_and_are_read_from_the_store_whoever_leads(topic):
     with s3.Store() as store, clusters.Cluster(3, settings=clusters.merged(SETTINGS, store.settings)) as cluster:
         checker.create(cluster, topic, 1, config=TIERED)

@@ -82,6 +82,7 @@ def on_123(cluster, topic):
     return topic
 
 
+@pytest.mark.slow
 def test_a_partition_is_moved_verified_and_brought_back(four, topic, reassign):
     written = checker.filled(four, on_123(four, topic), 1, MIB)
     started = reassign(four, "--execute", on(topic, 4, 2, 1))
@@ -295,12 +296,13 @@ def test_settings_that_make_no_sense_are_refused(four, topic, bad):
     assert described(four, topic) == {}
 
 
+@pytest.mark.slow
 def test_settings_of_a_topic_that_is_not_there_cannot_be_altered(four, topic):
     unknown = alter(four, "--topic", topic, "--add-config", "retention.ms=1000", expect=refused)
     assert "UnknownTopicOrPartitionException" in unknown
 
 
-@pytest.mark.parametrize("whose", [["--broker", "1"], ["--broker-defaults"]], ids=" ".join)
+@pytest.mark.parametrize("whose", [["--broker", "1"], pytest.param(["--broker-defaults"], marks=pytest.mark.slow)], ids=" ".join)
 def test_settings_of_nodes_stand_in_their_configuration_files(four, whose):
     said = alter(four, *whose, "--add-config", "num.partitions=7", expect=refused)
     assert "InvalidRequestException" in said

@@ -166,6 +166,7 @@ def test_a_compacted_topic_keeps_the_committed_value_and_not_a_later_one_that_wa
 @pytest.mark.root
 @pytest.mark.kills
 @pytest.mark.timeout(400 + TRANSACTIONS // 2)
+@pytest.mark.slow
 def test_transactions_are_whole_through_kills_cuts_and_pauses(java, topic):
     def kill(node):
         node.kill()

@@ -111,6 +111,7 @@ def days_ahead(cluster, node, topic):
     return round((until(lambda: deleted_topics(node).get(topic), "the topic can be undeleted") - now_ms()) / DAY_MS)
 
 
+@pytest.mark.slow
 def test_a_majority_that_boots_decades_ago_does_not_date_anything_back(topic):
     with clusters.Cluster(3, WithClock, QUICK) as three:
         correct, *wrong = three.nodes

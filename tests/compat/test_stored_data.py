@@ -9,10 +9,12 @@ import pytest
 import sample
 import stored
 import wire
+from marks import slow_except
 from waiting import until
 
 pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
 
+COMMITS = list(stored.SAMPLES)
 WITH_ARCHIVE = [commit for commit, content in stored.SAMPLES.items() if content.full]
 TOPIC_AUTHORIZATION_FAILED = 29
 
@@ -52,7 +54,7 @@ def assert_user_has_the_same_rights(cluster):
         assert denied.value.code == TOPIC_AUTHORIZATION_FAILED
 
 
-@pytest.mark.parametrize("commit", stored.SAMPLES)
+@pytest.mark.parametrize("commit", slow_except(COMMITS, COMMITS[0], COMMITS[-1]))
 def test_data_directories_open_whole_and_take_more_records(commit):
     content = stored.SAMPLES[commit]
     with stored.opened(commit) as (cluster, expected):
@@ -81,7 +83,7 @@ def test_data_directories_open_whole_and_take_more_records(commit):
         assert not [node for node in cluster.nodes if "damage" in node.log_text()]
 
 
-@pytest.mark.parametrize("commit", WITH_ARCHIVE)
+@pytest.mark.parametrize("commit", slow_except(WITH_ARCHIVE, WITH_ARCHIVE[0], WITH_ARCHIVE[-1]))
 def test_an_archive_restores_into_a_new_cluster(commit):
     content = stored.SAMPLES[commit]
     with stored.opened(commit, only_archive=True) as (cluster, expected):
