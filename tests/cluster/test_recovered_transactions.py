@@ -1,5 +1,8 @@
 """Transactions whose markers a recovery has lost get the outcome that their coordinator has logged."""
 
+import contextlib
+import subprocess
+
 import cluster as clusters
 import pytest
 import transactional
@@ -52,3 +55,38 @@ def test_the_next_commit_of_a_producer_does_not_decide_its_recovered_transaction
         assert "such as those of 'committed'" in warnings[0]
         with pytest.raises(KafkaException):
             producers["open"].commit_transaction(SECONDS)
+
+
+@pytest.mark.kills
+@pytest.mark.timeout(300)
+def test_a_recovered_transaction_is_aborted_while_the_previous_one_lacks_a_marker(tmp_path):
+    settings = {"broker": {"offsets_topic_num_partitions": 1}}
+    with clusters.Cluster(3, settings=settings) as cluster, transactional.Java(tmp_path) as java:
+        with contextlib.closing(transactional.JavaProducer(java, cluster, "writer")) as producer:
+            coordinator = cluster.leader("__transaction_state", 0)
+            other = next(node for node in cluster.nodes if node is not coordinator)
+            admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
+            producer.begin()
+            for name, node in (("online", coordinator), ("offline", other)):
+                admin.create_topics([NewTopic(name, 1, replica_assignment=[[node.id]])])[name].result(30)
+                cluster.wait_in_sync(name)
+                producer.send(name, 0, "key", "committed")
+            producer.flush()
+            other.kill()
+            # With transaction.version 2, the next transaction begins while the marker for "offline" is missing.
+            producer.commit()
+            producer.begin()
+            producer.send("online", 0, "key", "open")
+            producer.flush()
+        for node in cluster.nodes:
+            if node.is_running():
+                node.kill()
+            command = [node.program, "mark-restored", "--accept-loss", "--config", node.config]
+            subprocess.run(command, check=True, timeout=120, env=node.environment())
+        cluster.start()
+
+        successor = begin_transaction(cluster, "writer")
+        send(successor, "online", ["next"])
+        successor.commit_transaction(SECONDS)
+        assert transactional.values(cluster, "online") == ["committed", "next"]
+        assert transactional.values(cluster, "offline") == ["committed"]

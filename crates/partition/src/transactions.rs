@@ -66,6 +66,11 @@ impl LivePartition {
         self.state.lock().transactions().of(producer.id).is_open_in(producer.epoch)
     }
 
+    /// Whether the marker's transaction has ended here, so that appending the marker would change nothing.
+    pub fn has_ended(&self, marker: NewMarker) -> bool {
+        self.state.lock().transactions().of(marker.producer_id()).takes_marker(marker).is_none()
+    }
+
     /// The serial of the producer's last marker; 0 if the partition knows of none.
     pub fn last_serial(&self, producer_id: i64) -> i64 {
         self.state.lock().transactions().of(producer_id).ended

@@ -111,8 +111,11 @@ impl Transactions {
     pub(crate) async fn write_markers_here(self: Arc<Self>, call: WriteMarkers) -> Result<Vec<bool>, String> {
         let (service, WriteMarkers { marker, groups }) = (&*self, call);
         let append = |group| async move {
-            !service.registrar.is_in_doubt(group, marker.producer_id())
-                && service.markers.append(group, marker).await
+            if service.registrar.is_in_doubt(group, marker.producer_id()) {
+                // The coordinator can abort the transaction in doubt only after the markers of the previous one.
+                return service.context.partitions.get(group).is_some_and(|it| it.has_ended(marker));
+            }
+            service.markers.append(group, marker).await
         };
         Ok(join_all(groups.into_iter().map(append)).await)
     }

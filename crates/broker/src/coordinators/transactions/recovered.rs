@@ -1,8 +1,8 @@
 //! Ends the transactions that are open at the end of a recovered log.
 //!
 //! Their markers may be among the lost records, and the producer's next marker would then end them with the wrong
-//! outcome. They are *in doubt*: the partition accepts no batch and no marker of their producers until its leader
-//! has looked the outcome up in the coordinator's log.
+//! outcome. They are *in doubt*: the partition accepts no batch and no new marker of their producers until its
+//! leader has looked the outcome up in the coordinator's log.
 //!
 //! Must never: commit such a transaction unless that log proves that it was committed.
 
