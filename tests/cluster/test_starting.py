@@ -29,7 +29,7 @@ def wait_for_advice(node, *parts):
 
     def is_complete():
         text = output()
-        return all(part in text for part in ("[10]", "node_not_serving", *parts))
+        return all(part in text for part in ("[3]", "node_not_serving", *parts))
 
     until(is_complete, lambda: f"{node} reports {parts}: {output()}", 60, 0.2)
 

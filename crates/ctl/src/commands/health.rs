@@ -16,6 +16,8 @@ use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, u
 
 /// The exit code for a cluster that is not healthy.
 const UNHEALTHY: u8 = 10;
+/// The exit code if no node serves, as for every other command.
+const UNREACHABLE: u8 = 3;
 /// At least one for each node, so that none is repeated.
 const MAX_REMEMBERED_ERRORS: usize = 256;
 
@@ -117,7 +119,11 @@ impl HealthArgs {
 }
 
 fn exit_code(health: &HealthReport) -> u8 {
-    if health.verdict == Verdict::Healthy { 0 } else { UNHEALTHY }
+    match health.verdict {
+        Verdict::Healthy => 0,
+        _ if health.findings.iter().any(|finding| finding.code == "node_not_serving") => UNREACHABLE,
+        _ => UNHEALTHY,
+    }
 }
 
 /// Returns everything that is affected, each object once.
