@@ -101,6 +101,8 @@ simulator_options() { # NAME
     repair-*) echo --repair --minutes 25 ;;
     racks-*) echo --racks ;;
     histories-* | archive-restore-splits-transactions) echo --histories --faults-every 10 ;;
+    leftover-*) echo --favour leftover-files --minutes 4 --faults-every 5 --liveness-rounds 0 ;;
+    corrupt-*) echo --favour corrupt-messages --minutes 2 --faults-every 5 --liveness-rounds 0 ;;
     archive-*) echo --archive --minutes 70 ;;
     liveness-*) echo --minutes 0 ;;
     demotion-*) echo --slow-nodes --minutes 0 ;;

@@ -44,6 +44,8 @@ pub struct Cluster {
     /// What should not have happened, in whole sentences.
     pub findings: Vec<String>,
     pub uplink: Uplink,
+    /// The setting `erase_within_ms` of new machines.
+    pub erase_within: Duration,
     store: Option<SharedStore>,
     /// The number of initial voters, if the nodes find each other by DNS.
     discovery: Option<MachineId>,
@@ -54,9 +56,13 @@ impl Cluster {
     /// Starts a cluster of so many nodes, which bootstrap it together. In every third cluster without a store they run an older
     /// version. With an odd seed they find each other by DNS.
     pub fn new(size: MachineId, seed: u64, trace: Trace, store: Option<SharedStore>) -> Self {
-        let mut cluster = Self::empty(seed, trace, store);
-        cluster.discovery = (seed % 2 == 1).then_some(size);
-        let address = |id, port| cluster.network.dns().address(id, port);
+        Self::empty(seed, trace, store).bootstrap(size, seed)
+    }
+
+    /// Starts the nodes of [`Self::new`] in an empty cluster.
+    pub fn bootstrap(mut self, size: MachineId, seed: u64) -> Self {
+        self.discovery = (seed % 2 == 1).then_some(size);
+        let address = |id, port| self.network.dns().address(id, port);
         let peer = |id| Peer {
             id,
             kafka: address(id, 9092),
@@ -64,12 +70,12 @@ impl Cluster {
             raft: address(id, RAFT_PORT),
         };
         let formation = Formation::Peers((1..=size).map(peer).collect());
-        let older = cluster.random.random_ratio(1, 3).then(|| cluster.random.random_range(1..LEVELS.newest));
-        let older = older.filter(|_| cluster.store.is_none());
+        let older = self.random.random_ratio(1, 3).then(|| self.random.random_range(1..LEVELS.newest));
+        let older = older.filter(|_| self.store.is_none());
         for id in 1..=size {
-            cluster.add(id, formation.clone(), older);
+            self.add(id, formation.clone(), older);
         }
-        cluster
+        self
     }
 
     /// A network without machines.
@@ -83,6 +89,7 @@ impl Cluster {
             trace,
             findings: Vec::new(),
             uplink: Uplink::default(),
+            erase_within: ERASE_WITHIN,
             store,
             discovery: None,
             random,
@@ -118,7 +125,10 @@ impl Cluster {
     }
 
     fn add(&mut self, id: MachineId, formation: Formation, newest_feature_level: Option<u32>) {
-        let mut config = NodeConfig { newest_feature_level, ..configuration(id, formation, self.discovery) };
+        let mut config = NodeConfig {
+            newest_feature_level,
+            ..configuration(id, formation, self.discovery, self.erase_within)
+        };
         if self.store.is_some() {
             config.object_store = Some(ObjectStoreConfig {
                 keep_deleted: KEEP_DELETED,
@@ -228,7 +238,12 @@ impl Cluster {
     }
 }
 
-fn configuration(id: MachineId, formation: Formation, initial_voters: Option<MachineId>) -> NodeConfig {
+fn configuration(
+    id: MachineId,
+    formation: Formation,
+    initial_voters: Option<MachineId>,
+    erase_within: Duration,
+) -> NodeConfig {
     let environment = initial_voters.map_or_else(Environment::default, |count| {
         Environment::default()
             .or("CHRONIK_NODE_ID", id.to_string())
@@ -238,7 +253,7 @@ fn configuration(id: MachineId, formation: Formation, initial_voters: Option<Mac
             .or("CHRONIK_AUTO_JOIN", "true")
             .or("CHRONIK_JOIN_SECRET", "the secret of the simulation")
     });
-    let environment = environment.or("CHRONIK_ERASE_WITHIN_MS", ERASE_WITHIN.as_millis().to_string());
+    let environment = environment.or("CHRONIK_ERASE_WITHIN_MS", erase_within.as_millis().to_string());
     let environment = environment.or("CHRONIK_FEATURE_LEVEL_AFTER_MS", "20000");
     let environment = environment.or("CHRONIK_SORT_AFTER_MS", "5000");
     // A run that checks automatic repair switches it on.

@@ -104,6 +104,9 @@ struct Args {
     /// The number of rolling restarts and faults that follow, during which health must agree with the clients
     #[arg(long, default_value_t = 0, conflicts_with_all = ["archive", "link"])]
     health_rounds: usize,
+    /// In a run without another mode, replace most faults with this one, such as corrupt-messages
+    #[arg(long, value_name = "FAULT", hide_possible_values = true)]
+    favour: Option<nemesis::Fault>,
     /// In the end, lose two disks at once: more than the cluster promises to survive
     #[arg(long)]
     beyond: bool,
@@ -203,6 +206,7 @@ fn simulate(args: &Args) -> ExitCode {
         liveness_rounds: if args.faults_every == 0 || args.finite { 0 } else { args.liveness_rounds },
         health_rounds: args.health_rounds,
         resources: args.finite.then(|| resources::Resources::of(args.seed)),
+        favoured: args.favour,
         beyond: args.beyond,
         ambush: args.ambush,
         transactional: args.transactional.into(),

@@ -23,7 +23,7 @@ use crate::machine::Machine;
 use crate::network::{Delays, Direction, Flow, MachineId, Network};
 
 /// The kinds of faults.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum Fault {
     /// A process is killed.
     Kill,
@@ -170,6 +170,8 @@ pub struct Nemesis {
     caused: BTreeMap<Fault, u64>,
     /// The faults that are not caused.
     pub spared: Vec<Fault>,
+    /// The fault that replaces most random ones.
+    favoured: Option<Fault>,
 }
 
 /// The part of a machine in a connection.
@@ -206,7 +208,13 @@ impl Nemesis {
             first_passes: BTreeMap::new(),
             caused,
             spared: Vec::new(),
+            favoured: None,
         }
+    }
+
+    /// Replaces three of four random faults with this one.
+    pub fn favour(self, favoured: Option<Fault>) -> Self {
+        Self { favoured, ..self }
     }
 
     /// Lets a cluster that is bootstrapped at `now` start before anything breaks.
@@ -303,15 +311,16 @@ impl Nemesis {
 
     fn break_something(&mut self, cluster: &mut Cluster) {
         let Ok((fault, _)) = FAULTS.choose_weighted(&mut self.random, |(_, weight)| *weight) else { return };
+        let fault = self.favoured.filter(|_| self.random.random_ratio(3, 4)).unwrap_or(*fault);
         let ids: Vec<MachineId> = cluster.machines.keys().copied().collect();
         let (one, other) = (ids[cluster.draw(ids.len())], ids[cluster.draw(ids.len())]);
         let time = self.while_();
         let one = if fault.loses_synced_data() { self.unlucky } else { one };
-        let kind = if fault.damages_disk() { Fault::DiskRots } else { *fault };
-        if self.spared.contains(&kind) || (*fault == Fault::Join && cluster.members().len() >= MOST_NODES) {
+        let kind = if fault.damages_disk() { Fault::DiskRots } else { fault };
+        if self.spared.contains(&kind) || (fault == Fault::Join && cluster.members().len() >= MOST_NODES) {
             return;
         }
-        self.cause(cluster, *fault, [one, other], time);
+        self.cause(cluster, fault, [one, other], time);
     }
 
     /// Causes a fault of the machine `one` that lasts for `time`. Some faults are between it and the `other`.

@@ -29,6 +29,8 @@ const COVERED_WITHIN: Duration = Duration::from_mins(1);
 
 /// How long the cluster continues after it has lost more than it promises to survive.
 const AFTERMATH: Duration = Duration::from_mins(5);
+/// The `erase_within_ms` with which nodes delete files between the two passes of most copies.
+const SHORT_ERASE_WITHIN: Duration = Duration::from_secs(5);
 
 /// What a run is made of. The same plan gives the same run.
 #[derive(Clone, Copy, Debug)]
@@ -38,6 +40,8 @@ pub struct Plan {
     pub nodes: MachineId,
     /// The average time between two faults; `None`: nothing breaks.
     pub faults_every: Option<Duration>,
+    /// See [`Nemesis::favour`].
+    pub favoured: Option<Fault>,
     /// The number of rounds of the [liveness check](crate::liveness).
     pub liveness_rounds: usize,
     /// The number of rounds of the [health check](crate::health).
@@ -72,7 +76,11 @@ pub struct Outcome {
 /// Runs a cluster and judges it.
 pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     let began = processor_time();
-    let mut cluster = Cluster::new(plan.nodes, plan.seed, trace.clone(), None);
+    let mut cluster = Cluster::empty(plan.seed, trace.clone(), None);
+    if plan.favoured == Some(Fault::LeftoverFiles) {
+        cluster.erase_within = SHORT_ERASE_WITHIN;
+    }
+    cluster = cluster.bootstrap(plan.nodes, plan.seed);
     if let Some(resources) = plan.resources {
         resources.apply(&cluster);
     }
@@ -80,7 +88,7 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     let load =
         Load { topics: 3, clients: 4, transactional: plan.transactional, rest: Duration::from_millis(500) };
     clients.start(load, &cluster.endpoints, trace, plan.seed);
-    let mut nemesis = plan.faults_every.map(|pause| Nemesis::new(plan.seed, pause));
+    let mut nemesis = plan.faults_every.map(|pause| Nemesis::new(plan.seed, pause).favour(plan.favoured));
     let mut findings = Vec::new();
     if plan.liveness_rounds > 0 {
         findings.extend(Check::new(&mut clients, vec![&mut cluster], plan.seed).stall_all_disks().err());
