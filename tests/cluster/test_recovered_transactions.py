@@ -1,6 +1,7 @@
 """Transactions whose markers a recovery has lost get the outcome that their coordinator has logged."""
 
 import contextlib
+import shutil
 import subprocess
 
 import cluster as clusters
@@ -57,30 +58,44 @@ def test_the_next_commit_of_a_producer_does_not_decide_its_recovered_transaction
             producers["open"].commit_transaction(SECONDS)
 
 
+@pytest.mark.slow
 @pytest.mark.kills
 @pytest.mark.timeout(300)
 def test_a_recovered_transaction_is_aborted_while_the_previous_one_lacks_a_marker(tmp_path):
+    def is_next_open():
+        listed = [str(one) for one in ctl(cluster, "transaction", "list")["transactions"]]
+        return any("online" in one and "offline" not in one for one in listed)
+
     settings = {"broker": {"offsets_topic_num_partitions": 1}}
-    with clusters.Cluster(3, settings=settings) as cluster, transactional.Java(tmp_path) as java:
+    with clusters.Cluster(5, settings=settings) as cluster, transactional.Java(tmp_path) as java:
         with contextlib.closing(transactional.JavaProducer(java, cluster, "writer")) as producer:
-            coordinator = cluster.leader("__transaction_state", 0)
-            other = next(node for node in cluster.nodes if node is not coordinator)
+            cluster.wait_in_sync("__transaction_state")
+            coordinators = [cluster.node(number) for number in cluster.partitions("__transaction_state")[0].replicas]
+            online, offline = (node for node in cluster.nodes if node not in coordinators)
             admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
             producer.begin()
-            for name, node in (("online", coordinator), ("offline", other)):
+            for name, node in (("online", online), ("offline", offline)):
                 admin.create_topics([NewTopic(name, 1, replica_assignment=[[node.id]])])[name].result(30)
                 cluster.wait_in_sync(name)
                 producer.send(name, 0, "key", "committed")
             producer.flush()
-            other.kill()
-            # With transaction.version 2, the next transaction begins while the marker for "offline" is missing.
+            offline.stop()
+            # With transaction.version 2, the next transaction begins while a marker is missing. Its batch waits.
             producer.commit()
             producer.begin()
             producer.send("online", 0, "key", "open")
+            until(is_next_open, "the coordinator has stored the next transaction", 60)
+            for node in coordinators:
+                node.pause()
+                subprocess.run(["cp", "-a", "--sparse=always", node.data, node.directory / "snapshot"], check=True)
+                node.resume()
+            offline.start()
             producer.flush()
         for node in cluster.nodes:
-            if node.is_running():
-                node.kill()
+            node.kill()
+            if node in coordinators:
+                shutil.rmtree(node.data)
+                (node.directory / "snapshot").rename(node.data)
             command = [node.program, "mark-restored", "--accept-loss", "--config", node.config]
             subprocess.run(command, check=True, timeout=120, env=node.environment())
         cluster.start()
