@@ -5,6 +5,7 @@ import contextlib
 import email.utils
 import json
 import os
+import shutil
 import subprocess
 from xml.sax.saxutils import escape
 
@@ -13,6 +14,7 @@ import clients
 import cluster as clusters
 import pytest
 import s3
+from linking import ctl, producer_of, send, values
 from server import Server
 from test_archive import QUICK, restore, wait_archived
 from waiting import until
@@ -115,6 +117,47 @@ def test_minio_with_object_lock(tmp_path, topic, path_style, path):
         keys = {"access_key": s3.ACCESS_KEY, "secret_key": s3.SECRET_KEY}
         endpoint = f"http://{minio.at('s3')}{path}"
         lose_and_restore({"backend": "s3", "bucket": s3.BUCKET, "endpoint": endpoint, "path_style": path_style} | keys, topic)
+
+
+def test_minio_copies_the_tiered_records_of_a_rollback_to_the_new_timeline(tmp_path, topic):
+    def is_tiered():
+        verified = cluster.nodes[0].ctl("backup", "verify", topic, "-o", "json")
+        return verified.returncode == 0 and json.loads(verified.stdout)["topics"][0]["compared"] == 0
+
+    def write(value, total):
+        def is_archived():
+            plan = cluster.nodes[0].ctl("restore", topic, "--as", "plan", "--dry-run", "-o", "json")
+            return plan.returncode == 0 and json.loads(plan.stdout)["topics"][0]["records"] == total
+
+        send(producer_of(cluster), topic, [value])
+        until(lambda: is_archived() and is_tiered(), "the record has left the disk", 90, 0.5)
+
+    minio = Minio(1, tmp_path)
+    minio.start()
+    with contextlib.ExitStack() as stack:
+        stack.callback(minio.kill)
+        until(lambda: minio.put(s3.BUCKET), minio.log_tail)
+        store = {"backend": "s3", "bucket": s3.BUCKET, "endpoint": f"http://{minio.at('s3')}", "path_style": True}
+        store |= {"access_key": s3.ACCESS_KEY, "secret_key": s3.SECRET_KEY}
+        settings = clusters.merged(clusters.SMALL_FILES, {"retention_check_interval_ms": 500, "object_store": store})
+        cluster = stack.enter_context(clusters.Cluster(1, settings=settings))
+        tiered = {"segment.ms": "1000", "remote.storage.enable": "true", "local.retention.ms": "1"}
+        checker.create(cluster, topic, 1, 1, config=tiered)
+        write("shared", 1)
+        [node] = cluster.nodes
+        node.stop()
+        shutil.copytree(node.data, tmp_path / "snapshot")
+        cluster.start()
+        write("abandoned", 2)
+        node.stop()
+        shutil.rmtree(node.data)
+        shutil.copytree(tmp_path / "snapshot", node.data)
+        cluster.start()
+        write("new", 2)
+        assert len(ctl(cluster, "backup", "list")["clusters"]) == 2
+        ctl(cluster, "restore", topic, "--as", "restored")
+        for name in (topic, "restored"):
+            assert [value for _, value in values(cluster, name)] == ["shared", "new"]
 
 
 def test_every_upload_to_s3_has_a_checksum(topic):
