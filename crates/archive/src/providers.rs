@@ -35,6 +35,7 @@ type Clients = (Arc<dyn ObjectStore>, Option<Arc<VersionLister>>);
 /// Returns the clients. No request is sent, but a directory is looked for, which may block the thread.
 pub(crate) fn clients(config: &ObjectStoreConfig) -> object_store::Result<Clients> {
     // The HTTP client is built without a crypto provider. One that the process has installed already stays.
+    #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     let ObjectStoreConfig { bucket, endpoint, .. } = config;
     let provider = match config.backend {

@@ -16,6 +16,7 @@ const REDIRECTS: usize = 3;
 /// than `largest` bytes; the text says which.
 pub async fn download(url: &Url, patience: Duration, largest: usize) -> Result<Vec<u8>, String> {
     // reqwest is built without a crypto provider. One that the process has installed already stays.
+    #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     let client = Client::builder()
         .timeout(patience)

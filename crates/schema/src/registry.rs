@@ -102,6 +102,7 @@ impl Registry {
     pub fn new(config: RegistryConfig) -> Result<Self, String> {
         let urls = parse_urls(&config.urls)?;
         // reqwest is built without a crypto provider. One that the process has installed already stays.
+        #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
         let _ = rustls::crypto::ring::default_provider().install_default();
         let mut builder = Client::builder()
             .timeout(config.timeout)

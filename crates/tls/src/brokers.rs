@@ -38,7 +38,7 @@ struct BrokerVerifier {
 pub fn broker_verifier(trusted: Vec<CertificateDer<'static>>) -> Result<Arc<dyn ServerCertVerifier>, Error> {
     let mut roots = RootCertStore::empty();
     trusted.iter().try_for_each(|certificate| roots.add(certificate.clone()))?;
-    let algorithms = crypto::ring::default_provider().signature_verification_algorithms;
+    let algorithms = crate::default_provider().signature_verification_algorithms;
     Ok(Arc::new(BrokerVerifier { trusted, roots, algorithms }))
 }
 

@@ -30,7 +30,7 @@ use std::sync::Arc;
 
 use crate::pem::PemError;
 use chronik_config::TlsFiles;
-use rustls::crypto::ring::default_provider;
+use rustls::crypto::CryptoProvider;
 use rustls::server::NoServerSessionStorage;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{CertificateError, InvalidMessage, RootCertStore, ServerConfig};
@@ -174,6 +174,11 @@ fn read(files: &TlsFiles, protocols: &[&str]) -> Result<(TlsAcceptor, Validity),
 
 fn unusable(files: &TlsFiles, cause: &dyn std::error::Error) -> TlsError {
     TlsError::Certificate { path: files.cert_file.display().to_string(), cause: cause.to_string() }
+}
+
+#[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
+fn default_provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
 }
 
 fn acceptor(files: &TlsFiles, protocols: &[&str], identity: CertifiedKey) -> Result<TlsAcceptor, TlsError> {

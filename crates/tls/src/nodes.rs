@@ -15,7 +15,6 @@ use chronik_config::NodeTlsConfig;
 use chronik_util::HostPort;
 use parking_lot::Mutex;
 use rustls::client::{Resumption, WebPkiServerVerifier};
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
@@ -31,6 +30,7 @@ use super::rejection::explain;
 use super::renewal::Renewed;
 use super::validity::Validity;
 use super::{Certificate, TlsError, authorities};
+use crate::default_provider;
 
 /// The application protocol between nodes (ALPN, RFC 9113).
 const HTTP2: &[u8] = b"h2";

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use chronik_util::text_file::{self, BOM};
-use rustls::crypto::ring::default_provider;
 use rustls::sign::{CertifiedKey, SigningKey};
 use rustls_pki_types::pem::{Error, PemObject};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 
+use crate::default_provider;
 use crate::formats::{self, Content};
 use crate::version1::{Version1, parsable};
 

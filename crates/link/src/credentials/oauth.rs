@@ -87,6 +87,7 @@ impl OAuthClient {
 
     fn build(&self) -> reqwest::Result<reqwest::RequestBuilder> {
         // reqwest is built without a crypto provider. One that the process has installed already stays.
+        #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
         let _ = rustls::crypto::ring::default_provider().install_default();
         let mut client = Client::builder().timeout(TIMEOUT).redirect(redirect::Policy::none());
         if let Some(pem) = &self.ca {

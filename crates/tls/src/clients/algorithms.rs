@@ -5,10 +5,11 @@ use std::sync::LazyLock;
 use p521::ecdsa::signature::hazmat::PrehashVerifier;
 use p521::ecdsa::{Signature, VerifyingKey};
 use rustls::SignatureScheme;
-use rustls::crypto::ring::default_provider;
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{AlgorithmIdentifier, InvalidSignature, SignatureVerificationAlgorithm, alg_id};
 use sha2::{Digest, Sha256, Sha384, Sha512};
+
+use crate::default_provider;
 
 /// The provider that verifies clients.
 pub(super) fn provider() -> CryptoProvider {

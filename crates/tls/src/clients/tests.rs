@@ -5,7 +5,6 @@ use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, SigningKey, date_time_ymd,
 };
 use rustls::ClientConfig;
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{PrivateKeyDer, ServerName};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio_rustls::TlsConnector;
@@ -13,6 +12,7 @@ use x509_cert::der::Encode;
 use x509_cert::der::asn1::{AnyRef, BitStringRef};
 
 use super::*;
+use crate::default_provider;
 use crate::testing::{Authority, Folder};
 use crate::version1::{fields, sequence};
 use crate::{Tls, client_certificate};

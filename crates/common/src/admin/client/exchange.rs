@@ -44,6 +44,7 @@ pub(super) fn stream_client(trust: &Trust) -> Result<reqwest::Client, String> {
 
 fn builder() -> reqwest::ClientBuilder {
     // reqwest is built without a crypto provider. One that the process has installed already stays.
+    #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     reqwest::Client::builder()
         .connect_timeout(CONNECT_TIMEOUT)
