@@ -15,7 +15,7 @@
 //! - [`agreed_time`]: the time that a majority of the nodes supports.
 //! - [`demotion`]: keeps leaderships away from this node while it is slow.
 //! - [`deleted`]: the names of topics that were deleted a short while ago.
-//! - [`calls`]: requests that one node makes of another over the peer streams; [`retry`]: repeated attempts.
+//! - [`calls`]: requests that one node makes of another over the peer streams.
 //! - [`controller`]: decides on the metadata leader which replicas move. The planner works on a [`view`] of the
 //!   cluster, made from the metadata, the nodes' [`reports`] and the [`loads`] of what they lead.
 //! - [`mover`]: carries these moves out, on each partition's leader; [`leaders`]: hands leaderships to preferred
@@ -52,7 +52,6 @@ pub mod read_index;
 mod repair;
 pub mod reports;
 pub mod retirement;
-pub mod retry;
 pub mod snapshots;
 pub mod time_bound;
 pub mod view;

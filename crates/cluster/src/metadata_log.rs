@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use chronik_util::retry::Backoff;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -16,7 +17,6 @@ use tracing::error;
 
 use super::calls::{Call, Caller, Message, Method, read_json, write_json};
 use super::metadata_state::MetadataState;
-use super::retry::Backoff;
 use chronik_metadata::{Command, MetadataError, MetadataImage, Outcome};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::{GroupId, Groups, METADATA_GROUP, ProposeError, RaftNodeId, Reply};

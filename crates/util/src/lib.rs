@@ -10,6 +10,7 @@ pub mod input;
 mod latency;
 pub mod limits;
 pub mod panics;
+pub mod retry;
 pub mod screen;
 mod suggest;
 pub mod text_file;

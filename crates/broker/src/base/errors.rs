@@ -10,9 +10,9 @@ use kafka_protocol::error::ResponseError;
 
 use chronik_cluster::ProposalError;
 use chronik_cluster::calls::CallError;
-use chronik_cluster::retry::Retriable;
 use chronik_kafka::backend::Failure;
 use chronik_metadata::{MetadataError, MetadataImage, Partition, Topic};
+use chronik_util::retry::Retriable;
 
 /// How long a change of the metadata may take.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(4);

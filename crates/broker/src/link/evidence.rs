@@ -12,7 +12,6 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_cluster::retry::Backoff;
 use chronik_link::inventory::{missing_topics, topic_difference};
 use chronik_link::omission::{Omission, Resource};
 use chronik_link::promotion::{Watched, blocker};
@@ -21,6 +20,7 @@ use chronik_link::views::{Reports, Round};
 use chronik_metadata::link::{FaultKind, Link};
 use chronik_metadata::{MetadataImage, Topic};
 use chronik_raft::GroupId;
+use chronik_util::retry::Backoff;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_acl::{Binding, ResourceType};
-use chronik_cluster::retry::Backoff;
 use chronik_link::selection::is_selected;
 use chronik_link::shown;
 use chronik_link::source::{Bounds, Place, Source, SourceError, SourceGroup, Topology, Which};
@@ -17,6 +16,7 @@ use chronik_link::visibility::{has_wildcard, probes};
 use chronik_metadata::link::Link;
 use chronik_metadata::{CONSUMER_OFFSETS, Topic};
 use chronik_raft::GroupId;
+use chronik_util::retry::Backoff;
 use tokio::time::Instant;
 use uuid::Uuid;
 

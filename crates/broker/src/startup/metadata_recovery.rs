@@ -29,7 +29,6 @@ use uuid::Uuid;
 use super::member::configured_peers;
 use super::{StartError, founders, known_levels, open_node_tls, start_metadata, timing};
 use chronik_cluster::identity::{DataDir, Identity, IdentityError};
-use chronik_cluster::retry::Backoff;
 use chronik_cluster::view::{raft_id, replica};
 use chronik_cluster::{MetadataLog, ProposalError, now_ms};
 use chronik_metadata::{
@@ -39,6 +38,7 @@ use chronik_raft::liveness::Liveness;
 use chronik_raft::transport::hello::{self, HelloError, InitialVoter, PeerStatus};
 use chronik_raft::transport::{Dialer, Peers};
 use chronik_raft::{Groups, METADATA_GROUP, RaftNodeId, Runtimes};
+use chronik_util::retry::Backoff;
 use chronik_wal::disk::LocalDisk;
 use chronik_wal::{LogId, Options, WalError};
 

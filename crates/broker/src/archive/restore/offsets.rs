@@ -8,12 +8,12 @@ use std::time::Duration;
 use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Search};
 use chronik_archive::settings::{Settings, TopicSettings};
-use chronik_cluster::retry::{Backoff, retry};
 use chronik_coordinator::records::{CommittedOffset, Key};
 use chronik_coordinator::{Logged, StateRecord, is_copy};
 use chronik_link::shown;
 use chronik_log::Outcome;
 use chronik_metadata::{CONSUMER_OFFSETS, LINK_LEVEL};
+use chronik_util::retry::{Backoff, retry};
 use tokio::time::Instant;
 use tracing::warn;
 

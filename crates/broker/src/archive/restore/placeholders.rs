@@ -22,9 +22,9 @@ use crate::data::topics::auto_created::is_auto_created;
 use chronik_admin::Requester;
 use chronik_cluster::calls::{JsonCall, Method, Timeouts};
 use chronik_cluster::now_ms;
-use chronik_cluster::retry::{Backoff, Retriable, retry};
 use chronik_metadata::{BrokerId, Command, Topic};
 use chronik_raft::GroupId;
+use chronik_util::retry::{Backoff, Retriable, retry};
 
 /// How long a fence lasts: longer than the fencing and the deletion may take.
 const FENCED_FOR: Duration = Duration::from_mins(1);

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use chronik_cluster::calls::Timeouts;
-use chronik_cluster::retry::{Backoff, retry};
 use chronik_metadata::{CONSUMER_OFFSETS, OFFSET_RECORD_LEVEL};
+use chronik_util::retry::{Backoff, retry};
 use tokio::time::Instant;
 use tracing::warn;
 

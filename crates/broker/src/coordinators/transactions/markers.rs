@@ -15,12 +15,12 @@ use crate::base::context::Context;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::data::topics::Topics;
 use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
-use chronik_cluster::retry::Backoff;
 use chronik_coordinator::transactions::{Cluster, Partitions};
 use chronik_log::NewMarker;
 use chronik_metadata::{CONSUMER_OFFSETS, TRANSACTION_LEVEL};
 use chronik_partition::AppendError;
 use chronik_raft::GroupId;
+use chronik_util::retry::Backoff;
 
 /// How long a leader may take before the marker is sent again, perhaps to the next one.
 const TIMEOUT: Duration = Duration::from_secs(2);

@@ -16,13 +16,13 @@ use tokio::time::{Instant, sleep, timeout};
 use super::History;
 use chronik_cluster::calls::{CALL_TIMEOUT, Call, Message, Method, read_json, write_json};
 use chronik_cluster::now_ms;
-use chronik_cluster::retry::Backoff;
 use chronik_history::entry::{self, Stored};
 use chronik_history::{Entry, Page, Recalled, Wanted};
 use chronik_metadata::BrokerId;
 use chronik_partition::{Waiter, Waiting};
 use chronik_raft::GroupId;
 use chronik_util::majority;
+use chronik_util::retry::Backoff;
 
 /// How many bytes are read at a time.
 const READ_BYTES: usize = 1 << 20;

@@ -27,7 +27,6 @@ use super::logs::{Log, Logs};
 use crate::base::errors::{ServiceError, TIMEOUT, conflict};
 use crate::coordinators::transactions::Transactions;
 use chronik_cluster::reports::Reports;
-use chronik_cluster::retry::{Backoff, retry};
 use chronik_cluster::{ProposalError, now_ms, view};
 use chronik_coordinator::transactions::Partitions;
 use chronik_coordinator::transactions::lookup::InDoubt;
@@ -35,6 +34,7 @@ use chronik_metadata::{
     BrokerId, Command, GroupId, MetadataError, MetadataImage, Partition, RecoverRequest, Replica, brokers_of,
 };
 use chronik_planner::Goal;
+use chronik_util::retry::{Backoff, retry};
 
 /// How long the archive may take to report what it has. Recovery does not wait for an archive that is lost
 /// too.

@@ -9,11 +9,11 @@ mod tests;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use chronik_util::retry::Backoff;
 use futures::future::join_all;
 use tokio::time::Instant;
 
 use super::{CALL_TIMEOUT, Call, CallError, Caller, PeerError, Responses};
-use crate::retry::Backoff;
 use chronik_metadata::BrokerId;
 use chronik_raft::GroupId;
 
