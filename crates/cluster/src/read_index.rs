@@ -9,11 +9,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use chronik_util::retry::Backoff;
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::MetadataLog;
 use super::calls::{CallError, Caller, JsonCall, Method};
@@ -85,20 +86,17 @@ impl ReadIndex {
 
     /// Requests the commit index from one leader after another, while this node hears a majority.
     async fn commit_index(&self) -> Option<u64> {
+        let mut backoff = Backoff::fixed(POLL_INTERVAL);
         while !self.is_cut_off() {
             if let Some(leader) = self.metadata.leader() {
-                let replaced = async {
-                    while self.metadata.leader() == Some(leader) {
-                        sleep(POLL_INTERVAL).await;
-                    }
-                };
+                let replaced = Backoff::fixed(POLL_INTERVAL).until(|| self.metadata.leader() != Some(leader));
                 tokio::select! {
                     biased;
                     index = self.commit_index_at(leader) => if index.is_some() { return index },
                     () = replaced => {}
                 }
             }
-            sleep(POLL_INTERVAL).await;
+            backoff.pause().await;
         }
         None
     }

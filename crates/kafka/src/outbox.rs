@@ -3,10 +3,11 @@
 use std::{collections::VecDeque, io, io::IoSlice, time::Duration};
 
 use bytes::{Buf, Bytes};
+use chronik_util::retry::Backoff;
 use futures::FutureExt;
 use tokio::{
     io::{AsyncWrite, AsyncWriteExt},
-    time::{Instant, sleep, sleep_until},
+    time::{Instant, sleep_until},
 };
 
 use super::{
@@ -71,9 +72,7 @@ impl Outbox {
         let deadline = *self.blocked_since.get_or_insert_with(Instant::now) + STALL_TIMEOUT;
         let stalled = async {
             sleep_until(deadline).await;
-            while !account.do_responses_wait() {
-                sleep(STALL_CHECK_INTERVAL).await;
-            }
+            Backoff::fixed(STALL_CHECK_INTERVAL).until(|| account.do_responses_wait()).await;
             io::Error::new(io::ErrorKind::TimedOut, "the client does not read, and others need the memory")
         };
         tokio::select! {

@@ -55,8 +55,9 @@ async fn read_closed(stream: &TcpStream) -> io::Result<()> {
 /// Unread bytes keep the socket ready, so it is polled.
 #[cfg(not(target_os = "linux"))]
 async fn read_closed(stream: &TcpStream) -> io::Result<()> {
+    let mut backoff = chronik_util::retry::Backoff::fixed(std::time::Duration::from_millis(100));
     while !stream.ready(Interest::READABLE).await?.is_read_closed() {
-        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+        backoff.pause().await;
     }
     Ok(())
 }

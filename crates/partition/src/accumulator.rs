@@ -15,6 +15,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chronik_util::retry::Backoff;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
@@ -285,7 +286,7 @@ pub(super) fn reply(responder: Responder, result: Result<AppendedAt, AppendError
 /// the queued batches are rejected.
 pub(super) async fn wait_for_disk(partition: &LivePartition) {
     let must_wait = |group: &Arc<Group>| group.log().is_congested() && group.leads().is_some();
-    while partition.group.load().as_ref().is_some_and(must_wait) {
-        tokio::time::sleep(DISK_CHECK_INTERVAL).await;
-    }
+    Backoff::fixed(DISK_CHECK_INTERVAL)
+        .until(|| !partition.group.load().as_ref().is_some_and(must_wait))
+        .await;
 }

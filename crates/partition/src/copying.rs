@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chronik_util::retry::Backoff;
 use futures::future::join_all;
 
 use super::{AppendError, LivePartition, ReadError};
@@ -62,11 +63,9 @@ impl LivePartition {
     /// does not follow.
     pub async fn raise_leader_epoch(&self, epoch: u64) {
         while let Some(skipped) = self.group().and_then(|group| group.skip_to_term(epoch)) {
-            let elected = async {
-                while self.applied_term() <= skipped || (skipped < epoch && !self.can_raise_leader_epoch()) {
-                    tokio::time::sleep(ELECTION_POLL).await;
-                }
-            };
+            let elected = Backoff::fixed(ELECTION_POLL).until(|| {
+                self.applied_term() > skipped && (skipped >= epoch || self.can_raise_leader_epoch())
+            });
             if tokio::time::timeout(ELECTED_WITHIN, elected).await.is_err() {
                 return;
             }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_util::blocking;
+use chronik_util::retry::Backoff;
 use tokio::sync::MutexGuard;
 
 use super::cleaning::run_blocking;
@@ -31,6 +32,7 @@ const MIN_ENTRIES: u64 = 128;
 const SMALL_BYTES: u64 = 16 << 20;
 /// How long a purge may take to reach the WAL.
 const PURGED_WITHIN: Duration = Duration::from_secs(5);
+const PURGE_BACKOFF: Backoff = Backoff::fixed(Duration::from_millis(10));
 
 /// Why the prefix was not rewritten or the log not purged.
 #[derive(Debug, thiserror::Error)]
@@ -171,12 +173,11 @@ impl LivePartition {
         };
         let Some(first) = first.filter(|first| *first > log.state().first_index()) else { return Ok(()) };
         // A leader applies what others have stored. The deletion must be on this disk before the purge.
-        let began = tokio::time::Instant::now();
+        let (deadline, mut backoff) = (tokio::time::Instant::now() + PURGED_WITHIN, PURGE_BACKOFF);
         while !log.is_durable(after_applied - 1) {
-            if began.elapsed() > PURGED_WITHIN {
+            if !backoff.pause_before(deadline).await {
                 return Err(ReadError::Unavailable("its disk is behind".to_owned()));
             }
-            tokio::time::sleep(Duration::from_millis(10)).await;
         }
         self.purge_before(&group, first).await
     }
@@ -186,10 +187,8 @@ impl LivePartition {
         let scratch = Self::new(self.id, self.topic, self.index, Arc::default());
         let purged = group.purge_through(first - 1, Arc::new(PartitionMachine(scratch))).await;
         purged.map_err(|e| ReadError::Unavailable(e.to_string()))?;
-        let began = tokio::time::Instant::now();
-        while group.log().state().first_index() < first && began.elapsed() < PURGED_WITHIN {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
+        let (deadline, mut backoff) = (tokio::time::Instant::now() + PURGED_WITHIN, PURGE_BACKOFF);
+        while group.log().state().first_index() < first && backoff.pause_before(deadline).await {}
         Ok(())
     }
 

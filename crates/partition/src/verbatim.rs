@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chronik_util::retry::Backoff;
 use futures::StreamExt;
 use futures::stream::FuturesOrdered;
 
@@ -63,11 +64,12 @@ async fn propose_all(
     let (group, mut in_flight, mut result) = (&group, FuturesOrdered::new(), Ok(()));
     let ends_at = |offset| group.log().state().end == offset;
     for (count, batches) in entries {
+        let mut backoff = Backoff::fixed(LOG_CHECK_INTERVAL);
         while result.is_ok() && !ends_at(offset) {
             // The steady state appends a proposal when it is first polled.
             let appended = async {
                 if !ends_at(offset) {
-                    tokio::time::sleep(LOG_CHECK_INTERVAL).await;
+                    backoff.pause().await;
                 }
             };
             tokio::select! {

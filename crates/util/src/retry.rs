@@ -45,6 +45,13 @@ impl Backoff {
         now < deadline
     }
 
+    /// Polls a condition that has no notification. Does not pause if it already holds.
+    pub async fn until(mut self, mut condition: impl FnMut() -> bool) {
+        while !condition() {
+            self.pause().await;
+        }
+    }
+
     fn advance(&mut self) -> Duration {
         let pause = self.next;
         self.next = (pause * 2).min(self.longest);
@@ -96,6 +103,15 @@ mod tests {
             ready(results[times.len().min(results.len()) - 1])
         };
         (retry(start + Duration::from_millis(1_500), Backoff::GROWING, attempt).await, times)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_condition_is_polled_at_once_and_after_each_pause() {
+        let start = Instant::now();
+        Backoff::GROWING.until(|| true).await;
+        assert_eq!(start.elapsed(), Duration::ZERO);
+        Backoff::GROWING.until(|| start.elapsed().as_millis() > 100).await;
+        assert_eq!(start.elapsed().as_millis(), 140);
     }
 
     #[tokio::test(start_paused = true)]

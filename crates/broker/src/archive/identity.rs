@@ -9,8 +9,9 @@
 
 use std::time::Duration;
 
+use chronik_util::retry::Backoff;
 use parking_lot::Mutex;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::Archive;
 use crate::base::errors::TIMEOUT;
@@ -66,6 +67,7 @@ impl Archive {
     pub(super) async fn own_store(&self) -> Result<Store, StoreError> {
         let _identifying = self.identity.identifying.lock().await;
         self.check_not_paused()?;
+        let mut backoff = Backoff::fixed(POLL);
         while !self.is_identified()
             && !Box::pin(self.identify()).await.inspect_err(|error| self.note_foreign(error))?
         {
@@ -74,7 +76,7 @@ impl Archive {
                              the same object_store, and check their mounts";
                 return Err(StoreError::Refused(cause.to_owned()));
             }
-            sleep(POLL).await;
+            backoff.pause().await;
         }
         let (store, image) = (self.store().await?, self.context.metadata.image());
         if let Some(timeline) = image.timeline().filter(|_| self.needs_first_claim()) {

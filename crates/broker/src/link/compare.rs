@@ -11,7 +11,8 @@ use chronik_link::inventory::{log_start_difference, missing_topics, topic_differ
 use chronik_link::shown;
 use chronik_link::views::Round;
 use chronik_metadata::{MetadataImage, Topic};
-use tokio::time::{Instant, sleep};
+use chronik_util::retry::Backoff;
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::Links;
@@ -115,6 +116,7 @@ impl Links {
             topics.iter().flat_map(|(topic, _)| &topic.partitions).map(|it| it.group).collect();
         let first = survey.bounds(topics).await;
         let began = Instant::now();
+        let mut backoff = Backoff::fixed(CHECK_INTERVAL);
         loop {
             let readable = self.consumer_groups.readable_offsets(&groups).await;
             let last = survey.bounds(topics).await;
@@ -146,7 +148,7 @@ impl Links {
                 result.differences.extend(differences);
                 return result.errors.extend(errors);
             }
-            sleep(CHECK_INTERVAL).await;
+            backoff.pause().await;
         }
     }
 

@@ -15,9 +15,10 @@ use chronik_link::{not_copied, shown};
 use chronik_metadata::link::Link;
 use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage};
 use chronik_raft::GroupId;
+use chronik_util::retry::Backoff;
 use futures::future::join_all;
 use futures::{StreamExt, stream};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::runs::Gauge;
 use super::{Links, share_groups};
@@ -265,6 +266,7 @@ impl Links {
         for (_, offsets) in &mut committed {
             *offsets = self.limited(offsets, ends);
         }
+        let mut backoff = Backoff::fixed(COMPARE_INTERVAL);
         loop {
             let is_last = Instant::now() >= deadline;
             let fetch = |at: usize| self.stored(&committed[at]);
@@ -293,7 +295,7 @@ impl Links {
                 return differences;
             }
             committed = differing;
-            sleep(COMPARE_INTERVAL).await;
+            backoff.pause().await;
         }
     }
 }

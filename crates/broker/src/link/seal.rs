@@ -9,6 +9,7 @@ use std::time::Duration;
 use chronik_metadata::RELINK_LEVEL;
 use chronik_metadata::link::LinkChange;
 use chronik_raft::GroupId;
+use chronik_util::retry::Backoff;
 use futures::{StreamExt, stream};
 use tokio::time::timeout;
 
@@ -23,6 +24,7 @@ const AT_ONCE: usize = 256;
 
 pub(super) async fn run(links: Arc<Links>, task: Task) {
     let mut changes = links.context.metadata.changes();
+    let mut backoff = Backoff::fixed(CHECK_INTERVAL);
     loop {
         let image = links.context.metadata.image();
         let unsealed = image.linked_topics().filter_map(|(_, linked)| linked.unsealed.as_ref());
@@ -41,7 +43,7 @@ pub(super) async fn run(links: Arc<Links>, task: Task) {
             // Otherwise the same partitions would be sealed again.
             drop(links.current_image().await);
         } else {
-            tokio::time::sleep(CHECK_INTERVAL).await;
+            backoff.pause().await;
         }
     }
 }

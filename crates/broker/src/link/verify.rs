@@ -20,7 +20,8 @@ use chronik_metadata::link::{Link, LinkChange};
 use chronik_metadata::{MetadataImage, Topic, compaction};
 use chronik_partition::{Isolation, LivePartition, ReadError};
 use chronik_raft::GroupId;
-use tokio::time::{Instant, sleep, sleep_until};
+use chronik_util::retry::Backoff;
+use tokio::time::{Instant, sleep_until};
 use uuid::Uuid;
 
 use super::runs::{Gauge, Polled, Runs};
@@ -222,13 +223,12 @@ impl Links {
         let mut theirs = bounds(&remote.source, &place).await?;
         let (goal, deadline) =
             (theirs.log_end, began + COPIED_WITHIN + began.elapsed() * COPIED_WITHIN_REQUESTS);
+        let mut backoff = Backoff::fixed(CHECK_INTERVAL);
         while ends.is_none()
             && !link.is_paused
             && partition.last_stable_offset() < goal
-            && Instant::now() < deadline
-        {
-            sleep(CHECK_INTERVAL).await;
-        }
+            && backoff.pause_before(deadline).await
+        {}
         let copied = copied.min(partition.last_stable_offset());
         if theirs.last_stable_offset.min(theirs.high_watermark) < copied {
             theirs = bounds(&remote.source, &place).await?;
@@ -291,6 +291,7 @@ impl Run {
         let (sent, max_bytes) = (Instant::now(), self.remote.throttle.lock().limit(PAGE_BYTES));
         let requested = [(self.place.clone(), Position { offset, last_epoch: -1, max_bytes })];
         let options = FetchOptions { max_bytes, wait: WAIT, read_committed: true };
+        let mut backoff = Backoff::fixed(CHECK_INTERVAL);
         let fetched = loop {
             let response = self.remote.source.fetch(self.place.leader.broker, &requested, options).await;
             match response
@@ -306,9 +307,9 @@ impl Run {
                     if sent.elapsed() >= MAX_REMOTE_READ {
                         return Err(format!("the source's remote storage does not return offset {offset}"));
                     }
-                    sleep(CHECK_INTERVAL).await;
+                    backoff.pause().await;
                 }
-                None if sent.elapsed() < MAX_THROTTLED => sleep(CHECK_INTERVAL).await,
+                None if sent.elapsed() < MAX_THROTTLED => backoff.pause().await,
                 None => return Err("a quota of the source rejects the link's fetches".to_owned()),
             }
         };
@@ -338,7 +339,7 @@ impl Run {
         if start > offset {
             self.comparison.skip_to(start);
         } else {
-            sleep(RETRY_AFTER).await;
+            Backoff::fixed(RETRY_AFTER).pause().await;
         }
     }
 }

@@ -11,8 +11,9 @@ use std::time::Duration;
 
 use chronik_metadata::{BrokerId, MetadataImage, Partition, brokers_of};
 use chronik_raft::{GroupId, METADATA_GROUP};
+use chronik_util::retry::Backoff;
 use futures::future::join_all;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::base::context::Context;
 use crate::placement::Placement;
@@ -41,12 +42,13 @@ impl<'a> CatchUp<'a> {
 
     /// Waits until this node has caught up. Meanwhile `report` gets descriptions of what is pending.
     pub(super) async fn wait(mut self, report: impl Fn(String)) {
+        let mut backoff = Backoff::fixed(CHECK_INTERVAL);
         while let Some((description, mut groups)) = self.pending() {
             report(description);
             groups.retain(|group| !self.caught_up.contains(group) && self.is_in_isr(*group));
             let compared = self.compare(groups).await;
             if compared.is_empty() {
-                sleep(CHECK_INTERVAL).await;
+                backoff.pause().await;
             }
             self.caught_up
                 .extend(compared.into_iter().filter_map(|(group, has_all)| has_all.then_some(group)));
@@ -113,11 +115,10 @@ impl<'a> CatchUp<'a> {
             let Some(logs) = self.placement.logs_on(&[leader].into(), some).await.remove(&leader) else {
                 break;
             };
-            let deadline = Instant::now() + MAX_LAG;
-            while logs.values().any(|log| self.last_entry(log.group) < log.last) && Instant::now() < deadline
-            {
-                sleep(CHECK_INTERVAL).await;
-            }
+            let (deadline, mut backoff) = (Instant::now() + MAX_LAG, Backoff::fixed(CHECK_INTERVAL));
+            while logs.values().any(|log| self.last_entry(log.group) < log.last)
+                && backoff.pause_before(deadline).await
+            {}
             compared.extend(logs.values().map(|log| (log.group, self.last_entry(log.group) >= log.last)));
             // The logs of this node's own leaderships are read without waiting.
             tokio::task::yield_now().await;

@@ -19,6 +19,7 @@ use chronik_common::config::settings;
 use chronik_metadata::{AGREED_TIME_LEVEL, BrokerId};
 use chronik_raft::METADATA_GROUP;
 use chronik_status::ClocksBehindReport;
+use chronik_util::retry::Backoff;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
@@ -133,12 +134,13 @@ pub(crate) async fn start(context: Arc<Context>, data_dir: DataDir, handlers: &H
 impl Clocks {
     async fn run(self: Arc<Self>, task: Task) {
         let (started, mut logged) = (Instant::now(), Agreement::OwnClockIsCorrect);
+        let mut backoff = Backoff::fixed(START_POLL_INTERVAL);
         loop {
             let is_starting = started.elapsed() < START_TIMEOUT;
             drop(timeout(if is_starting { START_CALL_TIMEOUT } else { CALL_TIMEOUT }, self.poll()).await);
             let agreement = Agreement::of(*self.agreed.borrow());
             if is_starting && !agreement.is_reached() {
-                sleep(START_POLL_INTERVAL).await;
+                backoff.pause().await;
                 continue;
             }
             if std::mem::replace(&mut logged, agreement) != agreement {
@@ -198,6 +200,7 @@ impl Clocks {
 
     /// A task of its own, so that a stalled disk does not keep the node from reading the clocks.
     async fn store_bound(self: Arc<Self>, mut stored: TimeBound, task: Task) {
+        let mut backoff = Backoff::fixed(RETRY_INTERVAL);
         loop {
             let (bound, data_dir) = (self.bound.lock().shifted(monotonic_ms()), self.data_dir.clone());
             let age_ms = bound.time_ms.unwrap_or(0).abs_diff(stored.time_ms.unwrap_or(0));
@@ -209,7 +212,7 @@ impl Clocks {
             {
                 stored = bound;
             } else {
-                sleep(RETRY_INTERVAL).await;
+                backoff.pause().await;
             }
             sleep(POLL_INTERVAL).await;
         }

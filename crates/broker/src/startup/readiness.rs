@@ -9,6 +9,7 @@ use std::time::Duration;
 use chronik_admin::Readiness;
 use chronik_metadata::BrokerId;
 use chronik_raft::liveness::Impairment;
+use chronik_util::retry::Backoff;
 use chronik_wal::DiskSpaceLevel;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
@@ -28,9 +29,10 @@ pub(super) async fn report(
     task: Task,
 ) {
     loop {
+        let mut backoff = Backoff::fixed(CHECK_INTERVAL);
         while let Some(fault) = fault(&context) {
             readiness.set_not_ready(fault);
-            sleep(CHECK_INTERVAL).await;
+            backoff.pause().await;
         }
         let serve = async {
             CatchUp::new(&context, &placement).wait(|pending| readiness.set_not_ready(pending)).await;
@@ -49,11 +51,12 @@ pub(super) async fn report(
 }
 
 async fn next_fault(context: &Context) -> &'static str {
+    let mut backoff = Backoff::fixed(CHECK_INTERVAL);
     loop {
         if let Some(fault) = fault(context) {
             return fault;
         }
-        sleep(CHECK_INTERVAL).await;
+        backoff.pause().await;
     }
 }
 

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use chronik_common::HostPort;
 use chronik_common::config::{NodeConfig, settings};
-use tokio::time::{Instant, sleep};
+use chronik_util::retry::Backoff;
+use tokio::time::Instant;
 use tracing::{info, warn};
 use uuid::Uuid;
 
@@ -222,6 +223,7 @@ pub(super) async fn announce_listeners(context: Arc<Context>, task: Task) {
     let further = config.further_listeners.iter();
     let listeners: BTreeMap<_, _> = further.map(|l| (l.name.clone(), l.advertise.clone())).collect();
     let mut changes = metadata.changes();
+    let mut backoff = Backoff::fixed(REGISTRATION_PATIENCE);
     loop {
         changes.mark_unchanged();
         let image = metadata.image();
@@ -229,7 +231,7 @@ pub(super) async fn announce_listeners(context: Arc<Context>, task: Task) {
         if !is_known && image.level() >= ACCESS_LEVEL {
             let command = Command::SetListeners { id: config.node_id, listeners: listeners.clone() };
             if !task.record(metadata.propose(command, REGISTRATION_PATIENCE).await.map(drop)) {
-                sleep(REGISTRATION_PATIENCE).await;
+                backoff.pause().await;
                 continue;
             }
         }

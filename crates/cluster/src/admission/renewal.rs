@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use chronik_metadata::{BrokerId, Command, MetadataError, Outcome};
 use chronik_raft::transport::hello::{Cluster, Joined, Verdict};
+use chronik_util::retry::Backoff;
 use tokio::time::Instant;
 
 use super::Registry;
@@ -26,14 +27,13 @@ pub(super) async fn admit(
     (id, raft): (BrokerId, Option<String>),
     command: Command,
 ) -> Verdict {
-    let deadline = Instant::now() + RESTART_TIMEOUT;
+    let (deadline, mut backoff) = (Instant::now() + RESTART_TIMEOUT, Backoff::fixed(CHECK_INTERVAL));
     while registry.is_alive(id) {
-        if Instant::now() >= deadline {
+        if !backoff.pause_before(deadline).await {
             return Verdict::Refused(format!(
                 "node {id} is running, and this is a copy of its data directory"
             ));
         }
-        tokio::time::sleep(CHECK_INTERVAL).await;
     }
     let registered = registry.image().broker(id).map(|broker| broker.endpoints.raft.to_string());
     if let Some((raft, registered)) = raft.zip(registered)

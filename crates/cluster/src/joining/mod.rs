@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use chronik_config::{Formation, NODE_IDS, Peer};
 use chronik_util::VersionRange;
+use chronik_util::retry::Backoff;
 use futures::future::join_all;
 use tracing::info;
 use uuid::Uuid;
@@ -182,6 +183,7 @@ impl JoiningNode {
     /// their announcements.
     async fn enter_by_discovery(&self, discovery: &Discovery) -> Result<Entry, JoinError> {
         let (me, dialer) = (self.as_initial_voter(), discovery.dialer(&self.dialer));
+        let mut backoff = Backoff::fixed(LOOKUP_PAUSE);
         loop {
             let mut members = PeerAddresses::new();
             let decision = async {
@@ -217,7 +219,7 @@ impl JoiningNode {
                 }
                 Err(reason) => self.wait_reasons.log_once(self.id, &reason),
             }
-            tokio::time::sleep(LOOKUP_PAUSE).await;
+            backoff.pause().await;
         }
     }
 
@@ -232,6 +234,7 @@ impl JoiningNode {
         addresses: &PeerAddresses,
         decide: impl Fn(&HelloResponses) -> Result<T, Undecided>,
     ) -> Result<T, BootstrapError> {
+        let mut backoff = Backoff::fixed(HELLO_PAUSE);
         loop {
             let responses = addresses.iter().map(|(id, address)| async {
                 (*id, hello::query(&self.dialer, address, self.as_initial_voter()).await)
@@ -241,7 +244,7 @@ impl JoiningNode {
                 Err(Undecided::Wait(reason)) => self.wait_reasons.log_once(self.id, &reason),
                 Err(Undecided::BootstrapError(e)) => return Err(e),
             }
-            tokio::time::sleep(HELLO_PAUSE).await;
+            backoff.pause().await;
         }
     }
 
@@ -270,11 +273,12 @@ impl JoiningNode {
         cluster: &Cluster,
         standing: Standing,
     ) -> Result<Entry, JoinError> {
+        let mut backoff = Backoff::fixed(JOIN_PAUSE);
         loop {
             if let Some(entry) = self.try_join(&self.dialer, addresses, cluster, standing).await? {
                 return Ok(entry);
             }
-            tokio::time::sleep(JOIN_PAUSE).await;
+            backoff.pause().await;
         }
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use chronik_metadata::{Command, Renewal};
 use chronik_raft::transport::hello::{self, Verdict};
+use chronik_util::retry::Backoff;
 
 use super::{Entry, JOIN_PAUSE, JoinError, JoiningNode};
 use crate::identity::Identity;
@@ -21,6 +22,7 @@ impl JoiningNode {
         addresses: &BTreeSet<String>,
     ) -> Result<Entry, JoinError> {
         let (mut replaces, mut renewal) = (identity.metadata_replica().incarnation, renewal);
+        let mut backoff = Backoff::fixed(JOIN_PAUSE);
         loop {
             for (number, (dialer, address)) in (0..).zip(self.targets(addresses).await) {
                 let (id, directory_id) = (self.id, self.directory_id);
@@ -44,7 +46,7 @@ impl JoiningNode {
                     Err(e) => self.wait_reasons.log_once(number, &format!("no response from {address}: {e}")),
                 }
             }
-            tokio::time::sleep(JOIN_PAUSE).await;
+            backoff.pause().await;
         }
     }
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_metadata::RestoredBroker;
 use chronik_raft::transport::hello::{self, Joined, Verdict};
+use chronik_util::retry::Backoff;
 use futures::future::join_all;
 
 use super::{JOIN_PAUSE, JoiningNode};
@@ -56,6 +57,7 @@ impl JoiningNode {
             peers: BTreeMap::new(),
         };
         inbox.open(own.clone());
+        let mut backoff = Backoff::fixed(JOIN_PAUSE);
         loop {
             let reports = inbox.reports();
             own.peers = reports.iter().map(|(id, it)| (*id, it.broker.endpoints.raft.to_string())).collect();
@@ -76,7 +78,7 @@ impl JoiningNode {
                 Ok(members) => return RecoveryRole::Source(members),
                 Err(reason) => self.wait_reasons.log_once(0, &reason),
             }
-            tokio::time::sleep(JOIN_PAUSE).await;
+            backoff.pause().await;
         }
     }
 

@@ -9,6 +9,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_util::retry::Backoff;
 use kafka_protocol::ResponseError;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -45,12 +46,11 @@ pub async fn run<S: OffsetStore>(
 ) {
     let leads = || store.leads(partition) == Some(term);
     // Requests wait in the channel, which keeps a client's commits in order.
-    let deadline = Instant::now() + READINESS_TIMEOUT;
+    let (deadline, mut backoff) = (Instant::now() + READINESS_TIMEOUT, Backoff::fixed(READINESS_POLL));
     while !leads() {
-        if store.elected_term(partition) != Some(term) || Instant::now() >= deadline {
+        if store.elected_term(partition) != Some(term) || !backoff.pause_before(deadline).await {
             return reject_all(&mut operations, ResponseError::NotCoordinator);
         }
-        tokio::time::sleep(READINESS_POLL).await;
     }
     let mut shard = match load_while_rejecting(&store, partition, &config, &memory, &mut operations).await {
         Ok(shard) => shard,

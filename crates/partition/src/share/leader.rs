@@ -17,10 +17,11 @@ use bytes::Bytes;
 use chronik_log::share::{Now, ShareLeader, SharePolicy};
 use chronik_raft::Group;
 use chronik_util::now_ms;
+use chronik_util::retry::Backoff;
 use chronik_wal::DiskSpaceLevel;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep_until};
 
 use super::ShareError;
 use super::transfer::Suspensions;
@@ -189,6 +190,7 @@ impl Leader {
     }
 
     async fn run_rounds(&self, partition: &LivePartition) {
+        let mut backoff = Backoff::fixed(RETRY_PAUSE);
         loop {
             while !self.inner.lock().needs_round() {
                 self.round_due.notified().await;
@@ -198,7 +200,7 @@ impl Leader {
                 self.inner.lock().end_round();
             } else if partition.ready_term() == Some(self.term) {
                 self.inner.lock().fail_rounds();
-                sleep(RETRY_PAUSE).await;
+                backoff.pause().await;
             } else {
                 return;
             }

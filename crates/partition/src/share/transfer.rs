@@ -12,9 +12,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use chronik_log::share::{ShareLeader, SharePartition, TransferredLock};
+use chronik_util::retry::Backoff;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use super::leader::{Leader, now};
 use crate::LivePartition;
@@ -77,9 +78,9 @@ impl Drop for Suspension {
 impl Suspension {
     /// Waits until each group holds no records, or has had its time since the first suspension.
     pub async fn wait_for_members(&self) {
-        while self.partition.ready_term() == Some(self.leader.term) && self.has_reason_to_wait() {
-            sleep(CHECK_INTERVAL).await;
-        }
+        Backoff::fixed(CHECK_INTERVAL)
+            .until(|| self.partition.ready_term() != Some(self.leader.term) || !self.has_reason_to_wait())
+            .await;
     }
 
     fn has_reason_to_wait(&self) -> bool {

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chronik_util::retry::Backoff;
 use futures::StreamExt;
 use tokio::time::Instant;
 use tracing::{info, warn};
@@ -107,6 +108,7 @@ impl LedPartition {
 /// record is appended twice.
 pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     let (mut followed, mut silent) = (Followed::default(), None);
+    let mut backoff = Backoff::fixed(PAUSE);
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let wanted = archive.led_from_archive(|from, end, follows| !follows || end < from.end);
@@ -117,7 +119,7 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
             Err("a partition cannot be restored; the node's log has the cause")
         });
         if !is_done && silent.is_none() {
-            tokio::time::sleep(PAUSE).await;
+            backoff.pause().await;
         }
         archive.follow_records(&mut followed).await;
     }

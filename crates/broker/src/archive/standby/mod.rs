@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::v1::{PromoteRequest, Promoted};
+use chronik_util::retry::Backoff;
 use tokio::time::Instant;
 use tracing::info;
 
@@ -85,8 +86,8 @@ impl Archive {
         info!(cluster, "this cluster was promoted and is no longer a standby");
         let deadline = Instant::now() + SETTLES_WITHIN;
         let mut waiting = still_restored(&self.context.metadata.image());
-        while waiting > 0 && Instant::now() < deadline {
-            tokio::time::sleep(CHECK_INTERVAL).await;
+        let mut backoff = Backoff::fixed(CHECK_INTERVAL);
+        while waiting > 0 && backoff.pause_before(deadline).await {
             waiting = still_restored(&self.context.metadata.image());
         }
         Ok(Promoted { cluster, groups, waiting, obstacles })

@@ -12,6 +12,7 @@ mod commands;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_util::retry::Backoff;
 use futures::{StreamExt, stream};
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
@@ -146,10 +147,7 @@ impl Archive {
         let Some(timeline) = image.timeline().filter(|_| !due.is_empty()) else { return Ok(()) };
         due.sort_by_cached_key(|partition| partition.bytes_from(0));
         // An upload to the earlier timeline must not count as progress in this one.
-        let have_ended = self.writes.barrier();
-        while !have_ended() {
-            sleep(MOMENT).await;
-        }
+        Backoff::fixed(MOMENT).until(self.writes.barrier()).await;
         let (store, mut result) = (self.own_store().await?, Ok(()));
         for partitions in due.chunks(PER_PROPOSAL) {
             let _write = self.writes.begin();

@@ -16,6 +16,7 @@ use chronik_common::admin::command::ClusterCommand;
 use chronik_common::config::{
     CLUSTER_CONFIG_FILE, ConfigError, Environment, Flags, NodeConfig, load, settings,
 };
+use chronik_util::retry::Backoff;
 use clap::{Args, Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
@@ -189,9 +190,7 @@ async fn wait_for_address(path: &str) -> ExitCode {
     if is_pending() {
         eprintln!("waiting for the advertised address in {path}");
     }
-    while is_pending() {
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    Backoff::POLL.until(|| !is_pending()).await;
     ExitCode::SUCCESS
 }
 

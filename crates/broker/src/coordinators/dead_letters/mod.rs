@@ -13,11 +13,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_raft::GroupId;
+use chronik_util::retry::Backoff;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
-use tokio::time::sleep;
 use tracing::warn;
 
 use crate::base::tasks::Task;
@@ -67,13 +67,14 @@ pub(crate) async fn run(writer: Writer, errors: Arc<DeadLetterErrors>, task: Tas
 
 /// Writes the dead letters of a partition until none is left or this node does not lead it. Returns `id`.
 async fn drain(writer: &Writer, errors: &DeadLetterErrors, permits: &Semaphore, id: GroupId) -> GroupId {
+    let mut backoff = Backoff::fixed(RETRY_INTERVAL);
     loop {
         let permit = permits.acquire().await;
         let Some(Round { has_progress, failures }) = round(writer, errors, id).await else { break };
         drop(permit);
         errors.0.lock().insert(id, failures);
         if !has_progress {
-            sleep(RETRY_INTERVAL).await;
+            backoff.pause().await;
         }
     }
     errors.0.lock().remove(&id);

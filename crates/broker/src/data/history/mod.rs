@@ -14,9 +14,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::v1::{Difference, Event, EventKind};
+use chronik_util::retry::Backoff;
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use tracing::{debug, info};
 
 use crate::base::context::Context;
@@ -91,17 +92,18 @@ pub(crate) fn start_tasks(history: &Arc<History>) {
 
 /// Writes the recorder's entries to the topic. What is left at a stop is written after the next start.
 async fn record(history: Arc<History>, task: Task) {
+    let mut backoff = Backoff::fixed(PAUSE);
     loop {
         if history.history_topic().is_none() {
             history.create_history().await;
-            sleep(PAUSE).await;
+            backoff.pause().await;
             continue;
         }
         history.recorder.news().await;
         let describe = |failure: Failure| failure.message.unwrap_or_else(|| failure.error.to_string());
         let result = history.write_history().await.map_err(describe);
         if !task.record(result.map_err(|error| format!("cannot write the cluster history: {error}"))) {
-            sleep(PAUSE).await;
+            backoff.pause().await;
         }
     }
 }

@@ -11,6 +11,7 @@ use chronik_common::admin::v1::UsageReport;
 use chronik_common::{blocking, now_ms};
 use chronik_history::usage::{UsageKind, UsageLedger};
 use chronik_metadata::BrokerId;
+use chronik_util::retry::Backoff;
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
@@ -79,8 +80,9 @@ impl Usage {
 
     /// Waits until the metadata has caught up, and then copies the ledgers in turn. Those of new nodes come first.
     pub(super) async fn copy_from_peers(self: Arc<Self>, task: Task) {
+        let mut backoff = Backoff::fixed(RECORD_INTERVAL);
         while self.context.current_image().await.is_err() {
-            sleep(RECORD_INTERVAL).await;
+            backoff.pause().await;
         }
         self.is_current.store(true, Ordering::Release);
         let mut turn = self.context.id();

@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_util::retry::Backoff;
 use tracing::{info, warn};
 use uuid::Uuid;
 
@@ -52,11 +53,12 @@ async fn confirm(
         broker.map_or("the archive", |_| "this node")
     );
     let command = Command::ConfirmErasure { topics, broker, unverified };
+    let mut backoff = Backoff::fixed(RETRY_PAUSE);
     while let Err(error) = context.metadata.propose(command.clone(), TIMEOUT).await {
         warn!("cannot confirm an erasure; retrying: {error}");
-        tokio::time::sleep(RETRY_PAUSE).await;
+        backoff.pause().await;
     }
     if !context.read_index.clone().confirm().await {
-        tokio::time::sleep(RETRY_PAUSE).await;
+        backoff.pause().await;
     }
 }

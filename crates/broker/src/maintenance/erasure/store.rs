@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use chronik_util::retry::Backoff;
 use tokio::time::sleep;
 use uuid::Uuid;
 
@@ -17,6 +18,7 @@ use chronik_metadata::BrokerId;
 pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
     let Maintenance { context, archive, .. } = &*maintenance;
     let (mut changes, mut erased) = (context.metadata.changes(), BTreeSet::new());
+    let mut backoff = Backoff::fixed(RETRY_PAUSE);
     loop {
         let image = context.metadata.image();
         let confirmed_by = |counts: &(dyn Fn(BrokerId) -> bool + Sync)| -> BTreeSet<Uuid> {
@@ -32,7 +34,7 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
             let result = archive.erase().await;
             task.record_reported(result.as_ref().map(drop));
             let Ok(unverified) = result else {
-                sleep(RETRY_PAUSE).await;
+                backoff.pause().await;
                 continue;
             };
             erased = by_live_nodes;
