@@ -60,14 +60,14 @@ pub struct Reports {
     pub silent: Vec<BrokerId>,
 }
 
-/// This node's own report.
-pub async fn local(groups: &Groups, image: &MetadataImage, loads: &Loads) -> Report {
+/// This node's own report; `None` if the node is stopping.
+pub async fn local(groups: &Groups, image: &MetadataImage, loads: &Loads) -> Option<Report> {
     let moving: HashSet<GroupId> = image.moves().collect();
     let groups = groups.all();
     // The disk may have to be read to find out how much a follower lacks.
     let reports = move || groups.iter().map(|g| report(g, moving.contains(&g.id()))).collect();
-    let groups = blocking::run(reports).await.unwrap_or_default();
-    Report { groups, loads: loads.all() }
+    let groups = blocking::run(reports).await?;
+    Some(Report { groups, loads: loads.all() })
 }
 
 fn report(group: &Group, moves: bool) -> GroupReport {
@@ -99,9 +99,12 @@ pub async fn collect(
     let calls = caller.call_nodes(reachable, ReportRequest, TIMEOUT);
     let (own, responses, disks) =
         tokio::join!(local(groups, image, loads), calls, disk_usage::collect(caller, image, liveness));
-    let (received, silent) = responses.split();
+    let (received, mut silent) = responses.split();
+    if own.is_none() {
+        silent.push(caller.me());
+    }
     let mut reports = Reports { disks, down, silent, ..Reports::default() };
-    for report in [own].into_iter().chain(received.into_values()) {
+    for report in own.into_iter().chain(received.into_values()) {
         reports.add(report);
     }
     reports

@@ -297,7 +297,7 @@ impl AdminBackend for Node {
 
     fn storage(&self) -> ResponseFuture<StorageReport> {
         let status = self.status.clone();
-        Box::pin(async move { Ok(status.storage().await) })
+        Box::pin(async move { status.storage().await })
     }
 }
 

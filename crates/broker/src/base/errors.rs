@@ -217,6 +217,11 @@ pub(crate) fn unavailable(
     ServiceError::new(ErrorKind::Unavailable, code, message, remedy)
 }
 
+/// The error of work on the blocking pool that did not finish.
+pub(crate) fn stopping() -> ServiceError {
+    unavailable("unavailable", "the node is stopping", "use another node")
+}
+
 /// The error for a request that needs a response from the leader of a partition, such as `orders-3`.
 pub(crate) fn leaderless(partition: &str) -> ServiceError {
     let message = format!("the leader of {partition} is not responding");

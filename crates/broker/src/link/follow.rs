@@ -81,6 +81,17 @@ fn read<T>(what: &str, result: Result<T, SourceError>, round: &mut Round) -> Opt
     None
 }
 
+/// Users are only listed and never copied, so a failure to read them is an omission and no error of the round.
+fn read_users(result: Result<Vec<String>, SourceError>, round: &mut Round) -> Vec<String> {
+    result.unwrap_or_else(|error| {
+        let lacks_api = error.is_refusal && !error.is_denied;
+        if !lacks_api {
+            round.not_copied.push(not_copied("users", format_args!("they cannot be listed: {error}")));
+        }
+        Vec::new()
+    })
+}
+
 impl Links {
     async fn follow(&self, link: &Link, round: &mut Round) -> Result<(), String> {
         let remote = self.remote(link)?;
@@ -95,8 +106,7 @@ impl Links {
         self.follow_offsets(link, source, &topology, round).await;
         round.not_copied.extend(selection::excluded_topics(&image, link));
         round.not_copied.extend(selection::provider_topics(&image, link, &topology));
-        // Unlike the rest, this is no error on a source that has no SCRAM.
-        let users = source.users().await.unwrap_or_default();
+        let users = read_users(source.users().await, round);
         let missing = users
             .iter()
             .map(|user| principals::user(link, user))
@@ -302,4 +312,23 @@ async fn watch_promoted(
         }
     }
     written.extend(known.into_iter().map(|((topic, partition), end)| (topic, partition, end)));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unreadable_users_are_reported_unless_the_source_lacks_the_api() {
+        let omissions = |is_refusal, is_denied| {
+            let error = SourceError { message: "cause".into(), remedy: "", is_refusal, is_denied };
+            let mut round = Round::default();
+            read_users(Err(error), &mut round);
+            round.not_copied
+        };
+        let unknown = [not_copied("users", "they cannot be listed: cause")];
+        assert_eq!(omissions(false, false), unknown);
+        assert_eq!(omissions(true, true), unknown);
+        assert!(omissions(true, false).is_empty());
+    }
 }

@@ -58,7 +58,8 @@ impl Placement {
 
     /// This node's part of the reports, for another node.
     pub(crate) async fn report(self: Arc<Self>, ReportRequest: ReportRequest) -> Result<Report, String> {
-        Ok(reports::local(&self.context.groups, &self.context.metadata.image(), &self.loads).await)
+        let report = reports::local(&self.context.groups, &self.context.metadata.image(), &self.loads).await;
+        report.ok_or_else(|| "the node is stopping".to_owned())
     }
 
     /// Responds to the controller's request for the usage of this node's disk.

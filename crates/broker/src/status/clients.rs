@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::StatusService;
-use crate::base::errors::{ServiceError, unavailable};
+use crate::base::errors::{ServiceError, stopping};
 
 const DEFAULT_WINDOW_SECS: u64 = 60;
 const DEFAULT_LIMIT: usize = 1000;
@@ -50,8 +50,6 @@ impl StatusService {
             self.context.caller.call_nodes(nodes, request, CALL_TIMEOUT)
         );
         let ((reports, missing_nodes), now_ms) = (responses.split(), snapshot.taken_at_ms);
-        let stopping =
-            || unavailable("unavailable", "this node is stopping", "send the request to another node");
         let (clients, _) =
             blocking::compute(move || Clients::merge(reports, now_ms)).await.ok_or_else(stopping)?;
 

@@ -256,18 +256,21 @@ impl StatusService {
         });
         let own = known(me);
         let local = self.local_report(request(own.as_deref()));
-        let ((report, looking), responses) = tokio::join!(local, join_all(calls));
+        let (local, responses) = tokio::join!(local, join_all(calls));
+        let (report, looking) = local.unzip();
         let read = move || {
             let others = responses.into_iter().flatten().filter_map(|(node, known, report, here_ms)| {
                 let report = NodeReport::decode(report).ok()?;
                 Some((node, MergedReport::after(known.as_deref(), report, here_ms)?))
             });
-            let here_ms = report.now_ms;
-            let own = MergedReport::after(own.as_deref(), report, here_ms).map(|known| (me, known));
+            let own = report.and_then(|report| {
+                let here_ms = report.now_ms;
+                Some((me, MergedReport::after(own.as_deref(), report, here_ms)?))
+            });
             others.chain(own).map(|(node, known)| (node, Arc::new(known))).collect()
         };
         let (reports, reading) = blocking::compute(read).await.unwrap_or_default();
-        (reports, looking + reading)
+        (reports, looking.unwrap_or_default() + reading)
     }
 
     /// Returns the node's encoded report, and what this node's clock showed half way between request and response.
@@ -287,10 +290,10 @@ impl StatusService {
         encoded.map(|(report, _)| report.into()).ok_or_else(|| "this node is stopping".to_owned())
     }
 
-    /// This node's own report, and the CPU time that it took.
-    async fn local_report(self: &Arc<Self>, request: NodeReportRequest) -> (NodeReport, Duration) {
+    /// This node's own report, and the CPU time that it took; `None` if the node is stopping.
+    async fn local_report(self: &Arc<Self>, request: NodeReportRequest) -> Option<(NodeReport, Duration)> {
         let (status, lags) = (self.clone(), self.lags_for(&request).await);
-        blocking::compute(move || status.report_now(&request, lags)).await.unwrap_or_default()
+        blocking::compute(move || status.report_now(&request, lags)).await
     }
 
     /// The lags of consumer groups for a report. Reports without Raft groups are asked for all the time, so recent lags are good

@@ -6,6 +6,7 @@ use chronik_common::admin::{PinnedBy, StorageFile, StorageFileKind, StorageRepor
 use chronik_common::blocking;
 
 use super::StatusService;
+use crate::base::errors::{ServiceError, stopping};
 use chronik_kafka::backend::{HeldReplica, LogDir};
 use chronik_metadata::MetadataImage;
 use chronik_raft::{GroupId, METADATA_GROUP};
@@ -15,28 +16,18 @@ use chronik_wal::{FileKind, FileSpace};
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
 impl StatusService {
-    pub(crate) async fn storage(&self) -> StorageReport {
+    pub(crate) async fn storage(&self) -> Result<StorageReport, ServiceError> {
         let wal = self.context.groups.wal().clone();
         let image = self.context.metadata.image();
         // This asks every group: it must not block a thread of the runtime.
-        let space = blocking::run(move || wal.space()).await;
-        let node_id = self.context.id();
-        match space {
-            Some(space) => StorageReport {
-                node_id,
-                disk_bytes: space.disk_bytes,
-                live_bytes: space.live_bytes,
-                unsorted_bytes: self.context.groups.wal().sort_backlog().map(|backlog| backlog.bytes),
-                files: space.files.iter().map(|file| storage_file(&image, file)).collect(),
-            },
-            None => StorageReport {
-                node_id,
-                disk_bytes: 0,
-                live_bytes: 0,
-                unsorted_bytes: None,
-                files: Vec::new(),
-            },
-        }
+        let space = blocking::run(move || wal.space()).await.ok_or_else(stopping)?;
+        Ok(StorageReport {
+            node_id: self.context.id(),
+            disk_bytes: space.disk_bytes,
+            live_bytes: space.live_bytes,
+            unsorted_bytes: self.context.groups.wal().sort_backlog().map(|backlog| backlog.bytes),
+            files: space.files.iter().map(|file| storage_file(&image, file)).collect(),
+        })
     }
 
     /// The disk space that this node's replicas take.

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::StatusService;
-use crate::base::errors::{ServiceError, topic_named, unknown};
+use crate::base::errors::{ServiceError, stopping, topic_named, unknown};
 
 /// Requests the flows that a node has counted.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -68,7 +68,7 @@ impl StatusService {
         let (flows, missing_nodes) =
             self.context.caller.call_nodes(nodes, request, CALL_TIMEOUT).await.split();
         let combine = move || report(&image, flows.into_values().flatten().collect(), &filter);
-        let (traffic, _) = blocking::compute(combine).await.unwrap_or_default();
+        let (traffic, _) = blocking::compute(combine).await.ok_or_else(stopping)?;
         Ok(RackTraffic { missing_nodes, ..traffic })
     }
 

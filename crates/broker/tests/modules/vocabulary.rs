@@ -76,7 +76,7 @@ fn avoided_names(code: &str) -> BTreeSet<&str> {
     distinct.into_iter().filter(|name| has_avoided_word(name)).chain(types).collect()
 }
 
-fn rust_files(path: PathBuf) -> Vec<PathBuf> {
+pub(super) fn rust_files(path: PathBuf) -> Vec<PathBuf> {
     if path.is_dir() {
         return fs::read_dir(path).unwrap().flat_map(|entry| rust_files(entry.unwrap().path())).collect();
     }

@@ -27,7 +27,8 @@ const CLIENT_ID: &str = "dead-letters";
 const UNKNOWN_USER: &str = "ANONYMOUS";
 
 /// Returns the topics that a share group reads.
-type ShareTopics = Box<dyn Fn(String) -> BoxFuture<'static, BTreeSet<String>> + Send + Sync>;
+type ShareTopics =
+    Box<dyn Fn(String) -> BoxFuture<'static, Result<BTreeSet<String>, ServiceError>> + Send + Sync>;
 
 /// The services that dead letters need.
 pub(crate) struct Writer {
@@ -54,7 +55,7 @@ impl Writer {
         };
         // The record is a letter itself, and its own letter would be delivered and rejected without end.
         if dead_letter_topic::is_loop(&image, [origin.topic.to_owned()].into(), name, &self.share_topics)
-            .await
+            .await?
         {
             return finish(source, origin.group, &pending).await.map(|()| true);
         }

@@ -33,8 +33,14 @@ impl ConsumerGroups {
         if !values.keys().any(|name| dead_letter_rights::is_setting(name)) {
             return Ok(BTreeSet::new());
         }
-        let sources = self.share_topics(group).await;
-        match self.new_loop(group, &values, &sources).await {
+        let unavailable = |error: ServiceError| {
+            Failure::new(
+                ResponseError::CoordinatorNotAvailable,
+                format!("{}; {}", error.message, error.remedy),
+            )
+        };
+        let sources = self.share_topics(group).await.map_err(unavailable)?;
+        match self.new_loop(group, &values, &sources).await.map_err(unavailable)? {
             Some(cause) => Err(Failure::new(ResponseError::InvalidConfig, format!("{cause}; {LOOP_REMEDY}"))),
             None => Ok(sources),
         }
@@ -46,16 +52,17 @@ impl ConsumerGroups {
         group: &str,
         values: &BTreeMap<String, String>,
         sources: &BTreeSet<String>,
-    ) -> Option<String> {
+    ) -> Result<Option<String>, ServiceError> {
         let image = self.context.metadata.image();
         let present = image.group_configs().get(group).and_then(dead_letter_rights::target);
-        let target = dead_letter_rights::target(values).map(str::trim).filter(|new| Some(*new) != present)?;
+        let target = dead_letter_rights::target(values).map(str::trim).filter(|new| Some(*new) != present);
+        let Some(target) = target else { return Ok(None) };
         let topics_of = |other: String| async move { self.share_topics(&other).await };
-        dead_letter_topic::is_loop(&image, sources.clone(), target, topics_of).await.then(|| {
+        Ok(dead_letter_topic::is_loop(&image, sources.clone(), target, topics_of).await?.then(|| {
             format!(
                 "the letters in topic '{target}' would return to the group, directly or through other groups"
             )
-        })
+        }))
     }
 
     /// Changes a group's settings for an API key.
@@ -85,14 +92,23 @@ impl ConsumerGroups {
             return Err(conflict("dead_letter_rights", cause, "use such a key, or kafka-configs"));
         }
         let (after, mut sources) = (group_config::changed(before, &changes), BTreeSet::new());
-        if dead_letter_rights::target(&after).is_some() {
-            sources = self.share_topics(&group).await;
+        let mut unchecked = None;
+        if let Some(target) = dead_letter_rights::target(&after) {
+            match self.share_topics(&group).await {
+                Ok(topics) => sources = topics,
+                // Only a new target can close a loop, so other settings can change without the coordinator.
+                Err(error) if before.and_then(dead_letter_rights::target) == Some(target) => {
+                    unchecked = Some(format!("the group's topics were not checked: {}", error.message));
+                }
+                Err(error) => return Err(error),
+            }
         }
-        if let Some(cause) = self.new_loop(&group, &after, &sources).await {
+        if let Some(cause) = self.new_loop(&group, &after, &sources).await? {
             return Err(conflict("dead_letter_loop", cause, LOOP_REMEDY));
         }
         let after = self.topics.store_group_config(group.clone(), changes, dry_run).await?;
-        let warnings = dead_letter_topic::warnings(&self.context, &image, &after, &sources);
+        let mut warnings = dead_letter_topic::warnings(&self.context, &image, &after, &sources);
+        warnings.extend(unchecked);
         let (old, new) = (before.map(group_overrides).unwrap_or_default(), group_overrides(&after));
         let names: BTreeSet<_> = old.keys().chain(new.keys()).collect();
         let changes = names.into_iter().filter(|name| old.get(*name) != new.get(*name)).map(|name| {

@@ -9,6 +9,7 @@ use uuid::Uuid;
 
 use super::ConsumerGroups;
 use crate::base::context::Context;
+use crate::base::errors::ServiceError;
 use crate::coordinators::share_partitions::SharePartitions;
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::consumer::Partition;
@@ -57,10 +58,10 @@ impl chronik_coordinator::SharePartitions for PartitionLeaders {
 }
 
 impl ConsumerGroups {
-    /// The topics in which a share group has state; none if its coordinator does not respond.
-    pub(crate) async fn share_topics(&self, group: &str) -> BTreeSet<String> {
-        let report = self.find_group(group, Timeouts::DEFAULT).await.unwrap_or_default();
-        report.into_iter().flat_map(|report| report.share_partitions).map(|(topic, _)| topic).collect()
+    /// The topics in which a share group has state.
+    pub(crate) async fn share_topics(&self, group: &str) -> Result<BTreeSet<String>, ServiceError> {
+        let report = self.find_group(group, Timeouts::DEFAULT).await?;
+        Ok(report.into_iter().flat_map(|report| report.share_partitions).map(|(topic, _)| topic).collect())
     }
 
     /// `AlterShareGroupOffsets`, for a Kafka client.

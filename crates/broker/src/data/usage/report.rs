@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
 use super::{RECORD_INTERVAL, Usage, directory, ids_by_name};
-use crate::base::errors::{ServiceError, unavailable};
+use crate::base::errors::{ServiceError, stopping};
 use crate::base::tasks::Task;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
@@ -75,7 +75,7 @@ impl Usage {
             let unclean_restart_ms = state.ledger.unclean_restart_ms();
             UsageReport { objects: objects.collect(), now_ms: now_ms(), missing_nodes, unclean_restart_ms }
         };
-        blocking::run(build).await.ok_or_else(|| unavailable("unavailable", STOPPING, "use another node"))
+        blocking::run(build).await.ok_or_else(stopping)
     }
 
     /// Waits until the metadata has caught up, and then copies the ledgers in turn. Those of new nodes come first.

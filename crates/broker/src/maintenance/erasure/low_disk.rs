@@ -14,22 +14,25 @@ use uuid::Uuid;
 use super::disk::erase_wal;
 use crate::base::context::Context;
 use crate::base::errors::TIMEOUT;
-use chronik_cluster::ProposalError;
 use chronik_metadata::{Command, DeletedTopic, Partition};
 
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-pub(super) async fn free_space(context: Arc<Context>) -> Result<(), ProposalError> {
+pub(super) async fn free_space(context: Arc<Context>) -> Result<(), String> {
     if context.metadata.image().deleted_topics().is_empty() {
         return Ok(());
     }
     let measured = context.clone();
-    let topics = blocking::run(move || due(&measured)).await.unwrap_or_default();
+    let topics = blocking::run(move || due(&measured)).await.ok_or("the node is stopping")??;
     if topics.is_empty() {
         return Ok(());
     }
     warn!(topics = ?topics.keys(), "the disk is low: deleted topics can no longer be undeleted");
-    context.metadata.propose(Command::ForgetTopics { topics }, TIMEOUT).await?;
+    context
+        .metadata
+        .propose(Command::ForgetTopics { topics }, TIMEOUT)
+        .await
+        .map_err(|error| error.to_string())?;
     // The next check must see the space that these topics free.
     if context.read_index.clone().confirm().await {
         erase_wal(&context).await;
@@ -38,13 +41,14 @@ pub(super) async fn free_space(context: Arc<Context>) -> Result<(), ProposalErro
 }
 
 /// The topics to give up, each with the time of its deletion. Reads the disk.
-fn due(context: &Context) -> BTreeMap<Uuid, i64> {
-    let Ok(disk) = context.groups.wal().disk_space() else { return BTreeMap::new() };
+fn due(context: &Context) -> Result<BTreeMap<Uuid, i64>, String> {
+    let disk =
+        context.groups.wal().disk_space().map_err(|error| format!("cannot measure the disk: {error}"))?;
     let one_percent = disk.total / 100;
     let wanted = one_percent * u64::from(context.config.health.disk_low_percent);
     let shortfall = wanted.saturating_sub(disk.free);
     if shortfall == 0 {
-        return BTreeMap::new();
+        return Ok(BTreeMap::new());
     }
     let log_bytes = |partition: &Partition| {
         let log = context.groups.wal().existing_group(partition.group)?;
@@ -55,7 +59,7 @@ fn due(context: &Context) -> BTreeMap<Uuid, i64> {
         ((deleted.topic.id, deleted.at_ms), deleted.topic.partitions.iter().filter_map(log_bytes).sum())
     };
     let topics = context.metadata.image().deleted_topics().values().map(sized).collect();
-    select(topics, shortfall, one_percent).into_iter().collect()
+    Ok(select(topics, shortfall, one_percent).into_iter().collect())
 }
 
 /// Selects the largest topics, until they cover the shortfall or the others together have less than `significant` bytes.
