@@ -4,16 +4,17 @@
 
 mod change;
 mod decimal;
+mod macros;
 mod problem;
 mod storage;
 mod types;
-pub mod units;
 pub mod v1;
 
 pub use change::{
     AddNodeAnswer, AddNodeRequest, BlockedOn, CancelRequest, Membership, OperationKind, OperationState,
     OperationView, Operations, PlannedMove, RebalanceRequest, RemoveNodeRequest,
 };
+pub use chronik_util::units;
 pub use problem::{PROBLEM_JSON, Problem};
 pub use storage::{PinnedBy, StorageFile, StorageFileKind, StorageReport};
 pub use types::{

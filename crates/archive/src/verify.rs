@@ -10,13 +10,48 @@ use tokio::time::Instant;
 use crate::compare::{Comparison, LiveLog, compare};
 use crate::search::ArchivedLog;
 use crate::{Store, StoreError, names, settings, timelines};
-use chronik_admin_types::v1::{ArchivedCluster, LogVerification};
 
 /// How long records are read for one answer. One object more at most.
 const READS_FOR: Duration = Duration::from_secs(2);
 
+/// A cluster that has objects in the store.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct ClusterSummary {
+    /// Its id, with a suffix in a later timeline.
+    pub cluster: String,
+    /// Whether it is the responding cluster.
+    pub own: bool,
+    /// Its latest number of topics.
+    pub topics: u64,
+    /// When archiving began, in ms since 1970; absent if unknown.
+    pub first_ms: Option<i64>,
+    /// When something was archived last, in ms since 1970.
+    pub last_ms: Option<i64>,
+}
+
+/// The result of reading back a part of a partition's archive.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct ReadBack {
+    /// The number of intact records.
+    pub records: i64,
+    /// The size of their batches in bytes.
+    pub bytes: u64,
+    /// How many records are missing, although they had not been deleted. Those in differing objects count too.
+    pub missing: i64,
+    /// The corrupt objects.
+    pub damaged: Vec<String>,
+    /// The offset to continue from; absent at the end.
+    pub next_offset: Option<i64>,
+    /// How many of the intact records were found equal to the live log. Tiered and compacted ones cannot be compared.
+    pub compared: i64,
+    /// The objects that have other records than the live log.
+    pub differing: Vec<String>,
+    /// Why the live log could not be read; absent if it could.
+    pub comparison_error: Option<String>,
+}
+
 /// Describes the clusters in the store. `own` is the caller's timeline.
-pub async fn clusters(store: &Store, own: Option<&str>) -> Result<Vec<ArchivedCluster>, StoreError> {
+pub async fn clusters(store: &Store, own: Option<&str>) -> Result<Vec<ClusterSummary>, StoreError> {
     let times = async |folder: String| {
         let found = store.list(&folder).await?;
         let time = |name: &str| names::read_settings_time(name).or_else(|| names::read_time(name));
@@ -28,7 +63,7 @@ pub async fn clusters(store: &Store, own: Option<&str>) -> Result<Vec<ArchivedCl
         let (first_ms, changed_ms) = times(names::settings_folder(&cluster)).await?;
         let (first_tail_ms, last_tail_ms) = times(names::tail_folder(&cluster)).await?;
         let topics = settings::read(store, &cluster, None).await?.unwrap_or_default().topics;
-        clusters.push(ArchivedCluster {
+        clusters.push(ClusterSummary {
             own: own == Some(&cluster),
             topics: topics.iter().filter(|topic| !topic.internal).count() as u64,
             first_ms,
@@ -45,14 +80,16 @@ pub async fn read_back(
     log: &ArchivedLog,
     offsets: Range<i64>,
     mut live: Option<&dyn LiveLog>,
-) -> Result<LogVerification, StoreError> {
-    let (mut verified, began, mut at) = (LogVerification::default(), Instant::now(), offsets.start);
+) -> Result<ReadBack, StoreError> {
+    let (mut verified, began, mut at) = (ReadBack::default(), Instant::now(), offsets.start);
     while at < offsets.end {
         let mut found = match log.read(store, at).await {
             Ok(Some(found)) if found.offsets.start < offsets.end => found,
             Ok(_) => break,
             // A tail was deleted after it was listed. The next request lists the objects again.
-            Err(StoreError::Missing(_)) if at > offsets.start => return Ok(verified.continued_at(at)),
+            Err(StoreError::Missing(_)) if at > offsets.start => {
+                return Ok(ReadBack { next_offset: Some(at), ..verified });
+            }
             Err(error) => return Err(error),
         };
         found.offsets.end = found.offsets.end.min(offsets.end);
@@ -79,7 +116,7 @@ pub async fn read_back(
         }
         at = end;
         if at < offsets.end && began.elapsed() >= READS_FOR {
-            return Ok(verified.continued_at(at));
+            return Ok(ReadBack { next_offset: Some(at), ..verified });
         }
     }
     verified.missing += (offsets.end - at).max(0);

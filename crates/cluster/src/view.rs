@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_admin_types::units::bytes;
+use chronik_util::units::bytes;
 
 use super::reports::Reports;
 use chronik_metadata::{

@@ -1,5 +1,6 @@
 //! Checks the origin and the licence of every crate that the workspace is built from, as `cargo metadata` reports them
-//! for this platform. Unlike cargo-deny, it needs neither a network nor a tool, so every test run has it.
+//! for this platform. Unlike cargo-deny, it needs neither a network nor a tool, so every test run has it. Also checks
+//! that the admin types stay above the core.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
 
@@ -12,17 +13,24 @@ use serde_json::Value;
 
 const RULES: &str = include_str!("../../../deny.toml");
 const CRATES_IO: &str = "registry+https://github.com/rust-lang/crates.io-index";
+/// The admin types, and the crates that may depend on them.
+const ABOVE_THE_CORE: &[&str] = &[
+    "chronik-admin",
+    "chronik-admin-types",
+    "chronik-broker",
+    "chronik-common",
+    "chronik-ctl",
+    "chronik-fuzz",
+    "chronik-history",
+    "chronik-link",
+    "chronik-simulator",
+    "chronik-status",
+    "chronik-tui",
+];
 
 #[test]
 fn every_dependency_is_from_crates_io_or_this_workspace_and_has_a_licence_that_suits_ours() {
-    let platform = format!("{ARCH}-unknown-linux-gnu");
-    let metadata = Command::new(env!("CARGO"))
-        .args(["metadata", "--format-version=1", "--locked", "--offline", "--filter-platform", &platform])
-        .current_dir(env!("CARGO_MANIFEST_DIR"))
-        .output()
-        .unwrap();
-    assert!(metadata.status.success(), "{}", String::from_utf8_lossy(&metadata.stderr));
-    let metadata: Value = serde_json::from_slice(&metadata.stdout).unwrap();
+    let metadata = metadata();
     let ours = metadata["workspace_members"].as_array().unwrap();
     let packages = metadata["packages"].as_array().unwrap();
     assert!(packages.len() > ours.len());
@@ -51,6 +59,33 @@ fn a_choice_suits_if_one_of_it_does_and_a_conjunction_if_all_of_it_do() {
     ] {
         assert_eq!(suits(licence), expected, "{licence}");
     }
+}
+
+/// The list includes indirect dependents and those of tests, because no other crate may depend on a listed one.
+#[test]
+fn only_crates_above_the_core_depend_on_the_admin_types() {
+    let is_above = |name: &Value| ABOVE_THE_CORE.contains(&name.as_str().unwrap());
+    let metadata = metadata();
+    let (above, others): (Vec<_>, Vec<_>) =
+        metadata["packages"].as_array().unwrap().iter().partition(|package| is_above(&package["name"]));
+    assert_eq!(above.len(), ABOVE_THE_CORE.len());
+    for package in others {
+        for dependency in package["dependencies"].as_array().unwrap() {
+            let (user, used) = (&package["name"], &dependency["name"]);
+            assert!(!is_above(used), "{user} depends on {used}, so each new JSON field would recompile it");
+        }
+    }
+}
+
+fn metadata() -> Value {
+    let platform = format!("{ARCH}-unknown-linux-gnu");
+    let metadata = Command::new(env!("CARGO"))
+        .args(["metadata", "--format-version=1", "--locked", "--offline", "--filter-platform", &platform])
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .output()
+        .unwrap();
+    assert!(metadata.status.success(), "{}", String::from_utf8_lossy(&metadata.stderr));
+    serde_json::from_slice(&metadata.stdout).unwrap()
 }
 
 /// Whether the licences of the list satisfy an SPDX expression. A slash is the older way to write `OR`.

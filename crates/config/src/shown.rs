@@ -12,7 +12,7 @@ use super::{
     Formation, NodeConfig, NodeTlsConfig, OAuthBearerConfig, ObjectStoreConfig, Origin, Protection, TlsFiles,
     settings,
 };
-use chronik_admin_types::v1::{ConfigEntry, ConfigView};
+use chronik_util::{ConfigEntry, ConfigView};
 
 /// Where each setting was made, and the values of the [declared settings](super::settings).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -1,32 +1,43 @@
 //! Small types and functions that most other crates use. This crate depends on none of them.
 
 pub mod blocking;
+mod changed_value;
 pub mod clock;
 mod command_line;
 mod concurrency;
 mod config_source;
+mod config_view;
 mod host_port;
 pub mod input;
 mod latency;
 pub mod limits;
 pub mod panics;
+mod record_bytes;
 pub mod retry;
+mod role;
 pub mod screen;
+mod search_filter;
 mod suggest;
 pub mod text_file;
 mod tolerance;
 mod topic_name;
+pub mod units;
 mod versions;
 
 /// The name of the Kafka listener that every node has, at `bind.kafka`.
 pub const DEFAULT_LISTENER: &str = "default";
 
+pub use changed_value::ChangedValue;
 pub use clock::{expiry_ms, now_ms};
 pub use command_line::CommandLine;
 pub use concurrency::{concurrently, concurrently_by};
 pub use config_source::ConfigSource;
+pub use config_view::{ConfigEntry, ConfigView};
 pub use host_port::{HostPort, HostPortError};
 pub use latency::{Latency, LatencyHistogram};
+pub use record_bytes::RecordBytes;
+pub use role::{Right, Role};
+pub use search_filter::{JsonField, RecordHeader, SearchFilter};
 pub use suggest::nearest;
 pub use tolerance::{Tolerance, majority};
 pub use topic_name::{MAX_TOPIC_NAME, validate_topic_name};

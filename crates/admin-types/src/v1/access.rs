@@ -1,29 +1,14 @@
 //! API keys with their roles, and the audit log.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::AuditAction;
+use super::{AuditAction, ChangedValue, Role};
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("key.create").undo_alternative("use chronikctl key revoke"),
     AuditAction::new("key.revoke").undo_alternative("use chronikctl key create"),
 ];
-
-/// The role of a key. Each role includes the permissions of the previous ones.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-#[schema(as = KeyRole)]
-pub enum Role {
-    /// Read-only access.
-    Read,
-    /// Can also change nodes, topics, partitions, groups and operations.
-    Operator,
-    /// Full access, including keys.
-    Admin,
-}
 
 /// `GET /admin/v1/keys`. The secrets are not in it: the cluster has only their hashes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -92,30 +77,6 @@ pub struct AuditLog {
     /// are missing.
     #[serde(default)]
     pub missing_nodes: Vec<i32>,
-}
-
-/// A value that a request changed.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct ChangedValue {
-    /// Such as `partitions` or `retention.ms`.
-    pub name: String,
-    /// The old value; absent if there was none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub old: Option<String>,
-    /// The new value; absent if it was removed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub new: Option<String>,
-}
-
-impl fmt::Display for ChangedValue {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { name, old, new } = self;
-        match (old, new) {
-            (Some(old), Some(new)) => write!(f, "{name} {old} → {new}"),
-            (None, Some(value)) | (Some(value), None) => write!(f, "{name} {value}"),
-            (None, None) => f.write_str(name),
-        }
-    }
 }
 
 /// A change request, or a denied request of a Kafka client.

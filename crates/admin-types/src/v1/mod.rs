@@ -35,7 +35,6 @@ mod past;
 mod quota;
 mod reattach;
 mod record;
-mod record_bytes;
 mod recovery;
 mod replacement;
 mod right;
@@ -59,6 +58,9 @@ pub use access::*;
 pub use acl::*;
 pub use action::*;
 pub use backup::*;
+pub use chronik_util::{
+    ChangedValue, ConfigEntry, ConfigView, JsonField, RecordBytes, RecordHeader, Right, Role, SearchFilter,
+};
 pub use client::*;
 pub use connection::*;
 pub use consumer::*;
@@ -82,7 +84,6 @@ pub use past::*;
 pub use quota::*;
 pub use reattach::*;
 pub use record::*;
-pub use record_bytes::*;
 pub use recovery::*;
 pub use replacement::*;
 pub use right::*;

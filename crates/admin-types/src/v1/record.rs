@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::RecordBytes;
+use super::{RecordBytes, RecordHeader, SearchFilter};
 
 /// The most bytes of a request that writes records: the largest batch (64 MiB) in base64, and its JSON.
 pub const MAX_WRITE_BODY: usize = 96 << 20;
@@ -34,16 +34,6 @@ pub struct RecordView {
     pub value: Option<RecordBytes>,
     /// Its headers in order. A key may occur more than once.
     pub headers: Vec<RecordHeader>,
-}
-
-/// A header of a record.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RecordHeader {
-    /// Its key.
-    pub key: RecordBytes,
-    /// Its value, which may be null.
-    pub value: Option<RecordBytes>,
 }
 
 /// `POST /admin/v1/topics/{topic}/records/offsets`.
@@ -121,30 +111,6 @@ pub struct ReadRecordsRequest {
     /// The request fails with `topic_replaced` unless the topic has this id.
     #[serde(default)]
     pub topic_id: Option<String>,
-}
-
-/// The conditions of a search. A record must meet all of them.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(default, deny_unknown_fields)]
-pub struct SearchFilter {
-    /// The key is exactly this.
-    pub key: Option<RecordBytes>,
-    /// The key, the value or the value of a header contains each of these.
-    pub text: Vec<RecordBytes>,
-    /// The record has each of these headers; one without a value matches any value.
-    pub headers: Vec<RecordHeader>,
-    /// The value is JSON and has each of these fields.
-    pub fields: Vec<JsonField>,
-}
-
-/// A field of a JSON value.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct JsonField {
-    /// The names that lead to it. In an array, a number selects one element; otherwise any element may match.
-    pub path: Vec<String>,
-    /// Its value: a string without its quotes, a number, `true`, `false` or `null`.
-    pub value: String,
 }
 
 /// The response to a [`ReadRecordsRequest`]. A node limits the bytes and the time of one request, so a page may be

@@ -1,40 +1,11 @@
 //! The rights that an API key can have in addition to its role.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{KeyView, NewKey, Role};
-
-/// A right that the roles `read` and `operator` do not include. The role `admin` includes all of them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub enum Right {
-    /// Read and search the records of all topics except the internal ones.
-    #[serde(rename = "records:read")]
-    ReadRecords,
-    /// Write records to all topics except the internal ones.
-    #[serde(rename = "records:write")]
-    WriteRecords,
-}
-
-impl Right {
-    /// Returns the rights of a key with this role, to which these rights were granted.
-    pub fn in_effect(role: Role, granted: &BTreeSet<Self>) -> BTreeSet<Self> {
-        if role == Role::Admin { [Self::ReadRecords, Self::WriteRecords].into() } else { granted.clone() }
-    }
-}
-
-impl fmt::Display for Right {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::ReadRecords => "records:read",
-            Self::WriteRecords => "records:write",
-        })
-    }
-}
+use super::{KeyView, NewKey, Right, Role};
 
 /// `GET /admin/v1/keys`. The secrets are not in it: the cluster has only their hashes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -6,7 +6,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{ArchivedClusters, LogVerification};
+use chronik_admin_types::build;
+use chronik_common::admin::v1::{ArchivedCluster, ArchivedClusters, LogVerification};
 use futures::FutureExt;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -18,7 +19,7 @@ use crate::base::errors::{ServiceError, partition_named, unavailable};
 use chronik_archive::compare::LiveLog;
 use chronik_archive::search::{ArchivedLog, Copies, Extent, Search};
 use chronik_archive::shared_task::{SharedTask, begin};
-use chronik_archive::verify::{clusters, read_back};
+use chronik_archive::verify::{ClusterSummary, ReadBack, clusters, read_back};
 use chronik_archive::{Store, StoreError};
 use chronik_cluster::now_ms;
 
@@ -52,7 +53,7 @@ impl Archive {
         let clusters = clusters(&store, image.timeline().filter(|_| self.fork().is_none()))
             .await
             .map_err(|e| lost(&e))?;
-        Ok(ArchivedClusters { clusters })
+        Ok(ArchivedClusters { clusters: clusters.into_iter().map(cluster_view).collect() })
     }
 
     /// Like [`Self::verify`], but responds in time over a slow connection: the download continues, and the
@@ -123,7 +124,7 @@ impl Archive {
         {
             self.update(&live, term, |progress| progress.needs_listing = true);
         }
-        Ok(verified)
+        Ok(verification_view(verified))
     }
 
     /// The log of a partition. The tails are read once for all partitions of a topic that are verified one after the other.
@@ -158,4 +159,25 @@ impl Archive {
         }
         self.store().await.map_err(|e| lost(&e))
     }
+}
+
+fn cluster_view(
+    ClusterSummary { cluster, own, topics, first_ms, last_ms }: ClusterSummary,
+) -> ArchivedCluster {
+    ArchivedCluster { cluster, own, topics, first_ms, last_ms }
+}
+
+fn verification_view(read: ReadBack) -> LogVerification {
+    let ReadBack { records, bytes, missing, damaged, next_offset, compared, differing, comparison_error } =
+        read;
+    build!(LogVerification {
+        records,
+        bytes,
+        missing,
+        damaged,
+        next_offset,
+        compared,
+        differing,
+        comparison_error
+    })
 }

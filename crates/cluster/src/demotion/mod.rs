@@ -13,11 +13,11 @@ use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::units::duration;
 use chronik_config::settings;
 use chronik_metadata::{BrokerId, DEMOTION_LEVEL};
 use chronik_raft::liveness::{Liveness, Performance};
 use chronik_util::Latency;
+use chronik_util::units::duration;
 use futures::stream::{FuturesUnordered, StreamExt};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};

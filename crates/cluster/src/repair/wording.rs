@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use chronik_admin_types::units::{bytes, count, duration};
 use chronik_metadata::{BrokerId, listed};
 use chronik_planner::relocation::{Obstacle, Relocations};
+use chronik_util::units::{bytes, count, duration};
 
 use super::facts::Facts;
 use super::guards::{Guard, missing_rack};

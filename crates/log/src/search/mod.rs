@@ -2,7 +2,7 @@
 
 mod json_field;
 
-use chronik_admin_types::v1::SearchFilter;
+use chronik_util::SearchFilter;
 use memchr::memmem::Finder;
 
 use crate::Record;

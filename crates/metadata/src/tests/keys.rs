@@ -1,6 +1,6 @@
 //! API keys: which are valid, and what survives in the snapshot.
 
-use chronik_admin_types::v1::Role;
+use chronik_util::Role;
 
 use super::*;
 
