@@ -8,7 +8,10 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use chronik_admin_types::v1::{AclEntry, AclFilter, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
+use chronik_admin_types::v1::{
+    AclEntry, AclFilter, Acls, CREATE_ACLS, ChangedAcls, CreateAclsRequest, DELETE_ACLS, DeleteAclsRequest,
+    LIST_ACLS,
+};
 use chronik_history::Subject;
 use chronik_history::exact::{self, BySubject};
 
@@ -35,7 +38,7 @@ pub trait AclStore: Send + Sync + 'static {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<Acls>("acls", "get", "/admin/v1/acls")
+        Route::read("acls", &LIST_ACLS)
             .summary("List ACLs, and whether they are enforced.")
             .query(&[
                 ("principal", "filter by principal, such as User:alice"),
@@ -47,14 +50,13 @@ pub(super) fn routes() -> Vec<Route> {
                 ("pattern_type", "any, literal, prefixed, or match (all entries that apply to the resource)"),
             ])
             .handler(list_acls),
-        Route::json::<ChangedAcls>("acls", "post", "/admin/v1/acls")
+        Route::change("acls", &CREATE_ACLS)
             .summary("Create ACL entries.")
-            .body_with_dry_run::<CreateAclsRequest>()
+            .reads_dry_run()
             .statuses(&[201])
             .handler(create_acls),
-        Route::json::<ChangedAcls>("acls", "delete", "/admin/v1/acls")
+        Route::change("acls", &DELETE_ACLS)
             .summary("Delete ACL entries, or list those that would be deleted.")
-            .body::<DeleteAclsRequest>()
             .handler(delete_acls),
     ]
 }

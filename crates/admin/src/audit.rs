@@ -16,11 +16,8 @@ use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::{Method, Uri};
-use chronik_admin_types::OperationView;
-use chronik_admin_types::v1::{
-    AuditEntry, AuditEntryWithHazards, AuditExcerpt, AuditLogWithHazards, ChangedValue, LIST_AUDIT,
-    Truncation,
-};
+use chronik_admin_types::v1::{AuditEntry, AuditPage, AuditRecord, ChangedValue, LIST_AUDIT, Truncation};
+use chronik_admin_types::{OperationView, build};
 use chronik_history::{Change, Entry, ExactChange, Note, destructive, exact};
 use chronik_status::select::MAX_LIMIT;
 use serde::Deserialize;
@@ -167,7 +164,7 @@ async fn audit(
     wanted: Result<Query<Wanted>, QueryRejection>,
     method: Method,
     uri: Uri,
-) -> Result<Json<AuditExcerpt>, ApiError> {
+) -> Result<Json<AuditPage>, ApiError> {
     let Query(wanted) = wanted.map_err(|rejection| {
         let hint = "the parameters are limit, since_ms, until_ms, object";
         ApiError::invalid_request(rejection.status(), rejection.body_text(), hint)
@@ -176,12 +173,11 @@ async fn audit(
     if is_forwarded() {
         let waiting = caller::current().map(|caller| caller.recorder.waiting(usize::MAX)).unwrap_or_default();
         let entries = waiting.into_iter().filter_map(with_hazards).filter(|it| wanted.matches(&it.entry));
-        let log = AuditLogWithHazards { entries: entries.collect(), missing_nodes: Vec::new() };
-        return Ok(Json(AuditExcerpt { log, ..AuditExcerpt::default() }));
+        return Ok(Json(build!(AuditPage { entries: entries.collect() })));
     }
     // Older nodes reject `until_ms`, so this node filters their entries.
     let uri = if until_ms.is_some() { Uri::from_static(LIST_AUDIT.path) } else { uri };
-    let gathered = gather::<AuditLogWithHazards>(&*backend, Call::new(&method, &uri)).await;
+    let gathered = gather::<AuditPage>(&*backend, Call::new(&method, &uri)).await;
     let waiting = gathered.responses.into_iter().flat_map(|(_, log)| log.entries);
     let waiting: Vec<_> = waiting.filter(|it| wanted.matches(&it.entry)).collect();
     let fits =
@@ -195,17 +191,17 @@ async fn audit(
     entries.truncate(limit);
     // If the topic can be read, it also has the entries of nodes that are down, so no node is missing.
     let missing_nodes = if recalled.end.is_some() { Vec::new() } else { gathered.missing };
-    Ok(Json(AuditExcerpt { log: AuditLogWithHazards { entries, missing_nodes }, truncation }))
+    Ok(Json(build!(AuditPage { entries, missing_nodes, truncation })))
 }
 
-fn with_hazards(entry: Entry) -> Option<AuditEntryWithHazards> {
+fn with_hazards(entry: Entry) -> Option<AuditRecord> {
     let Entry::Change(Change { entry, destructive, .. }) = entry else { return None };
-    Some(AuditEntryWithHazards { entry, destructive })
+    Some(build!(AuditRecord { entry, destructive }))
 }
 
 /// Sorts changes that are given in the order of their recording, and drops repetitions. Changes within one millisecond
 /// are sorted by that order.
-fn newest_first(changes: impl Iterator<Item = AuditEntryWithHazards>) -> Vec<AuditEntryWithHazards> {
+fn newest_first(changes: impl Iterator<Item = AuditRecord>) -> Vec<AuditRecord> {
     let mut ids = HashSet::new();
     // Nodes of earlier versions return everything that they remember, without ids.
     let mut changes: Vec<_> =

@@ -1,18 +1,18 @@
 //! Authentication and authorization. Fails closed: without a known key, access is denied.
 //!
-//! Reading needs the role `read`, changes need `operator`, and everything about access itself needs `admin`. The
-//! cluster's first key, configured or drawn, has the id `bootstrap` and may do everything; all other keys have the
-//! form `id.secret`. Records need a right instead, which `admin` includes and other keys are granted.
+//! A request needs the [`Access`] that its endpoint declares. The cluster's first key, configured or drawn,
+//! has the id `bootstrap` and may do everything; all other keys have the form `id.secret`. Records need a
+//! right instead, which `admin` includes and other keys are granted.
 
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::http::header::AUTHORIZATION;
-use axum::http::{HeaderMap, HeaderValue, Method};
+use axum::http::{HeaderMap, HeaderValue};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use chronik_admin_types::v1::{AclFilter, Right, Role};
+use chronik_admin_types::v1::{Access, AclFilter, Right, Role};
 use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_history::Recorder;
 use chronik_history::entry::{READ_RECORDS, WRITE_RECORDS};
@@ -21,26 +21,15 @@ use subtle::ConstantTimeEq;
 use tokio::time::Instant;
 
 use super::AdminBackend;
+use super::access::{DeclaredAccess, topic_in_path};
 use super::api_error::ApiError;
 use super::caller::{Caller, Principal, on_behalf};
 use super::forward::{Forwarded, SERVED_BY};
 use super::keys::{FirstKey, StoredKey, by_secret, id_of};
 use super::limiter::FailureLimiter;
-use super::records::{AccessLog, right_for};
+use super::records::AccessLog;
 use super::rejected_requests::RejectedRequests;
 use super::unauthenticated::ConnectionHandle;
-
-/// Routes that only the role `admin` may use.
-const FOR_ADMINS: [&str; 8] = [
-    "/admin/v1/keys",
-    "/admin/v1/users",
-    "/admin/v1/usage/keys",
-    "/admin/v1/usage/users",
-    "/admin/v1/acls",
-    "/admin/v1/audit",
-    "/admin/v1/debug",
-    "/admin/v1/erasures",
-];
 
 /// The address that a request comes from. It is one of the request's extensions.
 #[derive(Debug, Clone, Copy)]
@@ -79,7 +68,7 @@ impl Authenticator {
         self.refused.clone()
     }
 
-    fn admit(&self, request: &Request) -> Result<Caller, ApiError> {
+    fn admit(&self, request: &Request, access: Access) -> Result<Caller, ApiError> {
         let extensions = request.extensions();
         let forwarded = extensions.get::<Forwarded>();
         let peer = extensions.get::<PeerAddress>().map(|peer| peer.0);
@@ -99,13 +88,14 @@ impl Authenticator {
         if forwarded.is_none() {
             self.backend.note_key_use(&principal.key_id, &host);
         }
-        allow(&principal, needed(request.method(), request.uri().path()))
+        allow(&principal, access.admitted_role())
             .inspect_err(|refusal| note(refusal, Some(&principal.key_id)))?;
-        if let Some((right, topic)) = right_for(request.uri().path())
+        if let Some(right) = access.right()
             && let Err(refusal) = allow_right(&principal, right)
         {
             note(&refusal, Some(&principal.key_id));
             let action = if right == Right::ReadRecords { READ_RECORDS } else { WRITE_RECORDS };
+            let topic = topic_in_path(request).unwrap_or_default();
             self.access_log.begin_for(Some(&principal), host, action, topic, None).fail(refusal.code());
             return Err(refusal);
         }
@@ -115,16 +105,18 @@ impl Authenticator {
 
 /// Middleware that lets a request pass only with a key whose role suffices.
 pub(super) async fn require_key(
-    State(authenticator): State<Authenticator>,
+    State((authenticator, declared)): State<(Authenticator, Arc<DeclaredAccess>)>,
     mut request: Request,
     next: Next,
 ) -> Response {
-    match authenticator.admit(&request) {
+    let access = declared.of(&request);
+    match authenticator.admit(&request, access) {
         Ok(caller) => {
             if let Some(handle) = request.extensions().get::<Arc<ConnectionHandle>>() {
                 handle.mark_authenticated();
             }
             request.extensions_mut().insert(caller.principal.clone());
+            request.extensions_mut().insert(access);
             let mut response = on_behalf(caller, next.run(request)).await;
             let served_by = HeaderValue::from(authenticator.backend.node_id());
             response.headers_mut().entry(SERVED_BY).or_insert(served_by);
@@ -132,19 +124,6 @@ pub(super) async fn require_key(
         }
         Err(refusal) => refusal.into_response(),
     }
-}
-
-/// Returns the role that a request needs.
-pub(super) fn needed(method: &Method, path: &str) -> Role {
-    let is_below =
-        |route: &str| path.strip_prefix(route).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
-    if FOR_ADMINS.into_iter().any(is_below) {
-        return Role::Admin;
-    }
-    if right_for(path).is_some() {
-        return Role::Read;
-    }
-    if [Method::GET, Method::HEAD].contains(method) { Role::Read } else { Role::Operator }
 }
 
 /// Rejects a key whose role does not suffice.
@@ -267,32 +246,6 @@ fn unauthorized(detail: &str) -> ApiError {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn questions_need_read_changes_operator_and_secrets_admin() {
-        for (method, path, role) in [
-            (Method::GET, "/admin/status", Role::Read),
-            (Method::HEAD, "/admin/v1/operations/7", Role::Read),
-            (Method::POST, "/admin/rebalance", Role::Operator),
-            (Method::DELETE, "/admin/v1/topics/orders", Role::Operator),
-            (Method::PATCH, "/admin/v1/topics/orders", Role::Operator),
-            (Method::GET, "/admin/v1/keys", Role::Admin),
-            (Method::DELETE, "/admin/v1/keys/k1", Role::Admin),
-            (Method::GET, "/admin/v1/users", Role::Admin),
-            (Method::GET, "/admin/v1/usage/users", Role::Admin),
-            (Method::GET, "/admin/v1/usage/keys", Role::Admin),
-            (Method::GET, "/admin/v1/usage/topics", Role::Read),
-            (Method::GET, "/admin/v1/quotas", Role::Read),
-            (Method::PATCH, "/admin/v1/quotas", Role::Operator),
-            (Method::GET, "/admin/v1/acls", Role::Admin),
-            (Method::GET, "/admin/v1/audit", Role::Admin),
-            (Method::GET, "/admin/v1/debug/bundle", Role::Admin),
-            (Method::GET, "/admin/v1/debug/bundle/2", Role::Admin),
-            (Method::GET, "/admin/v1/keyspace", Role::Read),
-        ] {
-            assert_eq!(needed(&method, path), role, "{method} {path}");
-        }
-    }
 
     #[test]
     fn each_role_may_do_what_those_before_it_may() {

@@ -3,8 +3,8 @@
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::StatusCode;
 use chronik_admin_types::v1::{
-    AlterQuotaRequest, CreateAclsRequest, CreateKeyWithExpiryRequest, CreateUserRequest, DeleteAclsRequest,
-    DeleteQuotaRequest, DeleteUserRequest, RevokeKeyRequest, SetPasswordRequest,
+    AlterQuotaRequest, CreateAclsRequest, CreateUserRequest, DeleteAclsRequest, DeleteQuotaRequest,
+    DeleteUserRequest, NewKeyRequest, RevokeKeyRequest, SetPasswordRequest,
 };
 use chronik_admin_types::{AddNodeRequest, CancelRequest, RebalanceRequest, RemoveNodeRequest};
 use serde::de::DeserializeOwned;
@@ -38,7 +38,7 @@ impl RequestBody for CancelRequest {
     const EXAMPLE: &str = r#"{"reason": "too slow"}"#;
 }
 
-impl RequestBody for CreateKeyWithExpiryRequest {
+impl RequestBody for NewKeyRequest {
     const EXAMPLE: &str = r#"{"name": "the dashboard", "role": "read"}"#;
 }
 

@@ -11,7 +11,7 @@ use axum::http::{Method, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::Problem;
-use chronik_admin_types::v1::DebugBundle;
+use chronik_admin_types::v1::{DEBUG_BUNDLE, DebugBundle, NODE_DEBUG_BUNDLE};
 use chronik_history::{Entry, Wanted};
 use chronik_util::now_ms;
 
@@ -24,14 +24,12 @@ use super::route::{Backend, Route};
 /// The number of latest changes in a bundle, and of latest events.
 const ENTRIES: usize = 200;
 
-const DEBUG_BUNDLE: &str = "/admin/v1/debug/bundle";
-
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<DebugBundle>("nodes", "get", DEBUG_BUNDLE)
+        Route::read("nodes", &DEBUG_BUNDLE)
             .summary("Debug bundle of this node, without secrets.")
             .handler(debug_bundle),
-        Route::json::<DebugBundle>("nodes", "get", "/admin/v1/debug/bundle/{id}")
+        Route::read("nodes", &NODE_DEBUG_BUNDLE)
             .summary("Debug bundle of any node, without secrets; the request is forwarded to it.")
             .handler(debug_bundle_of),
     ]
@@ -44,7 +42,7 @@ async fn debug_bundle_of(
     Path(id): Path<String>,
 ) -> Result<Response, ApiError> {
     // The other node is asked for its own bundle, a route that every version has.
-    let own = Call::new(&Method::GET, &Uri::from_static(DEBUG_BUNDLE));
+    let own = Call::new(&Method::GET, &Uri::from_static(DEBUG_BUNDLE.path));
     match forward::to_node(&*backend.0, &id, own).await? {
         Some(response) => Ok(response),
         None => Ok(debug_bundle(backend, refused).await.into_response()),

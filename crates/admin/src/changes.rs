@@ -5,9 +5,11 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use chronik_admin_types::v1::{
+    ADD_NODE, CANCEL_OPERATION, DESCRIBE_OPERATION, LIST_OPERATIONS, REBALANCE, REMOVE_NODE,
+};
 use chronik_admin_types::{
-    AddNodeAnswer, AddNodeRequest, CancelRequest, OperationView, Operations, RebalanceRequest,
-    RemoveNodeRequest,
+    AddNodeRequest, CancelRequest, OperationView, Operations, RebalanceRequest, RemoveNodeRequest,
 };
 
 use super::api_error::ApiError;
@@ -18,28 +20,24 @@ use super::route::{ACCEPTED_OR_DRY_RUN, Backend, Route};
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<AddNodeAnswer>("nodes", "post", "/admin/add-node")
+        Route::change("nodes", &ADD_NODE)
             .summary("Invite a node that has not started yet to join.")
-            .body_with_dry_run::<AddNodeRequest>()
+            .reads_dry_run()
             .handler(add_node),
-        Route::json::<OperationView>("nodes", "post", "/admin/remove-node")
+        Route::change("nodes", &REMOVE_NODE)
             .summary("Decommission a node: move all its replicas away and remove it. 200 for a dry run.")
-            .body::<RemoveNodeRequest>()
             .statuses(ACCEPTED_OR_DRY_RUN)
             .handler(remove_node),
-        Route::json::<Operations>("operations", "get", "/admin/v1/operations")
+        Route::read("operations", &LIST_OPERATIONS)
             .summary("List operations: the running one, then finished ones.")
             .handler(operations),
-        Route::json::<OperationView>("operations", "get", "/admin/v1/operations/{id}")
-            .summary("Describe an operation.")
-            .handler(operation),
-        Route::json::<OperationView>("operations", "post", "/admin/v1/operations/{id}/cancel")
+        Route::read("operations", &DESCRIBE_OPERATION).summary("Describe an operation.").handler(operation),
+        Route::change("operations", &CANCEL_OPERATION)
             .summary("Cancel an operation; completed steps are not undone.")
-            .body_with_dry_run::<CancelRequest>()
+            .reads_dry_run()
             .handler(cancel_operation),
-        Route::json::<OperationView>("operations", "post", "/admin/rebalance")
+        Route::change("operations", &REBALANCE)
             .summary("Spread replicas and leaders evenly. 200 for a dry run.")
-            .body::<RebalanceRequest>()
             .statuses(ACCEPTED_OR_DRY_RUN)
             .handler(rebalance),
     ]

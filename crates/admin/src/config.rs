@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::{Method, Uri};
 use axum::response::{IntoResponse, Response};
-use chronik_admin_types::v1::ConfigView;
+use chronik_admin_types::v1::NODE_CONFIG;
 
 use super::api_error::ApiError;
 use super::forward::{self, Call};
@@ -12,7 +12,7 @@ use super::route::{Backend, Route};
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<ConfigView>("nodes", "get", "/admin/v1/nodes/{id}/config")
+        Route::read("nodes", &NODE_CONFIG)
             .summary("A node's configuration in force, without secrets.")
             .handler(node_config),
     ]

@@ -8,10 +8,8 @@ use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::{Method, Uri};
-use chronik_admin_types::Problem;
-use chronik_admin_types::v1::{
-    ClientConnection, ClientMetrics, ConnectionWithMetrics, ConnectionsWithMetrics,
-};
+use chronik_admin_types::v1::{ClientMetrics, ConnectionInfo, ConnectionList, LIST_CONNECTIONS};
+use chronik_admin_types::{Problem, build};
 use chronik_kafka::ConnectionStats;
 use chronik_kafka::telemetry::Figure;
 use serde::Deserialize;
@@ -69,13 +67,12 @@ enum SortKey {
 }
 
 impl SortKey {
-    fn compare(self, one: &ConnectionWithMetrics, other: &ConnectionWithMetrics) -> Ordering {
-        let (a, b) = (&one.connection, &other.connection);
+    fn compare(self, a: &ConnectionInfo, b: &ConnectionInfo) -> Ordering {
         let reported = |key: fn(&ClientMetrics) -> Option<f64>| {
-            let [a, b] = [one, other].map(|it| it.metrics.as_ref().and_then(key).unwrap_or(f64::MIN));
+            let [a, b] = [a, b].map(|it| it.metrics.as_ref().and_then(key).unwrap_or(f64::MIN));
             b.total_cmp(&a)
         };
-        let descending = |key: fn(&ClientConnection) -> u64| key(b).cmp(&key(a));
+        let descending = |key: fn(&ConnectionInfo) -> u64| key(b).cmp(&key(a));
         let order = match self {
             Self::Traffic => descending(|c| c.bytes_in.saturating_add(c.bytes_out)),
             Self::In => descending(|c| c.bytes_in),
@@ -101,7 +98,7 @@ impl Filter {
     }
 
     /// Returns the description of a connection, if it matches.
-    fn select(&self, node_id: i32, stats: &ConnectionStats) -> Option<ConnectionWithMetrics> {
+    fn select(&self, node_id: i32, stats: &ConnectionStats) -> Option<ConnectionInfo> {
         let contains = |text: Option<&str>, part: Option<&str>| {
             part.is_none_or(|part| text.is_some_and(|text| text.contains(part)))
         };
@@ -122,13 +119,13 @@ impl Filter {
         });
         let is_match = contains(connection.software().as_deref(), self.software.as_deref())
             && (self.group.is_none() || metrics.as_ref().is_some_and(|metrics| metrics.group == self.group));
-        is_match.then_some(ConnectionWithMetrics { connection, metrics })
+        is_match.then_some(build!(ConnectionInfo { metrics, ..connection }))
     }
 }
 
-fn describe(node_id: i32, stats: &ConnectionStats) -> ClientConnection {
+fn describe(node_id: i32, stats: &ConnectionStats) -> ConnectionInfo {
     let (name, version) = stats.software().unzip();
-    ClientConnection {
+    build!(ConnectionInfo {
         node_id,
         listener: stats.listener().to_owned(),
         address: stats.peer().to_string(),
@@ -141,12 +138,12 @@ fn describe(node_id: i32, stats: &ConnectionStats) -> ClientConnection {
         requests: stats.requests(),
         bytes_in: stats.received_bytes(),
         bytes_out: stats.sent_bytes(),
-    }
+    })
 }
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<ConnectionsWithMetrics>("nodes", "get", "/admin/v1/connections")
+        Route::read("nodes", &LIST_CONNECTIONS)
             .summary("List the open connections of Kafka clients on all nodes.")
             .query(PARAMETERS)
             .handler(list_connections),
@@ -158,14 +155,14 @@ async fn list_connections(
     filter: Result<Query<Filter>, QueryRejection>,
     method: Method,
     uri: Uri,
-) -> Result<Json<ConnectionsWithMetrics>, ApiError> {
+) -> Result<Json<ConnectionList>, ApiError> {
     let filter = filter::read(filter, PARAMETERS, |filter| filter.limit)?;
     if let Some(id) = filter.node.filter(|id| backend.members_alive().iter().all(|(member, _)| member != id))
     {
         let detail = format!("no member of the cluster has the id {id}");
         return Err(Problem::new(404, "unknown_node", "Not Found", detail, "see chronikctl node list").into());
     }
-    let mut gathered = gather::<ConnectionsWithMetrics>(&*backend, Call::new(&method, &uri)).await;
+    let mut gathered = gather::<ConnectionList>(&*backend, Call::new(&method, &uri)).await;
     let me = backend.node_id();
     let mut connections: Vec<_> =
         backend.connections().iter().filter_map(|stats| filter.select(me, stats)).collect();
@@ -177,5 +174,5 @@ async fn list_connections(
     connections.sort_by(|a, b| filter.sort.compare(a, b));
     connections.truncate(filter.limit.unwrap_or(DEFAULT_LIMIT));
     gathered.missing.retain(|node| filter.includes(*node));
-    Ok(Json(ConnectionsWithMetrics { connections, total, missing_nodes: gathered.missing }))
+    Ok(Json(build!(ConnectionList { connections, total, missing_nodes: gathered.missing })))
 }

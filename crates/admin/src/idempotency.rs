@@ -20,6 +20,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use chronik_admin_types::Problem;
+use chronik_admin_types::v1::Access;
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
@@ -27,7 +28,6 @@ use tokio::time::Instant;
 use super::api_error::ApiError;
 use super::body::MAX_BODY;
 use super::caller::Principal;
-use super::records::only_reads;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// Longest key, in bytes.
@@ -146,7 +146,8 @@ pub(super) async fn once(
     request: Request,
     next: Next,
 ) -> Response {
-    let is_read = [Method::GET, Method::HEAD].contains(request.method()) || only_reads(request.uri().path());
+    let is_read = [Method::GET, Method::HEAD].contains(request.method())
+        || request.extensions().get::<Access>() == Some(&Access::ReadRecords);
     let key = request.headers().get(IDEMPOTENCY_KEY).filter(|_| !is_read).cloned();
     match (key, request.extensions().get::<Principal>().cloned()) {
         (Some(key), Some(principal)) => match key.to_str() {

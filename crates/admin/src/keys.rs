@@ -14,11 +14,11 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
-use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
-    CreateKeyWithExpiryRequest, KeyView, KeyWithExpiry, KeyWithRights, KeysWithExpiry, NewKey,
-    NewKeyWithExpiry, NewKeyWithRights, RevokeKeyRequest, Right, Role,
+    CREATE_KEY, CreatedKey, KeyInfo, KeyList, KeyView, LIST_KEYS, NewKeyRequest, REVOKE_KEY,
+    RevokeKeyRequest, Right, Role,
 };
+use chronik_admin_types::{Problem, build};
 use chronik_config::ApiKey;
 use chronik_util::now_ms;
 use sha2::{Digest, Sha256};
@@ -137,22 +137,17 @@ pub(super) fn draw_secret() -> String {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<KeysWithExpiry>("keys", "get", "/admin/v1/keys")
-            .summary("List API keys, without their secrets.")
-            .handler(list_keys),
-        Route::json::<NewKeyWithExpiry>("keys", "post", "/admin/v1/keys")
+        Route::read("keys", &LIST_KEYS).summary("List API keys, without their secrets.").handler(list_keys),
+        Route::change("keys", &CREATE_KEY)
             .summary("Create an API key; its secret is shown only once.")
-            .body_with_dry_run::<CreateKeyWithExpiryRequest>()
+            .reads_dry_run()
             .statuses(&[201])
             .handler(create_key),
-        Route::json::<KeyView>("keys", "delete", "/admin/v1/keys/{id}")
-            .summary("Revoke an API key.")
-            .body_with_dry_run::<RevokeKeyRequest>()
-            .handler(revoke_key),
+        Route::change("keys", &REVOKE_KEY).summary("Revoke an API key.").reads_dry_run().handler(revoke_key),
     ]
 }
 
-async fn list_keys(State(backend): Backend) -> Json<KeysWithExpiry> {
+async fn list_keys(State(backend): Backend) -> Json<KeyList> {
     let mut keys = backend.keys();
     if backend.first_key().valid().is_some() {
         keys.insert(0, first_view());
@@ -160,16 +155,14 @@ async fn list_keys(State(backend): Backend) -> Json<KeysWithExpiry> {
     let with_rights = |key: KeyView| {
         let (granted, expires_at_ms) =
             backend.key(&key.id).map(|stored| (stored.allow, stored.expires_at_ms)).unwrap_or_default();
-        KeyWithExpiry {
-            listed: KeyWithRights { allow: Right::in_effect(key.role, &granted), key },
-            expires_at_ms,
-        }
+        let allow = Right::in_effect(key.role, &granted);
+        KeyInfo::new(key, allow, expires_at_ms)
     };
-    Json(KeysWithExpiry { keys: keys.into_iter().map(with_rights).collect() })
+    Json(build!(KeyList { keys: keys.into_iter().map(with_rights).collect() }))
 }
 
 async fn create_key(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
-    let (request, dry_run) = dry_run::read::<CreateKeyWithExpiryRequest>(body).await?;
+    let (request, dry_run) = dry_run::read::<NewKeyRequest>(body).await?;
     if request.expires_in_ms.is_some_and(|ms| !LIFETIMES_MS.contains(&ms)) {
         let detail = "the lifetime of a key must be between a second and 3,650 days";
         let hint = "omit it for a key that never expires";
@@ -198,10 +191,7 @@ async fn create_key(State(backend): Backend, body: Body) -> Result<Response, Api
     Ok((
         StatusCode::CREATED,
         Extension(shown_once(&key.id)),
-        Json(NewKeyWithExpiry {
-            created: NewKeyWithRights { new: NewKey { key, secret }, allow },
-            expires_at_ms,
-        }),
+        Json(CreatedKey::new(KeyInfo::new(key, allow, expires_at_ms), secret)),
     )
         .into_response())
 }

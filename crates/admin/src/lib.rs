@@ -10,6 +10,7 @@
 //!
 //! This crate knows HTTP but not the broker, which it reaches through the trait [`AdminBackend`].
 
+mod access;
 mod acls;
 mod api;
 mod api_error;
@@ -60,6 +61,7 @@ use futures::future::BoxFuture;
 pub use acls::AclStore;
 pub use api::{AdminPort, Api};
 pub use caller::Requester;
+pub use chronik_admin_types::v1::Probe;
 pub use dry_run::{DryRun, Proposal};
 pub use forward::Neighbours;
 pub use keys::{FirstKey, KeyStore, StoredKey, key_with_secret};
@@ -68,7 +70,7 @@ pub use metrics::{
     LinkMetrics, MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics,
     TaskMetrics, WalMetrics, render_metrics,
 };
-pub use probes::{Probe, READY, Readiness};
+pub use probes::Readiness;
 pub use quotas::QuotaStore;
 pub use records::{RecordClient, RecordStore};
 pub use settings::SettingsStore;

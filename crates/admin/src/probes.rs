@@ -7,28 +7,14 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::routing::get;
 use axum::{Json, Router};
+use chronik_admin_types::v1::{LIVENESS, Probe, READINESS};
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use serde::Serialize;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
-use utoipa::ToSchema;
 
 use super::route::{Backend, Route};
 use super::server::{LIMITS, serve_within};
-
-const LIVE: &str = "/admin/live";
-/// The path of the readiness route.
-pub const READY: &str = "/admin/ready";
-
-/// The result of a probe.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
-pub struct Probe {
-    /// Whether the probe succeeded.
-    pub ok: bool,
-    /// The state of the node, for people.
-    pub detail: String,
-}
 
 /// Whether a node is ready. Clones share the state.
 #[derive(Debug, Clone)]
@@ -63,19 +49,20 @@ impl Readiness {
     }
 
     pub(super) fn router(self) -> Router {
-        Router::new().route(LIVE, get(live)).route(READY, get(move || ready(respond(self.get()))))
+        Router::new()
+            .route(LIVENESS.path, get(live))
+            .route(READINESS.path, get(move || ready(respond(self.get()))))
     }
 }
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<Probe>("nodes", "get", LIVE).summary("Whether this process responds.").open().handler(live),
-        Route::json::<Probe>("nodes", "get", READY)
+        Route::read("nodes", &LIVENESS).summary("Whether this process responds.").handler(live),
+        Route::read("nodes", &READINESS)
             .summary(
                 "Whether this node can store records, has caught up, and is not stopping. 503 with the same body if \
                  not. Failures of other nodes do not change it.",
             )
-            .open()
             .statuses(&[200, 503])
             .handler(readiness),
     ]

@@ -8,7 +8,8 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
-    AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text,
+    ALTER_QUOTA, AlterQuotaRequest, DELETE_QUOTA, DeleteQuotaRequest, LIST_QUOTAS, QuotaEntity, QuotaView,
+    Quotas, quota_entity_text,
 };
 
 use super::ResponseFuture;
@@ -32,16 +33,16 @@ pub trait QuotaStore: Send + Sync + 'static {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<Quotas>("quotas", "get", "/admin/v1/quotas")
+        Route::read("quotas", &LIST_QUOTAS)
             .summary("List client quotas, which apply per node.")
             .handler(list_quotas),
-        Route::json::<QuotaView>("quotas", "patch", "/admin/v1/quotas")
+        Route::change("quotas", &ALTER_QUOTA)
             .summary("Set or remove quotas of a user, a client id, both together, or an address.")
-            .body_with_dry_run::<AlterQuotaRequest>()
+            .reads_dry_run()
             .handler(alter_quota),
-        Route::json::<QuotaView>("quotas", "delete", "/admin/v1/quotas")
+        Route::change("quotas", &DELETE_QUOTA)
             .summary("Remove all quotas of a user, a client id, both together, or an address.")
-            .body_with_dry_run::<DeleteQuotaRequest>()
+            .reads_dry_run()
             .handler(delete_quota),
     ]
 }

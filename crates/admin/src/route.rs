@@ -1,4 +1,4 @@
-//! The declaration of a route: its method, path, handler and description.
+//! The declaration of a route: its endpoint, handler and description.
 //!
 //! The router and the `OpenAPI` document are both built from these declarations, so they cannot differ.
 
@@ -8,7 +8,7 @@ use axum::extract::{Request, State};
 use axum::handler::Handler;
 use axum::response::Response;
 use axum::routing::{MethodFilter, MethodRouter, on};
-use chronik_admin_types::v1::{Endpoint, HttpMethod};
+use chronik_admin_types::v1::{Access, Document, Endpoint, EventStream, HttpMethod, Resource};
 use futures::future::BoxFuture;
 use utoipa::ToSchema;
 use utoipa::openapi::schema::Schema;
@@ -74,8 +74,8 @@ pub(super) struct Route {
     /// The kind of object that the route concerns.
     pub tag: &'static str,
     pub summary: &'static str,
-    /// Whether it needs no key.
-    pub open: bool,
+    pub access: Access,
+    pub resources: &'static [Resource],
     /// Query parameters: name and meaning.
     pub query: &'static [(&'static str, &'static str)],
     /// Request headers that only this route has: name and meaning.
@@ -91,14 +91,22 @@ pub(super) struct Route {
 }
 
 impl Route {
-    fn new(tag: &'static str, method: &'static str, path: &'static str, response: Content) -> Self {
+    fn new<Q, R, const N: usize>(tag: &'static str, endpoint: &Endpoint<Q, R, N>, response: Content) -> Self {
+        let method = match endpoint.method {
+            HttpMethod::Get => "get",
+            HttpMethod::Post => "post",
+            HttpMethod::Put => "put",
+            HttpMethod::Patch => "patch",
+            HttpMethod::Delete => "delete",
+        };
         let (query, headers, statuses): (&[_], &[_], &[_]) = (&[], &[], &[200]);
         Self {
             method,
-            path,
+            path: endpoint.path,
             tag,
             summary: "",
-            open: false,
+            access: endpoint.access,
+            resources: endpoint.resources,
             query,
             headers,
             request: None,
@@ -109,47 +117,37 @@ impl Route {
         }
     }
 
-    pub(super) fn json<T: ToSchema>(tag: &'static str, method: &'static str, path: &'static str) -> Self {
-        Self::new(tag, method, path, Content::Json(SchemaType::of::<T>()))
-    }
-
     /// The route of a declared read.
     pub(super) fn read<R: ToSchema, const N: usize>(
         tag: &'static str,
         endpoint: &Endpoint<(), R, N>,
     ) -> Self {
-        Self::json::<R>(tag, "get", endpoint.path)
+        Self::new(tag, endpoint, Content::Json(SchemaType::of::<R>()))
     }
 
-    /// The route of a declared change.
+    /// The route of an endpoint with a request body.
     pub(super) fn change<Q: RequestBody + ToSchema, R: ToSchema, const N: usize>(
         tag: &'static str,
         endpoint: &Endpoint<Q, R, N>,
     ) -> Self {
-        let method = match endpoint.method {
-            HttpMethod::Get => "get",
-            HttpMethod::Post => "post",
-            HttpMethod::Put => "put",
-            HttpMethod::Patch => "patch",
-            HttpMethod::Delete => "delete",
-        };
-        Self::json::<R>(tag, method, endpoint.path).body::<Q>()
+        let request = Some((SchemaType::of::<Q>(), Q::EXAMPLE));
+        Self { request, ..Self::new(tag, endpoint, Content::Json(SchemaType::of::<R>())) }
     }
 
-    pub(super) fn events<T: ToSchema>(tag: &'static str, path: &'static str) -> Self {
-        Self::new(tag, "get", path, Content::Events(SchemaType::of::<T>()))
+    pub(super) fn events<T: ToSchema>(tag: &'static str, endpoint: &Endpoint<(), EventStream<T>, 0>) -> Self {
+        Self::new(tag, endpoint, Content::Events(SchemaType::of::<T>()))
     }
 
-    pub(super) fn text(tag: &'static str, path: &'static str, media: &'static str) -> Self {
-        Self::new(tag, "get", path, Content::Text(media))
+    pub(super) fn text(tag: &'static str, endpoint: &Endpoint<(), Document, 0>, media: &'static str) -> Self {
+        Self::new(tag, endpoint, Content::Text(media))
+    }
+
+    pub(super) fn reads_dry_run(self) -> Self {
+        Self { reads_dry_run: true, ..self }
     }
 
     pub(super) fn summary(self, summary: &'static str) -> Self {
         Self { summary, ..self }
-    }
-
-    pub(super) fn open(self) -> Self {
-        Self { open: true, ..self }
     }
 
     pub(super) fn query(self, query: &'static [(&'static str, &'static str)]) -> Self {
@@ -158,14 +156,6 @@ impl Route {
 
     pub(super) fn headers(self, headers: &'static [(&'static str, &'static str)]) -> Self {
         Self { headers, ..self }
-    }
-
-    pub(super) fn body<T: RequestBody + ToSchema>(self) -> Self {
-        Self { request: Some((SchemaType::of::<T>(), T::EXAMPLE)), ..self }
-    }
-
-    pub(super) fn body_with_dry_run<T: RequestBody + ToSchema>(self) -> Self {
-        Self { reads_dry_run: true, ..self.body::<T>() }
     }
 
     pub(super) fn statuses(self, statuses: &'static [u16]) -> Self {

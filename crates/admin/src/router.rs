@@ -7,8 +7,10 @@ use axum::http::Uri;
 use axum::routing::MethodRouter;
 use axum::{Extension, Router, middleware};
 use chronik_admin_types::Problem;
+use chronik_admin_types::v1::Access;
 use chronik_util::nearest;
 
+use super::access::DeclaredAccess;
 use super::api_error::ApiError;
 use super::auth::{Authenticator, require_key};
 use super::idempotency::once;
@@ -49,14 +51,15 @@ pub(super) fn routes() -> Vec<Route> {
 pub(super) fn router(backend: Arc<dyn AdminBackend>, authenticator: Authenticator) -> Router {
     let rejected = authenticator.refused();
     let record_requests = Arc::new(RecordRequests::new(authenticator.access_log()));
-    let (open, keyed): (_, Vec<_>) = routes().into_iter().partition(|route| route.open);
+    let (open, keyed): (_, Vec<_>) = routes().into_iter().partition(|route| route.access == Access::Open);
+    let declared = Arc::new(DeclaredAccess::new(&keyed));
     let (confirmed, others) = keyed.into_iter().partition(stale_metadata::applies_to);
     serving(confirmed)
         .route_layer(middleware::from_fn_with_state(backend.clone(), stale_metadata::confirm))
         .merge(serving(others))
         .route_layer(middleware::from_fn(super::change_headers::set))
         .route_layer(middleware::from_fn_with_state(Arc::default(), once))
-        .route_layer(middleware::from_fn_with_state(authenticator, require_key))
+        .route_layer(middleware::from_fn_with_state((authenticator, declared), require_key))
         .merge(serving(open))
         .layer(Extension(rejected))
         .layer(Extension(record_requests))

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use chronik_admin_types::v1::{
-    AlterSettingsRequest, AlteredSettingsWithEffect, LiveSettings, settings_scope,
+    ALTER_SETTINGS, AlterSettingsRequest, LIST_SETTINGS, LiveSettings, SettingsReport, settings_scope,
 };
 
 use super::ResponseFuture;
@@ -19,7 +19,7 @@ pub trait SettingsStore: Send + Sync + 'static {
     fn live_settings(&self) -> LiveSettings;
     /// Sets and removes values. Problems: `unknown_node` (404), `feature_level_too_low` (409), `unknown_setting`,
     /// `restart_required`, `invalid_config` (422), `no_leader` (503).
-    fn alter_settings(&self, request: AlterSettingsRequest) -> ResponseFuture<AlteredSettingsWithEffect>;
+    fn alter_settings(&self, request: AlterSettingsRequest) -> ResponseFuture<SettingsReport>;
 }
 
 impl RequestBody for AlterSettingsRequest {
@@ -28,12 +28,11 @@ impl RequestBody for AlterSettingsRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<LiveSettings>("nodes", "get", "/admin/v1/settings")
+        Route::read("nodes", &LIST_SETTINGS)
             .summary("List the node settings and topic defaults that are set at run time.")
             .handler(list_settings),
-        Route::json::<AlteredSettingsWithEffect>("nodes", "patch", "/admin/v1/settings")
+        Route::change("nodes", &ALTER_SETTINGS)
             .summary("Set or remove run-time values of node settings or topic defaults, for one node or all.")
-            .body::<AlterSettingsRequest>()
             .handler(alter_settings),
     ]
 }
@@ -42,17 +41,11 @@ async fn list_settings(State(backend): Backend) -> Json<LiveSettings> {
     Json(backend.live_settings())
 }
 
-async fn alter_settings(
-    State(backend): Backend,
-    body: Body,
-) -> Result<Json<AlteredSettingsWithEffect>, ApiError> {
+async fn alter_settings(State(backend): Backend, body: Body) -> Result<Json<SettingsReport>, ApiError> {
     let request: AlterSettingsRequest = read(body).await?;
     let action = if request.settings.values().any(Option::is_some) { "config.set" } else { "config.unset" };
     let audit = Audit::new(action, settings_scope(request.node_id), request.dry_run, request.reason.as_ref());
     // The response has the exact values, so other changes of the same node are left out of the entry.
     let audit = audit.sets(Vec::new());
-    audit
-        .record_values(backend.alter_settings(request), |response| response.altered.changes.clone())
-        .await
-        .map(Json)
+    audit.record_values(backend.alter_settings(request), |response| response.changes.clone()).await.map(Json)
 }

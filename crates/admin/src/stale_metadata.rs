@@ -8,15 +8,18 @@ use axum::http::{StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::Problem;
+use chronik_admin_types::v1::{Resource, Scope};
 
 use crate::api_error::ApiError;
 use crate::route::{Backend, Route};
 
 /// Whether the route's path names such an object. Groups depend on the topic that stores them.
 pub(super) fn applies_to(route: &Route) -> bool {
-    ["{topic}", "{group}", "{link}", "{user}", "operations/{id}"]
-        .iter()
-        .any(|object| route.path.contains(object))
+    use Resource::{Group, Link, Operation, Topic, User};
+    route.resources.iter().any(|resource| {
+        matches!(resource, Topic(_) | Group(_) | Link(_) | User(_) | Operation(_))
+            && matches!(resource.scope(), Scope::Path(_))
+    })
 }
 
 /// Whether the caller accepts a response from metadata that may be stale.

@@ -14,6 +14,7 @@ use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Json, Router};
+use chronik_admin_types::v1::{HEALTH_REPORT, NODE_HEALTH};
 use chronik_admin_types::{Health, Problem, Reason};
 use chronik_status::views::starting::{Start, diagnose};
 
@@ -42,7 +43,7 @@ type Node = State<Arc<dyn StartingNode>>;
 
 pub(super) fn router(node: Arc<dyn StartingNode>, readiness: Readiness) -> Router {
     Router::new()
-        .route("/admin/health", get(health))
+        .route(NODE_HEALTH.path, get(health))
         .fallback(other_route)
         .layer(Extension(Arc::new(RejectedRequests::default())))
         .with_state(node)
@@ -65,7 +66,7 @@ async fn other_route(State(node): Node, Extension(rejected): Counts, request: Re
         return unavailable(node.start().stage.summary(node.node_id()), hint);
     }
     let (report, uri) = (diagnose(node.node_id(), &node.start()), request.uri());
-    if request.method() == Method::GET && uri.path() == "/admin/v1/health" && accepts_stale(uri) {
+    if request.method() == Method::GET && uri.path() == HEALTH_REPORT.path && accepts_stale(uri) {
         return Json(report).into_response();
     }
     let detail = report.findings.into_iter().map(|finding| finding.message).collect();

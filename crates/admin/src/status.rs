@@ -5,6 +5,7 @@ use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use chronik_admin_types::v1::{MEMBERS, METRICS, NODE_HEALTH, STATUS, STORAGE};
 use chronik_admin_types::{Health, Members, Problem, Status, StorageReport};
 
 use super::api_error::ApiError;
@@ -17,22 +18,20 @@ const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<Health>("cluster", "get", "/admin/health")
+        Route::read("cluster", &NODE_HEALTH)
             .summary("Whether this node can serve all partitions. 503 with the same body if not; for probes, use /admin/ready.")
-            .open()
             .statuses(&[200, 503])
             .handler(health),
-        Route::json::<Status>("cluster", "get", "/admin/status")
+        Route::read("cluster", &STATUS)
             .summary("Nodes and partitions as seen by this node.")
             .handler(status),
-        Route::json::<Members>("cluster", "get", "/admin/cluster/members")
+        Route::read("cluster", &MEMBERS)
             .summary("Members of the metadata group.")
             .handler(members),
-        Route::text("cluster", "/metrics", "application/openmetrics-text")
+        Route::text("cluster", &METRICS, "application/openmetrics-text")
             .summary("Metrics of this node.")
-            .open()
             .handler(metrics),
-        Route::json::<StorageReport>("nodes", "get", "/admin/v1/storage")
+        Route::read("nodes", &STORAGE)
             .summary("What this node's WAL holds, and why.")
             .handler(storage),
     ]

@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
-use chronik_admin_types::v1::{RackTraffic, TrafficFilter};
+use chronik_admin_types::v1::{RACK_TRAFFIC, RackTraffic, TrafficFilter};
 
 use super::api_error::ApiError;
 use super::filter;
@@ -18,7 +18,7 @@ const PARAMETERS: &[(&str, &str)] = &[
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<RackTraffic>("nodes", "get", "/admin/v1/traffic")
+        Route::read("nodes", &RACK_TRAFFIC)
             .summary("Show the traffic between racks, and the settings that would reduce it.")
             .query(PARAMETERS)
             .handler(traffic),

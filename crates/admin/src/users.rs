@@ -11,7 +11,8 @@ use axum::response::Response;
 use axum::{Extension, Json};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
-    CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, UserView, Users,
+    CREATE_USER, CreateUserRequest, DELETE_USER, DeleteUserRequest, LIST_USERS, NewPassword, SET_PASSWORD,
+    SetPasswordRequest, UserView, Users,
 };
 
 use super::api_error::ApiError;
@@ -39,23 +40,23 @@ pub trait UserStore: Send + Sync + 'static {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<Users>("users", "get", "/admin/v1/users")
+        Route::read("users", &LIST_USERS)
             .summary("List the users that can authenticate on the Kafka port.")
             .handler(list_users),
-        Route::json::<NewPassword>("users", "post", "/admin/v1/users")
+        Route::change("users", &CREATE_USER)
             .summary("Create a user; a generated password is shown only once.")
-            .body_with_dry_run::<CreateUserRequest>()
+            .reads_dry_run()
             .statuses(&[201])
             .handler(create_user),
-        Route::json::<NewPassword>("users", "put", "/admin/v1/users/{user}/password")
+        Route::change("users", &SET_PASSWORD)
             .summary("Change a user's password; existing connections stay open.")
             .query(&[NAME])
-            .body_with_dry_run::<SetPasswordRequest>()
+            .reads_dry_run()
             .handler(change_password),
-        Route::json::<UserView>("users", "delete", "/admin/v1/users/{user}")
+        Route::change("users", &DELETE_USER)
             .summary("Delete a user; existing connections stay open.")
             .query(&[NAME])
-            .body_with_dry_run::<DeleteUserRequest>()
+            .reads_dry_run()
             .handler(delete_user),
     ]
 }

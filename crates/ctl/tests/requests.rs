@@ -394,7 +394,7 @@ fn a_drain_is_over_when_the_node_leads_nothing() {
 
 #[test]
 fn an_abort_names_its_transaction_by_serial_even_without_a_prompt() {
-    let mut plan = chronik_common::admin::v1::AbortedTransaction::default();
+    let mut plan = chronik_admin_types::v1::AbortedTransaction::default();
     plan.transaction.serial = 7;
     let node = FakeNode::responding(&[(200, &serde_json::to_string(&plan).unwrap())]);
     assert_eq!(node.run_ctl(&["transaction", "abort", "t", "--yes"]).status.code(), Some(0));

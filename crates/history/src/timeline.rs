@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use chronik_admin_types::v1::{Event, EventKind, Moment, Timeline, numbers, partition_named};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{Event, EventKind, Moment, TimelinePage, numbers, partition_named};
 
 use super::entry::{Entry, is_made, is_record_access, sentence};
 
@@ -21,7 +22,7 @@ pub fn may_concern(object: &str, entry: &Entry) -> bool {
 
 /// Returns the timeline of an object, such as `orders`, `topic orders`, `orders-3` or `node 2`. `entries` are those
 /// that may concern it, oldest first.
-pub fn timeline(object: &str, entries: &[Entry]) -> Timeline {
+pub fn timeline(object: &str, entries: &[Entry]) -> TimelinePage {
     let cause = |entry: &Entry| match entry {
         Entry::Event(event) => event.cause.clone(),
         Entry::Change(_) => None,
@@ -44,7 +45,7 @@ pub fn timeline(object: &str, entries: &[Entry]) -> Timeline {
         .map(|entry| moment(entry, explained.get(entry.id()).copied().unwrap_or(0)))
         .collect();
     arrange(&mut moments);
-    Timeline { object: object.to_owned(), moments, unavailable: false }
+    build!(TimelinePage { object: object.to_owned(), moments, unavailable: false })
 }
 
 fn moment(entry: &Entry, explains: u64) -> Moment {

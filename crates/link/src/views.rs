@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin_types::build;
 use chronik_admin_types::units::count;
-use chronik_admin_types::v1::{LinkDetail, LinkView, LinkedPartition, LinkedTopicState, LinkedTopicView};
+use chronik_admin_types::v1::{LinkInfo, LinkView, LinkedPartition, LinkedTopicState, LinkedTopicView};
 use chronik_metadata::link::{Link, LinkedTopic};
 use chronik_metadata::{GroupId, MetadataImage, Topic};
 use serde::{Deserialize, Serialize};
@@ -38,7 +39,7 @@ pub fn written_text(end: i64, source_end: i64) -> String {
 }
 
 /// Describes a link.
-pub fn detail(image: &MetadataImage, link: &Link, reports: &Reports, round: Round) -> LinkDetail {
+pub fn detail(image: &MetadataImage, link: &Link, reports: &Reports, round: Round) -> LinkInfo {
     let copied = image.copied_by(link.id).map(|(topic, linked)| copied_topic(topic, linked, reports));
     let mut topics: Vec<_> = copied.collect();
     let (lag_records, lag_ms) = lags(topics.iter().map(|topic| (topic.lag_records, topic.lag_ms)));
@@ -87,7 +88,7 @@ pub fn detail(image: &MetadataImage, link: &Link, reports: &Reports, round: Roun
     };
     let Round { errors, not_copied, groups, .. } = round;
     let not_copied = not_copied.into_iter().map(Into::into).collect();
-    LinkDetail { link: view, topics, groups, errors, not_copied, missing_nodes: Vec::new() }
+    build!(LinkInfo { link: view, topics, groups, errors, not_copied, missing_nodes: Vec::new() })
 }
 
 fn copied_topic(topic: &Topic, linked: &LinkedTopic, reports: &Reports) -> LinkedTopicView {

@@ -2,7 +2,8 @@
 //!
 //! Must never: extrapolate from a few minutes.
 
-use chronik_admin_types::v1::{NodePast, NodeView, NodeWithForecast};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{NodeInfo, NodePast, NodeView};
 
 use super::{ClusterSnapshot, views};
 
@@ -19,11 +20,15 @@ pub fn growth(hour: &NodePast) -> Option<i64> {
 }
 
 /// Returns the views of all nodes with their forecasts.
-pub fn nodes(snapshot: &ClusterSnapshot) -> Vec<NodeWithForecast> {
+pub fn nodes(snapshot: &ClusterSnapshot) -> Vec<NodeInfo> {
     let forecast = |node: NodeView| {
         let growth = snapshot.reports.get(&node.node_id).and_then(|report| report.node.disk_growth);
         let full_in = growth.and_then(|rate| node.disk_free_bytes?.checked_div(rate.try_into().ok()?));
-        NodeWithForecast { node, disk_growth_bytes_per_second: growth, disk_full_in_seconds: full_in }
+        build!(NodeInfo {
+            disk_growth_bytes_per_second: growth,
+            disk_full_in_seconds: full_in,
+            ..NodeInfo::new(node)
+        })
     };
     views::nodes(snapshot).into_iter().map(forecast).collect()
 }

@@ -14,7 +14,7 @@ use std::error::Error;
 use std::io::sink;
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{Delta, GroupSummary, NodeView, PartitionView, Snapshot};
+use chronik_admin_types::v1::{Delta, GroupSummary, NodeView, PartitionView, Snapshot};
 use chronik_tui::event::{Event, Key, Link};
 use chronik_tui::state::State;
 use chronik_tui::{Theme, View, screen};

@@ -1,9 +1,10 @@
 //! Cluster changes that the dashboard can request, their execution, and queries about the selection.
 
-use chronik_common::CommandLine;
-use chronik_common::admin::v1::{
-    ClientList, DrainAnswer, DrainRequest, LIST_CLIENTS, MoveReplicasRequest, TransferLeaderRequest,
+use chronik_admin_types::v1::{
+    ClientList, DESCRIBE_GROUP, DrainAnswer, DrainRequest, LIST_CLIENTS, MoveReplicasRequest,
+    TransferLeaderRequest,
 };
+use chronik_common::CommandLine;
 use chronik_common::admin::{
     AdminClient, AdminError, CancelRequest, OperationView, RemoveNodeRequest, ids, render_plan,
 };
@@ -118,9 +119,11 @@ impl Acts for AdminClient {
     fn query(&self, question: Question) -> BoxFuture<'_, Option<QueryResult>> {
         async move {
             match question {
-                Question::Group(name) => {
-                    self.group_with_tasks(&name).await.ok().map(|group| QueryResult::Group(Box::new(group)))
-                }
+                Question::Group(name) => self
+                    .fetch(&DESCRIBE_GROUP, [&name], &[])
+                    .await
+                    .ok()
+                    .map(|group| QueryResult::Group(Box::new(group))),
                 Question::CanStop(node) => self.can_stop(node).await.ok().map(QueryResult::CanStop),
                 Question::Clients => Some(QueryResult::Clients(list_clients(self, None).await)),
                 Question::Topic(topic) => {

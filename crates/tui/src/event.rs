@@ -1,6 +1,6 @@
 //! Everything that can happen to the dashboard, as one type. These events are recorded, replayed and reduced.
 
-use chronik_common::admin::v1;
+use chronik_admin_types::v1;
 use serde::{Deserialize, Serialize};
 
 use crate::act::Act;
@@ -62,7 +62,7 @@ pub enum Question {
 #[serde(rename_all = "snake_case")]
 pub enum QueryResult {
     /// The response to [`Question::Group`].
-    Group(Box<v1::GroupWithTasks>),
+    Group(Box<v1::GroupInfo>),
     /// The response to [`Question::CanStop`].
     CanStop(v1::CanStop),
     /// The response to [`Question::Clients`], or why there is none.

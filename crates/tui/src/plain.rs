@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use chronik_common::admin::v1::Verdict;
+use chronik_admin_types::v1::Verdict;
 use chronik_common::screen::paragraph;
 
 use crate::draw::text::width;

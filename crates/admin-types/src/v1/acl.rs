@@ -8,7 +8,17 @@ use chronik_acl::{
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::AuditAction;
+use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
+
+/// Lists ACLs, and whether they are enforced.
+pub const LIST_ACLS: Endpoint<(), Acls, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Any)]);
+/// Creates ACL entries.
+pub const CREATE_ACLS: Endpoint<CreateAclsRequest, ChangedAcls, 0> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Body("acls"))]);
+/// Deletes ACL entries.
+pub const DELETE_ACLS: Endpoint<DeleteAclsRequest, ChangedAcls, 0> =
+    Endpoint::new(HttpMethod::Delete, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Any)]);
 
 pub(super) const ACTIONS: &[AuditAction] =
     &[AuditAction::new("acl.create").undoable(), AuditAction::new("acl.delete").undoable()];

@@ -3,23 +3,42 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AuditAction, Endpoint, HttpMethod};
+use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// The clusters in the object store.
 pub const ARCHIVED_CLUSTERS: Endpoint<(), ArchivedClusters, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/backup/clusters");
+    Endpoint::new(HttpMethod::Get, "/admin/v1/backup/clusters", Access::Read, &[Resource::Archive]);
 /// Reads back what the archive has of a partition, from an offset on, for a few seconds.
-pub const VERIFY_BACKUP: Endpoint<(), VerifiedLog, 3> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/backup/verify/{topic}/{partition}/{offset}");
-/// Like [`VERIFY_BACKUP`], with the result of the comparison with the live log.
-pub const VERIFY_LOG: Endpoint<(), LogVerification, 3> =
-    Endpoint::new(VERIFY_BACKUP.method, VERIFY_BACKUP.path);
+pub const VERIFY_BACKUP: Endpoint<(), LogVerification, 3> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/backup/verify/{topic}/{partition}/{offset}",
+    Access::Read,
+    &[Resource::Topic(Scope::Path("topic")), Resource::Archive],
+);
 /// Resumes paused archiving in a new timeline.
 pub const RESUME_ARCHIVING: Endpoint<TimelineRequest, ChangedTimeline, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/backup/resume").slow();
+    Endpoint::new(HttpMethod::Post, "/admin/v1/backup/resume", Access::Operator, &[Resource::Archive]).slow();
 /// Lets retention and purges delete from a timeline that no cluster uses.
-pub const ABANDON_TIMELINE: Endpoint<TimelineRequest, ChangedTimeline> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/backup/timelines/{timeline}/abandon").slow();
+pub const ABANDON_TIMELINE: Endpoint<TimelineRequest, ChangedTimeline> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/backup/timelines/{timeline}/abandon",
+    Access::Operator,
+    &[Resource::Archive],
+)
+.slow();
+/// Restores topics from the archive.
+pub const RESTORE: Endpoint<RestoreRequest, RestoreReport, 0> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/restore", Access::Operator, &[Resource::Everything]).slow();
+/// Promotes a standby, so that it accepts records.
+pub const PROMOTE: Endpoint<PromoteRequest, Promoted, 0> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/promote", Access::Operator, &[Resource::Everything]).slow();
+/// Reports how far the archive lags.
+pub const BACKUP_STATUS: Endpoint<(), BackupStatus, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/backup",
+    Access::Read,
+    &[Resource::Archive, Resource::Topic(Scope::Any)],
+);
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("backup.resume").phrase("resumed"),
@@ -98,21 +117,6 @@ pub struct ArchivedCluster {
     pub first_ms: Option<i64>,
     /// When something was archived last, in ms since 1970.
     pub last_ms: Option<i64>,
-}
-
-/// `GET /admin/v1/backup/verify/{topic}/{partition}/{offset}`: what was read back of a partition, from an offset on.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct VerifiedLog {
-    /// The number of intact records.
-    pub records: i64,
-    /// The size of their batches in bytes.
-    pub bytes: u64,
-    /// How many records are missing, although they had not been deleted.
-    pub missing: i64,
-    /// The corrupt objects.
-    pub damaged: Vec<String>,
-    /// The offset to continue from; absent at the end.
-    pub next_offset: Option<i64>,
 }
 
 /// `GET /admin/v1/backup/verify/{topic}/{partition}/{offset}`: what was read back of a partition from an offset on, and
@@ -210,7 +214,8 @@ pub struct RestoreRequest {
 /// What is being restored. Records arrive in the background; clients of a partition wait until it is
 /// complete.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct RestoreAnswer {
+#[non_exhaustive]
+pub struct RestoreReport {
     /// The id of the cluster that archived it.
     pub cluster: String,
     /// The topics.
@@ -223,15 +228,6 @@ pub struct RestoreAnswer {
     pub acls: u64,
     /// The number of clients whose quotas are restored.
     pub quotas: u64,
-}
-
-/// A [`RestoreAnswer`] with its warnings.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub struct RestoreReport {
-    /// What is restored.
-    #[serde(flatten)]
-    pub restored: RestoreAnswer,
     /// The groups that do not get their offsets, and the transactions that are aborted or may be incomplete.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,

@@ -3,10 +3,15 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Endpoint, HttpMethod};
+use super::{Access, Endpoint, HttpMethod, Resource, Scope};
 
 /// The recent clients of all nodes. The query is a [`ClientFilter`].
-pub const LIST_CLIENTS: Endpoint<(), ClientList, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/clients");
+pub const LIST_CLIENTS: Endpoint<(), ClientList, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/clients",
+    Access::Read,
+    &[Resource::Client(Scope::Any), Resource::Topic(Scope::Any), Resource::Group(Scope::Any)],
+);
 
 /// Selects clients.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

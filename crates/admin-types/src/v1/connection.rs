@@ -5,25 +5,35 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::AuditAction;
+use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
+
+/// Lists the open connections of Kafka clients on all nodes.
+pub const LIST_CONNECTIONS: Endpoint<(), ConnectionList, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/connections",
+    Access::Read,
+    &[Resource::Client(Scope::Any), Resource::Group(Scope::Any)],
+);
 
 pub(super) const ACTIONS: &[AuditAction] =
     &[AuditAction::new("subscription.alter").undo_alternative("use kafka-client-metrics")];
 
 /// `GET /admin/v1/connections`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct ClientConnections {
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ConnectionList {
     /// The first connections in the requested order.
-    pub connections: Vec<ClientConnection>,
+    pub connections: Vec<ConnectionInfo>,
     /// How many connections match, including those beyond the limit.
     pub total: u64,
-    /// Nodes that did not respond, or whose version cannot list connections. Their connections are missing.
+    /// Nodes that did not respond, or whose version cannot serve the query. Their connections are missing.
     pub missing_nodes: Vec<i32>,
 }
 
 /// An open connection. The client chooses its id and the software's name and version; long ones are cut.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct ClientConnection {
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ConnectionInfo {
     /// The node that it is connected to.
     pub node_id: i32,
     /// The name of the listener.
@@ -52,35 +62,16 @@ pub struct ClientConnection {
     pub bytes_in: u64,
     /// Bytes to the client since it was opened, including those of TLS.
     pub bytes_out: u64,
+    /// A client pushes over one of its connections, and only if a subscription matches it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metrics: Option<ClientMetrics>,
 }
 
-impl ClientConnection {
+impl ConnectionInfo {
     /// Returns the software's name and version, separated by a blank.
     pub fn software(&self) -> Option<String> {
         Some(format!("{} {}", self.software_name.as_ref()?, self.software_version.as_ref()?))
     }
-}
-
-/// [`ClientConnections`] with the metrics that the clients push.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct ConnectionsWithMetrics {
-    /// The first connections in the requested order.
-    pub connections: Vec<ConnectionWithMetrics>,
-    /// How many connections match, including those beyond the limit.
-    pub total: u64,
-    /// Nodes that did not respond, or whose version cannot serve the query. Their connections are missing.
-    pub missing_nodes: Vec<i32>,
-}
-
-/// An open connection, and the metrics that the client pushes over it.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct ConnectionWithMetrics {
-    /// The connection.
-    #[serde(flatten)]
-    pub connection: ClientConnection,
-    /// A client pushes over one of its connections, and only if a subscription matches it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub metrics: Option<ClientMetrics>,
 }
 
 /// What a client last reported about itself (KIP-714). It covers all connections of the client.

@@ -5,12 +5,29 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::{AuditAction, Endpoint, Hazard, HttpMethod};
-use crate::decimal;
+use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope, ShareDetail, StreamsDetail};
 
+/// Lists consumer groups, share groups and Streams groups.
+pub const LIST_GROUPS: Endpoint<(), GroupList, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/groups",
+    Access::Read,
+    &[Resource::Group(Scope::Any), Resource::Topic(Scope::Any)],
+);
+/// Describes a consumer group, a share group or a Streams group.
+pub const DESCRIBE_GROUP: Endpoint<(), GroupInfo> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/groups/{group}",
+    Access::Read,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any), Resource::Client(Scope::Any)],
+);
 /// Deletes a group without members, and its offsets.
-pub const DELETE_GROUP: Endpoint<DeleteGroupRequest, GroupAnswer> =
-    Endpoint::new(HttpMethod::Delete, "/admin/v1/groups/{group}");
+pub const DELETE_GROUP: Endpoint<DeleteGroupRequest, GroupAnswer> = Endpoint::new(
+    HttpMethod::Delete,
+    "/admin/v1/groups/{group}",
+    Access::Operator,
+    &[Resource::Group(Scope::Path("group"))],
+);
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("group.alter").undo_alternative("use chronikctl group alter"),
@@ -22,13 +39,20 @@ pub(super) const ACTIONS: &[AuditAction] = &[
 ];
 
 /// `GET /admin/v1/groups`: the groups of all coordinators.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Groups {
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct GroupList {
     /// Sorted by name.
     pub groups: Vec<GroupSummary>,
     /// Nodes that did not respond in time: the groups that they coordinate are missing.
     #[serde(default)]
     pub missing_nodes: Vec<i32>,
+    /// The names of those that are share groups, sorted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub share_groups: Vec<String>,
+    /// The names of the Streams groups, sorted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub streams_groups: Vec<String>,
 }
 
 /// A consumer group in a list.
@@ -71,7 +95,8 @@ pub struct GroupSummary {
 
 /// `GET /admin/v1/groups/{group}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct GroupDetail {
+#[non_exhaustive]
+pub struct GroupInfo {
     /// The same as in the list.
     #[serde(flatten)]
     pub summary: GroupSummary,
@@ -82,6 +107,26 @@ pub struct GroupDetail {
     pub members_detail: Vec<GroupMember>,
     /// Its partitions, by topic and number: those with a committed offset.
     pub partitions: Vec<GroupPartition>,
+    /// Present for a share group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub share: Option<ShareDetail>,
+    /// Present for a Streams group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub streams: Option<StreamsDetail>,
+}
+
+impl GroupInfo {
+    /// Describes a group without its members and partitions.
+    pub fn new(summary: GroupSummary) -> Self {
+        Self {
+            summary,
+            protocol: String::new(),
+            members_detail: Vec::new(),
+            partitions: Vec::new(),
+            share: None,
+            streams: None,
+        }
+    }
 }
 
 /// A member of a consumer group.
@@ -214,15 +259,6 @@ pub struct DeleteGroupRequest {
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-}
-
-/// The response to a [`ResetOffsetsRequest`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct ResetOffsetsAnswer {
-    /// The group.
-    pub group: String,
-    /// What changed; for a dry run, what would.
-    pub changes: Vec<OffsetChange>,
 }
 
 /// A committed offset that changes.

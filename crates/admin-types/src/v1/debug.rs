@@ -3,8 +3,25 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AuditEntry, ConfigView, Event};
+use super::{Access, AuditEntry, ConfigView, Document, Endpoint, Event, HttpMethod, Resource, Scope};
 use crate::{Health, Members, Operations, Problem, Status, StorageReport};
+
+/// Returns the debug bundle of this node.
+pub const DEBUG_BUNDLE: Endpoint<(), DebugBundle, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/debug/bundle", Access::Admin, &[Resource::Everything]);
+/// Returns the debug bundle of any node.
+pub const NODE_DEBUG_BUNDLE: Endpoint<(), DebugBundle> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/debug/bundle/{id}",
+    Access::Admin,
+    &[Resource::Node(Scope::Path("id")), Resource::Everything],
+);
+/// Returns the `OpenAPI` description of this API.
+pub const OPENAPI: Endpoint<(), Document, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/openapi.json", Access::Read, &[]);
+/// Returns the HTML reference of this API.
+pub const API_REFERENCE: Endpoint<(), Document, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/docs", Access::Open, &[]);
 
 /// `GET /admin/v1/debug/bundle`: one node, at one moment, without secrets.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

@@ -3,12 +3,15 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Endpoint, HttpMethod};
-use crate::decimal;
+use super::{Access, Endpoint, HttpMethod, Resource, Scope};
 
 /// Returns the clients that wrote to a topic or read it in the last minutes.
-pub const TOPIC_CLIENTS: Endpoint<(), TopicClients> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/topics/{topic}/clients");
+pub const TOPIC_CLIENTS: Endpoint<(), TopicClients> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/topics/{topic}/clients",
+    Access::Read,
+    &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
+);
 
 /// What a change of a topic would do now.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

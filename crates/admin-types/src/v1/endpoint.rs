@@ -2,6 +2,8 @@
 
 use std::marker::PhantomData;
 
+use super::{Access, Resource};
+
 /// An operation with the request body `Q`, the response `R`, and `N` parameters in its path. A read has no
 /// body: its `Q` is `()`.
 #[derive(Debug)]
@@ -12,8 +14,20 @@ pub struct Endpoint<Q, R, const N: usize = 1> {
     pub path: &'static str,
     /// Whether a client allows this change more time than others.
     pub is_slow: bool,
+    /// The role or right that a key needs.
+    pub access: Access,
+    /// The resources that a request can change, or that its response can name.
+    pub resources: &'static [Resource],
     types: PhantomData<fn(Q) -> R>,
 }
+
+/// The response of an [`Endpoint`] that sends server-sent events, whose data are JSON such as a `T`.
+#[derive(Debug)]
+pub struct EventStream<T>(PhantomData<T>);
+
+/// The response of an [`Endpoint`] that sends text without a schema.
+#[derive(Debug)]
+pub struct Document;
 
 /// The method of an [`Endpoint`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +46,12 @@ pub enum HttpMethod {
 
 impl<Q, R, const N: usize> Endpoint<Q, R, N> {
     /// Declares an operation. A constant does not compile unless its path has `N` parameters.
-    pub(crate) const fn new(method: HttpMethod, path: &'static str) -> Self {
+    pub(crate) const fn new(
+        method: HttpMethod,
+        path: &'static str,
+        access: Access,
+        resources: &'static [Resource],
+    ) -> Self {
         let (mut bytes, mut parameters) = (path.as_bytes(), 0);
         while let [byte, rest @ ..] = bytes {
             if *byte == b'{' {
@@ -41,11 +60,17 @@ impl<Q, R, const N: usize> Endpoint<Q, R, N> {
             bytes = rest;
         }
         assert!(parameters == N, "N must be the number of parameters in the path");
-        Self { method, path, is_slow: false, types: PhantomData }
+        Self { method, path, is_slow: false, access, resources, types: PhantomData }
     }
 
     /// Marks a change that may wait for many leaders, a transaction or the archive.
     pub(crate) const fn slow(self) -> Self {
         Self { is_slow: true, ..self }
+    }
+
+    /// Returns the same operation with other Rust types for its JSON, such as those of an earlier release.
+    pub const fn with_types<Request, Response>(&self) -> Endpoint<Request, Response, N> {
+        let Self { method, path, is_slow, access, resources, .. } = *self;
+        Endpoint { method, path, is_slow, access, resources, types: PhantomData }
     }
 }

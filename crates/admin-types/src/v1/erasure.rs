@@ -3,14 +3,23 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AuditAction, Endpoint, Hazard, HttpMethod};
+use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope};
 
 /// Starts to erase all deleted topics that had this name, or the one with this id.
-pub const ERASE_TOPIC: Endpoint<EraseTopicRequest, TopicErasures> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/erasures/{topic}").slow();
+pub const ERASE_TOPIC: Endpoint<EraseTopicRequest, TopicErasures> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/erasures/{topic}",
+    Access::Admin,
+    &[Resource::Topic(Scope::Path("topic")), Resource::Archive],
+)
+.slow();
 /// The progress of [`ERASE_TOPIC`].
-pub const TOPIC_ERASURES: Endpoint<(), TopicErasures> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/erasures/{topic}");
+pub const TOPIC_ERASURES: Endpoint<(), TopicErasures> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/erasures/{topic}",
+    Access::Admin,
+    &[Resource::Topic(Scope::Path("topic")), Resource::Archive],
+);
 
 pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("topic.purge")
     .hazard(Hazard::TopicDeletion)

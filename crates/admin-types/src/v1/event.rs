@@ -6,16 +6,11 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// `GET /admin/v1/journal`: what happened in the cluster, oldest first. As a stream: `GET /admin/v1/events`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Events {
-    /// Oldest first.
-    pub events: Vec<Event>,
-    /// The position after the last event; pass it as `Last-Event-ID` to continue the stream. Absent if the
-    /// cluster's history is unavailable.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub position: Option<String>,
-}
+use super::{Access, Endpoint, EventStream, HttpMethod, Resource};
+
+/// Streams events as they occur.
+pub const STREAM_EVENTS: Endpoint<(), EventStream<Event>, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/events", Access::Read, &[Resource::Everything]);
 
 /// Something that happened. `GET /admin/v1/events` sends each as one server-sent event named `event`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -193,19 +188,7 @@ pub enum EventKind {
     Other,
 }
 
-/// `GET /admin/v1/why/{object}`: the history of an object, oldest first, with each entry after its cause.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Timeline {
-    /// The requested object.
-    pub object: String,
-    /// Oldest first; what has a cause comes after it.
-    pub moments: Vec<Moment>,
-    /// Whether the cluster's history cannot be read. Only this node's unrecorded entries are then listed.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub unavailable: bool,
-}
-
-/// A moment of a [`Timeline`].
+/// A moment of a [`TimelinePage`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Moment {
     /// The id of the event or change.

@@ -3,14 +3,17 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AuditLogWithHazards, Endpoint, Events, HttpMethod, Timeline};
+use super::{Access, AuditRecord, Endpoint, Event, HttpMethod, Moment, Resource};
 
 /// Lists the newest events of a period.
-pub const LIST_EVENTS: Endpoint<(), EventsExcerpt, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/journal");
+pub const LIST_EVENTS: Endpoint<(), EventPage, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/journal", Access::Read, &[Resource::Everything]);
 /// Lists the newest audit entries of a period.
-pub const LIST_AUDIT: Endpoint<(), AuditExcerpt, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/audit");
+pub const LIST_AUDIT: Endpoint<(), AuditPage, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/audit", Access::Admin, &[Resource::Everything]);
 /// Returns the timeline of an object.
-pub const TIMELINE: Endpoint<(), TimelineExcerpt> = Endpoint::new(HttpMethod::Get, "/admin/v1/why/{object}");
+pub const TIMELINE: Endpoint<(), TimelinePage> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/why/{object}", Access::Read, &[Resource::Everything]);
 
 /// Whether a limit has cut off the older part of the requested period.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -23,34 +26,47 @@ pub struct Truncation {
     pub next_until_ms: Option<i64>,
 }
 
-/// `GET /admin/v1/journal`.
+/// `GET /admin/v1/journal`: what happened in the cluster, oldest first. As a stream: `GET /admin/v1/events`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct EventsExcerpt {
-    /// The events.
-    #[serde(flatten)]
-    pub journal: Events,
+#[non_exhaustive]
+pub struct EventPage {
+    /// Oldest first.
+    pub events: Vec<Event>,
+    /// The position after the last event; pass it as `Last-Event-ID` to continue the stream. Absent if the
+    /// cluster's history is unavailable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub position: Option<String>,
     /// Whether older events are omitted.
     #[serde(flatten)]
     pub truncation: Truncation,
 }
 
-/// `GET /admin/v1/audit`.
+/// `GET /admin/v1/audit`: change requests and denied requests from the whole cluster, newest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct AuditExcerpt {
-    /// The entries.
-    #[serde(flatten)]
-    pub log: AuditLogWithHazards,
+#[non_exhaustive]
+pub struct AuditPage {
+    /// Newest first.
+    pub entries: Vec<AuditRecord>,
+    /// Nodes that did not respond while the cluster's history is unavailable; the requests that they received
+    /// are missing.
+    #[serde(default)]
+    pub missing_nodes: Vec<i32>,
     /// Whether older entries are omitted.
     #[serde(flatten)]
     pub truncation: Truncation,
 }
 
-/// `GET /admin/v1/why/{object}`.
+/// `GET /admin/v1/why/{object}`: the history of an object, oldest first, with each entry after its cause.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct TimelineExcerpt {
-    /// The timeline.
-    #[serde(flatten)]
-    pub timeline: Timeline,
+#[non_exhaustive]
+pub struct TimelinePage {
+    /// The requested object.
+    pub object: String,
+    /// Oldest first; what has a cause comes after it.
+    pub moments: Vec<Moment>,
+    /// Whether the cluster's history cannot be read. Only this node's unrecorded entries are then listed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unavailable: bool,
     /// Whether older entries are omitted.
     #[serde(flatten)]
     pub truncation: Truncation,

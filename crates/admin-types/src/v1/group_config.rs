@@ -5,14 +5,23 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{ChangedValue, Endpoint, HttpMethod};
+use super::{Access, ChangedValue, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists the settings that groups have set.
-pub const GROUP_CONFIGS: Endpoint<(), GroupConfigs, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/group-configs");
+pub const GROUP_CONFIGS: Endpoint<(), GroupConfigs, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/group-configs",
+    Access::Read,
+    &[Resource::Group(Scope::Any), Resource::Topic(Scope::Any)],
+);
 /// Changes the settings of a group, which need not exist.
-pub const ALTER_GROUP: Endpoint<AlterGroupRequest, AlteredGroup> =
-    Endpoint::new(HttpMethod::Patch, "/admin/v1/groups/{group}").slow();
+pub const ALTER_GROUP: Endpoint<AlterGroupRequest, AlteredGroup> = Endpoint::new(
+    HttpMethod::Patch,
+    "/admin/v1/groups/{group}",
+    Access::Operator,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
+)
+.slow();
 
 /// `GET /admin/v1/group-configs`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

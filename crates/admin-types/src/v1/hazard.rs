@@ -7,8 +7,6 @@ use serde::de::value::Error;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::AuditEntry;
-
 /// The response header that lists, separated by commas, the hazards of a destructive change or of its dry run.
 pub const DESTRUCTIVE_HEADER: &str = "x-chronik-destructive";
 
@@ -64,26 +62,4 @@ impl std::fmt::Display for Hazard {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.serialize(formatter)
     }
-}
-
-/// `GET /admin/v1/audit`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct AuditLogWithHazards {
-    /// Newest first.
-    pub entries: Vec<AuditEntryWithHazards>,
-    /// Nodes that did not respond while the cluster's history is unavailable; the requests that they received
-    /// are missing.
-    #[serde(default)]
-    pub missing_nodes: Vec<i32>,
-}
-
-/// An entry of the audit log, and whether its change was destructive.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct AuditEntryWithHazards {
-    /// The entry.
-    #[serde(flatten)]
-    pub entry: AuditEntry,
-    /// How the change can remove records or committed offsets; absent if it cannot, or if an older version recorded it.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub destructive: BTreeSet<Hazard>,
 }

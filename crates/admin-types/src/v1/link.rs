@@ -2,12 +2,68 @@
 //!
 //! Must never: return the credentials of a source, or show them with `Debug`.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AuditAction, Hazard};
+use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, LinkProgress, Resource, Scope};
+
+/// Lists cluster links with their lag.
+pub const LIST_LINKS: Endpoint<(), Links, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/links",
+    Access::Read,
+    &[Resource::Link(Scope::Any), Resource::Topic(Scope::Any)],
+);
+/// Creates a link that copies topics from another cluster.
+pub const CREATE_LINK: Endpoint<NewLinkRequest, LinkAnswer, 0> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/links",
+    Access::AuditedAdmin,
+    &[Resource::Link(Scope::Body("name")), Resource::Everything],
+)
+.slow();
+/// Describes a link.
+pub const DESCRIBE_LINK: Endpoint<(), LinkInfo> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/links/{link}",
+    Access::Read,
+    &[Resource::Link(Scope::Path("link")), Resource::Everything],
+);
+/// Changes a link's connection, patterns or rate.
+pub const ALTER_LINK: Endpoint<UpdateLinkRequest, LinkAnswer> = Endpoint::new(
+    HttpMethod::Patch,
+    "/admin/v1/links/{link}",
+    Access::AuditedAdmin,
+    &[Resource::Link(Scope::Path("link")), Resource::Everything],
+)
+.slow();
+/// Deletes a link.
+pub const DELETE_LINK: Endpoint<ChangeLinkRequest, LinkAnswer> = Endpoint::new(
+    HttpMethod::Delete,
+    "/admin/v1/links/{link}",
+    Access::Operator,
+    &[Resource::Link(Scope::Path("link")), Resource::Topic(Scope::Any)],
+)
+.slow();
+/// Stops reading from a link's source.
+pub const PAUSE_LINK: Endpoint<ChangeLinkRequest, LinkAnswer> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/links/{link}/pause",
+    Access::Operator,
+    &[Resource::Link(Scope::Path("link")), Resource::Topic(Scope::Any)],
+)
+.slow();
+/// Resumes a link.
+pub const RESUME_LINK: Endpoint<ChangeLinkRequest, LinkAnswer> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/links/{link}/resume",
+    Access::Operator,
+    &[Resource::Link(Scope::Path("link")), Resource::Topic(Scope::Any)],
+)
+.slow();
 
 pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("link.reattach").hazard(Hazard::TopicDeletion)];
 
@@ -61,7 +117,8 @@ pub struct LinkSasl {
 /// `POST /admin/v1/links`. In patterns, `*` stands for any text.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct CreateLinkRequest {
+#[non_exhaustive]
+pub struct NewLinkRequest {
     /// The link's name.
     pub name: String,
     /// How to connect to the source.
@@ -93,12 +150,23 @@ pub struct CreateLinkRequest {
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// The entry of the nodes' `link_credentials_file` that secures `connection`, instead of `tls` and `sasl`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub credentials: Option<String>,
+    /// For principals of the source, those that get their ACLs and quotas here. Replaces the whole mapping.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub principals: Option<BTreeMap<String, String>>,
+    /// Tiers the copies that are not compacted, and keeps this many bytes of each partition on the disks. 0 ends
+    /// their tiering.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub local_retention_bytes: Option<u64>,
 }
 
 /// `PATCH /admin/v1/links/{link}`. What is absent stays as it is.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct AlterLinkRequest {
+#[non_exhaustive]
+pub struct UpdateLinkRequest {
     /// Replaces the addresses and all credentials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub connection: Option<LinkConnection>,
@@ -120,6 +188,16 @@ pub struct AlterLinkRequest {
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// The entry of the nodes' `link_credentials_file` that secures `connection`, instead of `tls` and `sasl`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub credentials: Option<String>,
+    /// For principals of the source, those that get their ACLs and quotas here. Replaces the whole mapping.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub principals: Option<BTreeMap<String, String>>,
+    /// Tiers the copies that are not compacted, and keeps this many bytes of each partition on the disks. 0 ends
+    /// their tiering.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub local_retention_bytes: Option<u64>,
 }
 
 /// Pauses, resumes or deletes a link.
@@ -197,7 +275,8 @@ pub struct LinkView {
 
 /// `GET /admin/v1/links/{link}`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct LinkDetail {
+#[non_exhaustive]
+pub struct LinkInfo {
     /// The link.
     pub link: LinkView,
     /// Its topics, in the order of their names.
@@ -210,6 +289,9 @@ pub struct LinkDetail {
     pub not_copied: Vec<NotCopied>,
     /// Nodes that did not respond.
     pub missing_nodes: Vec<i32>,
+    /// For principals of the source, those that get their ACLs and quotas here. Only the role admin sees them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub principals: BTreeMap<String, String>,
 }
 
 /// How far a topic has come.
@@ -298,7 +380,8 @@ pub struct PromoteLinkedRequest {
 
 /// The response to a [`PromoteLinkedRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct LinkPromotion {
+#[non_exhaustive]
+pub struct PromotionReport {
     /// The topics.
     pub topics: Vec<String>,
     /// Whether the promotion was made. It is not after a dry run, or with blockers unless it was forced.
@@ -311,6 +394,9 @@ pub struct LinkPromotion {
     pub groups: u64,
     /// Promoted topics that accept writes only once all their partitions have a leader.
     pub waiting: Vec<String>,
+    /// Present while there is no outcome yet, and only if the request has the parameter `run`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub progress: Option<LinkProgress>,
 }
 
 /// `POST /admin/v1/topics/{topic}/verify-link`. It compares for a few seconds; repeat it until `done` is true.

@@ -7,8 +7,45 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{LinkPromotion, LinkVerification};
+use super::{
+    Access, Endpoint, HttpMethod, LinkVerification, PromoteLinkedRequest, PromotionReport, Resource, Scope,
+    VerifyLinkRequest,
+};
 use crate::units::count;
+
+/// Opens linked topics for writes.
+pub const PROMOTE_LINKED: Endpoint<PromoteLinkedRequest, PromotionReport, 0> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/link-promotions",
+    Access::Operator,
+    &[
+        Resource::Link(Scope::Body("link")),
+        Resource::Topic(Scope::Body("topics")),
+        Resource::Group(Scope::Any),
+        Resource::Acl(Scope::Any),
+    ],
+)
+.slow();
+/// Compares a link's topics, partition counts, log starts and group offsets with its source.
+pub const COMPARE_LINK: Endpoint<CompareLinkRequest, LinkComparison> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/links/{link}/compare",
+    Access::Operator,
+    &[
+        Resource::Link(Scope::Path("link")),
+        Resource::Topic(Scope::Body("topics")),
+        Resource::Group(Scope::Any),
+    ],
+)
+.slow();
+/// Compares a partition of a linked or promoted topic with its source.
+pub const VERIFY_LINK: Endpoint<VerifyLinkRequest, LinkVerification> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/topics/{topic}/verify-link",
+    Access::Operator,
+    &[Resource::Topic(Scope::Path("topic")), Resource::Link(Scope::Any)],
+)
+.slow();
 
 /// Work that continues on the node. Repeat the request within 30 seconds, or the work is dropped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -17,17 +54,6 @@ pub struct LinkProgress {
     pub run: String,
     /// What the node is doing, and how far it has come.
     pub step: String,
-}
-
-/// A [`LinkPromotion`], or the progress of its checks.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct LinkPromotionWithProgress {
-    /// The outcome.
-    #[serde(flatten)]
-    pub promotion: LinkPromotion,
-    /// Present while there is no outcome yet, and only if the request has the parameter `run`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub progress: Option<LinkProgress>,
 }
 
 /// `POST /admin/v1/links/{link}/compare`. Repeat it while the response has `progress`.

@@ -8,11 +8,12 @@
 //!
 //! Must never: hold anything but data.
 
-mod access;
 mod acl;
 mod action;
+mod audit;
 mod backup;
 mod client;
+mod cluster;
 mod connection;
 mod consumer;
 mod debug;
@@ -24,20 +25,20 @@ mod excerpt;
 mod group_config;
 mod hazard;
 mod health;
-mod key_expiry;
+mod key;
 mod link;
 mod link_check;
-mod link_extras;
 mod node;
 mod offsets;
 mod partition;
 mod past;
+mod permission;
+mod probe;
 mod quota;
 mod reattach;
 mod record;
 mod recovery;
 mod replacement;
-mod right;
 mod scrub;
 mod settings;
 mod share;
@@ -54,14 +55,15 @@ mod usage;
 mod user;
 mod watch;
 
-pub use access::*;
 pub use acl::*;
 pub use action::*;
+pub use audit::*;
 pub use backup::*;
 pub use chronik_util::{
     ChangedValue, ConfigEntry, ConfigView, JsonField, RecordBytes, RecordHeader, Right, Role, SearchFilter,
 };
 pub use client::*;
+pub use cluster::*;
 pub use connection::*;
 pub use consumer::*;
 pub use debug::*;
@@ -73,20 +75,20 @@ pub use excerpt::*;
 pub use group_config::*;
 pub use hazard::*;
 pub use health::*;
-pub use key_expiry::*;
+pub use key::*;
 pub use link::*;
 pub use link_check::*;
-pub use link_extras::*;
 pub use node::*;
 pub use offsets::*;
 pub use partition::*;
 pub use past::*;
+pub use permission::*;
+pub use probe::*;
 pub use quota::*;
 pub use reattach::*;
 pub use record::*;
 pub use recovery::*;
 pub use replacement::*;
-pub use right::*;
 pub use scrub::*;
 pub use settings::*;
 pub use share::*;
@@ -104,7 +106,7 @@ pub use user::*;
 pub use watch::*;
 
 const ACTIONS_BY_SUBJECT: &[&[AuditAction]] = &[
-    access::ACTIONS,
+    key::ACTIONS,
     acl::ACTIONS,
     backup::ACTIONS,
     connection::ACTIONS,

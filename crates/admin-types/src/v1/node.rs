@@ -5,18 +5,40 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::partition::LeadershipMove;
-use super::{AuditAction, Endpoint, HttpMethod};
-use crate::decimal;
+use super::{Access, AuditAction, ConfigView, Endpoint, HttpMethod, Resource, Scope};
 use crate::types::{NodeState, Role};
 
 /// Lists the nodes.
-pub const LIST_NODES: Endpoint<(), NodesWithForecast, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/nodes");
+pub const LIST_NODES: Endpoint<(), NodeList, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/nodes", Access::Read, &[Resource::Node(Scope::Any)]);
 /// Moves leaderships away from a node and keeps them away, so that the node can be stopped.
-pub const DRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/nodes/{id}/drain");
+pub const DRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/nodes/{id}/drain",
+    Access::Operator,
+    &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
+);
 /// Lets a node lead partitions again.
-pub const UNDRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/nodes/{id}/undrain");
+pub const UNDRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/nodes/{id}/undrain",
+    Access::Operator,
+    &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
+);
+/// Returns a node's configuration, without secrets.
+pub const NODE_CONFIG: Endpoint<(), ConfigView> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/nodes/{id}/config",
+    Access::Read,
+    &[Resource::Node(Scope::Path("id"))],
+);
+/// Describes a node.
+pub const DESCRIBE_NODE: Endpoint<(), NodeView> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/nodes/{id}",
+    Access::Read,
+    &[Resource::Node(Scope::Path("id"))],
+);
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("add-node").phrase("invited").undo_alternative("use chronikctl node remove"),
@@ -28,22 +50,17 @@ pub(super) const ACTIONS: &[AuditAction] = &[
 ];
 
 /// `GET /admin/v1/nodes`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Nodes {
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct NodeList {
     /// Sorted by id.
-    pub nodes: Vec<NodeView>,
-}
-
-/// `GET /admin/v1/nodes`, with a forecast for each disk.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct NodesWithForecast {
-    /// Sorted by id.
-    pub nodes: Vec<NodeWithForecast>,
+    pub nodes: Vec<NodeInfo>,
 }
 
 /// A node, and the time until its disk is full.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct NodeWithForecast {
+#[non_exhaustive]
+pub struct NodeInfo {
     /// The node.
     #[serde(flatten)]
     pub node: NodeView,
@@ -54,6 +71,13 @@ pub struct NodeWithForecast {
     /// Seconds until the disk is full at that rate; absent if the rate is unknown or not positive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_full_in_seconds: Option<u64>,
+}
+
+impl NodeInfo {
+    /// Describes a node without a forecast.
+    pub fn new(node: NodeView) -> Self {
+        Self { node, disk_growth_bytes_per_second: None, disk_full_in_seconds: None }
+    }
 }
 
 /// A node's metadata and self-reported statistics. The statistics are absent while the node does not respond.

@@ -3,17 +3,30 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AuditAction, Endpoint, Hazard, HttpMethod, OffsetChange, ResetOffsetsRequest};
+use super::{
+    Access, AuditAction, Endpoint, Hazard, HttpMethod, OffsetChange, ResetOffsetsRequest, Resource, Scope,
+};
 
 /// Sets the committed offsets of a group without members.
-pub const RESET_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsAnswer> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/reset-offsets").slow();
+pub const RESET_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsReport> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/groups/{group}/reset-offsets",
+    Access::Operator,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topics"))],
+)
+.slow();
 /// Copies the committed offsets of another group to this one.
-pub const COPY_OFFSETS: Endpoint<CopyOffsetsRequest, OffsetsAnswer> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/copy-offsets").slow();
-/// Like [`COPY_OFFSETS`], with the number of records that the target gets although the source has finished them.
-pub const COPY_OFFSETS_WITH_REPORT: Endpoint<CopyOffsetsRequest, CopiedOffsets> =
-    Endpoint::new(COPY_OFFSETS.method, COPY_OFFSETS.path).slow();
+pub const COPY_OFFSETS: Endpoint<CopyOffsetsRequest, OffsetsReport> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/groups/{group}/copy-offsets",
+    Access::Operator,
+    &[
+        Resource::Group(Scope::Path("group")),
+        Resource::Group(Scope::Body("source")),
+        Resource::Topic(Scope::Body("topics")),
+    ],
+)
+.slow();
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("group.copy_offsets").phrase("offsets copied").hazard(Hazard::OffsetReset).undoable(),
@@ -40,7 +53,8 @@ pub struct CopyOffsetsRequest {
 
 /// The response to a request that resets or copies offsets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct OffsetsAnswer {
+#[non_exhaustive]
+pub struct OffsetsReport {
     /// The group.
     pub group: String,
     /// What changed; for a dry run, what would.
@@ -48,15 +62,9 @@ pub struct OffsetsAnswer {
     /// Whether the group did not exist, and is created.
     #[serde(default)]
     pub creates_group: bool,
-}
-
-/// The response to a [`CopyOffsetsRequest`].
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct CopiedOffsets {
-    /// The new offsets.
-    #[serde(flatten)]
-    pub result: OffsetsAnswer,
     /// The records after these offsets that the source, a share group, has finished. The target gets them again.
-    #[serde(default)]
-    pub repeated: u64,
+    /// Only the response to a copy has this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub repeated: Option<u64>,
 }

@@ -4,16 +4,47 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::scrub::Difference;
-use super::{AuditAction, Endpoint, HttpMethod};
+use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 use crate::change::OperationView;
-use crate::decimal;
 
 /// Gives a partition another leader.
-pub const TRANSFER_LEADER: Endpoint<TransferLeaderRequest, TransferLeaderAnswer, 2> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/partitions/{topic}/{partition}/leader");
+pub const TRANSFER_LEADER: Endpoint<TransferLeaderRequest, TransferLeaderAnswer, 2> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/partitions/{topic}/{partition}/leader",
+    Access::Operator,
+    &[Resource::Topic(Scope::Path("topic")), Resource::Cluster],
+);
 /// Starts a move of a partition's replicas, or only plans it.
-pub const MOVE_REPLICAS: Endpoint<MoveReplicasRequest, MoveReplicasAnswer, 2> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/partitions/{topic}/{partition}/replicas");
+pub const MOVE_REPLICAS: Endpoint<MoveReplicasRequest, MoveReplicasAnswer, 2> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/partitions/{topic}/{partition}/replicas",
+    Access::Operator,
+    &[Resource::Topic(Scope::Path("topic")), Resource::Cluster],
+);
+/// Lists partitions, with filtering, sorting and paging.
+pub const LIST_PARTITIONS: Endpoint<(), Partitions, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/partitions", Access::Read, &[Resource::Topic(Scope::Any)]);
+/// Describes a partition.
+pub const DESCRIBE_PARTITION: Endpoint<(), PartitionView, 2> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/partitions/{topic}/{partition}",
+    Access::Read,
+    &[Resource::Topic(Scope::Path("topic"))],
+);
+/// Lists Raft groups with their followers.
+pub const LIST_RAFT_GROUPS: Endpoint<(), RaftGroups, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/raft",
+    Access::Read,
+    &[Resource::Cluster, Resource::Topic(Scope::Any)],
+);
+/// Describes a Raft group.
+pub const DESCRIBE_RAFT_GROUP: Endpoint<(), RaftView> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/raft/{name}",
+    Access::Read,
+    &[Resource::Cluster, Resource::Topic(Scope::Any)],
+);
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("cancel").phrase("cancelled"),

@@ -3,7 +3,21 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::Effect;
+use super::{Access, Effect, Endpoint, HttpMethod, Resource, Scope};
+
+/// Deletes promoted topics, so that the link copies them again.
+pub const REATTACH: Endpoint<ReattachRequest, Reattachment> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/links/{link}/reattach",
+    Access::Operator,
+    &[
+        Resource::Link(Scope::Path("link")),
+        Resource::Topic(Scope::Body("topics")),
+        Resource::Group(Scope::Any),
+        Resource::Client(Scope::Any),
+    ],
+)
+.slow();
 
 /// `POST /admin/v1/links/{link}/reattach`: deletes promoted topics here, so that the link copies them again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -3,15 +3,15 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AuditAction, Endpoint, Hazard, HttpMethod};
-use crate::decimal;
+use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope};
 
 /// Recovers partitions that have lost a majority of their replicas; a dry run only reports what survives.
-pub const RECOVER_PARTITIONS: Endpoint<RecoveryRequest, RecoveryReport, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/recovery");
-/// [`RECOVER_PARTITIONS`] without the warnings.
-pub const RECOVER: Endpoint<RecoveryRequest, RecoveryAnswer, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/recovery");
+pub const RECOVER_PARTITIONS: Endpoint<RecoveryRequest, RecoveryReport, 0> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/recovery",
+    Access::Operator,
+    &[Resource::Node(Scope::Body("lost")), Resource::Topic(Scope::Any), Resource::Transaction(Scope::Any)],
+);
 
 pub(super) const ACTIONS: &[AuditAction] =
     &[AuditAction::new("partitions.recover").phrase("recovered").hazard(Hazard::UncleanRecovery)];
@@ -38,7 +38,8 @@ pub struct RecoveryRequest {
 
 /// The response to a [`RecoveryRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct RecoveryAnswer {
+#[non_exhaustive]
+pub struct RecoveryReport {
     /// The partitions that have no majority, by topic and number.
     pub partitions: Vec<PartitionRecovery>,
     /// Nodes that are down and were not named as lost.
@@ -47,15 +48,6 @@ pub struct RecoveryAnswer {
     /// Why the archive, which may have more, could not be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_trouble: Option<String>,
-}
-
-/// A [`RecoveryAnswer`] with its warnings.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub struct RecoveryReport {
-    /// The partitions and nodes.
-    #[serde(flatten)]
-    pub recovered: RecoveryAnswer,
     /// The transactions that are aborted, may be incomplete, or have an unknown outcome.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,

@@ -3,14 +3,22 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Endpoint, HttpMethod};
+use super::{Access, Endpoint, HttpMethod, Resource, Scope};
 
 /// Checks that a node can be replaced, and records the replacement in the audit log.
-pub const REPLACE_NODE: Endpoint<ReplaceNodeRequest, NodeReplacement> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/nodes/{id}/replacement");
+pub const REPLACE_NODE: Endpoint<ReplaceNodeRequest, NodeReplacement> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/nodes/{id}/replacement",
+    Access::Operator,
+    &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
+);
 /// How far the replicas of a node are rebuilt.
-pub const NODE_REPLACEMENT: Endpoint<(), NodeReplacement> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/nodes/{id}/replacement");
+pub const NODE_REPLACEMENT: Endpoint<(), NodeReplacement> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/nodes/{id}/replacement",
+    Access::Read,
+    &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
+);
 
 /// `POST /admin/v1/nodes/{id}/replacement`: checks a replacement, and records it in the audit log. The replicas are
 /// rebuilt once the node starts with an empty data directory, or is removed by force.

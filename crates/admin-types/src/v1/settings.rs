@@ -5,7 +5,23 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AuditAction, ChangedValue, Effect};
+use super::{Access, AuditAction, ChangedValue, Effect, Endpoint, HttpMethod, Resource, Scope};
+
+/// Lists the node settings and topic defaults that are set at run time.
+pub const LIST_SETTINGS: Endpoint<(), LiveSettings, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/settings", Access::Read, &[Resource::Cluster]);
+/// Sets or removes run-time values of settings.
+pub const ALTER_SETTINGS: Endpoint<AlterSettingsRequest, SettingsReport, 0> = Endpoint::new(
+    HttpMethod::Patch,
+    "/admin/v1/settings",
+    Access::Operator,
+    &[
+        Resource::Cluster,
+        Resource::Topic(Scope::Any),
+        Resource::Group(Scope::Any),
+        Resource::Client(Scope::Any),
+    ],
+);
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("config.set").undoable(),
@@ -53,8 +69,9 @@ pub struct AlterSettingsRequest {
 }
 
 /// The response to [`AlterSettingsRequest`].
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct AlteredSettings {
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct SettingsReport {
     /// The node; absent for all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node_id: Option<i32>,
@@ -64,14 +81,6 @@ pub struct AlteredSettings {
     pub changes: Vec<ChangedValue>,
     /// After a change for all nodes: the nodes' own values of the same settings, which take precedence.
     pub overridden_by: Vec<LiveSetting>,
-}
-
-/// [`AlteredSettings`] with the effect on records.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct AlteredSettingsWithEffect {
-    /// The changed values.
-    #[serde(flatten)]
-    pub altered: AlteredSettings,
     /// For a dry run that changes the default retention: the records that it deletes in all topics.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effect: Option<Effect>,

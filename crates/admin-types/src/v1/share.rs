@@ -1,65 +1,39 @@
 //! Share groups: their records in flight, and the records that they have discarded.
 
 use std::collections::BTreeMap;
-use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AuditAction, Endpoint, GroupDetail, Groups, HttpMethod};
+use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
-/// Lists consumer groups and share groups.
-pub const LIST_GROUPS: Endpoint<(), GroupListing, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/groups");
-/// Describes a consumer group or a share group.
-pub const DESCRIBE_GROUP: Endpoint<(), GroupDescription> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/groups/{group}");
 /// The records that a share group has discarded.
-pub const DISCARDED_RECORDS: Endpoint<(), DiscardedRecords> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/groups/{group}/discarded");
+pub const DISCARDED_RECORDS: Endpoint<(), DiscardedRecords> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/groups/{group}/discarded",
+    Access::Read,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
+);
 /// Delivers discarded records to their share group again.
-pub const REDELIVER: Endpoint<RedeliverRequest, Redelivery> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/redeliver").slow();
-/// Like [`REDELIVER`], with the number of records that may be missing.
-pub const REDELIVER_WITH_REPORT: Endpoint<RedeliverRequest, RedeliveryReport> =
-    Endpoint::new(REDELIVER.method, REDELIVER.path).slow();
+pub const REDELIVER: Endpoint<RedeliverRequest, RedeliveryResult> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/groups/{group}/redeliver",
+    Access::Operator,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
+)
+.slow();
 /// Delivers single records to their share group again, such as those that its dead letters name.
-pub const REDELIVER_OFFSETS: Endpoint<RedeliverOffsetsRequest, OffsetsRedelivered> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/redeliver-offsets").slow();
+pub const REDELIVER_OFFSETS: Endpoint<RedeliverOffsetsRequest, OffsetsRedelivered> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/groups/{group}/redeliver-offsets",
+    Access::Operator,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topic"))],
+)
+.slow();
 
 pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("group.redeliver")
     .phrase("records redelivered")
     .undo_alternative("use chronikctl group skip for the records that are still unfinished")];
-
-/// `GET /admin/v1/groups`: consumer groups and share groups.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct GroupListing {
-    /// All groups.
-    #[serde(flatten)]
-    pub all: Groups,
-    /// The names of those that are share groups, sorted.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub share_groups: Vec<String>,
-}
-
-/// `GET /admin/v1/groups/{group}`. In the partitions of a share group, `committed` is the start offset (-1 if the
-/// leader did not respond), `lag` counts the unfinished records, and `member_id` holds the oldest of them.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct GroupDescription {
-    /// What all groups have.
-    #[serde(flatten)]
-    pub detail: GroupDetail,
-    /// Present for a share group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub share: Option<ShareDetail>,
-}
-
-impl Deref for GroupDescription {
-    type Target = GroupDetail;
-
-    fn deref(&self) -> &GroupDetail {
-        &self.detail
-    }
-}
 
 /// The settings and the delivery state of a share group.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -270,21 +244,14 @@ pub struct RedeliverRequest {
 
 /// The response to a [`RedeliverRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Redelivery {
+#[non_exhaustive]
+pub struct RedeliveryResult {
     /// The group.
     pub group: String,
     /// The partitions that have selected records.
     pub partitions: Vec<PartitionRedelivery>,
     /// The partitions whose leader did not confirm the request, such as `jobs-3`. It may have taken effect.
     pub unconfirmed: Vec<String>,
-}
-
-/// A [`Redelivery`] with the number of records that it may lack.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct RedeliveryReport {
-    /// The result for the listed records.
-    #[serde(flatten)]
-    pub redelivery: Redelivery,
     /// The discarded records that newer ones have displaced from the lists, and that the filter may select.
     #[serde(default)]
     pub unlisted: u64,

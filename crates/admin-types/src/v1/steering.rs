@@ -3,24 +3,49 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AuditAction, Endpoint, Hazard, HttpMethod, OffsetsAnswer, ResetOffsetsRequest};
-use crate::decimal;
+use super::{
+    Access, AuditAction, Endpoint, Hazard, HttpMethod, OffsetsReport, ResetOffsetsRequest, Resource, Scope,
+};
 
 /// Returns what is paused of a group.
-pub const GROUP_PAUSE: Endpoint<(), GroupPause> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/groups/{group}/pause");
+pub const GROUP_PAUSE: Endpoint<(), GroupPause> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/groups/{group}/pause",
+    Access::Read,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
+);
 /// Pauses a group or some of its partitions.
-pub const PAUSE_GROUP: Endpoint<PauseGroupRequest, GroupPause> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/pause").slow();
+pub const PAUSE_GROUP: Endpoint<PauseGroupRequest, GroupPause> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/groups/{group}/pause",
+    Access::Operator,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
+)
+.slow();
 /// Resumes a group or some of its partitions.
-pub const RESUME_GROUP: Endpoint<PauseGroupRequest, GroupPause> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/resume").slow();
+pub const RESUME_GROUP: Endpoint<PauseGroupRequest, GroupPause> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/groups/{group}/resume",
+    Access::Operator,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
+)
+.slow();
 /// Moves a group past a record.
-pub const SKIP_RECORDS: Endpoint<SkipRequest, OffsetsAnswer> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/skip").slow();
+pub const SKIP_RECORDS: Endpoint<SkipRequest, OffsetsReport> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/groups/{group}/skip",
+    Access::Operator,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topic"))],
+)
+.slow();
 /// Sets the offsets of a group that may have members.
-pub const RESET_LIVE_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsAnswer> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/reset-live-offsets").slow();
+pub const RESET_LIVE_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsReport> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/groups/{group}/reset-live-offsets",
+    Access::Operator,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topics"))],
+)
+.slow();
 
 const RESET_AGAIN: &str = "use chronikctl group reset-offsets --live with the earlier offsets; \
      after a skip in a share group, use chronikctl group redeliver";

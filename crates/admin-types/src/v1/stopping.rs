@@ -4,11 +4,22 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::health::Finding;
-use super::{Endpoint, HttpMethod};
+use super::{Access, Endpoint, HttpMethod, Resource, Scope};
 
 /// Checks whether several nodes can be stopped together.
-pub const CAN_STOP_NODES: Endpoint<(), CanStopNodes, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/can-stop");
+pub const CAN_STOP_NODES: Endpoint<(), CanStopNodes, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/can-stop",
+    Access::Read,
+    &[Resource::Node(Scope::Any), Resource::Topic(Scope::Any)],
+);
+/// Reports whether a node can be stopped without interrupting clients.
+pub const CAN_STOP_NODE: Endpoint<(), CanStop> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/nodes/{id}/can-stop",
+    Access::Read,
+    &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
+);
 
 /// `GET /admin/v1/nodes/{id}/can-stop`: whether the node can be stopped now without interrupting clients, and
 /// if not, why.

@@ -6,12 +6,16 @@ use chronik_util::{Tolerance, majority};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Endpoint, HttpMethod};
+use super::{Access, Endpoint, HttpMethod, Resource, Scope};
 use crate::units::count;
 
 /// The cluster's present fault tolerance.
-pub const FAULT_TOLERANCE: Endpoint<(), FaultTolerance, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/fault-tolerance");
+pub const FAULT_TOLERANCE: Endpoint<(), FaultTolerance, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/fault-tolerance",
+    Access::Read,
+    &[Resource::Cluster, Resource::Topic(Scope::Any)],
+);
 
 /// The codes of the findings about fault tolerance. They do not change the verdict.
 pub const TOLERANCE_FINDINGS: [&str; 3] = ["rack_tolerance_reduced", "no_fault_tolerance", "too_few_racks"];

@@ -3,11 +3,16 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AuditAction, Effect, Endpoint, Hazard, HttpMethod};
+use super::{Access, AuditAction, Effect, Endpoint, Hazard, HttpMethod, Resource, Scope};
 
 /// Deletes the oldest records of a topic.
-pub const TRIM_TOPIC: Endpoint<TrimTopicRequest, TrimTopicAnswer> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/topics/{topic}/trim").slow();
+pub const TRIM_TOPIC: Endpoint<TrimTopicRequest, TrimTopicAnswer> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/topics/{topic}/trim",
+    Access::Operator,
+    &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
+)
+.slow();
 
 pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("records.delete")
     .phrase("records deleted")

@@ -3,11 +3,22 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{ChangedValue, Effect, Endpoint, HttpMethod};
+use super::{Access, ChangedValue, Effect, Endpoint, HttpMethod, Resource, Scope};
 
 /// Undoes the change of an audit entry.
-pub const UNDO: Endpoint<UndoRequest, UndoReport> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/audit-entries/{id}/undo").slow();
+pub const UNDO: Endpoint<UndoRequest, UndoResult> = Endpoint::new(
+    HttpMethod::Post,
+    "/admin/v1/audit-entries/{id}/undo",
+    Access::Operator,
+    &[
+        Resource::Cluster,
+        Resource::Topic(Scope::Any),
+        Resource::Group(Scope::Any),
+        Resource::Acl(Scope::Any),
+        Resource::Quota(Scope::Any),
+    ],
+)
+.slow();
 
 /// The response header that lists, separated by commas, the audit entries of a change that can be undone.
 pub const UNDO_HEADER: &str = "x-chronik-undo";
@@ -26,7 +37,8 @@ pub struct UndoRequest {
 
 /// The response to an [`UndoRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct UndoAnswer {
+#[non_exhaustive]
+pub struct UndoResult {
     /// The id of the audit entry that is undone.
     pub audit_id: String,
     /// When its change was made, in milliseconds since 1970.
@@ -47,14 +59,6 @@ pub struct UndoAnswer {
     /// Further consequences, and parts of the change that stay.
     #[serde(default)]
     pub warnings: Vec<String>,
-}
-
-/// The response to an [`UndoRequest`], with what the undo restores and what it cannot.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct UndoReport {
-    /// The restored values.
-    #[serde(flatten)]
-    pub answer: UndoAnswer,
     /// Whether everything is as before the change; for a dry run, whether it would be.
     #[serde(default)]
     pub outcome: UndoOutcome,

@@ -5,15 +5,25 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Endpoint, HttpMethod};
+use super::{Access, Endpoint, HttpMethod, Resource, Scope};
 
 /// Returns the last write and the last read of topics.
 pub const TOPIC_USAGE: Endpoint<(), UsageReport, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/usage/topics");
+    Endpoint::new(HttpMethod::Get, "/admin/v1/usage/topics", Access::Read, &[Resource::Topic(Scope::Any)]);
 /// Returns the last use of users.
-pub const USER_USAGE: Endpoint<(), UsageReport, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/usage/users");
+pub const USER_USAGE: Endpoint<(), UsageReport, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/usage/users",
+    Access::Admin,
+    &[Resource::User(Scope::Any), Resource::Client(Scope::Any)],
+);
 /// Returns the last use of API keys.
-pub const KEY_USAGE: Endpoint<(), UsageReport, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/usage/keys");
+pub const KEY_USAGE: Endpoint<(), UsageReport, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/usage/keys",
+    Access::Admin,
+    &[Resource::Key(Scope::Any), Resource::Client(Scope::Any)],
+);
 
 /// The last uses of topics, users or API keys on all nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

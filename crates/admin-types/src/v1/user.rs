@@ -3,7 +3,28 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::AuditAction;
+use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
+
+/// Lists the users that can authenticate on the Kafka port.
+pub const LIST_USERS: Endpoint<(), Users, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/users", Access::Admin, &[Resource::User(Scope::Any)]);
+/// Creates a user.
+pub const CREATE_USER: Endpoint<CreateUserRequest, NewPassword, 0> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/users", Access::Admin, &[Resource::User(Scope::Body("name"))]);
+/// Changes a user's password.
+pub const SET_PASSWORD: Endpoint<SetPasswordRequest, NewPassword> = Endpoint::new(
+    HttpMethod::Put,
+    "/admin/v1/users/{user}/password",
+    Access::Admin,
+    &[Resource::User(Scope::Path("user"))],
+);
+/// Deletes a user.
+pub const DELETE_USER: Endpoint<DeleteUserRequest, UserView> = Endpoint::new(
+    HttpMethod::Delete,
+    "/admin/v1/users/{user}",
+    Access::Admin,
+    &[Resource::User(Scope::Path("user"))],
+);
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("user.create").undo_alternative("use chronikctl user delete"),

@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use axum::http::Method;
-use chronik_admin_types::v1::{Delta, Past};
+use chronik_admin_types::v1::{Access, Delta, Past};
 use chronik_admin_types::{API_KEY_HEADER, PROBLEM_JSON, Problem};
 use serde_json::{Map, Value, json};
 
-use crate::auth::{name, needed};
-use crate::records::{only_reads, right_for};
+use crate::auth::name;
 use crate::route::{Content, Route, SchemaType};
 
 /// The whole document.
@@ -65,11 +63,11 @@ fn operation(route: &Route) -> Value {
         "parameters": parameters(route),
         "responses": responses(route),
     });
-    if !route.open {
+    if route.access != Access::Open {
         operation["security"] = json!([{ "key": [] }]);
-        operation["x-role"] = json!(role(route));
+        operation["x-role"] = json!(name(route.access.admitted_role()));
     }
-    if let Some((right, _)) = right_for(route.path) {
+    if let Some(right) = route.access.right() {
         operation["x-right"] = json!(right);
     }
     if let Some((schema, example)) = route.request {
@@ -77,12 +75,6 @@ fn operation(route: &Route) -> Value {
         operation["requestBody"] = json!({ "content": { "application/json": { "schema": schema.reference(), "example": example } } });
     }
     operation
-}
-
-/// Returns the role that a route needs, from the function that authentication uses, so that the two cannot differ.
-fn role(route: &Route) -> &'static str {
-    let method = Method::from_bytes(route.method.to_uppercase().as_bytes()).unwrap_or_default();
-    name(needed(&method, route.path))
 }
 
 fn parameters(route: &Route) -> Vec<Value> {
@@ -99,7 +91,7 @@ fn parameters(route: &Route) -> Vec<Value> {
     let in_path = parts.map(|name| parameter("path", name, "identifies the resource"));
     let in_query = route.query.iter().map(|(name, meaning)| parameter("query", name, meaning));
     let in_head = route.headers.iter().map(|(name, meaning)| parameter("header", name, meaning));
-    let repeated = (route.method != "get" && !only_reads(route.path)).then(|| {
+    let repeated = (route.method != "get" && route.access != Access::ReadRecords).then(|| {
         parameter("header", "Idempotency-Key", "a retry with the same key returns the first response")
     });
     in_path.chain(in_query).chain(in_head).chain(repeated).collect()

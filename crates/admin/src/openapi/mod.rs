@@ -11,6 +11,7 @@ mod tests;
 use axum::http::header::{CONTENT_SECURITY_POLICY, HeaderName, X_CONTENT_TYPE_OPTIONS};
 use axum::response::Html;
 use axum::{Extension, Json};
+use chronik_admin_types::v1::{API_REFERENCE, OPENAPI};
 use serde_json::Value;
 
 pub(super) use self::document::document;
@@ -27,12 +28,11 @@ pub(super) struct AllRoutes(pub fn() -> Vec<Route>);
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::text("description", "/admin/v1/openapi.json", "application/json")
+        Route::text("description", &OPENAPI, "application/json")
             .summary("The OpenAPI description of this API.")
             .handler(openapi),
-        Route::text("description", "/admin/docs", "text/html")
+        Route::text("description", &API_REFERENCE, "text/html")
             .summary("The HTML reference of this API.")
-            .open()
             .handler(docs),
     ]
 }

@@ -1,6 +1,6 @@
 //! Routes that read, search and write records.
 //!
-//! They need a right instead of a role ([`right_for`]), which authentication checks. Every access is recorded
+//! They need a right instead of a role, which authentication checks. Every access is recorded
 //! ([`access_log`]). Large JSON is read and written on threads that serve no requests.
 //!
 //! Must never: log the contents of a record or the conditions of a search.
@@ -19,8 +19,8 @@ use axum::{Extension, Json};
 use bytes::Bytes;
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
-    MAX_WRITE_BODY, ProducerInfo, ProducerRequest, ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest,
-    RecordPage, Right, Role, WriteRecordsRequest, WrittenRecords,
+    self, MAX_WRITE_BODY, NEW_PRODUCER, ProducerInfo, ProducerRequest, RECORD_OFFSETS, ReadRecordsRequest,
+    RecordOffsets, RecordOffsetsRequest, RecordPage, Role, WriteRecordsRequest, WrittenRecords,
 };
 use chronik_history::entry::{READ_RECORDS, SEARCH_RECORDS, WRITE_RECORDS};
 use chronik_kafka::Use;
@@ -113,38 +113,19 @@ impl RequestBody for WriteRecordsRequest {
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<RecordOffsets>("records", "post", "/admin/v1/topics/{topic}/records/offsets")
+        Route::change("records", &RECORD_OFFSETS)
             .summary("Look up the start and end offsets of partitions, and the offsets at a time.")
-            .body::<RecordOffsetsRequest>()
             .handler(record_offsets),
-        Route::json::<RecordPage>("records", "post", "/admin/v1/topics/{topic}/records/read")
+        Route::change("records", &v1::READ_RECORDS)
             .summary("Read one page of a partition's records, or search it with a filter.")
-            .body::<ReadRecordsRequest>()
             .handler(read_records),
-        Route::json::<ProducerInfo>("records", "post", "/admin/v1/topics/{topic}/records/producer")
+        Route::change("records", &NEW_PRODUCER)
             .summary("Allocate a producer id, with which writes are safe to repeat.")
-            .body::<ProducerRequest>()
             .handler(new_producer),
-        Route::json::<WrittenRecords>("records", "post", "/admin/v1/topics/{topic}/records/write")
+        Route::change("records", &v1::WRITE_RECORDS)
             .summary("Append records to a partition as one batch.")
-            .body::<WriteRecordsRequest>()
             .handler(write_records),
     ]
-}
-
-/// Returns the right that a path needs and the topic in it, if it is one of these routes.
-pub(crate) fn right_for(path: &str) -> Option<(Right, &str)> {
-    let (topic, rest) = path.strip_prefix("/admin/v1/topics/")?.split_once('/')?;
-    match rest.strip_prefix("records/")? {
-        "offsets" | "read" => Some((Right::ReadRecords, topic)),
-        "producer" | "write" => Some((Right::WriteRecords, topic)),
-        _ => None,
-    }
-}
-
-/// Whether a path is one of the routes that only read, although their method is POST.
-pub(crate) fn only_reads(path: &str) -> bool {
-    matches!(right_for(path), Some((Right::ReadRecords, _)))
 }
 
 /// Internal topics hold the audit log and other state that the role `admin` guards.

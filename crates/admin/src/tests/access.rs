@@ -5,8 +5,8 @@ use std::sync::OnceLock;
 
 use bytes::Bytes;
 use chronik_admin_types::v1::{
-    AclEntry, AclFilter, Acls, AuditLog, ChangedAcls, DebugBundle, KeyView, Keys, NewKey, NewPassword,
-    QuotaEntity, QuotaView, Quotas, UsageReport, UserView, quota_entity_text,
+    AclEntry, AclFilter, Acls, AuditPage, ChangedAcls, CreatedKey, DebugBundle, KeyList, KeyView,
+    NewPassword, QuotaEntity, QuotaView, Quotas, UsageReport, UserView, quota_entity_text,
 };
 use chronik_history::usage::UsageKind;
 use futures::future::BoxFuture;
@@ -169,7 +169,7 @@ impl Served {
         neighbour
     }
 
-    async fn send(&self, method: &str, path: &str, key: &str, body: &str) -> HttpResponse {
+    pub(super) async fn send(&self, method: &str, path: &str, key: &str, body: &str) -> HttpResponse {
         let length = body.len();
         let head = format!(
             "{method} {path} HTTP/1.1\r\nhost: x\r\nx-api-key: {key}\r\ncontent-length: {length}\r\n\r\n"
@@ -178,7 +178,7 @@ impl Served {
     }
 
     /// A new key of a role, with its secret.
-    pub(super) async fn key_for(&self, role: &str) -> NewKey {
+    pub(super) async fn key_for(&self, role: &str) -> CreatedKey {
         let response = self.post("/admin/v1/keys", &format!(r#"{{"name": "n", "role": "{role}"}}"#)).await;
         assert_eq!(response.status, 201);
         response.json()
@@ -191,7 +191,7 @@ async fn a_key_opens_what_its_role_allows_and_nothing_more() {
     for (role, statuses) in
         [("read", [200, 403, 403, 403]), ("operator", [200, 202, 403, 403]), ("admin", [200, 202, 200, 200])]
     {
-        let NewKey { secret, .. } = served.key_for(role).await;
+        let CreatedKey { secret, .. } = served.key_for(role).await;
         for ((method, path), status) in [
             ("GET", "/admin/status"),
             ("POST", "/admin/rebalance"),
@@ -214,14 +214,14 @@ async fn a_key_opens_what_its_role_allows_and_nothing_more() {
 #[tokio::test]
 async fn a_revoked_key_is_refused_and_so_is_a_key_with_another_secret() {
     let served = served().await;
-    let NewKey { key, secret } = served.key_for("read").await;
+    let CreatedKey { id, secret, .. } = served.key_for("read").await;
     let other = served.key_for("read").await;
-    let mixed = format!("{}.{}", key.id, other.secret.split_once('.').unwrap().1);
-    for wrong in [&key.id, &format!("{}.", key.id), &mixed, &secret[..secret.len() - 1], "unknown.0"] {
+    let mixed = format!("{id}.{}", other.secret.split_once('.').unwrap().1);
+    for wrong in [&id, &format!("{id}."), &mixed, &secret[..secret.len() - 1], "unknown.0"] {
         assert_eq!(served.send("GET", "/admin/status", wrong, "").await.status, 401, "{wrong}");
     }
     assert_eq!(served.send("GET", "/admin/status", &secret, "").await.status, 200);
-    let path = format!("/admin/v1/keys/{}", key.id);
+    let path = format!("/admin/v1/keys/{id}");
     assert_eq!(served.send("DELETE", &path, KEY, r#"{"reason": "leaked"}"#).await.status, 200);
     assert_eq!(served.send("GET", "/admin/status", &secret, "").await.status, 401);
     assert_eq!(served.send("DELETE", &path, KEY, "").await.problem().code, "unknown_key");
@@ -238,27 +238,27 @@ async fn the_drawn_key_can_be_revoked_once_there_is_another_of_its_role() {
     let path = "/admin/v1/keys/bootstrap";
     served.key_for("operator").await;
     assert_eq!(served.send("DELETE", path, KEY, "").await.problem().code, "last_admin_key");
-    let NewKey { key, secret } = served.key_for("admin").await;
+    let CreatedKey { id, secret, .. } = served.key_for("admin").await;
     assert_eq!(served.send("DELETE", path, KEY, "").await.json::<KeyView>().id, "bootstrap");
     assert_eq!(served.get("/admin/status").await.status, 401);
     let left = served.send("GET", "/admin/v1/keys", &secret, "").await;
-    assert_eq!((left.status, left.json::<Keys>().keys.len()), (200, 2));
+    assert_eq!((left.status, left.json::<KeyList>().keys.len()), (200, 2));
     assert_eq!(served.send("DELETE", path, &secret, "").await.problem().code, "unknown_key");
-    let last = format!("/admin/v1/keys/{}", key.id);
+    let last = format!("/admin/v1/keys/{id}");
     assert_eq!(served.send("DELETE", &last, &secret, "").await.problem().code, "last_admin_key");
 }
 
 #[tokio::test]
 async fn a_secret_is_shown_once_and_only_its_hash_is_kept() {
     let served = served().await;
-    let NewKey { key, secret } = served.key_for("operator").await;
+    let CreatedKey { id, secret, .. } = served.key_for("operator").await;
     let secret = secret.split_once('.').unwrap().1;
     assert_eq!(secret.len(), 64);
     let listed = served.get("/admin/v1/keys").await;
     assert!(!listed.body.contains(secret) && !listed.body.contains(KEY));
-    let ids: Vec<_> = listed.json::<Keys>().keys.into_iter().map(|key| key.id).collect();
-    assert_eq!(ids, ["bootstrap", key.id.as_str()]);
-    let stored = served.node.key(&key.id).unwrap();
+    let ids: Vec<_> = listed.json::<KeyList>().keys.into_iter().map(|it| it.id).collect();
+    assert_eq!(ids, ["bootstrap", id.as_str()]);
+    let stored = served.node.key(&id).unwrap();
     assert_eq!((stored.view.created_by.as_deref(), stored.hash.len()), (Some("bootstrap"), 64));
     assert_ne!(stored.hash, secret);
 }
@@ -279,8 +279,8 @@ async fn who_fails_too_often_has_to_wait_and_a_valid_key_never_does() {
 async fn who_is_refused_is_counted_and_leaves_a_line_without_the_secret() {
     let log = &*LOG;
     let served = served().await;
-    let NewKey { key, secret } = served.key_for("read").await;
-    let guessed = format!("{}.guessed", key.id);
+    let CreatedKey { id, secret, .. } = served.key_for("read").await;
+    let guessed = format!("{id}.guessed");
     for (key, path) in [
         (secret.as_str(), "/admin/v1/keys?why=1"),
         (&guessed, "/admin/status"),
@@ -292,7 +292,7 @@ async fn who_is_refused_is_counted_and_leaves_a_line_without_the_secret() {
         let head = " WARN the admin API refused a request";
         format!(r#"{head} status={status} peer=127.0.0.1 method="GET" path="{path}" key="{key}" held_back=0"#)
     };
-    let id = key.id.as_str();
+    let id = id.as_str();
     let of_this_key = log.lines(&format!("key=\"{id}\" held_back"));
     assert_eq!(of_this_key, [line(403, "/admin/v1/keys", id), line(401, "/admin/status", id)]);
     assert_eq!(log.lines("refused%0A"), [line(401, "/admin/v1/topics/refused%0A", "")]);
@@ -314,18 +314,25 @@ async fn the_audit_log_records_who_did_what() {
         served.send("POST", "/admin/remove-node", &operator.secret, body).await;
     }
     served.send("POST", "/admin/rebalance", KEY, "").await;
-    let log: AuditLog = served.get("/admin/v1/audit?limit=2").await.json();
-    let entries: Vec<_> =
-        log.entries.iter().map(|e| (e.key_id.as_str(), e.action.as_str(), e.result.as_str())).collect();
-    assert_eq!(entries, [("bootstrap", "rebalance", "ok"), (&*operator.key.id, "remove-node", "unknown")]);
-    assert_eq!((log.entries[0].operation_id, log.entries[1].operation_id), (Some(7), None));
-    assert_eq!((log.entries[1].dry_run, log.entries[1].reason.as_str()), (false, "its disk is full"));
+    let log: AuditPage = served.get("/admin/v1/audit?limit=2").await.json();
+    let entries: Vec<_> = log
+        .entries
+        .iter()
+        .map(|it| &it.entry)
+        .map(|e| (e.key_id.as_str(), e.action.as_str(), e.result.as_str()))
+        .collect();
+    assert_eq!(entries, [("bootstrap", "rebalance", "ok"), (&*operator.id, "remove-node", "unknown")]);
+    assert_eq!((log.entries[0].entry.operation_id, log.entries[1].entry.operation_id), (Some(7), None));
+    assert_eq!(
+        (log.entries[1].entry.dry_run, log.entries[1].entry.reason.as_str()),
+        (false, "its disk is full")
+    );
     assert_eq!(log.missing_nodes, [0; 0], "what node 2 was asked for is in the cluster's memory");
 
     let _neighbour = served.with_neighbour();
-    let found: AuditLog = served.get("/admin/v1/audit?object=node%209").await.json();
+    let found: AuditPage = served.get("/admin/v1/audit?object=node%209").await.json();
     assert_eq!((found.entries.len(), found.missing_nodes.len()), (1, 0));
-    let future: AuditLog = served.get("/admin/v1/audit?since_ms=99999999999999").await.json();
+    let future: AuditPage = served.get("/admin/v1/audit?since_ms=99999999999999").await.json();
     assert_eq!(future.entries, []);
     assert_eq!(served.get("/admin/v1/audit?limt=2").await.problem().code, "invalid_request");
 }
@@ -392,8 +399,8 @@ async fn the_configuration_is_that_of_the_node_in_the_path() {
 #[tokio::test]
 async fn a_debug_bundle_holds_what_helps_and_no_secret() {
     let served = served().await;
-    let NewKey { key, secret } = served.key_for("admin").await;
-    let hash = served.node.key(&key.id).unwrap().hash;
+    let CreatedKey { id, secret, .. } = served.key_for("admin").await;
+    let hash = served.node.key(&id).unwrap().hash;
     let response = served.send("GET", "/admin/v1/debug/bundle", &secret, "").await;
     assert_eq!(response.status, 200);
     let bundle: DebugBundle = response.json();
@@ -417,7 +424,7 @@ async fn the_debug_bundle_of_another_node_is_had_through_this_one_by_an_admin() 
         assert_eq!((response.status, response.json::<DebugBundle>().node_id), (200, node));
     }
     assert_eq!(served.get("/admin/v1/debug/bundle/9").await.problem().code, "unknown_node");
-    let NewKey { secret, .. } = served.key_for("operator").await;
+    let CreatedKey { secret, .. } = served.key_for("operator").await;
     assert_eq!(served.send("GET", "/admin/v1/debug/bundle/2", &secret, "").await.status, 403);
 }
 
@@ -453,10 +460,10 @@ async fn a_new_secret_is_not_remembered_for_who_repeats_the_request() {
     let create = async || served.request_with("POST", "/admin/v1/keys", &headers, body).await;
     let first = create().await;
     assert_eq!(first.status, 201);
-    let NewKey { key, secret } = first.json();
+    let CreatedKey { id, secret, .. } = first.json();
     let again = create().await;
     assert_eq!((again.status, again.problem().code.as_str()), (409, "secret_shown_once"));
-    assert!(again.problem().detail.contains(&key.id) && !again.body.contains(&secret), "{}", again.body);
+    assert!(again.problem().detail.contains(&id) && !again.body.contains(&secret), "{}", again.body);
     assert_eq!(served.node.keys().len(), 1);
     assert_eq!(served.send("GET", "/admin/status", &secret, "").await.status, 200);
 }
@@ -489,10 +496,14 @@ async fn a_user_gets_a_password_that_is_drawn_and_shown_once_or_the_one_that_is_
     assert_eq!(served.send("DELETE", "/admin/v1/users/alice", KEY, "").await.status, 200);
     let calls = ["bob: 64", "carol: 10", "alice: 64"].map(|who| format!("\"password of {who} characters\""));
     assert_eq!(served.node.calls.lock().unwrap()[..3], calls);
-    let audit: AuditLog = served.get("/admin/v1/audit").await.json();
+    let audit: AuditPage = served.get("/admin/v1/audit").await.json();
     assert!(!served.get("/admin/v1/audit").await.body.contains("wonderland"));
     assert!(
-        audit.entries.iter().any(|entry| entry.action == "user.password" && entry.object == "user alice")
+        audit
+            .entries
+            .iter()
+            .map(|it| &it.entry)
+            .any(|entry| entry.action == "user.password" && entry.object == "user alice")
     );
 }
 
@@ -513,9 +524,9 @@ async fn quotas_are_set_and_deleted_by_operators_and_audited() {
     assert_eq!(vec![deleted], known.quotas);
     let unknown = served.send("DELETE", "/admin/v1/quotas", &operator, r#"{"entity": {"user": "x"}}"#).await;
     assert_eq!(unknown.problem().code, "unknown_quota");
-    let audit: AuditLog = served.get("/admin/v1/audit").await.json();
+    let audit: AuditPage = served.get("/admin/v1/audit").await.json();
     let expected_entry = |action: &str, object: &str| {
-        audit.entries.iter().any(|entry| entry.action == action && entry.object == object)
+        audit.entries.iter().map(|it| &it.entry).any(|entry| entry.action == action && entry.object == object)
     };
     assert!(
         expected_entry("quota.set", "default user") && expected_entry("quota.delete", "client-id app"),
@@ -530,7 +541,7 @@ async fn what_clients_may_do_is_for_admins_and_each_change_is_in_the_audit_log()
     assert_eq!((known.applied, known.acls), (true, vec![entry()]));
     assert!(served.get("/admin/v1/acls?principal=User:bob").await.json::<Acls>().acls.is_empty());
     assert_eq!(served.get("/admin/v1/acls?topic=orders").await.status, 400);
-    let NewKey { secret, .. } = served.key_for("operator").await;
+    let CreatedKey { secret, .. } = served.key_for("operator").await;
     assert_eq!(served.send("GET", "/admin/v1/acls", &secret, "").await.status, 403);
 
     let body = serde_json::json!({ "acls": [entry()] }).to_string();
@@ -540,8 +551,9 @@ async fn what_clients_may_do_is_for_admins_and_each_change_is_in_the_audit_log()
     assert_eq!(deleted.json::<ChangedAcls>().acls, [entry()]);
     let calls = ["create 1 entries", "select by 1 filters", "delete 1 entries"].map(|it| format!("\"{it}\""));
     assert_eq!(*served.node.calls.lock().unwrap(), calls);
-    let audit: AuditLog = served.get("/admin/v1/audit").await.json();
-    let about: Vec<_> = audit.entries.iter().filter(|entry| entry.action.starts_with("acl.")).collect();
+    let audit: AuditPage = served.get("/admin/v1/audit").await.json();
+    let about: Vec<_> =
+        audit.entries.iter().map(|it| &it.entry).filter(|entry| entry.action.starts_with("acl.")).collect();
     assert_eq!(about.len(), 2);
     assert!(
         about.iter().all(|line| line.object == "topic orders (prefixed): allow User:alice read"),

@@ -1,17 +1,16 @@
 //! Routes that change topics, partitions, nodes, consumer groups and transactions, and the fake node's answers to them.
 
+use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ChangedTimeline,
-    CopiedOffsets, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer,
-    DrainRequest, EraseTopicRequest, GroupAnswer, GroupDescription, GroupDetail, GroupListing, GroupSummary,
-    GroupWithTasks, Groups, LeadershipMove, LogVerification, MoveReplicasRequest, NodeReplacement,
-    PromoteRequest, Promoted, RecoveryReport, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport,
-    RestoreRequest, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer,
-    TransferLeaderRequest, TypedGroupListing, UndeleteTopicRequest, UnfinishedTransactions,
+    CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
+    EraseTopicRequest, GroupAnswer, GroupInfo, GroupList, GroupSummary, LeadershipMove, LogVerification,
+    MoveReplicasRequest, NodeReplacement, OffsetsReport, PromoteRequest, Promoted, RecoveryReport,
+    RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport, RestoreRequest, TimelineRequest,
+    TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest,
+    UndeleteTopicRequest, UndoResult, UnfinishedTransactions,
 };
-use chronik_admin_types::v1::{
-    CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
-};
+use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
 use chronik_history::ExactChange;
 
 use super::*;
@@ -150,30 +149,23 @@ impl NodeAdmin for FakeNode {
 }
 
 impl GroupAdmin for FakeNode {
-    fn list_groups(&self) -> ResponseFuture<TypedGroupListing> {
-        let groups = Groups { groups: vec![group("billing")], missing_nodes: vec![3] };
-        let listing = GroupListing { all: groups, share_groups: vec![] };
-        Box::pin(std::future::ready(Ok(TypedGroupListing { listing, streams_groups: vec![] })))
+    fn list_groups(&self) -> ResponseFuture<GroupList> {
+        let groups = build!(GroupList { groups: vec![group("billing")], missing_nodes: vec![3] });
+        Box::pin(std::future::ready(Ok(groups)))
     }
 
-    fn describe_group(&self, name: String) -> ResponseFuture<GroupWithTasks> {
-        let detail = GroupDetail {
-            summary: group(&name),
-            protocol: "range".into(),
-            members_detail: vec![],
-            partitions: vec![],
-        };
-        let description = GroupDescription { detail, share: None };
-        self.changes(&name, name != "9", GroupWithTasks { description, streams: None })
+    fn describe_group(&self, name: String) -> ResponseFuture<GroupInfo> {
+        let detail = build!(GroupInfo { protocol: "range".into(), ..GroupInfo::new(group(&name)) });
+        self.changes(&name, name != "9", detail)
     }
 
-    fn reset_offsets(&self, name: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
+    fn reset_offsets(&self, name: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsReport> {
         let known = name != "9";
-        self.changes(request, known, OffsetsAnswer { group: name, ..OffsetsAnswer::default() })
+        self.changes(request, known, build!(OffsetsReport { group: name }))
     }
 
-    fn copy_offsets(&self, name: String, request: CopyOffsetsRequest) -> ResponseFuture<CopiedOffsets> {
-        self.changes(request, name != "9", CopiedOffsets::default())
+    fn copy_offsets(&self, name: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsReport> {
+        self.changes(request, name != "9", OffsetsReport::default())
     }
 
     fn delete_group(&self, name: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer> {
@@ -183,8 +175,8 @@ impl GroupAdmin for FakeNode {
 }
 
 impl UndoAdmin for FakeNode {
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoReport> {
-        self.changes((object, change, dry_run), true, UndoReport::default())
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoResult> {
+        self.changes((object, change, dry_run), true, UndoResult::default())
     }
 }
 

@@ -35,7 +35,7 @@ impl Documented {
 }
 
 /// The path with what the fake node has in the place of its parameters.
-fn filled(path: &str) -> String {
+pub(super) fn filled(path: &str) -> String {
     let thing = if path.contains("/topics") || path.contains("/partitions") { "orders" } else { "billing" };
     let known = [
         ("{topic}", "orders"),

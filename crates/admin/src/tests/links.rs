@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{
-    AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
-    LinkDetail, LinkExtras, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
-    ReattachRequest, Reattachment, Role, VerifyLinkRequest,
+    ChangeLinkRequest, CompareLinkRequest, LinkAnswer, LinkComparison, LinkInfo, LinkVerification, Links,
+    NewLinkRequest, PromoteLinkedRequest, PromotionReport, ReattachRequest, Reattachment, Role,
+    UpdateLinkRequest, VerifyLinkRequest,
 };
 use futures::future::ready;
 
@@ -21,7 +21,7 @@ impl Linking for FakeNode {
         empty()
     }
 
-    fn link_for(&self, _: String, _: Role) -> ResponseFuture<LinkDetail> {
+    fn link_for(&self, _: String, _: Role) -> ResponseFuture<LinkInfo> {
         empty()
     }
 
@@ -29,11 +29,11 @@ impl Linking for FakeNode {
         BTreeMap::new()
     }
 
-    fn create_link_with(&self, _: CreateLinkRequest, _: LinkExtras) -> ResponseFuture<LinkAnswer> {
+    fn create_link(&self, _: NewLinkRequest) -> ResponseFuture<LinkAnswer> {
         empty()
     }
 
-    fn alter_link_with(&self, _: String, _: AlterLinkRequest, _: LinkExtras) -> ResponseFuture<LinkAnswer> {
+    fn alter_link(&self, _: String, _: UpdateLinkRequest) -> ResponseFuture<LinkAnswer> {
         empty()
     }
 
@@ -54,7 +54,7 @@ impl Linking for FakeNode {
         _: PromoteLinkedRequest,
         _: Option<String>,
         _: Role,
-    ) -> ResponseFuture<LinkPromotionWithProgress> {
+    ) -> ResponseFuture<PromotionReport> {
         empty()
     }
 

@@ -9,6 +9,7 @@ mod metrics;
 mod observe;
 mod questions;
 mod records;
+mod rights;
 mod settings;
 mod steering;
 mod tls;

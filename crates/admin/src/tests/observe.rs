@@ -1,8 +1,8 @@
 //! Routes that show the cluster, plain and as streams.
 
 use chronik_admin_types::v1::{
-    CanStop, Delta, Events, HealthReport, NodeView, Nodes, PartitionView, Partitions, Past, RaftGroups,
-    RaftView, Snapshot, Timeline, TopicDetail, Topics, Verdict, VerdictFrom,
+    CanStop, Delta, EventPage, HealthReport, NodeList, NodeView, PartitionView, Partitions, Past, RaftGroups,
+    RaftView, Snapshot, TimelinePage, TopicDetail, Topics, Verdict, VerdictFrom,
 };
 use parking_lot::Mutex as Lock;
 
@@ -105,7 +105,7 @@ fn happens(served: &Served, what: &str) {
 #[tokio::test]
 async fn every_kind_of_object_is_listed_and_shown_alone() {
     let served = served().await;
-    assert_eq!(served.see::<Nodes>("/admin/v1/nodes").await.nodes.len(), 3);
+    assert_eq!(served.see::<NodeList>("/admin/v1/nodes").await.nodes.len(), 3);
     assert_eq!(served.see::<NodeView>("/admin/v1/nodes/2").await.node_id, 2);
     assert!(served.see::<CanStop>("/admin/v1/nodes/2/can-stop").await.can_stop);
     assert_eq!(served.see::<Topics>("/admin/v1/topics").await.topics[0].topic, "orders");
@@ -198,7 +198,7 @@ async fn without_a_quorum_stale_data_is_returned_only_on_request() {
         assert_eq!(served.request("GET", &stale, &[("X-API-Key", KEY)]).await.status, 200, "{path}");
     }
     assert_eq!(served.see::<HealthReport>("/admin/v1/health").await.verdict, Verdict::Critical);
-    served.see::<Events>("/admin/v1/journal").await;
+    served.see::<EventPage>("/admin/v1/journal").await;
 }
 
 #[tokio::test]
@@ -207,7 +207,7 @@ async fn the_journal_is_filtered_and_the_newest_fit() {
     for object in ["orders-0", "orders-1", "payments-0"] {
         happens(&served, object);
     }
-    let objects = |events: Events| events.events.into_iter().map(|e| e.object).collect::<Vec<_>>();
+    let objects = |events: EventPage| events.events.into_iter().map(|e| e.object).collect::<Vec<_>>();
     assert_eq!(objects(served.see("/admin/v1/journal?limit=2").await), ["orders-1", "payments-0"]);
     assert_eq!(objects(served.see("/admin/v1/journal?object=orders").await), ["orders-0", "orders-1"]);
     assert_eq!(objects(served.see("/admin/v1/journal?since_ms=8").await), [""; 0]);
@@ -298,7 +298,7 @@ async fn why_reports_what_has_happened_to_an_object() {
     let served = served().await;
     happens(&served, "orders-0");
     happens(&served, "orders-1");
-    let timeline: Timeline = served.see("/admin/v1/why/orders-1?since_ms=0").await;
+    let timeline: TimelinePage = served.see("/admin/v1/why/orders-1?since_ms=0").await;
     assert_eq!(timeline.moments.len(), 1);
     assert_eq!(timeline.moments[0].message, "orders-1: leader node 1 → node 2");
 }

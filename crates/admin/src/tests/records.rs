@@ -1,12 +1,11 @@
 //! The rights to read and write records.
 
 use chronik_admin_types::v1::{
-    KeysWithRights, NewKey, ProducerInfo, ProducerRequest, ReadRecordsRequest, RecordOffsets,
+    CreatedKey, KeyList, ProducerInfo, ProducerRequest, ReadRecordsRequest, RecordOffsets,
     RecordOffsetsRequest, RecordPage, WriteRecordsRequest, WrittenRecords,
 };
 
 use super::*;
-use crate::records::right_for;
 
 impl RecordStore for FakeNode {
     fn is_internal_topic(&self, topic: &str) -> bool {
@@ -45,7 +44,7 @@ async fn status(served: &Served, key: &str, path: &str, body: &str) -> u16 {
 fn exactly_the_routes_for_records_need_a_right() {
     for route in crate::router::routes() {
         let is_declared_here = crate::records::routes().iter().any(|own| own.path == route.path);
-        assert_eq!(right_for(route.path).is_some(), is_declared_here, "{}", route.path);
+        assert_eq!(route.access.right().is_some(), is_declared_here, "{}", route.path);
     }
 }
 
@@ -61,7 +60,7 @@ async fn records_need_a_right_and_internal_topics_the_role_admin() {
         ("admin", "", 200, 200, 200),
     ] {
         let request = format!(r#"{{"name": "n", "role": "{role}", "allow": [{allow}]}}"#);
-        let key = served.post("/admin/v1/keys", &request).await.json::<NewKey>().secret;
+        let key = served.post("/admin/v1/keys", &request).await.json::<CreatedKey>().secret;
         for (path, body, expected) in [
             ("orders/records/offsets", "", reads),
             ("orders/records/read", READ, reads),
@@ -73,7 +72,7 @@ async fn records_need_a_right_and_internal_topics_the_role_admin() {
             assert_eq!(status(&served, &key, path, body).await, expected, "{request} {path}");
         }
     }
-    let keys: KeysWithRights = served.get("/admin/v1/keys").await.json();
+    let keys: KeyList = served.get("/admin/v1/keys").await.json();
     let mut rights: Vec<_> = keys.keys.iter().map(|key| key.allow.len()).collect();
     rights.sort_unstable();
     assert_eq!(rights, [0, 0, 1, 1, 2, 2, 2]);

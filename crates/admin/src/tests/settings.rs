@@ -1,8 +1,7 @@
 //! The routes for node settings.
 
-use chronik_admin_types::v1::{
-    AlterSettingsRequest, AlteredSettings, AlteredSettingsWithEffect, AuditLog, ChangedValue, LiveSettings,
-};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{AlterSettingsRequest, AuditPage, ChangedValue, LiveSettings, SettingsReport};
 
 use super::*;
 
@@ -12,11 +11,11 @@ impl SettingsStore for FakeNode {
         LiveSettings::default()
     }
 
-    fn alter_settings(&self, request: AlterSettingsRequest) -> ResponseFuture<AlteredSettingsWithEffect> {
+    fn alter_settings(&self, request: AlterSettingsRequest) -> ResponseFuture<SettingsReport> {
         let changed = |(name, new)| ChangedValue { name, old: Some("1".into()), new };
         let changes = request.settings.clone().into_iter().map(changed).collect();
-        let altered = AlteredSettings { changes, ..AlteredSettings::default() };
-        self.changes(request, true, AlteredSettingsWithEffect { altered, effect: None })
+        let altered = build!(SettingsReport { changes });
+        self.changes(request, true, altered)
     }
 }
 
@@ -29,8 +28,8 @@ async fn the_audit_entry_of_a_node_setting_has_its_scope_and_values() {
     ] {
         let headers = [("X-API-Key", KEY), ("content-length", &body.len().to_string())];
         assert_eq!(served.request_with("PATCH", "/admin/v1/settings", &headers, body).await.status, 200);
-        let log: AuditLog = served.get("/admin/v1/audit").await.json();
-        let entry = log.entries.iter().find(|entry| entry.action == action).unwrap();
+        let log: AuditPage = served.get("/admin/v1/audit").await.json();
+        let entry = log.entries.iter().map(|it| &it.entry).find(|entry| entry.action == action).unwrap();
         let values = [ChangedValue { name: "a".into(), old: Some("1".into()), new: new.map(Into::into) }];
         assert_eq!((entry.object.as_str(), &entry.values[..]), (object, &values[..]));
     }

@@ -1,9 +1,10 @@
 //! A backend without groups that can be steered. `tests/cluster/test_steering.py` tests the routes.
 
+use chronik_admin_types::build;
 use chronik_admin_types::v1::{
-    AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer,
-    OffsetsRedelivered, PauseGroupRequest, RedeliverOffsetsRequest, RedeliverRequest, Redelivery,
-    RedeliveryReport, ResetOffsetsRequest, SkipRequest,
+    AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, OffsetsRedelivered,
+    OffsetsReport, PauseGroupRequest, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
+    ResetOffsetsRequest, SkipRequest,
 };
 use futures::future::ready;
 
@@ -19,8 +20,8 @@ impl Steering for FakeNode {
         Box::pin(ready(Ok(GroupPause { group, all, ..GroupPause::default() })))
     }
 
-    fn skip_records(&self, group: String, _: SkipRequest) -> ResponseFuture<OffsetsAnswer> {
-        Box::pin(ready(Ok(OffsetsAnswer { group, ..OffsetsAnswer::default() })))
+    fn skip_records(&self, group: String, _: SkipRequest) -> ResponseFuture<OffsetsReport> {
+        Box::pin(ready(Ok(build!(OffsetsReport { group }))))
     }
 
     fn discarded_records(
@@ -32,11 +33,8 @@ impl Steering for FakeNode {
         Box::pin(ready(Ok(DiscardedRecords { group, ..DiscardedRecords::default() })))
     }
 
-    fn redeliver(&self, group: String, _: RedeliverRequest) -> ResponseFuture<RedeliveryReport> {
-        Box::pin(ready(Ok(RedeliveryReport {
-            redelivery: Redelivery { group, ..Redelivery::default() },
-            unlisted: 0,
-        })))
+    fn redeliver(&self, group: String, _: RedeliverRequest) -> ResponseFuture<RedeliveryResult> {
+        Box::pin(ready(Ok(build!(RedeliveryResult { group }))))
     }
 
     fn redeliver_offsets(&self, _: String, _: RedeliverOffsetsRequest) -> ResponseFuture<OffsetsRedelivered> {
@@ -47,7 +45,7 @@ impl Steering for FakeNode {
         Box::pin(ready(Ok(AlteredGroup { group, ..AlteredGroup::default() })))
     }
 
-    fn reset_live_offsets(&self, group: String, _: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
-        Box::pin(ready(Ok(OffsetsAnswer { group, ..OffsetsAnswer::default() })))
+    fn reset_live_offsets(&self, group: String, _: ResetOffsetsRequest) -> ResponseFuture<OffsetsReport> {
+        Box::pin(ready(Ok(build!(OffsetsReport { group }))))
     }
 }

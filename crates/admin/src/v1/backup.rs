@@ -6,8 +6,9 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
-    ABANDON_TIMELINE, ARCHIVED_CLUSTERS, ArchivedClusters, ChangedTimeline, LogVerification, PromoteRequest,
-    Promoted, RESUME_ARCHIVING, RestoreReport, RestoreRequest, Role, TimelineRequest, VERIFY_LOG,
+    ABANDON_TIMELINE, ARCHIVED_CLUSTERS, ArchivedClusters, ChangedTimeline, LogVerification, PROMOTE,
+    PromoteRequest, Promoted, RESTORE, RESUME_ARCHIVING, RestoreReport, RestoreRequest, Role,
+    TimelineRequest, VERIFY_BACKUP,
 };
 
 use super::number;
@@ -49,7 +50,7 @@ pub(super) fn routes() -> Vec<Route> {
         Route::read("partitions", &ARCHIVED_CLUSTERS)
             .summary("List the clusters in the object store.")
             .handler(clusters),
-        Route::read("partitions", &VERIFY_LOG)
+        Route::read("partitions", &VERIFY_BACKUP)
             .summary("Verify a partition's archive by reading it back for a few seconds, starting at an offset.")
             .handler(verify),
         Route::change("partitions", &RESUME_ARCHIVING)
@@ -58,12 +59,11 @@ pub(super) fn routes() -> Vec<Route> {
         Route::change("partitions", &ABANDON_TIMELINE)
             .summary("Let retention and purges delete from a timeline that no cluster uses.")
             .handler(abandon),
-        Route::json::<RestoreReport>("partitions", "post", "/admin/v1/restore")
-            .summary("Restore topics from the archive. Users and ACLs are restored only with the role admin, which follow requires.")
-            .body::<RestoreRequest>().handler(restore),
-        Route::json::<Promoted>("partitions", "post", "/admin/v1/promote")
+        Route::change("partitions", &RESTORE)
+            .summary("Restore topics from the archive. Users and ACLs are restored only with the role admin, which follow requires.").handler(restore),
+        Route::change("partitions", &PROMOTE)
             .summary("Promote a standby, so that it accepts records.")
-            .body_with_dry_run::<PromoteRequest>().handler(promote),
+            .reads_dry_run().handler(promote),
     ]
 }
 

@@ -7,7 +7,7 @@ use axum::http::Uri;
 use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{
     ChangedValue, DISCARDED_RECORDS, DiscardCause, DiscardFilter, DiscardedRecords, OffsetsRedelivered,
-    REDELIVER_OFFSETS, REDELIVER_WITH_REPORT, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryReport,
+    REDELIVER, REDELIVER_OFFSETS, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
 };
 
 use super::observe::query::{Query, bad};
@@ -44,7 +44,7 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("List the offsets of the records that a share group has discarded.")
             .query(&PARAMETERS)
             .handler(list),
-        Route::change(TAG, &REDELIVER_WITH_REPORT)
+        Route::change(TAG, &REDELIVER)
             .summary("Deliver discarded records to their share group again.")
             .query(&[NAME])
             .handler(redeliver),
@@ -83,7 +83,7 @@ async fn redeliver(
     State(backend): Backend,
     Name(group): Name,
     body: Body,
-) -> Result<Json<RedeliveryReport>, ApiError> {
+) -> Result<Json<RedeliveryResult>, ApiError> {
     let request: RedeliverRequest = read(body).await?;
     let audit =
         Audit::new("group.redeliver", format!("group {group}"), request.dry_run, request.reason.as_ref());
@@ -106,7 +106,7 @@ async fn redeliver_offsets(
     audit.record_values(backend.redeliver_offsets(group, request), values).await.map(Json)
 }
 
-fn audited_values(RedeliveryReport { redelivery, .. }: &RedeliveryReport) -> Vec<ChangedValue> {
+fn audited_values(redelivery: &RedeliveryResult) -> Vec<ChangedValue> {
     let unconfirmed = redelivery.unconfirmed.iter().map(|name| (name.clone(), "unconfirmed".to_owned()));
     let confirmed = redelivery.partitions.iter().filter(|p| p.records > 0).map(|p| {
         (format!("{}-{}", p.topic, p.partition), format!("{} at {}", count(p.records, "record"), p.offsets))

@@ -4,9 +4,8 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use chronik_admin_types::v1::{
-    COPY_OFFSETS_WITH_REPORT, ChangedValue, CopiedOffsets, CopyOffsetsRequest, DELETE_GROUP,
-    DESCRIBE_GROUP_WITH_TASKS, DeleteGroupRequest, GroupAnswer, GroupWithTasks, LIST_GROUPS_WITH_TYPES,
-    OffsetsAnswer, RESET_OFFSETS, ResetOffsetsRequest, TypedGroupListing,
+    COPY_OFFSETS, ChangedValue, CopyOffsetsRequest, DELETE_GROUP, DESCRIBE_GROUP, DeleteGroupRequest,
+    GroupAnswer, GroupInfo, GroupList, LIST_GROUPS, OffsetsReport, RESET_OFFSETS, ResetOffsetsRequest,
 };
 
 use crate::ResponseFuture;
@@ -19,14 +18,14 @@ use crate::route::{Backend, NAME, Route};
 /// The operations on consumer groups and share groups.
 pub trait GroupAdmin {
     /// The consumer groups of all coordinators.
-    fn list_groups(&self) -> ResponseFuture<TypedGroupListing>;
+    fn list_groups(&self) -> ResponseFuture<GroupList>;
     /// Describes one group. Problems: `coordinator_unavailable` (503).
-    fn describe_group(&self, group: String) -> ResponseFuture<GroupWithTasks>;
+    fn describe_group(&self, group: String) -> ResponseFuture<GroupInfo>;
     /// Sets committed offsets of a group without members. Problems: `group_not_empty`, `nothing_committed` (409),
     /// `leaderless`, `coordinator_unavailable` (503).
-    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer>;
+    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsReport>;
     /// Gives a group without members the offsets of another. Problems: as for a reset, and `feature_level_too_low` (409).
-    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<CopiedOffsets>;
+    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsReport>;
     /// Deletes a group without members, and its offsets. Problems: `group_not_empty` (409), `coordinator_unavailable`
     /// (503).
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer>;
@@ -46,10 +45,10 @@ impl RequestBody for ResetOffsetsRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::read("consumer groups", &LIST_GROUPS_WITH_TYPES)
+        Route::read("consumer groups", &LIST_GROUPS)
             .summary("List consumer groups, share groups and Streams groups with their lag.")
             .handler(list),
-        Route::read("consumer groups", &DESCRIBE_GROUP_WITH_TASKS)
+        Route::read("consumer groups", &DESCRIBE_GROUP)
             .summary("Describe a consumer group, a share group or a Streams group.")
             .query(&[NAME])
             .handler(describe),
@@ -61,18 +60,18 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Set the committed offsets of a consumer group that has no members. With topics, a missing group is created.")
             .query(&[NAME])
             .handler(reset_offsets),
-        Route::change("consumer groups", &COPY_OFFSETS_WITH_REPORT)
+        Route::change("consumer groups", &COPY_OFFSETS)
             .summary("Copy the committed offsets of another group to this one, which is created if it is missing.")
             .query(&[NAME])
             .handler(copy_offsets),
     ]
 }
 
-async fn list(State(backend): Backend) -> Result<Json<TypedGroupListing>, ApiError> {
+async fn list(State(backend): Backend) -> Result<Json<GroupList>, ApiError> {
     Ok(Json(backend.list_groups().await?))
 }
 
-async fn describe(State(backend): Backend, Name(group): Name) -> Result<Json<GroupWithTasks>, ApiError> {
+async fn describe(State(backend): Backend, Name(group): Name) -> Result<Json<GroupInfo>, ApiError> {
     Ok(Json(backend.describe_group(group).await?))
 }
 
@@ -80,7 +79,7 @@ async fn reset_offsets(
     State(backend): Backend,
     Name(group): Name,
     body: Body,
-) -> Result<Json<OffsetsAnswer>, ApiError> {
+) -> Result<Json<OffsetsReport>, ApiError> {
     let request: ResetOffsetsRequest = read(body).await?;
     let object = format!("group {group}");
     let audit = Audit::new("group.reset_offsets", object, request.dry_run, request.reason.as_ref());
@@ -91,20 +90,16 @@ async fn copy_offsets(
     State(backend): Backend,
     Name(group): Name,
     body: Body,
-) -> Result<Json<CopiedOffsets>, ApiError> {
+) -> Result<Json<OffsetsReport>, ApiError> {
     let request: CopyOffsetsRequest = read(body).await?;
     let source = ChangedValue { name: "source".into(), old: None, new: Some(request.source.clone()) };
     let audit =
         Audit::new("group.copy_offsets", format!("group {group}"), request.dry_run, request.reason.as_ref());
-    audit
-        .with_value(source)
-        .record_values(backend.copy_offsets(group, request), |it| offsets(&it.result))
-        .await
-        .map(Json)
+    audit.with_value(source).record_values(backend.copy_offsets(group, request), offsets).await.map(Json)
 }
 
 /// The offsets before and after the change.
-pub(super) fn offsets(response: &OffsetsAnswer) -> Vec<ChangedValue> {
+pub(super) fn offsets(response: &OffsetsReport) -> Vec<ChangedValue> {
     let changed = response.changes.iter().map(|change| ChangedValue {
         name: format!("{}-{}", change.topic, change.partition),
         old: change.from.map(|offset| offset.to_string()),

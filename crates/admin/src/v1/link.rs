@@ -10,18 +10,18 @@ use axum::http::HeaderMap;
 use axum::http::header::USER_AGENT;
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
-    AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
-    LinkDescription, LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification,
-    Links, PromoteLinkedRequest, ReattachRequest, Reattachment, Role, VerifyLinkRequest, WithLinkExtras,
+    ALTER_LINK, Access, COMPARE_LINK, CREATE_LINK, ChangeLinkRequest, CompareLinkRequest, DELETE_LINK,
+    DESCRIBE_LINK, LIST_LINKS, LinkAnswer, LinkComparison, LinkInfo, LinkVerification, Links, NewLinkRequest,
+    PAUSE_LINK, PROMOTE_LINKED, PromoteLinkedRequest, PromotionReport, REATTACH, RESUME_LINK,
+    ReattachRequest, Reattachment, Role, UpdateLinkRequest, VERIFY_LINK, VerifyLinkRequest,
 };
 use serde::Deserialize;
-use serde_json::{Map, Value};
 
 use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::auth::allow;
-use crate::body::{RequestBody, parse, read, receive};
+use crate::body::{RequestBody, read};
 use crate::caller::Principal;
 use crate::route::{Backend, Route};
 
@@ -33,30 +33,17 @@ pub trait Linking: Send + Sync + 'static {
     /// Lists the links.
     fn links(&self) -> ResponseFuture<Links>;
     /// Describes a link. Only the role admin sees the ACLs and users that are not copied.
-    fn link_for(&self, name: String, role: Role) -> ResponseFuture<LinkDetail>;
+    fn link_for(&self, name: String, role: Role) -> ResponseFuture<LinkInfo>;
     /// Describes a link for an admin.
-    fn link(&self, name: String) -> ResponseFuture<LinkDetail> {
+    fn link(&self, name: String) -> ResponseFuture<LinkInfo> {
         self.link_for(name, Role::Admin)
     }
     /// The principal mapping of a link; empty if there is no such link.
     fn link_principals(&self, name: &str) -> BTreeMap<String, String>;
     /// Creates a link. Problems: `link_exists`, `feature_level_too_low` (409), `source_unavailable` (422).
-    fn create_link_with(&self, request: CreateLinkRequest, extras: LinkExtras) -> ResponseFuture<LinkAnswer>;
-    /// Creates a link without extras.
-    fn create_link(&self, request: CreateLinkRequest) -> ResponseFuture<LinkAnswer> {
-        self.create_link_with(request, LinkExtras::default())
-    }
+    fn create_link(&self, request: NewLinkRequest) -> ResponseFuture<LinkAnswer>;
     /// Changes a link. Problem: `source_unavailable` (422).
-    fn alter_link_with(
-        &self,
-        name: String,
-        request: AlterLinkRequest,
-        extras: LinkExtras,
-    ) -> ResponseFuture<LinkAnswer>;
-    /// Changes a link without extras.
-    fn alter_link(&self, name: String, request: AlterLinkRequest) -> ResponseFuture<LinkAnswer> {
-        self.alter_link_with(name, request, LinkExtras::default())
-    }
+    fn alter_link(&self, name: String, request: UpdateLinkRequest) -> ResponseFuture<LinkAnswer>;
     /// Pauses or resumes a link.
     fn pause_link(
         &self,
@@ -77,18 +64,17 @@ pub trait Linking: Send + Sync + 'static {
         request: PromoteLinkedRequest,
         run: Option<String>,
         role: Role,
-    ) -> ResponseFuture<LinkPromotionWithProgress>;
+    ) -> ResponseFuture<PromotionReport>;
     /// Promotes for an admin, within one request.
-    fn promote_linked(&self, request: PromoteLinkedRequest) -> ResponseFuture<LinkPromotion> {
-        let response = self.promote_linked_for(request, None, Role::Admin);
-        Box::pin(async move { Ok(response.await?.promotion) })
+    fn promote_linked(&self, request: PromoteLinkedRequest) -> ResponseFuture<PromotionReport> {
+        self.promote_linked_for(request, None, Role::Admin)
     }
     /// Promotes for an admin, or returns the progress.
     fn continue_promotion(
         &self,
         request: PromoteLinkedRequest,
         run: String,
-    ) -> ResponseFuture<LinkPromotionWithProgress> {
+    ) -> ResponseFuture<PromotionReport> {
         self.promote_linked_for(request, Some(run), Role::Admin)
     }
     /// Compares what is not records with the source. Problems: `unknown_topic` (404), `not_linked` (409).
@@ -103,25 +89,17 @@ pub trait Linking: Send + Sync + 'static {
     ) -> ResponseFuture<LinkVerification>;
 }
 
-impl RequestBody for CreateLinkRequest {
+impl RequestBody for NewLinkRequest {
     const EXAMPLE: &str =
         r#"{"name": "old", "connection": {"bootstrap": ["old-kafka:9092"]}, "topics": ["orders*"]}"#;
 }
 
-impl RequestBody for AlterLinkRequest {
+impl RequestBody for UpdateLinkRequest {
     const EXAMPLE: &str = r#"{"rate": 52428800}"#;
 }
 
 impl RequestBody for ReattachRequest {
     const EXAMPLE: &str = r#"{"topics": ["orders"], "dry_run": true}"#;
-}
-
-impl<R: RequestBody> RequestBody for WithLinkExtras<R> {
-    const EXAMPLE: &str = R::EXAMPLE;
-}
-
-impl RequestBody for LinkExtras {
-    const EXAMPLE: &str = r#"{"principals": {"User:sa-1": "User:billing"}}"#;
 }
 
 impl RequestBody for ChangeLinkRequest {
@@ -143,46 +121,37 @@ impl RequestBody for VerifyLinkRequest {
 pub(super) fn routes() -> Vec<Route> {
     const TAG: &str = "links";
     vec![
-        Route::json::<Links>(TAG, "get", "/admin/v1/links").summary("List cluster links with their lag.").handler(list),
-        Route::json::<LinkAnswer>(TAG, "post", "/admin/v1/links")
+        Route::read(TAG, &LIST_LINKS).summary("List cluster links with their lag.").handler(list),
+        Route::change(TAG, &CREATE_LINK)
             .summary("Create a link that copies topics from another cluster. Requires the role admin.")
-            .body::<WithLinkExtras<CreateLinkRequest>>()
             .handler(create),
-        Route::json::<LinkDescription>(TAG, "get", "/admin/v1/links/{link}")
+        Route::read(TAG, &DESCRIBE_LINK)
             .summary("Describe a link: its topics, their lag, and what is not copied. Only the role admin sees ACLs and users.")
             .handler(describe),
-        Route::json::<LinkAnswer>(TAG, "patch", "/admin/v1/links/{link}")
+        Route::change(TAG, &ALTER_LINK)
             .summary("Change a link's connection, patterns or rate. Requires the role admin.")
-            .body::<WithLinkExtras<AlterLinkRequest>>()
             .handler(alter),
-        Route::json::<LinkAnswer>(TAG, "delete", "/admin/v1/links/{link}")
+        Route::change(TAG, &DELETE_LINK)
             .summary("Delete a link. Its topics stay read-only until they are promoted or deleted.")
-            .body::<ChangeLinkRequest>()
             .handler(delete),
-        Route::json::<Reattachment>(TAG, "post", "/admin/v1/links/{link}/reattach")
+        Route::change(TAG, &REATTACH)
             .summary("Delete promoted topics with what was written to them, and let the link copy them again.")
-            .body::<ReattachRequest>()
             .handler(reattach),
-        Route::json::<LinkAnswer>(TAG, "post", "/admin/v1/links/{link}/pause")
+        Route::change(TAG, &PAUSE_LINK)
             .summary("Stop reading from a link's source.")
-            .body::<ChangeLinkRequest>()
             .handler(|backend, name, body| pause(backend, name, body, true)),
-        Route::json::<LinkAnswer>(TAG, "post", "/admin/v1/links/{link}/resume")
+        Route::change(TAG, &RESUME_LINK)
             .summary("Resume a link, and try its stopped partitions again.")
-            .body::<ChangeLinkRequest>()
             .handler(|backend, name, body| pause(backend, name, body, false)),
-        Route::json::<LinkPromotionWithProgress>(TAG, "post", "/admin/v1/link-promotions")
+        Route::change(TAG, &PROMOTE_LINKED)
             .summary("Open linked topics for writes. Check promoted and blockers in the response.")
-            .body::<PromoteLinkedRequest>()
             .query(&[("run", "Lets the checks outlast the request: empty at first, and then progress.run of the last response.")])
             .handler(promote),
-        Route::json::<LinkComparison>(TAG, "post", "/admin/v1/links/{link}/compare")
+        Route::change(TAG, &COMPARE_LINK)
             .summary("Compare a link's topics, partition counts, log starts and group offsets with its source.")
-            .body::<CompareLinkRequest>()
             .handler(compare),
-        Route::json::<LinkVerification>(TAG, "post", "/admin/v1/topics/{topic}/verify-link")
+        Route::change(TAG, &VERIFY_LINK)
             .summary("Compare a partition of a linked or promoted topic with its source.")
-            .body::<VerifyLinkRequest>()
             .query(&[("partial", "With false, records that were not compared are an error. The default is true, except for older versions of chronikctl.")])
             .handler(verify),
     ]
@@ -196,9 +165,8 @@ async fn describe(
     State(backend): Backend,
     Extension(key): Extension<Principal>,
     Path(name): Path<String>,
-) -> Result<Json<LinkDescription>, ApiError> {
-    let mut description = LinkDescription::default();
-    description.detail = backend.link_for(name.clone(), key.role).await?;
+) -> Result<Json<LinkInfo>, ApiError> {
+    let mut description = backend.link_for(name.clone(), key.role).await?;
     if key.role == Role::Admin {
         description.principals = backend.link_principals(&name);
     }
@@ -206,8 +174,8 @@ async fn describe(
 }
 
 /// Lets an admin's change pass, and audits anybody else's attempt.
-fn for_admins(key: &Principal, audit: Audit) -> Result<Audit, ApiError> {
-    match allow(key, Role::Admin) {
+fn authorize(key: &Principal, access: Access, audit: Audit) -> Result<Audit, ApiError> {
+    match allow(key, access.role()) {
         Ok(()) => Ok(audit),
         Err(refusal) => {
             audit.end(refusal.code());
@@ -216,27 +184,15 @@ fn for_admins(key: &Principal, audit: Audit) -> Result<Audit, ApiError> {
     }
 }
 
-/// Reads a request and its extras separately: flattening them would accept unknown fields.
-async fn read_with_extras<R: RequestBody>(body: Body) -> Result<(R, LinkExtras), ApiError> {
-    let bytes = receive::<R>(body).await?;
-    let mut fields: Map<String, Value> = serde_json::from_slice(&bytes).unwrap_or_default();
-    let count = fields.len();
-    fields.retain(|name, _| !LinkExtras::FIELDS.contains(&name.as_str()));
-    if fields.len() == count {
-        return Ok((parse(&bytes)?, LinkExtras::default()));
-    }
-    Ok((parse(Value::Object(fields).to_string().as_bytes())?, parse(&bytes)?))
-}
-
 async fn create(
     State(backend): Backend,
     Extension(key): Extension<Principal>,
     body: Body,
 ) -> Result<Json<LinkAnswer>, ApiError> {
-    let (request, extras) = read_with_extras::<CreateLinkRequest>(body).await?;
+    let request: NewLinkRequest = read(body).await?;
     let audit =
         Audit::new("link.create", format!("link {}", request.name), request.dry_run, request.reason.as_ref());
-    for_admins(&key, audit)?.record(backend.create_link_with(request, extras)).await.map(Json)
+    authorize(&key, CREATE_LINK.access, audit)?.record(backend.create_link(request)).await.map(Json)
 }
 
 async fn alter(
@@ -245,9 +201,9 @@ async fn alter(
     Path(name): Path<String>,
     body: Body,
 ) -> Result<Json<LinkAnswer>, ApiError> {
-    let (request, extras) = read_with_extras::<AlterLinkRequest>(body).await?;
+    let request: UpdateLinkRequest = read(body).await?;
     let audit = Audit::new("link.alter", format!("link {name}"), request.dry_run, request.reason.as_ref());
-    for_admins(&key, audit)?.record(backend.alter_link_with(name, request, extras)).await.map(Json)
+    authorize(&key, ALTER_LINK.access, audit)?.record(backend.alter_link(name, request)).await.map(Json)
 }
 
 async fn delete(
@@ -296,7 +252,7 @@ async fn promote(
     Extension(key): Extension<Principal>,
     query: Result<Query<PromotionQuery>, QueryRejection>,
     body: Body,
-) -> Result<Json<LinkPromotionWithProgress>, ApiError> {
+) -> Result<Json<PromotionReport>, ApiError> {
     let Query(PromotionQuery { run }) = query.map_err(|rejection| {
         ApiError::invalid_request(rejection.status(), rejection.body_text(), "the only parameter is run")
     })?;
@@ -310,7 +266,7 @@ async fn promote(
     let response = backend.promote_linked_for(request, run, key.role).await.map_err(ApiError::from);
     match &response {
         Ok(response) if response.progress.is_some() => audit.withdraw(),
-        Ok(response) => audit.end(if response.promotion.promoted || dry_run { "ok" } else { "blocked" }),
+        Ok(response) => audit.end(if response.promoted || dry_run { "ok" } else { "blocked" }),
         Err(error) => audit.end(error.code()),
     }
     response.map(Json)

@@ -5,8 +5,8 @@ use axum::extract::State;
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
     ALTER_GROUP, AlterGroupRequest, AlteredGroup, ChangedValue, DiscardFilter, DiscardedRecords, GROUP_PAUSE,
-    GroupPause, OffsetsAnswer, OffsetsRedelivered, PAUSE_GROUP, PauseGroupRequest, RESET_LIVE_OFFSETS,
-    RESUME_GROUP, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryReport, ResetOffsetsRequest,
+    GroupPause, OffsetsRedelivered, OffsetsReport, PAUSE_GROUP, PauseGroupRequest, RESET_LIVE_OFFSETS,
+    RESUME_GROUP, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult, ResetOffsetsRequest,
     SKIP_RECORDS, SkipRequest,
 };
 
@@ -33,14 +33,14 @@ pub trait Steering: Send + Sync + 'static {
     ) -> ResponseFuture<GroupPause>;
     /// Moves the group past a record. Problems: `not_stuck`, `nothing_to_skip`, `nothing_committed`, `offset_moved`,
     /// `unsteerable_client` (409), `unstable_offsets` (503).
-    fn skip_records(&self, group: String, request: SkipRequest) -> ResponseFuture<OffsetsAnswer>;
+    fn skip_records(&self, group: String, request: SkipRequest) -> ResponseFuture<OffsetsReport>;
     /// Sets offsets of a group that may have members. Problems: as for a reset, `offset_moved`, `unsteerable_client` (409),
     /// `unstable_offsets` (503).
     fn reset_live_offsets(
         &self,
         group: String,
         request: ResetOffsetsRequest,
-    ) -> ResponseFuture<OffsetsAnswer>;
+    ) -> ResponseFuture<OffsetsReport>;
     /// Returns up to `limit` ranges of the records that a share group has discarded. Problem: `not_a_share_group` (409).
     fn discarded_records(
         &self,
@@ -49,7 +49,7 @@ pub trait Steering: Send + Sync + 'static {
         limit: usize,
     ) -> ResponseFuture<DiscardedRecords>;
     /// Delivers discarded records to their share group again. Problem: `not_a_share_group` (409).
-    fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<RedeliveryReport>;
+    fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<RedeliveryResult>;
     /// Delivers single records again. Problems: `not_a_share_group`, `feature_level_too_low` (409), `timed_out` (504).
     fn redeliver_offsets(
         &self,
@@ -153,7 +153,7 @@ async fn skip(
     State(backend): Backend,
     Name(group): Name,
     body: Body,
-) -> Result<Json<OffsetsAnswer>, ApiError> {
+) -> Result<Json<OffsetsReport>, ApiError> {
     let request: SkipRequest = read(body).await?;
     let audit = Audit::new("group.skip", format!("group {group}"), request.dry_run, request.reason.as_ref());
     audit.record_values(backend.skip_records(group, request), offsets).await.map(Json)
@@ -163,7 +163,7 @@ async fn reset(
     State(backend): Backend,
     Name(group): Name,
     body: Body,
-) -> Result<Json<OffsetsAnswer>, ApiError> {
+) -> Result<Json<OffsetsReport>, ApiError> {
     let request: ResetOffsetsRequest = read(body).await?;
     let audit = Audit::new(
         "group.reset_live_offsets",

@@ -6,19 +6,16 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ChangedTimeline,
-    ClientFilter, ClientList, ConfigView, CopiedOffsets, CreateTopicRequest, DeleteGroupRequest,
-    DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance,
-    GroupAnswer, GroupWithTasks, HealthReport, LogVerification, MoveReplicasRequest, NodeReplacement,
+    ClientFilter, ClientList, ConfigView, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
+    DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance, GroupAnswer, GroupInfo,
+    GroupList, HealthReport, LogVerification, MoveReplicasRequest, NodeReplacement, OffsetsReport,
     PromoteRequest, Promoted, RackTraffic, RecoveryReport, RecoveryRequest, ResetOffsetsRequest,
     RestoreReport, RestoreRequest, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter,
-    TransferLeaderAnswer, TransferLeaderRequest, TypedGroupListing, UndeleteTopicRequest,
-    UnfinishedTransactions,
+    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UndoResult, UnfinishedTransactions,
 };
-use chronik_common::admin::v1::{
-    CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
-};
+use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
 use chronik_common::admin::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, RebalanceRequest,
     RemoveNodeRequest, Status, StorageReport,
@@ -149,20 +146,20 @@ impl NodeAdmin for Node {
 }
 
 impl GroupAdmin for Node {
-    fn list_groups(&self) -> ResponseFuture<TypedGroupListing> {
+    fn list_groups(&self) -> ResponseFuture<GroupList> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { Ok(groups.list_groups().await) })
     }
 
-    fn describe_group(&self, group: String) -> ResponseFuture<GroupWithTasks> {
-        respond(&self.consumer_groups, async move |groups| groups.describe_with_tasks(&group).await)
+    fn describe_group(&self, group: String) -> ResponseFuture<GroupInfo> {
+        respond(&self.consumer_groups, async move |groups| groups.describe_group(&group).await)
     }
 
-    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
+    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsReport> {
         respond(&self.consumer_groups, async move |groups| groups.reset_offsets(group, request).await)
     }
 
-    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<CopiedOffsets> {
+    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsReport> {
         respond(&self.consumer_groups, async move |groups| groups.copy_offsets(group, request).await)
     }
 
@@ -172,7 +169,7 @@ impl GroupAdmin for Node {
 }
 
 impl UndoAdmin for Node {
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoReport> {
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoResult> {
         respond(&self.undo, async move |undo| undo.undo(&object, &change, dry_run).await)
     }
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use chronik_admin::{Linking, ResponseFuture};
-use chronik_common::admin::v1::{
-    AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
-    LinkDetail, LinkExtras, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
-    ReattachRequest, Reattachment, Role, VerifyLinkRequest,
+use chronik_admin_types::v1::{
+    ChangeLinkRequest, CompareLinkRequest, LinkAnswer, LinkComparison, LinkInfo, LinkVerification, Links,
+    NewLinkRequest, PromoteLinkedRequest, PromotionReport, ReattachRequest, Reattachment, Role,
+    UpdateLinkRequest, VerifyLinkRequest,
 };
 
 use super::problem::{problem, respond};
@@ -18,7 +18,7 @@ impl Linking for Node {
         Box::pin(async move { Ok(links.list().await) })
     }
 
-    fn link_for(&self, name: String, role: Role) -> ResponseFuture<LinkDetail> {
+    fn link_for(&self, name: String, role: Role) -> ResponseFuture<LinkInfo> {
         respond(&self.links, async move |links| links.describe(&name, role).await)
     }
 
@@ -27,17 +27,12 @@ impl Linking for Node {
         image.link_named(name).map(|link| link.options.principals.clone()).unwrap_or_default()
     }
 
-    fn create_link_with(&self, request: CreateLinkRequest, extras: LinkExtras) -> ResponseFuture<LinkAnswer> {
-        respond(&self.links, async move |links| links.create(request, extras).await)
+    fn create_link(&self, request: NewLinkRequest) -> ResponseFuture<LinkAnswer> {
+        respond(&self.links, async move |links| links.create(request).await)
     }
 
-    fn alter_link_with(
-        &self,
-        name: String,
-        request: AlterLinkRequest,
-        extras: LinkExtras,
-    ) -> ResponseFuture<LinkAnswer> {
-        respond(&self.links, async move |links| links.alter(&name, request, extras).await)
+    fn alter_link(&self, name: String, request: UpdateLinkRequest) -> ResponseFuture<LinkAnswer> {
+        respond(&self.links, async move |links| links.alter(&name, request).await)
     }
 
     fn pause_link(
@@ -63,7 +58,7 @@ impl Linking for Node {
         request: PromoteLinkedRequest,
         run: Option<String>,
         role: Role,
-    ) -> ResponseFuture<LinkPromotionWithProgress> {
+    ) -> ResponseFuture<PromotionReport> {
         respond(&self.links, async move |links| links.promote(request, run, role).await)
     }
 

@@ -1,7 +1,8 @@
 //! Node settings, as the admin API changes them.
 
 use chronik_admin::{ResponseFuture, SettingsStore};
-use chronik_common::admin::v1::{AlterSettingsRequest, AlteredSettingsWithEffect, LiveSettings};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{AlterSettingsRequest, LiveSettings, SettingsReport};
 
 use super::problem::problem;
 use crate::Node;
@@ -12,7 +13,7 @@ impl SettingsStore for Node {
         node_settings::list(&self.context)
     }
 
-    fn alter_settings(&self, request: AlterSettingsRequest) -> ResponseFuture<AlteredSettingsWithEffect> {
+    fn alter_settings(&self, request: AlterSettingsRequest) -> ResponseFuture<SettingsReport> {
         let (context, topics) = (self.context.clone(), self.topic_changes.clone());
         Box::pin(async move {
             let altered = node_settings::alter(&context, request).await.map_err(problem)?;
@@ -23,7 +24,7 @@ impl SettingsStore for Node {
             } else {
                 None
             };
-            Ok(AlteredSettingsWithEffect { altered, effect })
+            Ok(build!(SettingsReport { effect, ..altered }))
         })
     }
 }

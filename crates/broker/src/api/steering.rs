@@ -1,9 +1,9 @@
 //! The admin API's changes to running groups.
 
 use chronik_admin::{Requester, ResponseFuture, Steering};
-use chronik_common::admin::v1::{
-    AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer,
-    OffsetsRedelivered, PauseGroupRequest, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryReport,
+use chronik_admin_types::v1::{
+    AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, OffsetsRedelivered,
+    OffsetsReport, PauseGroupRequest, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
     ResetOffsetsRequest, SkipRequest,
 };
 
@@ -24,7 +24,7 @@ impl Steering for Node {
         respond(&self.consumer_groups, async move |groups| groups.pause(&group, request, pauses).await)
     }
 
-    fn skip_records(&self, group: String, request: SkipRequest) -> ResponseFuture<OffsetsAnswer> {
+    fn skip_records(&self, group: String, request: SkipRequest) -> ResponseFuture<OffsetsReport> {
         let (groups, records) = (self.consumer_groups.clone(), self.record_access.clone());
         Box::pin(async move { groups.skip(&records, group, request).await.map_err(problem) })
     }
@@ -40,7 +40,7 @@ impl Steering for Node {
         })
     }
 
-    fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<RedeliveryReport> {
+    fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<RedeliveryResult> {
         respond(&self.consumer_groups, async move |groups| groups.redeliver(group, request).await)
     }
 
@@ -67,7 +67,7 @@ impl Steering for Node {
         &self,
         group: String,
         request: ResetOffsetsRequest,
-    ) -> ResponseFuture<OffsetsAnswer> {
+    ) -> ResponseFuture<OffsetsReport> {
         respond(&self.consumer_groups, async move |groups| groups.reset_live_offsets(group, request).await)
     }
 }

@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use chronik_common::admin::v1::{
-    AlterSettingsRequest, AlteredSettings, ChangedValue, LiveSetting, LiveSettings,
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{
+    AlterSettingsRequest, ChangedValue, LiveSetting, LiveSettings, SettingsReport,
 };
 use chronik_common::config::live::{self, LiveError};
 use chronik_common::nearest;
@@ -48,7 +49,7 @@ pub(crate) fn list(context: &Context) -> LiveSettings {
 pub(crate) async fn alter(
     context: &Context,
     request: AlterSettingsRequest,
-) -> Result<AlteredSettings, ServiceError> {
+) -> Result<SettingsReport, ServiceError> {
     let AlterSettingsRequest { node_id, settings, dry_run, reason: _ } = request;
     let (previous, values) = if settings.keys().any(|name| defaulted_by(name).is_some()) {
         alter_topic_defaults(context, node_id, settings, dry_run).await?
@@ -60,7 +61,7 @@ pub(crate) async fn alter(
     let changes =
         values.into_iter().map(|(name, new)| ChangedValue { old: previous.get(&name).cloned(), name, new });
     let changes = changes.filter(|value| value.old != value.new).collect();
-    Ok(AlteredSettings { node_id, dry_run, changes, overridden_by })
+    Ok(build!(SettingsReport { node_id, dry_run, changes, overridden_by }))
 }
 
 /// Returns the previous values of the scope, and the changes in their canonical form.

@@ -5,9 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{
-    AlterLinkRequest, CreateLinkRequest, LinkAnswer, LinkConnection, LinkExtras,
-};
+use chronik_admin_types::v1::{LinkAnswer, LinkConnection, NewLinkRequest, UpdateLinkRequest};
 use chronik_common::config::settings::LINK_CREDENTIALS_FILE;
 use chronik_common::{HostPort, nearest};
 use chronik_link::credentials::NodeCredentials;
@@ -107,11 +105,7 @@ fn check_options(options: &Options, nodes: usize) -> Result<(), ServiceError> {
 }
 
 impl Links {
-    pub(crate) async fn create(
-        &self,
-        request: CreateLinkRequest,
-        extras: LinkExtras,
-    ) -> Result<LinkAnswer, ServiceError> {
+    pub(crate) async fn create(&self, request: NewLinkRequest) -> Result<LinkAnswer, ServiceError> {
         check_name(&request.name)?;
         let all = || vec!["*".to_owned()];
         let options = Options {
@@ -120,13 +114,13 @@ impl Links {
             groups: request.groups.unwrap_or_else(all),
             acls: !request.without_acls,
             quotas: !request.without_quotas,
-            principals: extras.principals.unwrap_or_default(),
+            principals: request.principals.unwrap_or_default(),
             replication_factor: request.replication_factor,
             rate: request.rate.filter(|rate| *rate > 0),
-            local_retention_bytes: self.local_retention(extras.local_retention_bytes.unwrap_or(0))?,
+            local_retention_bytes: self.local_retention(request.local_retention_bytes.unwrap_or(0))?,
         };
         let id = (self.context.new_id)();
-        let connection = self.secured(connection(request.connection)?, extras.credentials).await?;
+        let connection = self.secured(connection(request.connection)?, request.credentials).await?;
         let mut link = Link { id, name: request.name, connection, options, ..Link::default() };
         let image = self.current_image().await?;
         check_options(&link.options, image.brokers().len())?;
@@ -176,8 +170,7 @@ impl Links {
     pub(crate) async fn alter(
         &self,
         name: &str,
-        request: AlterLinkRequest,
-        extras: LinkExtras,
+        request: UpdateLinkRequest,
     ) -> Result<LinkAnswer, ServiceError> {
         let image = self.current_image().await?;
         let mut link = Link::clone(&*link_named(&image, name)?);
@@ -185,13 +178,13 @@ impl Links {
         options.topics = request.topics.unwrap_or_else(|| before.topics.clone());
         options.exclude = request.exclude.unwrap_or_else(|| before.exclude.clone());
         options.groups = request.groups.unwrap_or_else(|| before.groups.clone());
-        options.principals = extras.principals.unwrap_or_else(|| before.principals.clone());
+        options.principals = request.principals.unwrap_or_else(|| before.principals.clone());
         options.rate = request.rate.or(before.rate).filter(|rate| *rate > 0);
-        if let Some(bytes) = extras.local_retention_bytes {
+        if let Some(bytes) = request.local_retention_bytes {
             options.local_retention_bytes = self.local_retention(bytes)?;
         }
         check_options(&Options { replication_factor: None, ..options.clone() }, 0)?;
-        let new = match (request.connection, extras.credentials) {
+        let new = match (request.connection, request.credentials) {
             (Some(new), credentials) => Some(self.secured(connection(new)?, credentials).await?),
             (None, Some(_)) => return Err(bad("credentials must be given together with connection")),
             (None, None) => None,

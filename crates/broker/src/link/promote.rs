@@ -9,10 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{LinkProgress, PromoteLinkedRequest, PromotionReport, Role};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{
-    LinkProgress, LinkPromotion, LinkPromotionWithProgress, PromoteLinkedRequest, Role,
-};
 use chronik_metadata::link::LinkChange;
 use chronik_metadata::{MetadataImage, Topic};
 use futures::future::join_all;
@@ -99,7 +98,7 @@ impl Links {
         request: PromoteLinkedRequest,
         run: Option<String>,
         role: Role,
-    ) -> Result<LinkPromotionWithProgress, ServiceError> {
+    ) -> Result<PromotionReport, ServiceError> {
         let Some(run) = run else {
             let examination = self.examine_request(&request, SINGLE_REQUEST, &Gauge::default()).await?;
             return self.conclude(&request, examination, role).await;
@@ -111,12 +110,10 @@ impl Links {
             Polled::Done(Ok(stale)) if stale.ended.elapsed() > FRESH_FOR => "Repeating the checks".to_owned(),
             Polled::Done(examination) => return self.conclude(&request, examination?, role).await,
         };
-        let promotion =
-            LinkPromotion { blockers: vec!["the checks have not ended".into()], ..Default::default() };
-        Ok(LinkPromotionWithProgress {
-            promotion,
+        Ok(build!(PromotionReport {
+            blockers: vec!["the checks have not ended".into()],
             progress: Some(LinkProgress { run: id.simple().to_string(), step }),
-        })
+        }))
     }
 
     async fn examine_request(
@@ -159,7 +156,7 @@ impl Links {
         request: &PromoteLinkedRequest,
         examination: Examination,
         role: Role,
-    ) -> Result<LinkPromotionWithProgress, ServiceError> {
+    ) -> Result<PromotionReport, ServiceError> {
         let Examination { topics, links, .. } = examination;
         let (mut blockers, mut warnings, mut groups, mut ends) = (Vec::new(), Vec::new(), 0, Vec::new());
         for (group, cause) in dead_letter_topic::unusable(&self.context, &self.context.metadata.image()) {
@@ -198,7 +195,6 @@ impl Links {
         }
         let topics = topics.iter().map(|topic| topic.name.clone()).collect();
         let (blockers, warnings) = (cut(blockers), cut(warnings));
-        let promotion = LinkPromotion { topics, promoted, blockers, warnings, groups, waiting };
-        Ok(LinkPromotionWithProgress { promotion, progress: None })
+        Ok(build!(PromotionReport { topics, promoted, blockers, warnings, groups, waiting }))
     }
 }

@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use chronik_admin::LinkMetrics;
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{self, LinkInfo, LinkVerification, Role};
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, PeerError};
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::{self, LinkDetail, LinkVerification, Role};
 use chronik_link::progress::PartitionReport;
 use chronik_link::views::{self, Reports, Round};
 use chronik_metadata::link::Link;
@@ -118,13 +119,13 @@ impl Links {
         gathered
     }
 
-    async fn detail(&self, image: &MetadataImage, link: &Link, role: Role) -> LinkDetail {
+    async fn detail(&self, image: &MetadataImage, link: &Link, role: Role) -> LinkInfo {
         let Gathered { reports, mut round, missing_nodes } = self.gather(link.id).await;
         round.not_copied.retain(|it| it.resource.is_visible_to(role));
-        LinkDetail { missing_nodes, ..views::detail(image, link, &reports, round) }
+        build!(LinkInfo { missing_nodes, ..views::detail(image, link, &reports, round) })
     }
 
-    pub(crate) async fn describe(&self, name: &str, role: Role) -> Result<LinkDetail, ServiceError> {
+    pub(crate) async fn describe(&self, name: &str, role: Role) -> Result<LinkInfo, ServiceError> {
         let image = self.context.metadata.image();
         Ok(self.detail(&image, &*link_named(&image, name)?, role).await)
     }

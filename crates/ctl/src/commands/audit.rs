@@ -1,8 +1,8 @@
 //! `audit`: shows change requests with their callers and results, and denied requests of Kafka clients.
 
+use chronik_admin_types::v1::{AuditEntry, AuditPage, AuditRecord, LIST_AUDIT};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::v1::{AuditEntry, AuditEntryWithHazards, AuditLogWithHazards, LIST_AUDIT};
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
@@ -38,8 +38,7 @@ impl AuditArgs {
         let mut query = vec![("limit", self.limit.to_string())];
         query.extend(period.query());
         query.extend(self.object.map(|object| ("object", object)));
-        let excerpt = client.fetch(&LIST_AUDIT, [], &query).await?;
-        let log = &excerpt.log;
+        let log = client.fetch(&LIST_AUDIT, [], &query).await?;
         call.warn_if_stale(&client);
         let names =
             || log.entries.iter().map(|it| format!("{} {}", it.entry.action, it.entry.object)).collect();
@@ -47,10 +46,10 @@ impl AuditArgs {
             [] if log.missing_nodes.is_empty() => {
                 call.next("No matching changes. To see recent events", "events", &self.common)
             }
-            _ => table(log, width),
+            _ => table(&log, width),
         };
-        let report = render_response(&self.common, "AuditLog", &excerpt, table, names)?;
-        let note = truncation::older_entries(excerpt.truncation, period, log.entries.len(), Some(self.limit));
+        let report = render_response(&self.common, "AuditLog", &log, table, names)?;
+        let note = truncation::older_entries(log.truncation, period, log.entries.len(), Some(self.limit));
         Ok(truncation::with_note(report, note, call, &self.common))
     }
 }
@@ -67,11 +66,11 @@ const TABLE: [Column; 9] = [
     number("NODE", 5),
 ];
 
-fn table(log: &AuditLogWithHazards, width: Option<u16>) -> String {
+fn table(log: &AuditPage, width: Option<u16>) -> String {
     let rows: Vec<_> = log
         .entries
         .iter()
-        .map(|AuditEntryWithHazards { entry, .. }| {
+        .map(|AuditRecord { entry, .. }| {
             vec![
                 known(Some(&entry.id).filter(|id| !id.is_empty()), Clone::clone),
                 time::moment(entry.at_ms),
@@ -115,7 +114,7 @@ mod tests {
 
     #[test]
     fn an_entry_shows_who_did_what_and_why() {
-        let log: AuditLogWithHazards = serde_json::from_value(serde_json::json!({
+        let log: AuditPage = serde_json::from_value(serde_json::json!({
             "entries": [
                 { "at_ms": 1_000, "node_id": 1, "key_id": "k7", "action": "topic.delete", "object": "topic orders",
                   "dry_run": true, "reason": "test is over", "result": "ok" },

@@ -2,10 +2,10 @@
 
 use std::net::IpAddr;
 
+use chronik_admin_types::v1::{ClientList, ConnectionInfo, ConnectionList};
 use chronik_common::CommandLine;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::admin::units::{bytes, duration, grouped};
-use chronik_common::admin::v1::{ClientConnection, ClientList, ConnectionsWithMetrics};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -95,7 +95,7 @@ pub struct ListArgs {
 #[derive(Serialize)]
 struct Listing<'a> {
     #[serde(flatten)]
-    connections: &'a ConnectionsWithMetrics,
+    connections: &'a ConnectionList,
     #[serde(skip_serializing_if = "Option::is_none")]
     vitals: Option<&'a ClientList>,
 }
@@ -120,7 +120,7 @@ impl ClientCommand {
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let client = call.client(&args.common)?;
-        let list = client.connections_with_metrics(&query).await?;
+        let list = client.list_connections(&query).await?;
         truncation::warn_of_omitted_names(call, &args.common, list.connections.len(), list.total);
         let traffic = if has_traffic {
             Excerpt::fetch(&client, &args.common, traffic_query).await
@@ -142,7 +142,7 @@ impl ClientCommand {
             let (period, table) = (vitals::period(list), vitals::table(list, width));
             Some(format!("\nClients in {period}:\n{table}{}", next.unwrap_or_default()))
         };
-        let names = || list.connections.iter().map(|it| it.connection.address.clone()).collect();
+        let names = || list.connections.iter().map(|it| it.address.clone()).collect();
         render_response(
             &args.common,
             "ClientConnections",
@@ -177,9 +177,9 @@ const TABLE: [Column; 11] = [
     number("OUT", 0),
 ];
 
-fn table(list: &ConnectionsWithMetrics, width: Option<u16>) -> String {
+fn table(list: &ConnectionList, width: Option<u16>) -> String {
     let cell = |name: Option<&String>| known(name, String::clone);
-    let row = |connection: &ClientConnection| {
+    let row = |connection: &ConnectionInfo| {
         vec![
             cell(connection.client_id.as_ref()),
             connection.node_id.to_string(),
@@ -194,7 +194,7 @@ fn table(list: &ConnectionsWithMetrics, width: Option<u16>) -> String {
             bytes(connection.bytes_out),
         ]
     };
-    let rows: Vec<_> = list.connections.iter().map(|it| row(&it.connection)).collect();
+    let rows: Vec<_> = list.connections.iter().map(row).collect();
     let table =
         if rows.is_empty() { "No matching connections.\n".to_owned() } else { render(&TABLE, &rows, width) };
     let more = match rows.len() as u64 {
@@ -214,35 +214,36 @@ fn table(list: &ConnectionsWithMetrics, width: Option<u16>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::ConnectionWithMetrics;
+    use chronik_admin_types::build;
 
     use super::*;
     use crate::support::table::at_each_width;
 
     #[test]
     fn the_client_list_escapes_names_and_says_what_is_missing() {
-        let connection = |client_id: &str, software: &str| ClientConnection {
-            node_id: 1,
-            listener: "default".into(),
-            address: "10.0.3.17:51234".into(),
-            principal: Some("User:billing".into()),
-            client_id: Some(client_id.into()),
-            software_name: Some(software.into()),
-            software_version: Some("2.6.1".into()),
-            age_ms: 7_500_000,
-            idle_ms: 1200,
-            requests: 120_345,
-            bytes_in: 5 << 30,
-            bytes_out: 3 << 20,
+        let connection = |client_id: &str, software: &str| {
+            build!(ConnectionInfo {
+                node_id: 1,
+                listener: "default".into(),
+                address: "10.0.3.17:51234".into(),
+                principal: Some("User:billing".into()),
+                client_id: Some(client_id.into()),
+                software_name: Some(software.into()),
+                software_version: Some("2.6.1".into()),
+                age_ms: 7_500_000,
+                idle_ms: 1200,
+                requests: 120_345,
+                bytes_in: 5 << 30,
+                bytes_out: 3 << 20,
+            })
         };
         let connections = [
             connection("billing-1", "librdkafka"),
             connection("a\x1b[2J\nb", "\x07"),
             connection(&"x".repeat(60), "kafka-python"),
         ];
-        let connections =
-            connections.map(|connection| ConnectionWithMetrics { connection, metrics: None }).into();
-        let list = ConnectionsWithMetrics { connections, total: 1200, missing_nodes: vec![3] };
+        let connections = connections.into();
+        let list = build!(ConnectionList { connections, total: 1200, missing_nodes: vec![3] });
         let shown = at_each_width(|width| table(&list, width));
         assert!(!shown.contains(['\x1b', '\x07']));
         insta::assert_snapshot!("client_list", shown);

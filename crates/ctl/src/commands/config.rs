@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin_types::v1::{ConfigEntry, ConfigView};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
-use chronik_common::admin::v1::{ConfigEntry, ConfigView};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 

@@ -1,6 +1,7 @@
 //! `debug bundle`: collects diagnostics from every node into one archive, for a bug report. The nodes omit
 //! secrets from their responses.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -66,14 +67,14 @@ impl DebugCommand {
 impl BundleArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let nodes = client.nodes().await?;
+        let nodes = client.node_views().await?;
         call.warn_if_stale(&client);
-        let mut entries = vec![entry("nodes.json", &nodes)?];
+        let mut entries = vec![entry("nodes.json", &BTreeMap::from([("nodes", &nodes)]))?];
         if let Ok(health) = client.health_report().await {
             entries.push(entry("health.json", &health)?);
         }
         let (mut packed, mut missing) = (Vec::new(), Vec::new());
-        for node in &nodes.nodes {
+        for node in &nodes {
             match client.debug_bundle(node.node_id).await {
                 Ok(bundle) => {
                     entries.push(entry(&format!("node-{}.json", node.node_id), &bundle)?);

@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::v1::{Finding, HealthReport, NodeView, RackTraffic, Severity, TOLERANCE_FINDINGS};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::bytes;
-use chronik_common::admin::v1::{Finding, HealthReport, NodeView, RackTraffic, Severity, TOLERANCE_FINDINGS};
 use chronik_common::now_ms;
 use chronik_common::screen::hanging;
 use clap::Args;
@@ -105,7 +105,7 @@ impl DoctorArgs {
             }
         };
         let mut checks = vec![check("configuration", Outcome::Ok, "nodes and key are known", "")];
-        match client.nodes().await {
+        match client.node_views().await {
             Err(error) => {
                 let remedy = if error.is_starting() {
                     "see \"chronikctl health\""
@@ -117,11 +117,11 @@ impl DoctorArgs {
             Ok(nodes) => {
                 checks.push(check("admin API", Outcome::Ok, "a node responds and accepts the key", ""));
                 checks.extend(quorum(&client));
-                checks.extend(peers(&nodes.nodes));
-                checks.extend(ports(&nodes.nodes).await);
-                checks.push(versions(&nodes.nodes));
+                checks.extend(peers(&nodes));
+                checks.extend(ports(&nodes).await);
+                checks.push(versions(&nodes));
                 match client.health_report().await {
-                    Ok(report) => checks.extend(judged(&nodes.nodes, &report, now_ms())),
+                    Ok(report) => checks.extend(judged(&nodes, &report, now_ms())),
                     Err(error) => {
                         checks.push(check(
                             "health",
@@ -131,7 +131,7 @@ impl DoctorArgs {
                         ));
                     }
                 }
-                if nodes.nodes.iter().any(|node| node.rack != nodes.nodes[0].rack) {
+                if nodes.iter().any(|node| node.rack != nodes[0].rack) {
                     match client.traffic(&[("limit", SAVINGS.to_string())]).await {
                         Ok(report) => checks.extend(traffic(&report)),
                         Err(error) => {
@@ -329,7 +329,7 @@ fn render(checks: &[Check], width: Option<u16>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::Verdict;
+    use chronik_admin_types::v1::Verdict;
 
     use super::*;
     use crate::support::table::at_each_width;

@@ -2,8 +2,8 @@
 
 use std::collections::HashSet;
 
+use chronik_admin_types::v1::{Event, EventPage, FINDING_KIND, LIST_EVENTS};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
-use chronik_common::admin::v1::{Event, Events, EventsExcerpt, FINDING_KIND, LIST_EVENTS};
 use chronik_common::admin::{AdminClient, EventItem, StreamEvent};
 use chronik_common::screen::visible;
 use clap::Args;
@@ -63,24 +63,24 @@ impl EventsArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let period = self.period.resolve()?;
         let client = call.client(&self.common)?;
-        let excerpt = client.fetch(&LIST_EVENTS, [], &self.query(period)).await?;
-        let EventsExcerpt { journal: events, truncation } = &excerpt;
+        let events = client.fetch(&LIST_EVENTS, [], &self.query(period)).await?;
         if events.position.is_none() {
             call.session.console.note("The cluster's history cannot be read now, so events may be missing.");
         }
-        let note = truncation::older_entries(*truncation, period, events.events.len(), Some(self.limit));
+        let note =
+            truncation::older_entries(events.truncation, period, events.events.len(), Some(self.limit));
         if self.follow {
             if note.is_some() {
                 call.session.console.note("Older events are omitted; list them without --follow.");
             }
-            return self.follow(excerpt.journal, period, &client, call).await;
+            return self.follow(events, period, &client, call).await;
         }
         let names = || events.events.iter().map(|event| event.id.clone()).collect();
         let table = |width| match &*events.events {
             [] => call.next("No matching events. To see who changed what", "audit", &self.common),
-            _ => table(events, width),
+            _ => table(&events, width),
         };
-        let report = render_response(&self.common, "Events", &excerpt, table, names)?;
+        let report = render_response(&self.common, "Events", &events, table, names)?;
         Ok(truncation::with_note(report, note, call, &self.common))
     }
 
@@ -95,7 +95,7 @@ impl EventsArgs {
     /// responds, this waits for one that does.
     async fn follow(
         &self,
-        journal: Events,
+        journal: EventPage,
         period: Period,
         client: &AdminClient,
         call: &Call<'_>,
@@ -103,7 +103,7 @@ impl EventsArgs {
         let console = call.session.console;
         let mut interrupted = console.interrupted();
         let mut shown = Shown::default();
-        let Events { events, position } = journal;
+        let EventPage { events, position, .. } = journal;
         let last = position.unwrap_or_else(|| FROM_THE_START.to_owned());
         for event in events.into_iter().filter(|event| shown.is_new(event)) {
             print(&line(&event, self.common.output)?)?;
@@ -186,7 +186,7 @@ const TABLE: [Column; 6] = [
     text("ID", 4),
 ];
 
-fn table(events: &Events, width: Option<u16>) -> String {
+fn table(events: &EventPage, width: Option<u16>) -> String {
     let rows: Vec<_> = events
         .events
         .iter()
@@ -201,7 +201,8 @@ fn table(events: &Events, width: Option<u16>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::EventKind;
+    use chronik_admin_types::build;
+    use chronik_admin_types::v1::EventKind;
 
     use super::*;
     use crate::support::table::at_each_width;
@@ -219,7 +220,7 @@ mod tests {
 
     #[test]
     fn the_table_shows_when_what_and_where() {
-        let events = Events { events: vec![event(1), event(2)], position: None };
+        let events = build!(EventPage { events: vec![event(1), event(2)], position: None });
         insta::assert_snapshot!("events", at_each_width(|width| table(&events, width)));
         insta::assert_snapshot!("event_line", line(&event(1), Output::Table).unwrap());
         insta::assert_snapshot!("event_json", line(&event(1), Output::Json).unwrap());

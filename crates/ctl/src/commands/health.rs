@@ -1,8 +1,8 @@
 //! `health`: whether the cluster is healthy and, if not, why, where, and what to do.
 
+use chronik_admin_types::v1::{Finding, HealthReport, Severity, TOLERANCE_FINDINGS, Verdict};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report, present};
 use chronik_common::admin::units::{duration, grouped, seconds_between};
-use chronik_common::admin::v1::{Finding, HealthReport, Severity, TOLERANCE_FINDINGS, Verdict};
 use chronik_common::admin::{AdminClient, StreamEvent, WatchItem};
 use chronik_common::now_ms;
 use chronik_common::screen::{hanging, line};
@@ -211,7 +211,7 @@ pub(crate) fn render_findings(
 mod tests {
     use super::*;
     use crate::support::table::at_each_width;
-    use chronik_common::admin::v1::Scrubbed;
+    use chronik_admin_types::v1::Scrubbed;
 
     #[test]
     fn findings_name_the_reason_the_objects_and_the_next_command() {

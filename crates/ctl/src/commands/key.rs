@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{
+    CREATE_KEY, CreatedKey, KEY_USAGE, KeyInfo, LIST_KEYS, NewKeyRequest, RevokeKeyRequest, Right, Role,
+};
 use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{duration, seconds_between};
-use chronik_common::admin::v1::{
-    CREATE_KEY, CreateKeyWithExpiryRequest, KEY_USAGE, KeyWithExpiry, KeyWithRights, LIST_KEYS,
-    NewKeyWithExpiry, NewKeyWithRights, RevokeKeyRequest, Right, Role,
-};
 use chronik_common::now_ms;
 use chronik_common::screen::width;
 use clap::{Args, Subcommand, ValueEnum};
@@ -181,7 +181,7 @@ impl ListArgs {
         let client = call.client(&self.common)?;
         let mut keys = client.fetch(&LIST_KEYS, [], &[]).await?.keys;
         call.warn_if_stale(&client);
-        keys.retain(|it| self.matching.matches(&it.listed.key.name) || self.matching.matches(id(it)));
+        keys.retain(|it| self.matching.matches(&it.name) || self.matching.matches(id(it)));
         let uses = if keys.is_empty() {
             LastUses::default()
         } else {
@@ -190,9 +190,9 @@ impl ListArgs {
         let sort = self.sort.unwrap_or(Sort::Id);
         keys.sort_by(|a, b| match sort {
             Sort::Id => id(a).cmp(id(b)),
-            Sort::Name => a.listed.key.name.cmp(&b.listed.key.name),
-            Sort::Role => b.listed.key.role.cmp(&a.listed.key.role),
-            Sort::Created => a.listed.key.created_at_ms.cmp(&b.listed.key.created_at_ms),
+            Sort::Name => a.name.cmp(&b.name),
+            Sort::Role => b.role.cmp(&a.role),
+            Sort::Created => a.created_at_ms.cmp(&b.created_at_ms),
             Sort::Expires => a.expires_at_ms.unwrap_or(i64::MAX).cmp(&b.expires_at_ms.unwrap_or(i64::MAX)),
             Sort::LastUse => uses.idle_order(id(a), ANY_USE).cmp(&uses.idle_order(id(b), ANY_USE)),
         });
@@ -212,25 +212,24 @@ impl DescribeArgs {
         let client = call.client(&self.common)?;
         let keys = client.fetch(&LIST_KEYS, [], &[]).await?.keys;
         call.warn_if_stale(&client);
-        let Some(found) = keys.iter().find(|key| id(key) == self.id) else {
+        let Some(key) = keys.iter().find(|key| id(key) == self.id) else {
             // The argument is not repeated, because it may be a whole key with its secret.
             let text = format!("no key has this id; see {}", call.session.command("key list", &self.common));
             return Err(CommandError::Foreign { text, code: "unknown_key", exit_code: 1 });
         };
         let uses = LastUses::fetch(&client, &KEY_USAGE, Some(&self.id)).await;
-        let KeyWithRights { key, allow } = &found.listed;
         let expires = |at_ms| format!("{} UTC ({})", time::moment(at_ms), expiry(at_ms));
         let head = facts(&[
             ("Key", key.id.clone()),
             ("Name", key.name.clone()),
-            ("Role", role_and_rights(key.role, allow)),
+            ("Role", role_and_rights(key.role, &key.allow)),
             ("Created", known(key.created_at_ms, |at_ms| time::moment(at_ms) + " UTC")),
             ("Created by", known(key.created_by.as_ref(), Clone::clone)),
-            ("Expires", found.expires_at_ms.map_or_else(|| "never".into(), expires)),
+            ("Expires", key.expires_at_ms.map_or_else(|| "never".into(), expires)),
             ("Last use", uses.fact(&key.id, ANY_USE)),
         ]);
         let table = |width| head + &uses.clients(&key.id, width);
-        render_response(&self.common, "Key", &uses.attach(&key.id, found), table, || vec![key.id.clone()])
+        render_response(&self.common, "Key", &uses.attach(&key.id, key), table, || vec![key.id.clone()])
     }
 }
 
@@ -241,24 +240,17 @@ impl CreateArgs {
         let effect = format!("create a key of role {}", role_and_rights(role, &allow));
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let expires_in_ms = self.expires_in.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-        let request = CreateKeyWithExpiryRequest {
-            name: self.name,
-            role,
+        let request = build!(NewKeyRequest {
             allow,
             expires_in_ms,
             reason: self.change.intent.reason,
-        };
+            ..NewKeyRequest::new(self.name, role)
+        });
         if self.change.dry_run {
-            return validate(&client, &self.common, &effect, Proposal::CreateKeyWithExpiry(&request)).await;
+            return validate(&client, &self.common, &effect, Proposal::NewKey(&request)).await;
         }
         let key = client.send(&CREATE_KEY, [], &request).await?;
-        render_response(
-            &self.common,
-            "NewKey",
-            &key,
-            |_| created(&key),
-            || vec![key.created.new.secret.clone()],
-        )
+        render_response(&self.common, "NewKey", &key, |_| created(&key), || vec![key.secret.clone()])
     }
 }
 
@@ -303,22 +295,21 @@ fn role_and_rights(role: Role, allow: &BTreeSet<Right>) -> String {
     }
 }
 
-fn created(response: &NewKeyWithExpiry) -> String {
-    let NewKeyWithRights { new: key, allow } = &response.created;
-    let until = response
+fn created(key: &CreatedKey) -> String {
+    let until = key
         .expires_at_ms
         .map(|at_ms| format!(", and expires at {} UTC", time::moment(at_ms)))
         .unwrap_or_default();
     format!(
         "Key {} of role {} is created{until}. Its secret is shown only once; keep it in a file that only you can read:\n{}\n",
-        key.key.id,
-        role_and_rights(key.key.role, allow),
+        key.id,
+        role_and_rights(key.role, &key.allow),
         key.secret
     )
 }
 
-fn id(key: &KeyWithExpiry) -> &str {
-    &key.listed.key.id
+fn id(key: &KeyInfo) -> &str {
+    &key.id
 }
 
 fn expiry(at_ms: i64) -> String {
@@ -328,7 +319,7 @@ fn expiry(at_ms: i64) -> String {
     }
 }
 
-fn table(keys: &[KeyWithExpiry], uses: &LastUses, sort: Sort, width: Option<u16>) -> String {
+fn table(keys: &[KeyInfo], uses: &LastUses, sort: Sort, width: Option<u16>) -> String {
     let rank = |column, usual| if sort == column { 0 } else { usual };
     let has_expiry = keys.iter().any(|key| key.expires_at_ms.is_some());
     let columns = [
@@ -343,7 +334,7 @@ fn table(keys: &[KeyWithExpiry], uses: &LastUses, sort: Sort, width: Option<u16>
     ];
     let rows: Vec<_> = keys
         .iter()
-        .map(|KeyWithExpiry { listed: KeyWithRights { key, allow }, expires_at_ms }| {
+        .map(|key @ KeyInfo { allow, expires_at_ms, .. }| {
             vec![
                 key.id.clone(),
                 word(key.role),
@@ -370,13 +361,13 @@ mod tests {
 
     #[test]
     fn the_list_shows_no_secret_and_creation_shows_it_once() {
-        let new: NewKeyWithExpiry = serde_json::from_value(serde_json::json!({
+        let new: CreatedKey = serde_json::from_value(serde_json::json!({
             "id": "3f9a", "name": "grafana", "role": "read", "created_at_ms": 0, "created_by": "bootstrap",
             "secret": "3f9a.c0ffee", "allow": ["records:read"]
         }))
         .unwrap();
-        let listed = KeyWithRights { key: new.created.new.key.clone(), allow: new.created.allow.clone() };
-        let keys = [KeyWithExpiry { listed, expires_at_ms: Some(1_000) }];
+        let listed = serde_json::from_value(serde_json::json!(new)).unwrap();
+        let keys = [build!(KeyInfo { expires_at_ms: Some(1_000), ..listed })];
         insta::assert_snapshot!(
             "key_list",
             at_each_width(|width| table(&keys, &LastUses::default(), Sort::Id, width))

@@ -2,14 +2,14 @@
 
 use std::cmp::Reverse;
 
+use chronik_admin_types::v1::{
+    Difference, MoveReplicasRequest, PartitionView, Recovered, TransferLeaderAnswer, TransferLeaderRequest,
+};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{
     CommandError, CommonArgs, FollowArgs, Report, conclude, node_id, start_moves,
 };
 use chronik_common::admin::units::{bytes, duration, grouped};
-use chronik_common::admin::v1::{
-    Difference, MoveReplicasRequest, PartitionView, Recovered, TransferLeaderAnswer, TransferLeaderRequest,
-};
 use clap::{Args, Subcommand, ValueEnum};
 
 use crate::commands::raft;

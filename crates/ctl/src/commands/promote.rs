@@ -1,9 +1,9 @@
 //! `promote`: promotes a standby cluster.
 
+use chronik_admin_types::v1::{PromoteRequest, Promoted};
 use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{PromoteRequest, Promoted};
 use chronik_common::screen::hanging;
 use clap::Args;
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin_types::v1::{
+    AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text,
+};
 use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::bytes;
-use chronik_common::admin::v1::{
-    AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text,
-};
 use clap::{Args, Subcommand, ValueEnum};
 
 use crate::support::call::{Call, help_end, render_response};

@@ -2,10 +2,10 @@
 
 use std::cmp::Reverse;
 
+use chronik_admin_types::v1::{Follower, RaftGroups, RaftView};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, duration, entries};
-use chronik_common::admin::v1::{Follower, RaftGroups, RaftView};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -142,7 +142,7 @@ pub(crate) async fn down_nodes(client: &AdminClient, common: &CommonArgs) -> Vec
     if !common.output.is_for_people() {
         return Vec::new();
     }
-    let nodes = client.nodes().await.map(|all| all.nodes).unwrap_or_default();
+    let nodes = client.node_views().await.unwrap_or_default();
     nodes.iter().filter(|node| !node.alive).map(|node| node.node_id).collect()
 }
 

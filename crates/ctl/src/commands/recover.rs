@@ -2,10 +2,10 @@
 //!
 //! Without `--accept-loss` it only shows what is left of them.
 
-use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
-use chronik_common::admin::v1::{
-    PartitionRecovery, RECOVER_PARTITIONS, RecoveryAnswer, RecoveryRequest, ReplicaLog,
+use chronik_admin_types::v1::{
+    PartitionRecovery, RECOVER_PARTITIONS, RecoveryReport, RecoveryRequest, ReplicaLog,
 };
+use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::screen::{hanging, line, paragraph};
 use clap::Args;
 
@@ -53,28 +53,26 @@ impl RecoverArgs {
             dry_run,
             reason: self.change.intent.reason.clone(),
         };
-        let mut response = client.send(&RECOVER_PARTITIONS, [], &request(true)).await?;
+        let mut found = client.send(&RECOVER_PARTITIONS, [], &request(true)).await?;
         let goes_on = self.accept_loss && !self.change.dry_run;
         if goes_on {
-            let found = &response.recovered;
             if call.decides(&self.change) && !found.partitions.is_empty() {
                 let width = chronik_common::screen::width();
                 call.session.console.note(&with_warnings(
                     table(&found.partitions, width),
-                    &response.warnings,
+                    &found.warnings,
                     width,
                 ));
             }
-            call.pass(&self.change, &effect(&self.lost, found), Risk::Destructive)?;
-            response = client.send(&RECOVER_PARTITIONS, [], &request(false)).await?;
+            call.pass(&self.change, &effect(&self.lost, &found), Risk::Destructive)?;
+            found = client.send(&RECOVER_PARTITIONS, [], &request(false)).await?;
         }
-        let found = &response.recovered;
         let names = || found.partitions.iter().map(name).collect();
         let next = |purpose: &str, words: &str| call.next(purpose, words, &self.common);
         let table = |width| {
-            with_warnings(render_recovery(found, &self.lost, goes_on, next, width), &response.warnings, width)
+            with_warnings(render_recovery(&found, &self.lost, goes_on, next, width), &found.warnings, width)
         };
-        let report = render_response(&self.common, "Recovery", &response, table, names)?;
+        let report = render_response(&self.common, "Recovery", &found, table, names)?;
         let is_blocked = found.partitions.iter().any(|p| p.obstacle.is_some());
         Ok(Report { exit_code: if is_blocked { BLOCKED } else { 0 }, ..report })
     }
@@ -92,7 +90,7 @@ fn name(partition: &PartitionRecovery) -> String {
 }
 
 /// Describes the change for the confirmation prompt.
-fn effect(lost: &[i32], found: &RecoveryAnswer) -> String {
+fn effect(lost: &[i32], found: &RecoveryReport) -> String {
     let count = found.partitions.iter().filter(|p| p.from.is_some()).count();
     let partitions = format!("recover {count} partition(s) from the surviving replicas");
     if lost.is_empty() {
@@ -114,7 +112,7 @@ const TABLE: [Column; 8] = [
 
 /// Renders what is left, or what was done. `next` renders a command below its purpose.
 fn render_recovery(
-    found: &RecoveryAnswer,
+    found: &RecoveryReport,
     lost: &[i32],
     done: bool,
     next: impl Fn(&str, &str) -> String,
@@ -203,7 +201,7 @@ mod tests {
     use super::*;
     use crate::support::table::at_each_width;
 
-    fn found() -> RecoveryAnswer {
+    fn found() -> RecoveryReport {
         serde_json::from_value(serde_json::json!({
             "partitions": [
                 {
@@ -237,7 +235,7 @@ mod tests {
         insta::assert_snapshot!("recover_done", render_recovery(&found(), &[], true, next, None));
         insta::assert_snapshot!(
             "recover_nothing",
-            render_recovery(&RecoveryAnswer::default(), &[], false, next, None)
+            render_recovery(&RecoveryReport::default(), &[], false, next, None)
         );
     }
 

@@ -1,8 +1,8 @@
 //! `restore`: restores topics from an object store.
 
+use chronik_admin_types::v1::{RestoreReport, RestoreRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::v1::{RestoreAnswer, RestoreRequest};
 use chronik_common::screen::{hanging, line};
 use clap::Args;
 
@@ -71,11 +71,10 @@ impl RestoreArgs {
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };
-        let response = client.restore_with_warnings(&request).await?;
-        let restored = &response.restored;
+        let restored = client.restore_with_warnings(&request).await?;
         let shown = |width| {
-            let mut out = render_restored(restored, &request, width);
-            for warning in &response.warnings {
+            let mut out = render_restored(&restored, &request, width);
+            for warning in &restored.warnings {
                 hanging(&mut out, "Warning: ", warning, width);
             }
             out
@@ -84,7 +83,7 @@ impl RestoreArgs {
             let topics = restored.topics.iter().filter(|topic| topic.obstacle.is_none());
             topics.map(|topic| topic.topic.clone()).collect()
         };
-        let report = render_response(&self.common, "Restored", &response, shown, names)?;
+        let report = render_response(&self.common, "Restored", &restored, shown, names)?;
         let is_blocked = restored.topics.iter().any(|topic| topic.obstacle.is_some());
         Ok(Report { exit_code: if is_blocked { BLOCKED } else { 0 }, ..report })
     }
@@ -98,7 +97,7 @@ const TOPICS: [Column; 5] = [
     prose("NOT RESTORED", 1),
 ];
 
-fn render_restored(restored: &RestoreAnswer, request: &RestoreRequest, width: Option<u16>) -> String {
+fn render_restored(restored: &RestoreReport, request: &RestoreRequest, width: Option<u16>) -> String {
     let dry_run = request.dry_run;
     let number = |records: i64| grouped(records.unsigned_abs());
     let rows: Vec<_> = restored
@@ -120,7 +119,7 @@ fn render_restored(restored: &RestoreAnswer, request: &RestoreRequest, width: Op
         line(&mut out, format_args!("No topic is restored."));
         return out;
     }
-    let RestoreAnswer { cluster, groups, users, acls, quotas, .. } = restored;
+    let RestoreReport { cluster, groups, users, acls, quotas, .. } = restored;
     let with = [
         (*groups, "the offsets of", "consumer group", "consumer groups"),
         (*users, "", "user", "users"),
@@ -151,7 +150,8 @@ fn render_restored(restored: &RestoreAnswer, request: &RestoreRequest, width: Op
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::RestoredTopic;
+    use chronik_admin_types::build;
+    use chronik_admin_types::v1::RestoredTopic;
 
     use super::*;
     use crate::support::table::at_each_width;
@@ -165,7 +165,7 @@ mod tests {
             missing,
             obstacle: obstacle.map(ToOwned::to_owned),
         };
-        let restored = RestoreAnswer {
+        let restored = build!(RestoreReport {
             cluster: "28ec53d931a948c58c8cff9c2c402d97".into(),
             topics: vec![
                 topic("orders", 6_060_051, 0, None),
@@ -175,7 +175,7 @@ mod tests {
             users: 1,
             acls: 7,
             quotas: 0,
-        };
+        });
         insta::assert_snapshot!(
             "restored",
             at_each_width(|width| render_restored(&restored, &RestoreRequest::default(), width))

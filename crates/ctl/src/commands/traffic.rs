@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::v1::{RackTraffic, TrafficFlow, TrafficSaving};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::admin::units::{bytes, grouped};
-use chronik_common::admin::v1::{RackTraffic, TrafficFlow, TrafficSaving};
 use chronik_common::screen::{hanging, line};
 use clap::Args;
 

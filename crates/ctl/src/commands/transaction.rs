@@ -5,9 +5,9 @@
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
+use chronik_admin_types::v1::{AbortTransactionRequest, TransactionView, UnfinishedTransactions};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{count, duration, seconds_between};
-use chronik_common::admin::v1::{AbortTransactionRequest, TransactionView, UnfinishedTransactions};
 use chronik_common::now_ms;
 use chronik_common::screen::{broken, visible, width};
 use clap::{Args, Subcommand, ValueEnum};
@@ -226,7 +226,7 @@ fn rows(transactions: &[TransactionView], now_ms: i64, width: Option<u16>) -> St
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::{TransactionPartition, TransactionState};
+    use chronik_admin_types::v1::{TransactionPartition, TransactionState};
 
     use super::*;
     use crate::support::table::at_each_width;

@@ -1,7 +1,7 @@
 //! `undo`: reverts an audited change.
 
+use chronik_admin_types::v1::{Effect, UNDO, UndoOutcome, UndoRequest, UndoResult};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{Effect, UndoAnswer, UndoOutcome, UndoReport, UndoRequest};
 use chronik_common::screen::{hanging, width};
 use clap::Args;
 
@@ -39,7 +39,7 @@ impl UndoArgs {
             call.pass(&self.change, &what, Risk::Harmless).map(|()| Warning::default())?
         } else {
             let (plan, hazards) =
-                client.with_hazards(async |client| client.undo(&self.id, &request).await).await?;
+                client.with_hazards(async |client| client.send(&UNDO, [&self.id], &request).await).await?;
             let needs_yes = plan.destructive || effect::starts_compaction(&plan.changes);
             let preview = Preview {
                 text: describe(&plan, width()),
@@ -49,19 +49,18 @@ impl UndoArgs {
             preview::confirm(call, &self.change, &what, preview, &hazards, risk)?
         };
         request.dry_run = self.change.dry_run;
-        let undone = client.undo_with_report(&self.id, &request).await?;
-        let table = |width| describe(&undone.answer, width) + verdict(&undone);
-        let report = render_response(&self.common, "ChangeUndone", &undone, table, || {
-            vec![undone.answer.object.clone()]
-        })?;
+        let undone = client.send(&UNDO, [&self.id], &request).await?;
+        let table = |width| describe(&undone, width) + verdict(&undone);
+        let report =
+            render_response(&self.common, "ChangeUndone", &undone, table, || vec![undone.object.clone()])?;
         warning.print(call);
         Ok(with_hint(report, call, &client, &self.common))
     }
 }
 
-fn verdict(report: &UndoReport) -> &'static str {
+fn verdict(report: &UndoResult) -> &'static str {
     match report.outcome {
-        _ if report.answer.dry_run => preview::DRY_RUN,
+        _ if report.dry_run => preview::DRY_RUN,
         UndoOutcome::Undone => "\nThe change is undone.\n",
         UndoOutcome::Partial => {
             "\nThe values are restored, but not everything is as it was before the change.\n"
@@ -72,7 +71,7 @@ fn verdict(report: &UndoReport) -> &'static str {
 
 const TABLE: [Column; 3] = [text("VALUE", 0), prose("FROM", 0), prose("TO", 0)];
 
-fn describe(response: &UndoAnswer, width: Option<u16>) -> String {
+fn describe(response: &UndoResult, width: Option<u16>) -> String {
     let change = format!("{} at {} UTC", response.action, time::moment(response.at_ms));
     let mut out = facts(&[("Change", change), ("Object", response.object.clone())]);
     let cell = |value: &Option<String>| known(value.clone(), |value| value);

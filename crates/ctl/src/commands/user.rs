@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{
+    CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, USER_USAGE, UserView,
+};
 use chronik_common::CommandLine;
 use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{
-    CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, USER_USAGE, UserView,
-};
 use chronik_common::screen::{visible, width};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use chronik_admin_types::v1::LIST_GROUPS;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
 use chronik_common::admin::{AdminClient, AdminError};
@@ -129,7 +130,7 @@ impl BulkChange<'_> {
                 (client.topics(false).await?.topics.into_iter().map(|it| it.topic).collect(), Vec::new())
             }
             Objects::Groups => {
-                let all = client.groups().await?;
+                let all = client.fetch(&LIST_GROUPS, [], &[]).await?;
                 (all.groups.into_iter().map(|it| it.group).collect(), all.missing_nodes)
             }
         };

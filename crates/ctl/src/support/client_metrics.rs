@@ -1,7 +1,7 @@
 //! Renders the metrics that clients push, for `client list` and `why group`.
 
+use chronik_admin_types::v1::{ClientMetrics, ConnectionInfo};
 use chronik_common::admin::units::{duration, grouped};
-use chronik_common::admin::v1::{ClientMetrics, ConnectionWithMetrics};
 
 use super::table::{Column, known, number, prose, render, text, whole};
 
@@ -39,21 +39,16 @@ fn busy(idle_ratio: f64) -> String {
 }
 
 /// Renders a table of the producers and one of the consumers, each after a blank line. Empty if no client pushes.
-pub(crate) fn tables(connections: &[ConnectionWithMetrics], width: Option<u16>) -> String {
+pub(crate) fn tables(connections: &[ConnectionInfo], width: Option<u16>) -> String {
     table("producers", &PRODUCERS, connections, width) + &table("consumers", &CONSUMERS, connections, width)
 }
 
-fn table(
-    kind: &str,
-    figures: &[Figure],
-    connections: &[ConnectionWithMetrics],
-    width: Option<u16>,
-) -> String {
+fn table(kind: &str, figures: &[Figure], connections: &[ConnectionInfo], width: Option<u16>) -> String {
     let is_of_kind = |metrics: &&ClientMetrics| {
         figures.iter().any(|(name, ..)| *name != THROTTLED.0 && metrics.values.contains_key(*name))
     };
-    let row = |ConnectionWithMetrics { connection, metrics }: &ConnectionWithMetrics| {
-        let metrics = metrics.as_ref().filter(is_of_kind)?;
+    let row = |connection: &ConnectionInfo| {
+        let metrics = connection.metrics.as_ref().filter(is_of_kind)?;
         let client_id = known(connection.client_id.as_ref(), String::clone);
         let mut cells = vec![client_id, connection.address.clone()];
         cells.extend(
@@ -74,24 +69,23 @@ fn table(
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::ClientConnection;
+    use chronik_admin_types::build;
 
     use super::*;
     use crate::support::table::at_each_width;
 
     #[test]
     fn producers_and_consumers_have_their_own_columns() {
-        let client = |id: &str, values: &[(&str, f64)]| ConnectionWithMetrics {
-            connection: ClientConnection {
+        let client = |id: &str, values: &[(&str, f64)]| {
+            build!(ConnectionInfo {
                 client_id: Some(id.into()),
                 address: "10.0.3.17:51234".into(),
-                ..ClientConnection::default()
-            },
-            metrics: Some(ClientMetrics {
-                age_ms: 4_000,
-                group: None,
-                values: values.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect(),
-            }),
+                metrics: Some(ClientMetrics {
+                    age_ms: 4_000,
+                    group: None,
+                    values: values.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect(),
+                }),
+            })
         };
         let clients = [
             client(

@@ -10,8 +10,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_acl::Operation;
+use chronik_admin_types::v1::{LIST_AUDIT, LIST_GROUPS, TransactionState};
 use chronik_common::admin::command::CommonArgs;
-use chronik_common::admin::v1::TransactionState;
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::config::Environment;
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
@@ -79,7 +79,7 @@ async fn key_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
 }
 
 async fn client_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
-    let connections = client.connections(&[("limit", "10000".to_owned())]).await?.connections;
+    let connections = client.list_connections(&[("limit", "10000".to_owned())]).await?.connections;
     Ok(connections.into_iter().filter_map(|it| it.client_id).collect::<BTreeSet<_>>().into_iter().collect())
 }
 
@@ -167,7 +167,7 @@ pub(crate) fn groups() -> ArgValueCandidates {
 }
 
 async fn group_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
-    Ok(client.groups().await?.groups.into_iter().map(|group| group.group).collect())
+    Ok(client.fetch(&LIST_GROUPS, [], &[]).await?.groups.into_iter().map(|group| group.group).collect())
 }
 
 /// Names of cluster links.
@@ -181,7 +181,8 @@ pub(crate) fn links() -> ArgValueCandidates {
 pub(crate) fn audit_ids() -> ArgValueCandidates {
     ArgValueCandidates::new(|| {
         live(async |client| {
-            let entries = client.audit(&[("limit", "20".to_owned())]).await?.entries.into_iter();
+            let log = client.fetch(&LIST_AUDIT, [], &[("limit", "20".to_owned())]).await?;
+            let entries = log.entries.into_iter().map(|it| it.entry);
             Ok(entries.filter(|entry| entry.result == "ok").map(|entry| entry.id).collect())
         })
     })

@@ -1,9 +1,9 @@
 //! Shows what a change of a topic does, in a dry run and before a user confirms the change: which groups lose
 //! records, and who uses the topic.
 
+use chronik_admin_types::v1::{ChangedValue, Effect, TopicAnswer, TopicClient, TopicClients};
 use chronik_common::CommandLine;
 use chronik_common::admin::units::{bytes, count, duration};
-use chronik_common::admin::v1::{ChangedValue, Effect, TopicAnswer, TopicClient, TopicClients};
 
 use super::table::{Column, known, missing, number, prose, quantity, render, text};
 
@@ -141,7 +141,7 @@ fn ago(ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::GroupLoss;
+    use chronik_admin_types::v1::GroupLoss;
 
     use super::*;
     use crate::support::table::at_each_width;

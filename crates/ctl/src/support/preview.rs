@@ -3,8 +3,8 @@
 //! Must never: stop a script that needed no `--yes` in an earlier release, or write to standard error before an error
 //! that a script parses.
 
+use chronik_admin_types::v1::{Hazard, Hazards};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, unconfirmed_warning};
-use chronik_common::admin::v1::{Hazard, Hazards};
 use chronik_common::admin::{AdminClient, AdminError, Proposal};
 use chronik_common::screen::{hanging, width};
 use serde::Serialize;

@@ -10,8 +10,8 @@ use chronik_acl::{
     Binding, EVERY_PRINCIPAL, Operation, Pattern, PatternType, ResourceType, WILDCARD, host_text,
     operations_on,
 };
+use chronik_admin_types::v1::QuotaEntity;
 use chronik_common::CommandLine;
-use chronik_common::admin::v1::QuotaEntity;
 use chronik_common::screen::visible;
 use chronik_util::validate_topic_name;
 

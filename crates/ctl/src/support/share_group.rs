@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use chronik_admin_types::v1::{GroupInfo, GroupPartition, ShareDetail, SharePartition};
 use chronik_common::CommandLine;
 use chronik_common::admin::command::CommonArgs;
+use chronik_common::admin::explain::{explain_share, holder, stuck_partition};
 use chronik_common::admin::units::{count, duration, grouped, seconds_between};
-use chronik_common::admin::v1::{GroupDetail, GroupPartition, ShareDetail, SharePartition};
-use chronik_common::admin::{explain_share, holder, in_flight, offset_range, stuck_partition};
+use chronik_common::admin::{in_flight, offset_range};
 use chronik_common::screen::{hanging, line};
 
 use super::call::Call;
@@ -37,7 +38,7 @@ const IN_FLIGHT: [Column; 7] = [
 ];
 
 /// Renders the group's totals and settings, and what holds it up.
-pub(crate) fn head(group: &GroupDetail, share: &ShareDetail, now_ms: i64, width: Option<u16>) -> String {
+pub(crate) fn head(group: &GroupInfo, share: &ShareDetail, now_ms: i64, width: Option<u16>) -> String {
     let summary = &group.summary;
     let limits = format!(
         "{} deliveries, locks of {}, windows of {}",
@@ -81,7 +82,7 @@ fn age(timestamp_ms: Option<i64>, now_ms: i64) -> String {
 }
 
 /// Renders the partitions and their records in flight.
-pub(crate) fn tables(group: &GroupDetail, share: &ShareDetail, now_ms: i64, width: Option<u16>) -> String {
+pub(crate) fn tables(group: &GroupInfo, share: &ShareDetail, now_ms: i64, width: Option<u16>) -> String {
     if group.partitions.is_empty() {
         return "The group has not fetched from any partition yet.\n".to_owned();
     }
@@ -113,7 +114,7 @@ fn window(partition: &SharePartition) -> &'static str {
     }
 }
 
-fn in_flight_table(group: &GroupDetail, share: &ShareDetail, width: Option<u16>) -> String {
+fn in_flight_table(group: &GroupInfo, share: &ShareDetail, width: Option<u16>) -> String {
     let ranges = in_flight(share);
     if ranges.is_empty() {
         return String::new();
@@ -141,7 +142,7 @@ fn in_flight_table(group: &GroupDetail, share: &ShareDetail, width: Option<u16>)
 
 /// Suggests the commands for a record that holds up a window, and for discarded records.
 pub(crate) fn next_steps(
-    group: &GroupDetail,
+    group: &GroupInfo,
     share: &ShareDetail,
     call: &Call<'_>,
     common: &CommonArgs,
@@ -165,14 +166,13 @@ pub(crate) fn next_steps(
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::GroupDescription;
 
     use super::*;
     use crate::support::table::at_each_width;
 
     #[test]
     fn a_description_names_the_record_that_holds_up_a_window_and_its_holder() {
-        let group: GroupDescription = serde_json::from_value(serde_json::json!({
+        let group: GroupInfo = serde_json::from_value(serde_json::json!({
             "group": "workers", "state": "Stable", "coordinator": 2, "members": 1, "first_unread_ms": 0,
             "stuck_on": "jobs-0", "protocol": "share",
             "members_detail": [{ "member_id": "m1", "client_id": "app\u{1b}", "host": "/10.0.0.9" }],

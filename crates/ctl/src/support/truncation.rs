@@ -1,8 +1,8 @@
 //! Reports that a list is incomplete: below a table, or on standard error if a script reads the output.
 
+use chronik_admin_types::v1::Truncation;
 use chronik_common::admin::command::{CommonArgs, Output, Report};
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::v1::Truncation;
 use chronik_common::screen::{hanging, width};
 
 use super::call::Call;

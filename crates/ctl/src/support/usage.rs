@@ -2,9 +2,9 @@
 //!
 //! Must never: show an object as unused for longer than the records of all nodes prove.
 
+use chronik_admin_types::v1::{Endpoint, ObjectUsage, SecretClient, UsageReport};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::units::{duration, seconds_between};
-use chronik_common::admin::v1::{Endpoint, ObjectUsage, SecretClient, UsageReport};
 use chronik_common::screen::hanging;
 use serde::Serialize;
 

@@ -1,8 +1,8 @@
 //! The ACLs and quotas that name a user, and outlive it.
 
+use chronik_admin_types::v1::{AclEntry, QuotaView, quota_entity_text};
 use chronik_common::CommandLine;
 use chronik_common::admin::command::CommonArgs;
-use chronik_common::admin::v1::{AclEntry, QuotaView, quota_entity_text};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::screen::{hanging, line, paragraph};
 use serde::Serialize;

@@ -1,7 +1,7 @@
 //! Fetches and renders the vital signs of clients.
 
+use chronik_admin_types::v1::{ClientList, ClientVitals, LIST_CLIENTS};
 use chronik_common::admin::units::{bytes, count, duration, grouped};
-use chronik_common::admin::v1::{ClientList, ClientVitals, LIST_CLIENTS};
 use chronik_common::admin::{AdminClient, AdminError, Query, ids};
 use chronik_common::screen::hanging;
 

@@ -1,6 +1,6 @@
 //! What happened to the selected object, newest first.
 
-use chronik_common::admin::v1::{Event, EventKind, PartitionView};
+use chronik_admin_types::v1::{Event, EventKind, PartitionView};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

@@ -1,8 +1,8 @@
 //! The details of a client: its diagnoses with their remedies, its traffic and latency, and its errors.
 
+use chronik_admin_types::v1::ClientVitals;
 use chronik_common::CommandLine;
 use chronik_common::admin::units::{count, duration, grouped};
-use chronik_common::admin::v1::ClientVitals;
 use chronik_common::admin::{human_bytes, ids};
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;

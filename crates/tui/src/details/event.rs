@@ -1,6 +1,6 @@
 //! The details of an event: everything that it touched, what explains it, and what it explains.
 
-use chronik_common::admin::v1::Event;
+use chronik_admin_types::v1::Event;
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

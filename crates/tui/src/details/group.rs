@@ -3,13 +3,13 @@
 
 use std::collections::HashMap;
 
+use chronik_admin_types::v1::{
+    GroupInfo, GroupPartition, GroupSummary, ShareDetail, SharePartition, StreamsDetail,
+};
+use chronik_common::admin::explain::{explain_share, explain_stuck, holder, stuck_partition};
 use chronik_common::admin::names::shorten_one;
 use chronik_common::admin::units::{count, duration, grouped, seconds_between};
-use chronik_common::admin::v1::{
-    GroupDescription, GroupDetail, GroupPartition, GroupSummary, GroupWithTasks, ShareDetail, SharePartition,
-    StreamsDetail,
-};
-use chronik_common::admin::{explain_share, explain_stuck, holder, in_flight, offset_range, stuck_partition};
+use chronik_common::admin::{in_flight, offset_range};
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -41,7 +41,7 @@ pub(crate) enum Part {
     Partitions,
 }
 
-fn get(look: Look<'_>, index: usize) -> Option<(&GroupSummary, Option<&GroupWithTasks>)> {
+fn get(look: Look<'_>, index: usize) -> Option<(&GroupSummary, Option<&GroupInfo>)> {
     let group = look.data.groups().get(index)?;
     // For a past moment only the lag is known.
     Some((group, look.data.queries.group(&group.group).filter(|_| look.state.is_present())))
@@ -86,16 +86,13 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
         }
         (Part::Lag, _) => lag(look, group, buffer, area),
         (Part::Unread, Some(detail)) => unread(detail, buffer, area),
-        (
-            Part::InFlight,
-            Some(GroupWithTasks { description: GroupDescription { detail, share: Some(share) }, .. }),
-        ) => {
+        (Part::InFlight, Some(detail @ GroupInfo { share: Some(share), .. })) => {
             records_in_flight(detail, share, buffer, area);
         }
-        (Part::Members, Some(GroupWithTasks { description, streams: Some(streams) }))
+        (Part::Members, Some(detail @ GroupInfo { streams: Some(streams), .. }))
             if !streams.members.is_empty() =>
         {
-            tasks(description, streams, buffer, area);
+            tasks(detail, streams, buffer, area);
         }
         (Part::Members, Some(detail)) => members(detail, buffer, area),
         (Part::Partitions, Some(detail)) => partitions(detail, look.data.now_ms, buffer, area),
@@ -108,12 +105,12 @@ fn title(partition: &GroupPartition) -> String {
     format!("{}-{}", partition.topic, partition.partition)
 }
 
-fn worst(detail: &GroupDetail) -> Option<&GroupPartition> {
+fn worst(detail: &GroupInfo) -> Option<&GroupPartition> {
     detail.partitions.iter().filter(|partition| partition.lag > Some(0)).max_by_key(|partition| partition.lag)
 }
 
 /// Says what holds the group up, if anything does.
-fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupWithTasks>) -> Vec<Paragraph> {
+fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupInfo>) -> Vec<Paragraph> {
     let said = |mark, marked, text: String| Paragraph {
         mark,
         marked,
@@ -125,8 +122,7 @@ fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupWithTasks>
     {
         return vec![said("!", WARNING, format!("No task is assigned. {problem}"))];
     }
-    let detail = detail.map(|detail| &detail.description);
-    if let Some(GroupDescription { detail, share: Some(share) }) = detail {
+    if let Some(detail @ GroupInfo { share: Some(share), .. }) = detail {
         let problems = explain_share(detail, share, look.data.now_ms);
         if !problems.is_empty() {
             return problems.into_iter().map(|text| said("!", WARNING, text)).collect();
@@ -168,7 +164,7 @@ fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupWithTasks>
 }
 
 /// Draws one bar for each partition.
-fn unread(detail: &GroupDetail, buffer: &mut Buffer, area: Rect) {
+fn unread(detail: &GroupInfo, buffer: &mut Buffer, area: Rect) {
     let values: Vec<f64> = detail.partitions.iter().map(|one| one.lag.unwrap_or(0).max(0) as f64).collect();
     let plot = Rect {
         x: area.x + 1,
@@ -240,7 +236,7 @@ const IN_FLIGHT: [Heading; 5] = [
     ("lock", 6, true),
 ];
 
-fn records_in_flight(detail: &GroupDetail, share: &ShareDetail, buffer: &mut Buffer, area: Rect) {
+fn records_in_flight(detail: &GroupInfo, share: &ShareDetail, buffer: &mut Buffer, area: Rect) {
     let total = |field: fn(&SharePartition) -> u64| grouped(share.partitions.iter().map(field).sum());
     let bound = if share.unavailable.is_empty() { "" } else { "at least " };
     let note =
@@ -259,7 +255,7 @@ fn records_in_flight(detail: &GroupDetail, share: &ShareDetail, buffer: &mut Buf
 }
 
 /// Returns the lag of each member or, in a share group, the records that it holds.
-fn records_by_member(detail: &GroupDescription) -> HashMap<Option<&str>, i64> {
+fn records_by_member(detail: &GroupInfo) -> HashMap<Option<&str>, i64> {
     let mut sums = HashMap::new();
     let mut add = |member, records: i64| *sums.entry(member).or_default() += records;
     match &detail.share {
@@ -274,7 +270,7 @@ fn records_by_member(detail: &GroupDescription) -> HashMap<Option<&str>, i64> {
 }
 
 /// Draws the members. Those with the most to read come first.
-fn members(detail: &GroupDescription, buffer: &mut Buffer, area: Rect) {
+fn members(detail: &GroupInfo, buffer: &mut Buffer, area: Rect) {
     let (mut headings, mut order) = (MEMBERS, "highest lag first");
     if detail.share.is_some() {
         (headings[3].0, order) = ("acquired", "most records first");
@@ -301,7 +297,7 @@ fn members(detail: &GroupDescription, buffer: &mut Buffer, area: Rect) {
 }
 
 /// Draws the members of a Streams group with their tasks. Those with the most to read come first.
-fn tasks(detail: &GroupDescription, streams: &StreamsDetail, buffer: &mut Buffer, area: Rect) {
+fn tasks(detail: &GroupInfo, streams: &StreamsDetail, buffer: &mut Buffer, area: Rect) {
     let (active, standby) =
         streams.members.iter().fold((0, 0), |sum, it| (sum.0 + it.active.len(), sum.1 + it.standby.len()));
     let all: i64 = streams.subtopologies.iter().map(|it| i64::from(it.tasks)).sum();
@@ -326,7 +322,7 @@ fn tasks(detail: &GroupDescription, streams: &StreamsDetail, buffer: &mut Buffer
 }
 
 /// Draws the group's position in each partition: the stuck one first, then those with the highest lag.
-fn partitions(detail: &GroupDescription, now_ms: i64, buffer: &mut Buffer, area: Rect) {
+fn partitions(detail: &GroupInfo, now_ms: i64, buffer: &mut Buffer, area: Rect) {
     rule(buffer, area, "partitions", "highest lag first", false);
     let stuck = stuck_partition(detail);
     let mut partitions: Vec<&GroupPartition> = detail.partitions.iter().collect();

@@ -1,8 +1,8 @@
 //! The details of a node: its last hour, what is on it, and what happens if it stops now.
 
+use chronik_admin_types::v1::{CanStop, NodeView, PartitionView, Severity};
 use chronik_common::admin::Role;
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::v1::{CanStop, NodeView, PartitionView, Severity};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

@@ -1,8 +1,8 @@
 //! The details of a partition: each of its replicas, how far they were behind, its topic, and what happened to it.
 
+use chronik_admin_types::v1::{Follower, PartitionView};
 use chronik_common::admin::human_bytes;
 use chronik_common::admin::units::{duration, grouped, seconds_between};
-use chronik_common::admin::v1::{Follower, PartitionView};
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

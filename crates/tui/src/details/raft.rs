@@ -1,8 +1,8 @@
 //! The details of a Raft group. Its log is drawn as a ruler that ends with the leader's log and begins a little before
 //! the worst follower. Beside it stands which nodes the majority depends on.
 
+use chronik_admin_types::v1::{Event, RaftView, partition_named};
 use chronik_common::admin::units::{duration, grouped};
-use chronik_common::admin::v1::{Event, RaftView, partition_named};
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

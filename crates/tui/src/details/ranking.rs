@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use chronik_admin_types::v1::PartitionView;
 use chronik_common::admin::names::shorten;
-use chronik_common::admin::v1::PartitionView;
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

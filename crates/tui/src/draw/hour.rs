@@ -1,6 +1,6 @@
 //! Draws the last hour as a bar. Each column shows the worst condition of its time, so that no short fault is lost.
 
-use chronik_common::admin::v1::Verdict;
+use chronik_admin_types::v1::Verdict;
 use ratatui::style::Style;
 use ratatui::text::Span;
 

@@ -1,7 +1,7 @@
 //! Shows what happened, newest first, with one line for each cause.
 
+use chronik_admin_types::v1::Event;
 use chronik_common::admin::names::shorten_one;
-use chronik_common::admin::v1::Event;
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

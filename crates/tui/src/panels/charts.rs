@@ -32,8 +32,7 @@ pub(crate) enum Chart {
 
 /// Returns the moment from which on the cluster has not been healthy; `None` if it is healthy.
 pub(crate) fn mark(data: Data<'_>) -> Option<i64> {
-    let is_healthy =
-        data.model.cluster.as_ref()?.health.verdict == chronik_common::admin::v1::Verdict::Healthy;
+    let is_healthy = data.model.cluster.as_ref()?.health.verdict == chronik_admin_types::v1::Verdict::Healthy;
     head::since(data).filter(|_| !is_healthy)
 }
 

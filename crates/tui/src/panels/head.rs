@@ -2,8 +2,8 @@
 //!
 //! Must never leave out the verdict or the time; names and counters that are 0 go first.
 
+use chronik_admin_types::v1::{PartitionState, Scrubbed, Severity, TOLERANCE_FINDINGS, Verdict};
 use chronik_common::admin::units::{duration, grouped, seconds_between};
-use chronik_common::admin::v1::{PartitionState, Scrubbed, Severity, TOLERANCE_FINDINGS, Verdict};
 use chronik_common::admin::{NodeState, human_bytes};
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;

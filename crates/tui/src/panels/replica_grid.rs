@@ -3,8 +3,8 @@
 
 use std::collections::HashMap;
 
+use chronik_admin_types::v1::{PartitionState, PartitionView};
 use chronik_common::admin::names::shorten;
-use chronik_common::admin::v1::{PartitionState, PartitionView};
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

@@ -1,8 +1,8 @@
 //! The last row of the map: what its signs mean, or what is known about the partition under the cursor.
 
+use chronik_admin_types::v1::PartitionView;
 use chronik_common::admin::human_bytes;
 use chronik_common::admin::names::shorten_one;
-use chronik_common::admin::v1::PartitionView;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;

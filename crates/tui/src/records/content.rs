@@ -2,8 +2,8 @@
 //!
 //! Every row has passed through `chronik_common::record_text`. The size of the result is bounded.
 
+use chronik_admin_types::v1::{RecordBytes, RecordView};
 use chronik_common::admin::human_bytes;
-use chronik_common::admin::v1::{RecordBytes, RecordView};
 use chronik_common::record_text::{escaped, hex, hex_dump};
 use serde::de::IgnoredAny;
 
@@ -227,7 +227,7 @@ fn wrapped(row: Row, columns: usize) -> Vec<Row> {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::RecordHeader;
+    use chronik_admin_types::v1::RecordHeader;
     use proptest::prelude::*;
 
     use super::*;

@@ -6,11 +6,12 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use chronik_common::admin::v1::{
-    GroupDetail, PartitionOffsets, ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest, RecordPage,
-    RecordView, SkippedOffsets,
+use chronik_admin_types::v1::{
+    DESCRIBE_GROUP, GroupInfo, PartitionOffsets, ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest,
+    RecordPage, RecordView, SkippedOffsets,
 };
-use chronik_common::admin::{AdminClient, AdminError, stuck_partition};
+use chronik_common::admin::explain::stuck_partition;
+use chronik_common::admin::{AdminClient, AdminError};
 use futures::future::try_join_all;
 
 use super::{At, PartitionName, Seek, SeekResult};
@@ -22,7 +23,7 @@ const PARTITIONS_AT_ONCE: usize = 8;
 pub(crate) trait Source {
     async fn offsets(&self, topic: &str, request: RecordOffsetsRequest) -> Result<RecordOffsets, String>;
     async fn read(&self, topic: &str, request: ReadRecordsRequest) -> Result<RecordPage, String>;
-    async fn committed(&self, group: &str) -> Result<GroupDetail, String>;
+    async fn committed(&self, group: &str) -> Result<GroupInfo, String>;
 }
 
 impl Source for AdminClient {
@@ -34,8 +35,8 @@ impl Source for AdminClient {
         self.read_records(topic, &request).await.map_err(cause)
     }
 
-    async fn committed(&self, group: &str) -> Result<GroupDetail, String> {
-        self.group(group).await.map_err(cause)
+    async fn committed(&self, group: &str) -> Result<GroupInfo, String> {
+        self.fetch(&DESCRIBE_GROUP, [group], &[]).await.map_err(cause)
     }
 }
 
@@ -311,7 +312,7 @@ mod tests {
             })
         }
 
-        async fn committed(&self, _: &str) -> Result<GroupDetail, String> {
+        async fn committed(&self, _: &str) -> Result<GroupInfo, String> {
             let partition = |index, lag| serde_json::json!({ "topic": "t", "partition": index, "committed": self.committed, "lag": lag });
             let group = serde_json::json!({
                 "group": "g", "state": "Stable", "coordinator": 1, "members": 1, "stuck_on": "t-1",

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{RecordBytes, RecordView};
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::v1::{RecordBytes, RecordView};
 use chronik_schema::{Decoder, Field};
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinSet;

@@ -1,7 +1,7 @@
 //! The confirmation dialog. It shows what the change would do, and the equivalent command. Cancel has the
 //! initial focus.
 
-use chronik_common::admin::v1::{PartitionState, PartitionView};
+use chronik_admin_types::v1::{PartitionState, PartitionView};
 
 use super::{Prompt, State};
 use crate::act::Act;

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use chronik_common::admin::v1::{Event, EventKind};
+use chronik_admin_types::v1::{Event, EventKind};
 
 /// How many events are kept.
 const KEPT: usize = 10_000;

@@ -1,6 +1,6 @@
 //! Decides which rows of a view are listed, and in which order.
 
-use chronik_common::admin::v1::PartitionState;
+use chronik_admin_types::v1::PartitionState;
 
 use super::Data;
 use crate::views::{Order, Rows};

@@ -1,6 +1,6 @@
 //! Opens the selection, and returns to the previous place.
 
-use chronik_common::admin::v1::{Finding, PartitionState};
+use chronik_admin_types::v1::{Finding, PartitionState};
 
 use super::cursor::Cursor;
 use super::listing::{Choice, Within};

@@ -3,7 +3,7 @@
 //! What the server would reject in any case is rejected here, while the user can still correct it. The server
 //! has the last word.
 
-use chronik_common::admin::v1::{NodeView, PartitionView};
+use chronik_admin_types::v1::{NodeView, PartitionView};
 use chronik_common::admin::{NodeState, ids};
 
 use super::Data;

@@ -1,8 +1,8 @@
 //! Queries for data that is not in the stream, sent while it is shown: a consumer group's partitions, whether a
 //! node can be stopped, a topic's settings, and the clients.
 
+use chronik_admin_types::v1::{CanStop, ClientList, GroupInfo};
 use chronik_common::admin::units::{duration, seconds_between};
-use chronik_common::admin::v1::{CanStop, ClientList, GroupWithTasks};
 
 use super::State;
 use crate::event::{QueryResult, Question, TopicReport};
@@ -43,7 +43,7 @@ impl QueryCache {
     }
 
     /// Returns the partitions and members of a group, if the last response was about that group.
-    pub fn group(&self, name: &str) -> Option<&GroupWithTasks> {
+    pub fn group(&self, name: &str) -> Option<&GroupInfo> {
         match &self.received {
             Some(QueryResult::Group(group)) if group.summary.group == name => Some(group),
             _ => None,

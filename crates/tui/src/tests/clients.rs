@@ -1,6 +1,6 @@
 //! Tests of the clients view.
 
-use chronik_common::admin::v1::ClientList;
+use chronik_admin_types::v1::ClientList;
 
 use super::fixture::{NOW, dashboard, types};
 use super::screens::screen;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use proptest::prelude::*;
 
-use chronik_common::admin::v1::{Delta, PartitionState};
+use chronik_admin_types::v1::{Delta, PartitionState};
 
 use super::fixture::{NOW, apply_delta, dashboard, group, partition, snapshot, types};
 use super::reducer::delta;

@@ -1,6 +1,6 @@
 //! Tests of going back further than an hour. It is 08:00.
 
-use chronik_common::admin::v1::{EventKind, NodePast, Past, Snapshot, Verdict, VerdictFrom};
+use chronik_admin_types::v1::{EventKind, NodePast, Past, Snapshot, Verdict, VerdictFrom};
 
 use super::fixture::{NOW, dashboard, happened, snapshot, types};
 use super::screens::screen;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     Delta, Event as JournalEvent, EventKind, Finding, Follower, GroupSummary, HealthReport, NodeView,
     PartitionState, PartitionView, RaftView, Severity, Snapshot, Verdict,
 };

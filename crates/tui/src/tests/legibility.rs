@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     EventKind, Finding, GroupSummary, PartitionState, PartitionView, Severity, Snapshot,
 };
 

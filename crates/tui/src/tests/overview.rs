@@ -25,7 +25,7 @@ fn what_is_to_do_leads_to_the_objects_of_it_and_back() {
     state.on(Event::Key(Key::Esc));
     types(&mut state, "jj");
     enter(&mut state);
-    let within = Some(Within::State(chronik_common::admin::v1::PartitionState::UnderReplicated));
+    let within = Some(Within::State(chronik_admin_types::v1::PartitionState::UnderReplicated));
     assert_eq!((state.view, &state.choice.within, state.listed.len()), (View::Partitions, &within, 621));
     state.on(Event::Key(Key::Esc));
     assert_eq!((state.view, state.selected()), (View::Overview, 2));

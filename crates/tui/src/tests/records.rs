@@ -1,6 +1,6 @@
 //! Tests of the records view.
 
-use chronik_common::admin::v1::{RecordHeader, RecordView};
+use chronik_admin_types::v1::{RecordHeader, RecordView};
 
 use super::fixture::{NOW, dashboard, types};
 use super::screens::screen;

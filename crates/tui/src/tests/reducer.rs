@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chronik_common::admin::v1::Delta;
+use chronik_admin_types::v1::Delta;
 use rustix::time::{ClockId, clock_gettime};
 
 use super::fixture::{NOW, dashboard, group, partition, snapshot, types};

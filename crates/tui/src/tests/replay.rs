@@ -1,6 +1,6 @@
 //! Tests of moving in a recording.
 
-use chronik_common::admin::v1::{Delta, EventKind};
+use chronik_admin_types::v1::{Delta, EventKind};
 use proptest::prelude::*;
 
 use super::fixture::{NOW, happened, partition, snapshot, types};

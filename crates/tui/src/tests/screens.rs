@@ -206,7 +206,7 @@ fn a_share_group_shows_its_records_in_flight() {
     state.on(Event::Key(Key::Enter));
     story::stuck(&mut state, story::CATCHING_UP);
     let mut group = state.data().queries.group("billing").unwrap().clone();
-    group.description.share = serde_json::from_value(serde_json::json!({
+    group.share = serde_json::from_value(serde_json::json!({
         "delivery_count_limit": 5, "lock_duration_ms": 30_000, "max_record_locks": 2000,
         "partitions": [{
             "topic": "orders", "partition": 17, "window_full": true, "acquired": 1, "discarded": 12,

@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{
-    CanStop, Delta, Event as JournalEvent, EventKind, Finding, Follower, GroupDescription, GroupDetail,
-    GroupMember, GroupPartition, GroupSummary, GroupWithTasks, HealthReport, NodePast, NodeView,
-    PartitionState, PartitionView, Past, RaftView, Severity, Snapshot, Verdict, VerdictFrom,
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{
+    CanStop, Delta, Event as JournalEvent, EventKind, Finding, Follower, GroupInfo, GroupMember,
+    GroupPartition, GroupSummary, HealthReport, NodePast, NodeView, PartitionState, PartitionView, Past,
+    RaftView, Severity, Snapshot, Verdict, VerdictFrom,
 };
 use chronik_common::admin::{BlockedOn, NodeState, OperationKind, OperationState, OperationView};
 
@@ -100,13 +101,12 @@ pub(super) fn stuck(state: &mut State, moment: i64) {
         host: format!("10.0.4.{}", 16 + number),
         assignment: (0..12).map(|index| format!("orders-{}", number * 12 + index)).collect(),
     };
-    let detail = GroupDetail {
-        summary: groups(moment)[0].clone(),
+    let group = build!(GroupInfo {
         protocol: "range".into(),
         members_detail: members.into_iter().enumerate().map(member).collect(),
         partitions: (0..48).map(partition).collect(),
-    };
-    let group = GroupWithTasks { description: GroupDescription { detail, share: None }, streams: None };
+        ..GroupInfo::new(groups(moment)[0].clone())
+    });
     state.on(Event::QueryFinished(QueryResult::Group(Box::new(group))));
 }
 

@@ -4,10 +4,10 @@
 
 use std::borrow::Cow;
 
+use chronik_admin_types::v1::{ClientList, ClientVitals};
 use chronik_common::CommandLine;
 use chronik_common::admin::ids;
 use chronik_common::admin::units::{duration, grouped};
-use chronik_common::admin::v1::{ClientList, ClientVitals};
 use ratatui::text::Line;
 
 use super::{Column, Order, Rows, column, count, ink, known, marked, names, number, short_rate, styled};

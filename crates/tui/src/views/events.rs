@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
+use chronik_admin_types::v1::{Event, EventKind};
 use chronik_common::CommandLine;
-use chronik_common::admin::v1::{Event, EventKind};
 use jiff::Timestamp;
 use ratatui::text::Line;
 

@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
+use chronik_admin_types::v1::GroupSummary;
 use chronik_common::CommandLine;
 use chronik_common::admin::units::{grouped, seconds_between};
-use chronik_common::admin::v1::GroupSummary;
 use ratatui::text::Line;
 
 use super::nodes::roughly;

@@ -17,7 +17,7 @@ mod topics;
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
-use chronik_common::admin::v1::PartitionState;
+use chronik_admin_types::v1::PartitionState;
 use chronik_common::screen::visible;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};

@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
+use chronik_admin_types::v1::PartitionView;
 use chronik_common::CommandLine;
 use chronik_common::admin::human_bytes;
-use chronik_common::admin::v1::PartitionView;
 use ratatui::text::{Line, Span};
 
 use super::pace::Pace;

@@ -3,7 +3,7 @@
 //! Must never decide that a group is stuck. The nodes report that as `stuck_on`, so that `top`, `group list` and `why`
 //! agree. A lag that stays the same says nothing about it: every consumer of a busy topic has one.
 
-use chronik_common::admin::v1::GroupSummary;
+use chronik_admin_types::v1::GroupSummary;
 use ratatui::text::Line;
 
 use super::pace::Pace;

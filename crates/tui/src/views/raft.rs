@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
+use chronik_admin_types::v1::{Follower, RaftView};
 use chronik_common::CommandLine;
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::v1::{Follower, RaftView};
 use ratatui::text::{Line, Span};
 
 use super::{Column, Order, Rows, count, ink, known, names, nodes, number, wide};

@@ -14,7 +14,7 @@ use axum::Extension;
 use axum::body::Bytes;
 use axum::http::Uri;
 use axum::response::Response;
-use chronik_admin_types::v1::{Groups, Snapshot};
+use chronik_admin_types::v1::{GroupList, Snapshot, WATCH};
 use futures::FutureExt;
 use futures::future::FusedFuture;
 use parking_lot::Mutex;
@@ -80,7 +80,7 @@ struct SharedState {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::events::<Snapshot>("cluster", "/admin/v1/watch")
+        Route::events("cluster", &WATCH)
             .summary("Stream the full state once (event snapshot), then changes every second or, with many partitions, at least every five seconds (event delta, a Delta). The preceding hour is sent once (event past, a Past), and so is the preceding day in steps of five minutes (event day, a Past).")
             .query(&[STALE]).handler(watch),
     ]
@@ -148,7 +148,7 @@ fn pause(processor_time: Duration) -> Duration {
 async fn keep_looking(dashboards: Arc<Dashboards>, backend: Arc<dyn AdminBackend>) {
     let mut before: Option<Arc<Snapshot>> = None;
     let board = Arc::new(Mutex::new(Board::default()));
-    let mut groups = Groups { groups: Vec::new(), missing_nodes: Vec::new() };
+    let mut groups = GroupList::default();
     let mut next = Instant::now();
     let mut groups_due = next;
     loop {
@@ -160,7 +160,7 @@ async fn keep_looking(dashboards: Arc<Dashboards>, backend: Arc<dyn AdminBackend
         next = begun + PERIOD;
         if begun >= groups_due {
             groups_due = begun + GROUPS_PERIOD;
-            groups = backend.list_groups().await.map_or(groups, |typed| typed.listing.all);
+            groups = backend.list_groups().await.unwrap_or(groups);
         }
         let Some((state, looking)) = dashboard_state(&backend, groups.clone(), board.clone()).await else {
             continue;
@@ -178,7 +178,7 @@ async fn keep_looking(dashboards: Arc<Dashboards>, backend: Arc<dyn AdminBackend
 /// Returns everything that a dashboard shows, and the CPU time that this took.
 async fn dashboard_state(
     backend: &Arc<dyn AdminBackend>,
-    groups: Groups,
+    groups: GroupList,
     board: Arc<Mutex<Board>>,
 ) -> Option<(Snapshot, Duration)> {
     let (snapshot, operations) = tokio::join!(backend.cluster_snapshot(), backend.operations());

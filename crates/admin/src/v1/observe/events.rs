@@ -7,9 +7,10 @@ use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::Response;
 use axum::{Extension, Json};
+use chronik_admin_types::build;
 use chronik_admin_types::v1::{
-    AuditEntry, Event, EventKind, Events, EventsExcerpt, FINDING_KIND, LIST_EVENTS, Role, TIMELINE, Timeline,
-    TimelineExcerpt,
+    AuditEntry, Event, EventKind, EventPage, FINDING_KIND, LIST_EVENTS, Role, STREAM_EVENTS, TIMELINE,
+    TimelinePage,
 };
 use chronik_history::timeline::{may_concern, timeline};
 use chronik_history::{Entry, Page, Wanted};
@@ -39,7 +40,7 @@ const UNTIL: (&str, &str) = ("until_ms", "latest time; next_until_ms continues a
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::events::<Event>("cluster", "/admin/v1/events")
+        Route::events("cluster", &STREAM_EVENTS)
             .summary("Stream events as they occur (event event); resync is sent first if events are missing.")
             .query(&[STALE])
             .headers(&[("Last-Event-ID", "resume after this event id or journal position; default: from now on")]).handler(events),
@@ -64,7 +65,7 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 /// `GET /admin/v1/journal?since_ms=&limit=&kind=&object=`: the newest matching events; `object` is a part of a name.
-async fn journal(backend: Backend, uri: Uri) -> Result<Json<EventsExcerpt>, ApiError> {
+async fn journal(backend: Backend, uri: Uri) -> Result<Json<EventPage>, ApiError> {
     let query = Query::of(&uri, &["consistency", "since_ms", "until_ms", "limit", "kind", "object"])?;
     let since_ms: Option<i64> = query.number("since_ms")?;
     let limit = query.limit(USUAL_LIMIT)?;
@@ -85,8 +86,8 @@ async fn journal(backend: Backend, uri: Uri) -> Result<Json<EventsExcerpt>, ApiE
         backend.recall(Wanted { since_ms, until_ms, limit: limit + 1, fits: Box::new(fits) }).await;
     let truncation = recalled.keep_newest(limit);
     let events = recalled.entries.into_iter().filter_map(|entry| shown(is_admin, entry)).collect();
-    let journal = Events { events, position: recalled.end.map(|end| (end - 1).to_string()) };
-    Ok(Json(EventsExcerpt { journal, truncation }))
+    let position = recalled.end.map(|end| (end - 1).to_string());
+    Ok(Json(build!(EventPage { events, position, truncation })))
 }
 
 /// Whether the caller may read the audit log.
@@ -119,11 +120,7 @@ fn kind_named(name: &str) -> Result<EventKind, ApiError> {
 
 /// `GET /admin/v1/why/{object}?since_ms=`: everything that concerns an object, such as `orders`, `orders-3`,
 /// `node 2`, `group billing`.
-async fn why(
-    backend: Backend,
-    Path(object): Path<String>,
-    uri: Uri,
-) -> Result<Json<TimelineExcerpt>, ApiError> {
+async fn why(backend: Backend, Path(object): Path<String>, uri: Uri) -> Result<Json<TimelinePage>, ApiError> {
     let query = Query::of(&uri, &["consistency", "since_ms", "until_ms"])?;
     let until_ms = query.number("until_ms")?;
     let since_ms = Some(
@@ -136,14 +133,17 @@ async fn why(
     let fits = Box::new(move |entry: &Entry| may_see(is_admin, entry) && may_concern(&about, entry));
     let mut recalled = backend.recall(Wanted { since_ms, until_ms, limit: MOST_MOMENTS + 1, fits }).await;
     let truncation = recalled.keep_newest(MOST_MOMENTS);
-    let mut history =
-        Timeline { unavailable: recalled.end.is_none(), ..timeline(&object, &recalled.entries) };
+    let mut history = build!(TimelinePage {
+        unavailable: recalled.end.is_none(),
+        truncation,
+        ..timeline(&object, &recalled.entries)
+    });
     if !is_admin {
         for moment in &mut history.moments {
             (moment.by, moment.reason) = (None, None);
         }
     }
-    Ok(Json(TimelineExcerpt { timeline: history, truncation }))
+    Ok(Json(history))
 }
 
 /// `GET /admin/v1/events`: the events after `Last-Event-ID`, or new events only without that header. If events are

@@ -11,11 +11,13 @@ use axum::http::header::{ETAG, IF_NONE_MATCH};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::v1::{
-    BackupStatus, CAN_STOP_NODES, CanStop, CanStopNodes, FAULT_TOLERANCE, FaultTolerance, GROUP_CONFIGS,
-    GroupConfigs, HealthReport, LIST_NODES, NodeView, NodesWithForecast, PartitionView, Partitions,
-    RaftGroups, RaftView, Scrubbed, TopicConfigs, TopicDefinition, TopicDetail, Topics,
+    BACKUP_STATUS, BackupStatus, CAN_STOP_NODE, CAN_STOP_NODES, CanStop, CanStopNodes, DESCRIBE_NODE,
+    DESCRIBE_PARTITION, DESCRIBE_RAFT_GROUP, DESCRIBE_TOPIC, FAULT_TOLERANCE, FaultTolerance, GROUP_CONFIGS,
+    GroupConfigs, HEALTH_REPORT, HealthReport, LIST_NODES, LIST_PARTITIONS, LIST_RAFT_GROUPS, LIST_TOPICS,
+    NodeList, NodeView, PartitionView, Partitions, RaftGroups, RaftView, Scrubbed, TOPIC_CONFIGS,
+    TopicConfigs, TopicDefinition, TopicDetail, Topics,
 };
-use chronik_admin_types::{OperationView, Problem};
+use chronik_admin_types::{OperationView, Problem, build};
 use chronik_util::nearest;
 
 use super::query::{Query, bad, check_consistency, cursor_of};
@@ -53,16 +55,13 @@ pub(super) fn running(operations: &[OperationView]) -> Option<&OperationView> {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<HealthReport>("cluster", "get", "/admin/v1/health")
+        Route::read("cluster", &HEALTH_REPORT)
             .summary("Cluster health, with findings and remedies.")
             .query(&[STALE])
             .handler(health),
         Route::read("nodes", &LIST_NODES).summary("List nodes.").query(&[STALE]).handler(nodes),
-        Route::json::<NodeView>("nodes", "get", "/admin/v1/nodes/{id}")
-            .summary("Describe a node.")
-            .query(&[STALE])
-            .handler(node),
-        Route::json::<CanStop>("nodes", "get", "/admin/v1/nodes/{id}/can-stop")
+        Route::read("nodes", &DESCRIBE_NODE).summary("Describe a node.").query(&[STALE]).handler(node),
+        Route::read("nodes", &CAN_STOP_NODE)
             .summary("Whether this node can be stopped now without interrupting clients, and if not, why.")
             .query(&[STALE])
             .handler(can_stop),
@@ -80,11 +79,11 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("How many nodes and racks the cluster can lose now, and what limits that.")
             .query(&[STALE])
             .handler(fault_tolerance),
-        Route::json::<Topics>("topics", "get", "/admin/v1/topics")
+        Route::read("topics", &LIST_TOPICS)
             .summary("List topics.")
             .query(&[STALE, ("internal", "true: include internal topics")])
             .handler(topics),
-        Route::json::<TopicConfigs>("topics", "get", "/admin/v1/topic-configs")
+        Route::read("topics", &TOPIC_CONFIGS)
             .summary("List the partition count, replication factor and overridden settings of all topics.")
             .query(&[STALE])
             .handler(topic_configs),
@@ -92,11 +91,8 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("List the settings that groups have set.")
             .query(&[STALE])
             .handler(group_configs),
-        Route::json::<TopicDetail>("topics", "get", "/admin/v1/topics/{topic}")
-            .summary("Describe a topic.")
-            .query(&[STALE])
-            .handler(topic),
-        Route::json::<Partitions>("partitions", "get", "/admin/v1/partitions")
+        Route::read("topics", &DESCRIBE_TOPIC).summary("Describe a topic.").query(&[STALE]).handler(topic),
+        Route::read("partitions", &LIST_PARTITIONS)
             .summary("List partitions, with filtering, sorting and paging.")
             .query(&[
                 STALE,
@@ -111,15 +107,15 @@ pub(super) fn routes() -> Vec<Route> {
             ])
             .headers(&[("If-None-Match", "the ETag of an earlier response: 304 if nothing changed")])
             .handler(partitions),
-        Route::json::<PartitionView>("partitions", "get", "/admin/v1/partitions/{topic}/{partition}")
+        Route::read("partitions", &DESCRIBE_PARTITION)
             .summary("Describe a partition.")
             .query(&[STALE])
             .handler(partition),
-        Route::json::<BackupStatus>("partitions", "get", "/admin/v1/backup")
+        Route::read("partitions", &BACKUP_STATUS)
             .summary("Backup status of the cluster.")
             .query(&[STALE])
             .handler(backup),
-        Route::json::<RaftGroups>("partitions", "get", "/admin/v1/raft")
+        Route::read("partitions", &LIST_RAFT_GROUPS)
             .summary("List Raft groups with their followers.")
             .query(&[
                 STALE,
@@ -130,7 +126,7 @@ pub(super) fn routes() -> Vec<Route> {
                 CURSOR,
             ])
             .handler(raft_groups),
-        Route::json::<RaftView>("partitions", "get", "/admin/v1/raft/{name}")
+        Route::read("partitions", &DESCRIBE_RAFT_GROUP)
             .summary("Describe a Raft group.")
             .query(&[STALE])
             .handler(raft_group),
@@ -153,9 +149,9 @@ async fn backup(backend: Backend, uri: Uri) -> Result<Json<BackupStatus>, ApiErr
     Ok(Json(views::backup(&snapshot)))
 }
 
-async fn nodes(backend: Backend, uri: Uri) -> Result<Json<NodesWithForecast>, ApiError> {
+async fn nodes(backend: Backend, uri: Uri) -> Result<Json<NodeList>, ApiError> {
     let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    Ok(Json(NodesWithForecast { nodes: disk_forecast::nodes(&snapshot) }))
+    Ok(Json(build!(NodeList { nodes: disk_forecast::nodes(&snapshot) })))
 }
 
 async fn node(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json<NodeView>, ApiError> {

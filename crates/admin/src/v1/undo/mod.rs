@@ -15,8 +15,8 @@ use axum::extract::{Path, State};
 use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
-use chronik_admin_types::Problem;
-use chronik_admin_types::v1::{ChangedValue, Role, UNDO, UndoAnswer, UndoOutcome, UndoReport, UndoRequest};
+use chronik_admin_types::v1::{ChangedValue, Role, UNDO, UndoOutcome, UndoRequest, UndoResult};
+use chronik_admin_types::{Problem, build};
 use chronik_history::entry::is_made;
 use chronik_history::{Change, Entry, ExactChange, Ids, Wanted};
 
@@ -34,7 +34,7 @@ use crate::{AdminBackend, ResponseFuture};
 pub trait UndoAdmin {
     /// Restores the values that a change of `object` replaced. Problems: `changed_since`, `already_undone` (409), and those
     /// of the equivalent change.
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoReport>;
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoResult>;
 }
 
 impl RequestBody for UndoRequest {
@@ -93,23 +93,22 @@ async fn undo(
         .sets(Vec::new())
         .with_value(ChangedValue { name: "undoes".into(), old: None, new: Some(id.clone()) });
     let undone = backend.undo(change.object.clone(), exact, request.dry_run);
-    let UndoReport { answer: mut restored, mut outcome, records } =
-        audit.record_values(undone, audited_values).await?;
+    let mut restored = audit.record_values(undone, audited_values).await?;
     if blockers::adds_partitions(&change) {
-        outcome = UndoOutcome::Partial;
+        restored.outcome = UndoOutcome::Partial;
         restored.warnings.push("The added partitions stay, because partitions cannot be removed.".into());
     }
     let Change { entry, .. } = change;
     let (at_ms, action, object, dry_run) = (entry.at_ms, entry.action, entry.object, request.dry_run);
-    let restored = UndoAnswer { audit_id: id, at_ms, action, object, dry_run, ..restored };
-    Ok(Json(UndoReport { answer: restored, outcome, records }).into_response())
+    let restored = build!(UndoResult { audit_id: id, at_ms, action, object, dry_run, ..restored });
+    Ok(Json(restored).into_response())
 }
 
-fn audited_values(report: &UndoReport) -> Vec<ChangedValue> {
+fn audited_values(report: &UndoResult) -> Vec<ChangedValue> {
     let restored = report.records.iter().fold(0, |sum, topic| topic.restored.saturating_add(sum));
     let records =
         ChangedValue { name: "restored records".into(), old: None, new: Some(restored.to_string()) };
-    report.answer.changes.iter().take(MAX_VALUES).cloned().chain((restored > 0).then_some(records)).collect()
+    report.changes.iter().take(MAX_VALUES).cloned().chain((restored > 0).then_some(records)).collect()
 }
 
 /// Finds an entry that the caller may see: a change that its events and timelines show, or one of its own.

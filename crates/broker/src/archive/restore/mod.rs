@@ -16,7 +16,8 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{AuditEntry, RestoreAnswer, RestoreReport, RestoreRequest, RestoredTopic};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{AuditEntry, RestoreReport, RestoreRequest, RestoredTopic};
 use chronik_common::{CommandLine, nearest};
 use futures::{StreamExt, TryStreamExt};
 use tracing::warn;
@@ -122,14 +123,14 @@ impl Archive {
         let chosen = choose(&settings, &cluster, topic.as_deref()).map_err(naming_earlier)?;
         let wanted = searched(&settings, &chosen);
         let search = Search::begin(store, &cluster, &wanted, at_ms).await.map_err(|e| lost(&e))?;
-        let (mut with_offsets, mut report) = (BTreeSet::new(), RestoreReport::default());
+        let (mut with_offsets, mut report) =
+            (BTreeSet::new(), build!(RestoreReport { cluster: cluster.clone() }));
         let planned = self.plan(&search, &settings, &chosen, follows, &mut report.warnings);
         let (plan, groups) = planned.await.map_err(|e| lost(&e))?;
         let goal = if follows { Goal::Follow(&settings) } else { Goal::Restore(&plan) };
         // A single topic, or an earlier time: an operator who restores old records wants to read them, so
         // they must not expire.
         let keeps_all = topic.is_some() || at_ms.is_some();
-        let mut response = RestoreAnswer { cluster: cluster.clone(), ..RestoreAnswer::default() };
         let shares = self.check_shares(&search, &chosen).await?;
         report.warnings.extend(self.share_warning(&shares));
         // A running group keeps its settings. Others need theirs before the first consumer fetches.
@@ -167,7 +168,7 @@ impl Archive {
                 with_offsets.extend(set.into_iter().chain(shares.snapshots.groups(from.id)));
                 report.warnings.extend(warnings);
             }
-            response.topics.push(RestoredTopic {
+            report.topics.push(RestoredTopic {
                 topic: name.clone(),
                 partitions: count,
                 records,
@@ -175,11 +176,11 @@ impl Archive {
                 obstacle,
             });
         }
-        response.groups = with_offsets.len() as u64;
+        report.groups = with_offsets.len() as u64;
         if topic.is_none() {
-            response.quotas = settings.quotas.len() as u64;
+            report.quotas = settings.quotas.len() as u64;
             if by.is_admin {
-                (response.users, response.acls) = (settings.users.len() as u64, settings.acls.len() as u64);
+                (report.users, report.acls) = (settings.users.len() as u64, settings.acls.len() as u64);
             }
             if !dry_run {
                 self.restore_access(&settings, &cluster, &by).await?;
@@ -188,7 +189,6 @@ impl Archive {
         if at_ms.is_none() && !image.shares_id_with(&cluster) {
             report.warnings.extend(self.successor_warning(&cluster).await.map_err(|e| lost(&e))?);
         }
-        report.restored = response;
         Ok(report)
     }
 

@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use chronik_admin::READY;
+use chronik_admin_types::v1::READINESS;
 use chronik_common::config::{ALL_INTERFACES, NodeConfig, settings};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -29,7 +29,7 @@ pub fn check(config: &NodeConfig) -> Result<(), String> {
 fn get(host: &str, port: u16) -> io::Result<String> {
     let mut stream = TcpStream::connect((host, port))?;
     stream.set_read_timeout(Some(TIMEOUT))?;
-    stream.write_all(format!("GET {READY} HTTP/1.0\r\n\r\n").as_bytes())?;
+    stream.write_all(format!("GET {} HTTP/1.0\r\n\r\n", READINESS.path).as_bytes())?;
     let mut response = String::new();
     stream.take(MAX_RESPONSE_BYTES).read_to_string(&mut response)?;
     Ok(response)

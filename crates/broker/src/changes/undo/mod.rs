@@ -14,9 +14,8 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{
-    AlterSettingsRequest, AlterTopicRequest, ChangedValue, Hazard, UndoAnswer, UndoReport,
-};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{AlterSettingsRequest, AlterTopicRequest, ChangedValue, Hazard, UndoResult};
 use chronik_history::exact::TopicMarks;
 use chronik_history::{ExactChange, destructive};
 use chronik_metadata::{Command, Revision, Subject};
@@ -52,7 +51,7 @@ impl Undo {
         object: &str,
         change: &ExactChange,
         dry_run: bool,
-    ) -> Result<UndoReport, ServiceError> {
+    ) -> Result<UndoResult, ServiceError> {
         // The change may have been made through another node a moment ago.
         self.context.metadata.catch_up(TIMEOUT).await?;
         match change {
@@ -78,7 +77,7 @@ impl Undo {
         revision: &Revision,
         mut logs: BTreeMap<Uuid, TopicMarks>,
         dry_run: bool,
-    ) -> Result<UndoReport, ServiceError> {
+    ) -> Result<UndoResult, ServiceError> {
         let image = self.context.metadata.image();
         let topic = object.strip_prefix("topic ").unwrap_or(object);
         if let Subject::Topic { id } = revision.subject
@@ -94,7 +93,7 @@ impl Undo {
         for (id, hazards) in destructive::between(&reverted, &image, &revision.subject, &defaults) {
             logs.entry(id).or_default().hazards.extend(hazards);
         }
-        let mut plan = UndoAnswer::default();
+        let mut plan = UndoResult::default();
         if image.is_reverted(revision) {
             // An undo that did not reach every leader can be repeated.
             let records = self.restore_records(revision, &logs, true).await;
@@ -119,7 +118,7 @@ impl Undo {
     }
 
     /// Dry-runs the equivalent change. `topic` matters only for the settings of a topic.
-    async fn plan(&self, topic: &str, revision: &Revision) -> Result<UndoAnswer, ServiceError> {
+    async fn plan(&self, topic: &str, revision: &Revision) -> Result<UndoResult, ServiceError> {
         let Revision { subject, values } = revision;
         let text = |value: &Option<String>| value.clone().or_else(|| Some(subject.no_value().to_owned()));
         let reversed = |value: &ChangedValue| ChangedValue {
@@ -127,7 +126,7 @@ impl Undo {
             old: text(&value.new),
             new: text(&value.old),
         };
-        let mut plan = UndoAnswer { changes: values.iter().map(reversed).collect(), ..UndoAnswer::default() };
+        let mut plan = build!(UndoResult { changes: values.iter().map(reversed).collect() });
         match subject {
             Subject::Topic { .. } => {
                 let config = revision.earlier();

@@ -1,8 +1,9 @@
 //! The outcome of an undo, and its explanation for people. Pure.
 
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{UndoOutcome, UndoResult, UndoneRecords};
 use chronik_common::CommandLine;
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{UndoAnswer, UndoOutcome, UndoReport, UndoneRecords};
 
 use crate::base::errors::{ServiceError, already_undone, conflict};
 
@@ -11,14 +12,14 @@ const MAX_TOPICS: usize = 10;
 
 /// Adds the fate of the records to the restored values. The explanations are warnings, which every version of
 /// `chronikctl` shows.
-pub(super) fn build(mut response: UndoAnswer, mut records: Vec<UndoneRecords>, dry_run: bool) -> UndoReport {
+pub(super) fn build(mut response: UndoResult, mut records: Vec<UndoneRecords>, dry_run: bool) -> UndoResult {
     records.sort_by(|a, b| outcome(b).cmp(&outcome(a)).then_with(|| a.topic.cmp(&b.topic)));
     response.warnings.extend(records.iter().take(MAX_TOPICS).flat_map(|topic| explain(topic, dry_run)));
     if records.len() > MAX_TOPICS {
         let others = count((records.len() - MAX_TOPICS) as u64, "more topic");
         response.warnings.push(format!("The JSON output lists {others}."));
     }
-    UndoReport { answer: response, outcome: records.first().map_or(UndoOutcome::Undone, outcome), records }
+    build!(UndoResult { outcome: records.first().map_or(UndoOutcome::Undone, outcome), records, ..response })
 }
 
 /// The error for an undo whose values are in force, and that can restore none of the `missing` records.

@@ -165,7 +165,7 @@ impl Fixture {
     }
 
     /// Undoes a change, and checks the result against the preview and against the log.
-    async fn undo(&self, change: &ExactChange) -> Result<UndoReport, ServiceError> {
+    async fn undo(&self, change: &ExactChange) -> Result<UndoResult, ServiceError> {
         let (undo, object, start) =
             (&self.alone.node().undo, format!("topic {}", self.name), self.log_start());
         let plan = Box::pin(undo.undo(&object, change, true)).await?;
@@ -173,7 +173,7 @@ impl Fixture {
         let done = Box::pin(undo.undo(&object, change, false)).await.unwrap();
         assert_eq!((plan.outcome, &plan.records), (done.outcome, &done.records));
         let restored = done.records.first().map_or(0, |topic| topic.restored as i64);
-        let deleted = plan.answer.effect.as_ref().map_or(0, |effect| effect.records);
+        let deleted = plan.effect.as_ref().map_or(0, |effect| effect.records);
         assert_eq!(self.expire(start).await, deleted - restored, "{plan:?}");
         Ok(done)
     }
@@ -229,7 +229,7 @@ async fn an_undo_restores_what_retention_deleted_and_names_what_it_cannot() {
         let change = shorten(&topic, name).await;
         topic = topic.restart().await;
         let report = topic.undo(&change).await.unwrap();
-        assert_eq!(report.answer.warnings, ["Restored: 4 records of topic orders."]);
+        assert_eq!(report.warnings, ["Restored: 4 records of topic orders."]);
         assert_eq!((report.outcome, &topic.read().await), (UndoOutcome::Undone, &all));
         assert_eq!(topic.undo(&change).await.unwrap_err().code, "already_undone");
     }
@@ -242,13 +242,13 @@ async fn an_undo_restores_what_retention_deleted_and_names_what_it_cannot() {
 
     let change = shorten(&topic, "retention.ms").await;
     topic.trim(1).await;
-    let UndoReport { outcome, records, .. } = topic.undo(&change).await.unwrap();
+    let UndoResult { outcome, records, .. } = topic.undo(&change).await.unwrap();
     assert_eq!((outcome, records[0].lost, records[0].trimmed), (UndoOutcome::Partial, 4, 1));
 
     topic.append(5).await;
     let (change, ..) = topic.set("cleanup.policy", Some("compact")).await;
     topic.compact().await;
-    let UndoReport { outcome, records, .. } = topic.undo(&change).await.unwrap();
+    let UndoResult { outcome, records, .. } = topic.undo(&change).await.unwrap();
     assert_eq!((outcome, &*records[0].compacted_partitions), (UndoOutcome::Unknown, &[0][..]));
     topic.alone.stop().await;
 }
@@ -298,7 +298,7 @@ fn random_setting(random: &mut StdRng) -> (&'static str, Option<&'static str>) {
     (name, values.get(random.random_range(0..=values.len())).copied())
 }
 
-async fn check_undo(topic: &Fixture, made: &Made) -> Option<UndoReport> {
+async fn check_undo(topic: &Fixture, made: &Made) -> Option<UndoResult> {
     let start = topic.log_start();
     let is_expected = |error: &ServiceError| ["changed_since", "already_undone"].contains(&error.code);
     let report =
@@ -323,7 +323,7 @@ async fn check_undo(topic: &Fixture, made: &Made) -> Option<UndoReport> {
 }
 
 /// Runs one random sequence. Returns the reports of its undos.
-async fn run_sequence(seed: u64) -> Vec<UndoReport> {
+async fn run_sequence(seed: u64) -> Vec<UndoResult> {
     let (mut topic, mut random) = (Fixture::start().await, StdRng::seed_from_u64(seed));
     let (mut history, mut reports) = (Vec::<Made>::new(), Vec::new());
     for step in 0..30 {

@@ -3,11 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{
+    ChangedValue, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsReport, UndoResult,
+};
 use chronik_cluster::calls::Timeouts;
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{
-    ChangedValue, CopiedOffsets, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsAnswer, UndoAnswer,
-};
 use chronik_coordinator::GroupReport;
 use chronik_history::ExactChange;
 use chronik_history::exact::{self, Committed, OffsetsRevision};
@@ -92,7 +93,7 @@ impl ConsumerGroups {
         &self,
         group: String,
         CopyOffsetsRequest { source, topics, dry_run, .. }: CopyOffsetsRequest,
-    ) -> Result<CopiedOffsets, ServiceError> {
+    ) -> Result<OffsetsReport, ServiceError> {
         if source == group || group.is_empty() {
             let detail = "the target group must have a name, and must differ from the source";
             return Err(invalid("invalid_request", detail, "name another group to copy the offsets to"));
@@ -123,8 +124,8 @@ impl ConsumerGroups {
             let is_share_group = existing.as_ref().map_or(finished.is_some(), |report| report.is_share_group);
             self.store_offsets(&group, offsets, is_share_group).await?;
         }
-        let result = OffsetsAnswer { group, changes, creates_group: existing.is_none() };
-        Ok(CopiedOffsets { result, repeated: finished.unwrap_or(0) })
+        let repeated = Some(finished.unwrap_or(0));
+        Ok(build!(OffsetsReport { group, changes, creates_group: existing.is_none(), repeated }))
     }
 
     /// If the source is a share group, this also returns the number of finished records after its start offsets.
@@ -174,7 +175,7 @@ impl ConsumerGroups {
         &self,
         revision: &OffsetsRevision,
         dry_run: bool,
-    ) -> Result<UndoAnswer, ServiceError> {
+    ) -> Result<UndoResult, ServiceError> {
         let (image, group) = (self.context.metadata.image(), &revision.group);
         if let Some(gone) =
             revision.topics.iter().find(|it| image.topic(&it.topic).is_none_or(|t| t.id != it.id))
@@ -219,7 +220,7 @@ impl ConsumerGroups {
         if !dry_run {
             exact::report(ExactChange::Offsets(reverted));
         }
-        Ok(UndoAnswer { changes, warnings, destructive: true, ..UndoAnswer::default() })
+        Ok(build!(UndoResult { changes, warnings, destructive: true }))
     }
 
     /// What the group will not read after a change of its offsets.

@@ -4,12 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{
+    GroupInfo, GroupList, GroupMember, GroupPartition, GroupSummary, MemberTasks, StreamsDetail, Subtopology,
+};
 use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::{
-    GroupDescription, GroupDetail, GroupListing, GroupMember, GroupPartition, GroupSummary, GroupWithTasks,
-    Groups, MemberTasks, StreamsDetail, Subtopology, TypedGroupListing,
-};
 use chronik_common::nearest;
 use chronik_coordinator::{GroupReport, MemberReport, StreamsReport, SubtopologyReport, TasksReport};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage};
@@ -25,7 +25,7 @@ use crate::data::group_config::share_settings;
 
 impl ConsumerGroups {
     /// The groups of all coordinators that answer, with their lags.
-    pub(crate) async fn list_groups(&self) -> TypedGroupListing {
+    pub(crate) async fn list_groups(&self) -> GroupList {
         let image = self.context.metadata.image();
         let (mut found, missing_nodes) = self.coordinator_reports().await;
         let shares =
@@ -42,8 +42,7 @@ impl ConsumerGroups {
         let streams = found.into_iter().filter(|(_, report)| report.streams.is_some());
         let mut streams_groups: Vec<_> = streams.map(|(_, report)| report.group).collect();
         streams_groups.sort();
-        let listing = GroupListing { all: Groups { groups, missing_nodes }, share_groups };
-        TypedGroupListing { listing, streams_groups }
+        build!(GroupList { groups, missing_nodes, share_groups, streams_groups })
     }
 
     /// Like [`Self::coordinator_reports`], with the start offsets of share groups as their offsets. The missing
@@ -97,11 +96,7 @@ impl ConsumerGroups {
         (lists.into_values().flatten().collect(), Vec::from_iter(self.context.missing_nodes(&silent)))
     }
 
-    pub(crate) async fn describe_group(&self, group: &str) -> Result<GroupDescription, ServiceError> {
-        Ok(self.describe_with_tasks(group).await?.description)
-    }
-
-    pub(crate) async fn describe_with_tasks(&self, group: &str) -> Result<GroupWithTasks, ServiceError> {
+    pub(crate) async fn describe_group(&self, group: &str) -> Result<GroupInfo, ServiceError> {
         let image = self.context.metadata.image();
         let mut report = self.group_report(group).await?;
         let coordinator = self.coordinator_of(group).ok_or_else(no_coordinator)?;
@@ -109,23 +104,27 @@ impl ConsumerGroups {
         let states = self.partition_states(&image, [&report]).await;
         let partitions = partitions(&image, &report, &states, shares.as_ref());
         let streams = report.streams.take().map(|streams| streams_detail(streams, &report.members));
-        let detail = GroupDetail {
-            summary: summary(&report, coordinator, &partitions, shares.as_ref()),
-            protocol: if report.is_share_group {
-                "share".to_owned()
-            } else if report.is_consumer_group {
-                format!("consumer:{}", report.protocol)
-            } else if streams.is_some() {
-                format!("streams:{}", report.protocol)
-            } else {
-                report.protocol
-            },
-            members_detail: report.members.into_iter().map(member).collect(),
-            partitions,
+        let summary = summary(&report, coordinator, &partitions, shares.as_ref());
+        let protocol = if report.is_share_group {
+            "share".to_owned()
+        } else if report.is_consumer_group {
+            format!("consumer:{}", report.protocol)
+        } else if streams.is_some() {
+            format!("streams:{}", report.protocol)
+        } else {
+            report.protocol
         };
+        let members_detail = report.members.into_iter().map(member).collect();
         let share =
             shares.map(|shares| shares.into_detail(&share_settings(&self.context.config, &image, group)));
-        Ok(GroupWithTasks { description: GroupDescription { detail, share }, streams })
+        Ok(build!(GroupInfo {
+            protocol,
+            members_detail,
+            partitions,
+            share,
+            streams,
+            ..GroupInfo::new(summary)
+        }))
     }
 
     /// The partitions in which the groups that this node coordinates have committed offsets, by group. `None` while they are not
@@ -153,7 +152,7 @@ impl ConsumerGroups {
     }
 
     pub(super) async fn unknown_group(&self, group: &str) -> ServiceError {
-        let known = self.list_groups().await.listing.all;
+        let known = self.list_groups().await;
         let names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
         let detail = format!("group '{}' does not exist", shortened(group));
         unknown("unknown_group", detail, nearest(group, &names), "chronikctl group list")

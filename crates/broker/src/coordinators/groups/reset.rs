@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{OffsetChange, OffsetsReport, ResetOffsetsRequest, ResetTo};
 use chronik_cluster::calls::Timeouts;
-use chronik_common::admin::v1::{OffsetChange, OffsetsAnswer, ResetOffsetsRequest, ResetTo};
 use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
 use chronik_metadata::MetadataImage;
 use chronik_raft::GroupId;
@@ -21,7 +22,7 @@ impl ConsumerGroups {
         &self,
         group: String,
         request: ResetOffsetsRequest,
-    ) -> Result<OffsetsAnswer, ServiceError> {
+    ) -> Result<OffsetsReport, ServiceError> {
         let existing =
             self.offsets_to_replace(&group, request.topics.is_some(), request.topics.as_deref()).await?;
         let committed = existing.as_ref().map_or(&[][..], |report| &report.offsets);
@@ -36,7 +37,7 @@ impl ConsumerGroups {
             )
             .await?;
         }
-        Ok(OffsetsAnswer { creates_group: existing.is_none() && !changes.is_empty(), group, changes })
+        Ok(build!(OffsetsReport { creates_group: existing.is_none() && !changes.is_empty(), group, changes }))
     }
 
     /// Returns where a reset takes the offsets of a group that has committed these.

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use chronik_cluster::calls::Timeouts;
-use chronik_common::admin::v1::{
-    GroupPause, IsolationLevel, OffsetChange, OffsetsAnswer, PARTLY_PAUSED, PAUSED, PauseGroupRequest,
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{
+    GroupPause, IsolationLevel, OffsetChange, OffsetsReport, PARTLY_PAUSED, PAUSED, PauseGroupRequest,
     ReadRecordsRequest, ResetOffsetsRequest, ResetTo, SkipRequest,
 };
+use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::consumer::SteeringObstacle;
 use chronik_coordinator::{GroupReport, LiveOffset, SteeringError};
 use serde::{Deserialize, Serialize};
@@ -108,7 +109,7 @@ impl ConsumerGroups {
         &self,
         group: String,
         request: ResetOffsetsRequest,
-    ) -> Result<OffsetsAnswer, ServiceError> {
+    ) -> Result<OffsetsReport, ServiceError> {
         let report = match self.group_report(&group).await {
             Err(error) if error.code == "unknown_group" => return self.reset_offsets(group, request).await,
             Ok(report) if report.is_share_group && report.members.is_empty() => {
@@ -124,7 +125,7 @@ impl ConsumerGroups {
         if !request.dry_run {
             self.apply(&report, &changes, matches!(request.to, ResetTo::ShiftBy(_))).await?;
         }
-        Ok(OffsetsAnswer { group, changes, creates_group: false })
+        Ok(build!(OffsetsReport { group, changes, creates_group: false }))
     }
 
     pub(crate) async fn skip(
@@ -132,7 +133,7 @@ impl ConsumerGroups {
         records: &RecordAccess,
         group: String,
         request: SkipRequest,
-    ) -> Result<OffsetsAnswer, ServiceError> {
+    ) -> Result<OffsetsReport, ServiceError> {
         let mut report = self.group_report(&group).await?;
         check_offsets_can_change(&report)?;
         let (topic, partition) = match (request.topic, request.partition) {
@@ -179,7 +180,7 @@ impl ConsumerGroups {
         } else if !request.dry_run {
             self.apply(&report, &changes, true).await?;
         }
-        Ok(OffsetsAnswer { group, changes, creates_group: false })
+        Ok(build!(OffsetsReport { group, changes, creates_group: false }))
     }
 
     /// Without a committed offset in the log, a group reads where its `auto.offset.reset` has put it, which may be the end.
@@ -205,7 +206,7 @@ impl ConsumerGroups {
     }
 
     async fn stuck_partition(&self, group: &str) -> Result<(String, i32), ServiceError> {
-        let detail = self.describe_group(group).await?.detail;
+        let detail = self.describe_group(group).await?;
         let stuck = detail
             .partitions
             .into_iter()

@@ -16,9 +16,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::future::ready;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{
-    LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryReport, RecoveryRequest,
-};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{LogCondition, PartitionRecovery, RecoveryReport, RecoveryRequest};
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -76,16 +75,14 @@ impl Placement {
             let group = self.context.metadata.group_of(&recovery.topic, recovery.partition);
             recovery.archived_end = group.and_then(|group| Some(archived.get(&group)?.end));
         }
-        let (mut report, (partitions, doubts)) =
-            (RecoveryReport::default(), open_transactions(&image, &requests, &logs));
-        report.warnings = transactions.prepare_recovery(&partitions, &doubts, request.dry_run).await;
+        let (partitions, doubts) = open_transactions(&image, &requests, &logs);
+        let warnings = transactions.prepare_recovery(&partitions, &doubts, request.dry_run).await;
         if !request.dry_run {
             self.give_up(&request.lost, &lost, requests).await?;
         }
         let is_down = |id: &BrokerId| !self.context.liveness.is_alive(*id);
         let down = without.brokers().keys().copied().filter(is_down).collect();
-        report.recovered = RecoveryAnswer { partitions: found, down, archive_trouble };
-        Ok(report)
+        Ok(build!(RecoveryReport { partitions: found, down, archive_trouble, warnings }))
     }
 
     /// The data directories of the nodes that are declared lost; nodes that were removed before have none.

@@ -2,17 +2,18 @@
 
 use std::sync::{Arc, PoisonError};
 
-use reqwest::Method;
-use serde_json::json;
-
-use super::v1::{escaped, named};
-use super::{AdminClient, AdminError, Query};
-use crate::admin::v1::{
-    AlterQuotaRequest, AuditLogWithHazards, CreateAclsRequest, CreateKeyWithExpiryRequest,
-    CreateKeyWithRightsRequest, CreateUserRequest, DeleteQuotaRequest, DeleteUserRequest, Hazard, Hazards,
-    PromoteRequest, RevokeKeyRequest, SetPasswordRequest,
+use chronik_admin_types::v1::{
+    ADD_NODE, ALTER_QUOTA, AlterQuotaRequest, CANCEL_OPERATION, CREATE_ACLS, CREATE_KEY, CREATE_USER,
+    CreateAclsRequest, CreateUserRequest, DELETE_QUOTA, DELETE_USER, DeleteQuotaRequest, DeleteUserRequest,
+    Endpoint, Hazard, Hazards, NewKeyRequest, PROMOTE, PromoteRequest, REVOKE_KEY, RevokeKeyRequest,
+    SET_PASSWORD, SetPasswordRequest,
 };
-use crate::admin::{AddNodeRequest, CancelRequest};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::endpoint::Target;
+use super::{AdminClient, AdminError};
+use crate::admin::{AddNodeRequest, CancelRequest, compat};
 
 /// A change whose request type has no field `dry_run`.
 #[derive(Clone, Copy)]
@@ -25,7 +26,9 @@ pub enum Proposal<'r> {
     /// See [`AdminClient::promote`].
     Promote(&'r PromoteRequest),
     /// See [`AdminClient::create_key_with_rights`].
-    CreateKey(&'r CreateKeyWithRightsRequest),
+    #[deprecated(note = "use `NewKey`")]
+    #[allow(deprecated, reason = "released variants have the superseded requests")]
+    CreateKey(&'r compat::CreateKeyWithRightsRequest),
     /// See [`AdminClient::revoke_key`].
     RevokeKey(&'r str, &'r RevokeKeyRequest),
     /// See [`AdminClient::create_user`].
@@ -40,35 +43,36 @@ pub enum Proposal<'r> {
     DeleteQuota(&'r DeleteQuotaRequest),
     /// See [`AdminClient::create_acls`].
     CreateAcls(&'r CreateAclsRequest),
-    /// See [`CREATE_KEY`](crate::admin::v1::CREATE_KEY).
-    CreateKeyWithExpiry(&'r CreateKeyWithExpiryRequest),
+    /// See [`CREATE_KEY`](chronik_admin_types::v1::CREATE_KEY).
+    #[deprecated(note = "use `NewKey`")]
+    #[allow(deprecated, reason = "released variants have the superseded requests")]
+    CreateKeyWithExpiry(&'r compat::CreateKeyWithExpiryRequest),
+    /// Creates an API key.
+    NewKey(&'r NewKeyRequest),
 }
 
 impl AdminClient {
     /// Returns the error that a change would get, without making it.
+    #[expect(deprecated, reason = "released variants have the superseded requests")]
     pub async fn dry_run(&self, proposal: Proposal<'_>) -> Result<(), AdminError> {
-        let user = |name, rest| named("admin/v1/users", name, rest);
-        let (method, path, mut body) = match proposal {
-            Proposal::AddNode(body) => (Method::POST, "admin/add-node".into(), json!(body)),
-            Proposal::CancelOperation(id, body) => {
-                (Method::POST, format!("admin/v1/operations/{id}/cancel"), json!(body))
-            }
-            Proposal::Promote(body) => (Method::POST, "admin/v1/promote".into(), json!(body)),
-            Proposal::CreateKey(body) => (Method::POST, "admin/v1/keys".into(), json!(body)),
-            Proposal::CreateKeyWithExpiry(body) => (Method::POST, "admin/v1/keys".into(), json!(body)),
-            Proposal::RevokeKey(id, body) => {
-                (Method::DELETE, format!("admin/v1/keys/{}", escaped(id)), json!(body))
-            }
-            Proposal::CreateUser(body) => (Method::POST, "admin/v1/users".into(), json!(body)),
-            Proposal::SetPassword(name, body) => (Method::PUT, user(name, "/password"), json!(body)),
-            Proposal::DeleteUser(name, body) => (Method::DELETE, user(name, ""), json!(body)),
-            Proposal::AlterQuota(body) => (Method::PATCH, "admin/v1/quotas".into(), json!(body)),
-            Proposal::DeleteQuota(body) => (Method::DELETE, "admin/v1/quotas".into(), json!(body)),
-            Proposal::CreateAcls(body) => (Method::POST, "admin/v1/acls".into(), json!(body)),
+        let (target, mut body) = match proposal {
+            Proposal::AddNode(body) => prepare(&ADD_NODE, [], body),
+            Proposal::CancelOperation(id, body) => prepare(&CANCEL_OPERATION, [&id.to_string()], body),
+            Proposal::Promote(body) => prepare(&PROMOTE, [], body),
+            Proposal::CreateKey(body) => prepare(&CREATE_KEY.with_types::<_, ()>(), [], body),
+            Proposal::CreateKeyWithExpiry(body) => prepare(&CREATE_KEY.with_types::<_, ()>(), [], body),
+            Proposal::NewKey(body) => prepare(&CREATE_KEY, [], body),
+            Proposal::RevokeKey(id, body) => prepare(&REVOKE_KEY, [id], body),
+            Proposal::CreateUser(body) => prepare(&CREATE_USER, [], body),
+            Proposal::SetPassword(name, body) => prepare(&SET_PASSWORD, [name], body),
+            Proposal::DeleteUser(name, body) => prepare(&DELETE_USER, [name], body),
+            Proposal::AlterQuota(body) => prepare(&ALTER_QUOTA, [], body),
+            Proposal::DeleteQuota(body) => prepare(&DELETE_QUOTA, [], body),
+            Proposal::CreateAcls(body) => prepare(&CREATE_ACLS, [], body),
         };
         // An older node rejects an unknown field. It would ignore a query parameter or a header, and make the change.
         body["dry_run"] = true.into();
-        let mut result = self.change_by(method, &path, &body).await;
+        let mut result = self.change(&target, &body).await;
         if let Err(AdminError::Refused { problem, .. }) = &mut result
             && problem.detail.contains("unknown field `dry_run`")
         {
@@ -95,12 +99,15 @@ impl AdminClient {
         self.hazards.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Like [`AdminClient::audit`], with the hazards of each change.
-    pub async fn audit_with_hazards(&self, query: &Query<'_>) -> Result<AuditLogWithHazards, AdminError> {
-        self.fresh("admin/v1/audit", query).await
-    }
-
     pub(super) fn note_hazards(&self, header: &str) {
         self.hazards.lock().unwrap_or_else(PoisonError::into_inner).extend(Hazard::parse_list(header));
     }
+}
+
+fn prepare<Q: Serialize, R, const N: usize>(
+    endpoint: &Endpoint<Q, R, N>,
+    names: [&str; N],
+    body: &Q,
+) -> (Target, Value) {
+    (Target::new(endpoint, names, &[]), json!(body))
 }

@@ -1,17 +1,44 @@
 //! Calls any operation by its [`Endpoint`], so that an operation needs no method of its own.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{Endpoint, HttpMethod};
 use reqwest::Method;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::v1::{Query, escaped};
+use super::v1::{Query, escaped, with_query};
 use super::{AdminClient, AdminError, REQUEST_TIMEOUT};
-use crate::admin::v1::{Endpoint, HttpMethod};
 
 /// How long a node may take for a slow change.
 const SLOW_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// An endpoint with its parameters filled in.
+pub(super) struct Target {
+    pub method: Method,
+    /// The path and the query.
+    pub path: String,
+    pub timeout: Duration,
+}
+
+impl Target {
+    pub(super) fn new<Q, R, const N: usize>(
+        endpoint: &Endpoint<Q, R, N>,
+        names: [&str; N],
+        query: &Query<'_>,
+    ) -> Self {
+        let method = match endpoint.method {
+            HttpMethod::Get => Method::GET,
+            HttpMethod::Post => Method::POST,
+            HttpMethod::Put => Method::PUT,
+            HttpMethod::Patch => Method::PATCH,
+            HttpMethod::Delete => Method::DELETE,
+        };
+        let timeout = if endpoint.is_slow { SLOW_TIMEOUT } else { REQUEST_TIMEOUT };
+        Self { method, path: with_query(&path(endpoint, names), query), timeout }
+    }
+}
 
 impl AdminClient {
     /// Sends a change. `names` are the values of the path's parameters, in order.
@@ -21,15 +48,17 @@ impl AdminClient {
         names: [&str; N],
         request: &Q,
     ) -> Result<R, AdminError> {
-        let method = match endpoint.method {
-            HttpMethod::Get => Method::GET,
-            HttpMethod::Post => Method::POST,
-            HttpMethod::Put => Method::PUT,
-            HttpMethod::Patch => Method::PATCH,
-            HttpMethod::Delete => Method::DELETE,
-        };
-        let timeout = if endpoint.is_slow { SLOW_TIMEOUT } else { REQUEST_TIMEOUT };
-        self.change_within(timeout, method, &path(endpoint, names), request).await
+        self.send_with_query(endpoint, names, &[], request).await
+    }
+
+    pub(crate) async fn send_with_query<Q: Serialize + Sync, R: DeserializeOwned, const N: usize>(
+        &self,
+        endpoint: &Endpoint<Q, R, N>,
+        names: [&str; N],
+        query: &Query<'_>,
+        request: &Q,
+    ) -> Result<R, AdminError> {
+        self.change(&Target::new(endpoint, names, query), request).await
     }
 
     /// Sends a read. If no node has a quorum, the response is [stale](Self::was_stale).
@@ -39,7 +68,25 @@ impl AdminClient {
         names: [&str; N],
         query: &Query<'_>,
     ) -> Result<R, AdminError> {
-        self.fresh(&path(endpoint, names), query).await
+        match self.fetch_current(endpoint, names, query).await {
+            Err(AdminError::Refused { problem, .. }) if problem.code == "no_leader" => {
+                let stale = [query, &[("consistency", "stale".to_owned())]].concat();
+                let response = self.fetch_current(endpoint, names, &stale).await?;
+                self.stale.store(true, Ordering::Relaxed);
+                Ok(response)
+            }
+            response => response,
+        }
+    }
+
+    /// Sends a read, and does not fall back to a stale response.
+    pub(crate) async fn fetch_current<R: DeserializeOwned, const N: usize>(
+        &self,
+        endpoint: &Endpoint<(), R, N>,
+        names: [&str; N],
+        query: &Query<'_>,
+    ) -> Result<R, AdminError> {
+        self.question(&Target::new(endpoint, names, query)).await
     }
 }
 
@@ -61,7 +108,7 @@ pub(super) fn path<Q, R, const N: usize>(endpoint: &Endpoint<Q, R, N>, names: [&
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::admin::v1::{COPY_OFFSETS, LIST_GROUPS, TRANSFER_LEADER};
+    use chronik_admin_types::v1::{COPY_OFFSETS, LIST_GROUPS, TRANSFER_LEADER};
 
     #[test]
     fn each_name_fills_exactly_its_own_parameter() {

@@ -1,9 +1,9 @@
 //! The calls that erase deleted topics.
 
-use super::endpoint::path;
+use chronik_admin_types::v1::{ERASE_TOPIC, EraseTopicRequest, TOPIC_ERASURES, TopicErasures};
+
 use super::settings::too_old_for;
 use super::{AdminClient, AdminError};
-use crate::admin::v1::{ERASE_TOPIC, EraseTopicRequest, TOPIC_ERASURES, TopicErasures};
 
 impl AdminClient {
     /// Starts to erase all deleted topics that had this name, or the one with this id.
@@ -17,6 +17,6 @@ impl AdminClient {
 
     /// The progress of [`AdminClient::erase_topic`].
     pub async fn topic_erasures(&self, topic: &str) -> Result<TopicErasures, AdminError> {
-        self.question(&path(&TOPIC_ERASURES, [topic])).await.map_err(too_old_for("erasing topics"))
+        self.fetch_current(&TOPIC_ERASURES, [topic], &[]).await.map_err(too_old_for("erasing topics"))
     }
 }

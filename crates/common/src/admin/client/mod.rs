@@ -28,17 +28,20 @@ mod v1;
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
-use reqwest::{Method, RequestBuilder};
+use chronik_admin_types::v1::{
+    ADD_NODE, CANCEL_OPERATION, DESCRIBE_OPERATION, DESTRUCTIVE_HEADER, Hazards, LIST_OPERATIONS, MEMBERS,
+    NODE_HEALTH, REBALANCE, REMOVE_NODE, STATUS, STORAGE, UNDO_HEADER,
+};
+use reqwest::RequestBuilder;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use self::endpoint::Target;
 use self::exchange::{Reply, exchange, http_client, stream_client};
 use super::API_KEY_HEADER;
 use crate::admin::Problem;
 use crate::admin::StorageReport;
-use crate::admin::v1::{DESTRUCTIVE_HEADER, Hazards, UNDO_HEADER};
 use crate::admin::{
     AddNodeAnswer, AddNodeRequest, CancelRequest, OperationView, Operations, RebalanceRequest,
     RemoveNodeRequest,
@@ -50,6 +53,7 @@ pub use dry_run::Proposal;
 pub use error::{AdminError, Attempt};
 pub use exchange::REQUEST_TIMEOUT;
 pub(crate) use exchange::innermost;
+pub(crate) use settings::too_old_for;
 pub use stream::{DashboardItem, EventItem, StreamEvent, Subscription, WatchItem};
 pub use tls::ClientTls;
 pub use url::AdminUrl;
@@ -126,47 +130,47 @@ impl AdminClient {
 
     /// The state of the cluster.
     pub async fn status(&self) -> Result<Status, AdminError> {
-        self.question("admin/status").await
+        self.fetch_current(&STATUS, [], &[]).await
     }
 
     /// The members of the metadata group.
     pub async fn members(&self) -> Result<Members, AdminError> {
-        self.question("admin/cluster/members").await
+        self.fetch_current(&MEMBERS, [], &[]).await
     }
 
     /// Whether the first node that responds is healthy.
     pub async fn health(&self) -> Result<Health, AdminError> {
-        self.question("admin/health").await
+        self.fetch_current(&NODE_HEALTH, [], &[]).await
     }
 
     /// The running operation and the newest finished ones.
     pub async fn operations(&self) -> Result<Operations, AdminError> {
-        self.question("admin/v1/operations").await
+        self.fetch_current(&LIST_OPERATIONS, [], &[]).await
     }
 
     /// One operation, with its plan.
     pub async fn operation(&self, id: u64) -> Result<OperationView, AdminError> {
-        self.question(&format!("admin/v1/operations/{id}")).await
+        self.fetch_current(&DESCRIBE_OPERATION, [&id.to_string()], &[]).await
     }
 
     /// What the WAL of the first node that responds holds.
     pub async fn storage(&self) -> Result<StorageReport, AdminError> {
-        self.question("admin/v1/storage").await
+        self.fetch_current(&STORAGE, [], &[]).await
     }
 
     /// Invites a node.
     pub async fn add_node(&self, request: &AddNodeRequest) -> Result<AddNodeAnswer, AdminError> {
-        self.change("admin/add-node", request).await
+        self.send(&ADD_NODE, [], request).await
     }
 
     /// Starts the removal of a node, or only plans it.
     pub async fn remove_node(&self, request: &RemoveNodeRequest) -> Result<OperationView, AdminError> {
-        self.change("admin/remove-node", request).await
+        self.send(&REMOVE_NODE, [], request).await
     }
 
     /// Starts a rebalance, or only plans it.
     pub async fn rebalance(&self, request: &RebalanceRequest) -> Result<OperationView, AdminError> {
-        self.change("admin/rebalance", request).await
+        self.send(&REBALANCE, [], request).await
     }
 
     /// Ends an operation where it is.
@@ -175,12 +179,12 @@ impl AdminClient {
         id: u64,
         request: &CancelRequest,
     ) -> Result<OperationView, AdminError> {
-        self.change(&format!("admin/v1/operations/{id}/cancel"), request).await
+        self.send(&CANCEL_OPERATION, [&id.to_string()], request).await
     }
 
     /// Tries one node after another until one responds. If none succeeds, an error that a node returned is
     /// preferred to the list of unreachable nodes.
-    async fn question<T: DeserializeOwned>(&self, path: &str) -> Result<T, AdminError> {
+    async fn question<T: DeserializeOwned>(&self, Target { path, .. }: &Target) -> Result<T, AdminError> {
         let mut unreachable = Vec::new();
         let mut refused = None;
         for (index, url) in self.in_order() {
@@ -206,32 +210,11 @@ impl AdminClient {
     /// because it has been removed), so the error reports both.
     async fn change<B: Serialize + Sync, T: DeserializeOwned>(
         &self,
-        path: &str,
-        body: &B,
-    ) -> Result<T, AdminError> {
-        self.change_by(Method::POST, path, body).await
-    }
-
-    /// Sends a change as `change` does, with another HTTP method than POST.
-    async fn change_by<B: Serialize + Sync, T: DeserializeOwned>(
-        &self,
-        method: Method,
-        path: &str,
-        body: &B,
-    ) -> Result<T, AdminError> {
-        self.change_within(REQUEST_TIMEOUT, method, path, body).await
-    }
-
-    /// Sends a change as `change` does. Each node may take this long for its response.
-    async fn change_within<B: Serialize + Sync, T: DeserializeOwned>(
-        &self,
-        patience: Duration,
-        method: Method,
-        path: &str,
+        Target { method, path, timeout }: &Target,
         body: &B,
     ) -> Result<T, AdminError> {
         let request =
-            |http: &reqwest::Client, url| http.request(method.clone(), url).timeout(patience).json(body);
+            |http: &reqwest::Client, url| http.request(method.clone(), url).timeout(*timeout).json(body);
         let mut unreachable = Vec::new();
         let mut refused = None;
         let mut lost: Option<Attempt> = None;

@@ -1,18 +1,18 @@
-//! The calls that read and write records, and those that manage the rights to do so.
+//! The calls that read and write records.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{
+    Endpoint, NEW_PRODUCER, ProducerInfo, ProducerRequest, READ_RECORDS, RECORD_OFFSETS, ReadRecordsRequest,
+    RecordOffsets, RecordOffsetsRequest, RecordPage, WRITE_RECORDS, WriteRecordsRequest, WrittenRecords,
+};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::endpoint::path;
 use super::exchange::Reply;
-use super::v1::escaped;
 use super::{AdminClient, AdminError, refusal};
-use crate::admin::v1::{
-    CreateKeyWithRightsRequest, KeysWithRights, NewKeyWithRights, ProducerInfo, ProducerRequest,
-    ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest, RecordPage, WriteRecordsRequest, WrittenRecords,
-};
 
 /// How long a node may take for a lookup. It waits up to 3 s for each leader.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(6);
@@ -33,7 +33,7 @@ impl AdminClient {
         topic: &str,
         request: &RecordOffsetsRequest,
     ) -> Result<RecordOffsets, AdminError> {
-        self.records_call(topic, "offsets", request, LOOKUP_TIMEOUT, Retry::Always).await
+        self.records_call(&RECORD_OFFSETS, topic, request, LOOKUP_TIMEOUT, Retry::Always).await
     }
 
     /// Reads or searches one page of a partition. Needs the right `records:read`. After an error that
@@ -43,7 +43,7 @@ impl AdminClient {
         topic: &str,
         request: &ReadRecordsRequest,
     ) -> Result<RecordPage, AdminError> {
-        self.records_call(topic, "read", request, RECORDS_TIMEOUT, Retry::Always).await
+        self.records_call(&READ_RECORDS, topic, request, RECORDS_TIMEOUT, Retry::Always).await
     }
 
     /// Checks that a topic can be written, and allocates a producer id. Needs the right `records:write`.
@@ -52,7 +52,7 @@ impl AdminClient {
         topic: &str,
         request: &ProducerRequest,
     ) -> Result<ProducerInfo, AdminError> {
-        self.records_call(topic, "producer", request, RECORDS_TIMEOUT, Retry::Always).await
+        self.records_call(&NEW_PRODUCER, topic, request, RECORDS_TIMEOUT, Retry::Always).await
     }
 
     /// Writes records, at most once. They may have been written after [`AdminError::AnswerLost`],
@@ -62,32 +62,19 @@ impl AdminClient {
         topic: &str,
         request: &WriteRecordsRequest,
     ) -> Result<WrittenRecords, AdminError> {
-        self.records_call(topic, "write", request, RECORDS_TIMEOUT, Retry::IfNotExecuted).await
-    }
-
-    /// Returns all API keys with their rights, without their secrets.
-    pub async fn keys_with_rights(&self) -> Result<KeysWithRights, AdminError> {
-        self.fresh("admin/v1/keys", &[]).await
-    }
-
-    /// Creates an API key with rights. Only this response contains the secret.
-    pub async fn create_key_with_rights(
-        &self,
-        request: &CreateKeyWithRightsRequest,
-    ) -> Result<NewKeyWithRights, AdminError> {
-        self.change("admin/v1/keys", request).await
+        self.records_call(&WRITE_RECORDS, topic, request, RECORDS_TIMEOUT, Retry::IfNotExecuted).await
     }
 
     /// Tries one node after another. A node of an earlier version, which lacks the route, is skipped.
-    async fn records_call<T: DeserializeOwned>(
+    async fn records_call<Q: Serialize + Sync, T: DeserializeOwned>(
         &self,
+        endpoint: &Endpoint<Q, T>,
         topic: &str,
-        verb: &str,
-        body: &(impl Serialize + Sync),
+        body: &Q,
         timeout: Duration,
         retry: Retry,
     ) -> Result<T, AdminError> {
-        let path = format!("admin/v1/topics/{}/records/{verb}", escaped(topic));
+        let path = path(endpoint, [topic]);
         let request = |http: &reqwest::Client, url| http.post(url).timeout(timeout).json(body);
         let (mut unreachable, mut refused, mut outdated) = (Vec::new(), None, None);
         for (index, url) in self.in_order() {

@@ -1,9 +1,9 @@
 //! The calls for the replacement of a node that has lost its disk.
 
-use super::endpoint::path;
+use chronik_admin_types::v1::{NODE_REPLACEMENT, NodeReplacement, REPLACE_NODE, ReplaceNodeRequest};
+
 use super::settings::too_old_for;
 use super::{AdminClient, AdminError};
-use crate::admin::v1::{NODE_REPLACEMENT, NodeReplacement, REPLACE_NODE, ReplaceNodeRequest};
 
 impl AdminClient {
     /// Checks that a node can be replaced, and records the replacement in the audit log.
@@ -17,7 +17,7 @@ impl AdminClient {
 
     /// How far the replicas of a node are rebuilt.
     pub async fn node_replacement(&self, node: i32) -> Result<NodeReplacement, AdminError> {
-        self.question(&path(&NODE_REPLACEMENT, [&node.to_string()]))
+        self.fetch_current(&NODE_REPLACEMENT, [&node.to_string()], &[])
             .await
             .map_err(too_old_for("node replace"))
     }

@@ -1,36 +1,31 @@
 //! The calls for node settings that are changed at run time.
 
-use reqwest::Method;
+use chronik_admin_types::v1::{
+    ALTER_SETTINGS, AlterSettingsRequest, LIST_SETTINGS, LiveSettings, SettingsReport,
+};
 
 use super::{AdminClient, AdminError};
-use crate::admin::v1::{AlterSettingsRequest, AlteredSettings, AlteredSettingsWithEffect, LiveSettings};
 
 impl AdminClient {
     /// The node settings that are set at run time.
     pub async fn live_settings(&self) -> Result<LiveSettings, AdminError> {
-        self.question("admin/v1/settings").await.map_err(too_old_for("changing settings at run time"))
+        self.fetch_current(&LIST_SETTINGS, [], &[])
+            .await
+            .map_err(too_old_for("changing settings at run time"))
     }
 
-    /// Sets and removes run-time values of node settings.
-    pub async fn alter_settings(
+    /// Sets and removes run-time values. A dry run of topic defaults counts the records that they delete.
+    pub async fn change_settings(
         &self,
         request: &AlterSettingsRequest,
-    ) -> Result<AlteredSettings, AdminError> {
-        Ok(self.alter_settings_with_effect(request).await?.altered)
-    }
-
-    /// Like [`AdminClient::alter_settings`]; the dry run of topic defaults also counts the records that they delete.
-    pub async fn alter_settings_with_effect(
-        &self,
-        request: &AlterSettingsRequest,
-    ) -> Result<AlteredSettingsWithEffect, AdminError> {
-        let altered = self.change_by(Method::PATCH, "admin/v1/settings", request).await;
+    ) -> Result<SettingsReport, AdminError> {
+        let altered = self.send(&ALTER_SETTINGS, [], request).await;
         altered.map_err(too_old_for("changing settings at run time"))
     }
 }
 
 /// Explains the error of a node that does not have the route.
-pub(super) fn too_old_for(feature: &str) -> impl FnOnce(AdminError) -> AdminError {
+pub(crate) fn too_old_for(feature: &str) -> impl FnOnce(AdminError) -> AdminError {
     move |mut error| {
         if let AdminError::Refused { problem, .. } = &mut error
             && problem.code == "not_found"

@@ -6,6 +6,7 @@
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::time::Duration;
 
+use chronik_admin_types::v1::{Delta, Endpoint, Event, EventStream, Past, STREAM_EVENTS, Snapshot, WATCH};
 use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -15,7 +16,6 @@ use super::exchange::{innermost, open};
 use super::sse::{Decoder, Frame, LARGEST_EVENT};
 use super::{AdminClient, AdminError, AdminUrl, Attempt};
 use crate::admin::API_KEY_HEADER;
-use crate::admin::v1::{Delta, Event, Past, Snapshot};
 
 /// How many items may wait for the reader.
 const QUEUE: usize = 16;
@@ -100,23 +100,27 @@ impl AdminClient {
     /// Streams the state of the cluster and then every change of it. When a node is lost, the next one is tried,
     /// without end.
     pub fn watch(&self) -> Subscription<WatchItem> {
-        self.subscribe("admin/v1/watch", None)
+        self.subscribe(&WATCH, None)
     }
 
     /// Like [`Self::watch`], with the history of the last day.
     pub fn watch_with_day(&self) -> Subscription<DashboardItem> {
-        self.subscribe("admin/v1/watch", None)
+        self.subscribe(&WATCH, None)
     }
 
     /// Streams what happens from now on. With the id of an event, the stream begins after that event. For an id that
     /// the node does not know, it begins with an [`EventItem::Resync`] and all events that the node remembers.
     pub fn events(&self, after: Option<String>) -> Subscription<EventItem> {
-        self.subscribe("admin/v1/events", after)
+        self.subscribe(&STREAM_EVENTS, after)
     }
 
-    fn subscribe<T: Understand>(&self, route: &'static str, last_id: Option<String>) -> Subscription<T> {
+    fn subscribe<T: Understand, E>(
+        &self,
+        endpoint: &Endpoint<(), EventStream<E>, 0>,
+        last_id: Option<String>,
+    ) -> Subscription<T> {
         let (sender, receiver) = mpsc::channel(QUEUE);
-        let stream = Stream { client: self.clone(), route, last_id, sender };
+        let stream = Stream { client: self.clone(), route: endpoint.path, last_id, sender };
         Subscription { receiver, task: tokio::spawn(stream.run()) }
     }
 }

@@ -1,4 +1,4 @@
-//! The calls under `/admin/v1`, one method per route.
+//! The calls under `/admin/v1` that have a method of their own.
 //!
 //! If a read fails on every node for lack of a quorum, the client retries with `consistency=stale`.
 //! [`AdminClient::was_stale`] is true from then on, and the caller must warn that the result may be out of
@@ -6,28 +6,28 @@
 
 use std::fmt::Write;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
-use reqwest::Method;
+use chronik_admin_types::v1::{
+    ABORT_TRANSACTION, ALTER_QUOTA, ALTER_TOPIC, ARCHIVED_CLUSTERS, AbortTransactionRequest,
+    AbortedTransaction, Acls, AlterQuotaRequest, AlterTopicRequest, ArchivedClusters, BACKUP_STATUS,
+    BackupStatus, CAN_STOP_NODE, CREATE_ACLS, CREATE_TOPIC, CREATE_USER, CanStop, ChangedAcls, ConfigView,
+    CreateAclsRequest, CreateTopicRequest, CreateUserRequest, DELETE_ACLS, DELETE_GROUP, DELETE_QUOTA,
+    DELETE_TOPIC, DELETE_USER, DELETED_TOPICS, DESCRIBE_NODE, DESCRIBE_PARTITION, DESCRIBE_RAFT_GROUP,
+    DESCRIBE_TOPIC, DRAIN_NODE, DeleteAclsRequest, DeleteGroupRequest, DeleteQuotaRequest,
+    DeleteTopicRequest, DeleteUserRequest, DeletedTopics, DrainAnswer, DrainRequest, Endpoint, GroupAnswer,
+    HEALTH_REPORT, HealthReport, KeyView, LIST_ACLS, LIST_NODES, LIST_PARTITIONS, LIST_QUOTAS,
+    LIST_RAFT_GROUPS, LIST_TOPICS, LIST_TRANSACTIONS, LIST_USERS, MOVE_REPLICAS, MoveReplicasAnswer,
+    MoveReplicasRequest, NODE_CONFIG, NODE_DEBUG_BUNDLE, NewPassword, NodeView, PROMOTE, PartitionView,
+    Partitions, PromoteRequest, Promoted, QuotaView, Quotas, RESTORE, REVOKE_KEY, RaftGroups, RaftView,
+    RestoreReport, RestoreRequest, RevokeKeyRequest, SET_PASSWORD, SetPasswordRequest, TOPIC_CLIENTS,
+    TOPIC_CONFIGS, TRANSFER_LEADER, TopicAnswer, TopicClients, TopicConfigs, TopicDetail, Topics,
+    TransferLeaderAnswer, TransferLeaderRequest, UNDELETE_TOPIC, UNDRAIN_NODE, UndeleteTopicRequest,
+    UnfinishedTransactions, UserView, Users,
+};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::{AdminClient, AdminError};
-use crate::admin::v1::{
-    ABORT_TRANSACTION, ALTER_TOPIC, ARCHIVED_CLUSTERS, AbortTransactionRequest, AbortedTransaction, Acls,
-    AlterQuotaRequest, AlterTopicRequest, ArchivedClusters, AuditLog, BackupStatus, CREATE_TOPIC, CanStop,
-    ChangedAcls, ConfigView, CreateAclsRequest, CreateKeyRequest, CreateTopicRequest, CreateUserRequest,
-    DELETE_GROUP, DELETE_TOPIC, DELETED_TOPICS, DRAIN_NODE, DeleteAclsRequest, DeleteGroupRequest,
-    DeleteQuotaRequest, DeleteTopicRequest, DeleteUserRequest, DeletedTopics, DrainAnswer, DrainRequest,
-    Events, GroupAnswer, GroupDetail, Groups, HealthReport, KeyView, Keys, LIST_TRANSACTIONS, MOVE_REPLICAS,
-    MoveReplicasAnswer, MoveReplicasRequest, NewKey, NewPassword, NodeView, Nodes, PartitionView, Partitions,
-    PromoteRequest, Promoted, QuotaView, Quotas, RECOVER, RaftGroups, RaftView, RecoveryAnswer,
-    RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreReport, RestoreRequest,
-    RevokeKeyRequest, SetPasswordRequest, TOPIC_CLIENTS, TRANSFER_LEADER, Timeline, TopicAnswer,
-    TopicClients, TopicConfigs, TopicDetail, Topics, TransferLeaderAnswer, TransferLeaderRequest,
-    UNDELETE_TOPIC, UNDRAIN_NODE, UndeleteTopicRequest, UnfinishedTransactions, UserView, Users,
-    VERIFY_BACKUP, VerifiedLog,
-};
 
 /// `GET /admin/v1/debug/bundle/{id}`: everything that one node knows about itself, without secrets.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -51,30 +51,32 @@ impl AdminClient {
     /// Returns the health of the cluster, and the reasons for it. Needs no quorum. If no node serves, returns the
     /// diagnosis of one that is starting.
     pub async fn health_report(&self) -> Result<HealthReport, AdminError> {
-        match self.question("admin/v1/health").await {
-            Err(error) if error.is_starting() => self.question("admin/v1/health?consistency=stale").await,
+        match self.fetch_current(&HEALTH_REPORT, [], &[]).await {
+            Err(error) if error.is_starting() => {
+                self.fetch_current(&HEALTH_REPORT, [], &[("consistency", "stale".to_owned())]).await
+            }
             response => response,
         }
     }
 
-    /// All nodes.
-    pub async fn nodes(&self) -> Result<Nodes, AdminError> {
-        self.fresh("admin/v1/nodes", &[]).await
+    /// Lists the nodes as dashboards get them, without forecasts.
+    pub async fn node_views(&self) -> Result<Vec<NodeView>, AdminError> {
+        Ok(self.fetch(&LIST_NODES, [], &[]).await?.nodes.into_iter().map(|it| it.node).collect())
     }
 
     /// Returns one node.
     pub async fn node(&self, id: i32) -> Result<NodeView, AdminError> {
-        self.fresh(&format!("admin/v1/nodes/{id}"), &[]).await
+        self.fetch(&DESCRIBE_NODE, [&id.to_string()], &[]).await
     }
 
     /// Whether a node can be stopped now without interrupting clients.
     pub async fn can_stop(&self, id: i32) -> Result<CanStop, AdminError> {
-        self.fresh(&format!("admin/v1/nodes/{id}/can-stop"), &[]).await
+        self.fetch(&CAN_STOP_NODE, [&id.to_string()], &[]).await
     }
 
     /// Returns the configuration that a node was started with.
     pub async fn node_config(&self, id: i32) -> Result<ConfigView, AdminError> {
-        self.fresh(&format!("admin/v1/nodes/{id}/config"), &[]).await
+        self.fetch(&NODE_CONFIG, [&id.to_string()], &[]).await
     }
 
     /// Moves leaderships away from a node and keeps them away, so that the node can be stopped.
@@ -90,17 +92,17 @@ impl AdminClient {
     /// Returns all topics; with `internal`, the cluster's own too.
     pub async fn topics(&self, internal: bool) -> Result<Topics, AdminError> {
         let query = if internal { vec![("internal", "true".to_owned())] } else { vec![] };
-        self.fresh("admin/v1/topics", &query).await
+        self.fetch(&LIST_TOPICS, [], &query).await
     }
 
     /// Returns the definitions of all topics except the internal ones.
     pub async fn topic_configs(&self) -> Result<TopicConfigs, AdminError> {
-        self.fresh("admin/v1/topic-configs", &[]).await
+        self.fetch(&TOPIC_CONFIGS, [], &[]).await
     }
 
     /// One topic.
     pub async fn topic(&self, topic: &str) -> Result<TopicDetail, AdminError> {
-        self.fresh(&format!("admin/v1/topics/{}", escaped(topic)), &[]).await
+        self.fetch(&DESCRIBE_TOPIC, [topic], &[]).await
     }
 
     /// Returns the clients that wrote to a topic or read it in the last minutes.
@@ -147,7 +149,7 @@ impl AdminClient {
 
     /// How far the cluster is archived.
     pub async fn backup_status(&self) -> Result<BackupStatus, AdminError> {
-        self.fresh("admin/v1/backup", &[]).await
+        self.fetch(&BACKUP_STATUS, [], &[]).await
     }
 
     /// The clusters in the object store.
@@ -155,34 +157,23 @@ impl AdminClient {
         self.fetch(&ARCHIVED_CLUSTERS, [], &[]).await
     }
 
-    /// Reads back what the archive has of a partition, from an offset on, for a few seconds.
-    pub async fn verify(&self, topic: &str, partition: u64, from: i64) -> Result<VerifiedLog, AdminError> {
-        self.fetch(&VERIFY_BACKUP, [topic, &partition.to_string(), &from.to_string()], &[]).await
-    }
-
-    /// Restores topics from the archive. Retries while a node is scanning it.
-    pub async fn restore(&self, request: &RestoreRequest) -> Result<RestoreAnswer, AdminError> {
-        Ok(self.restore_with_warnings(request).await?.restored)
-    }
-
-    /// Like [`Self::restore`]. Older nodes return no warnings.
+    /// Restores topics from the archive. Retries while a node is scanning it. Older nodes return no warnings.
     pub async fn restore_with_warnings(&self, request: &RestoreRequest) -> Result<RestoreReport, AdminError> {
-        self.until_complete("admin/v1/restore", request).await
+        self.until_complete(&RESTORE, request).await
     }
 
     /// Promotes a standby. Retries while a node is scanning the archive.
     pub async fn promote(&self, request: &PromoteRequest) -> Result<Promoted, AdminError> {
-        self.until_complete("admin/v1/promote", request).await
+        self.until_complete(&PROMOTE, request).await
     }
 
-    async fn until_complete<Q: Serialize + Sync, A: DeserializeOwned>(
+    pub(crate) async fn until_complete<Q: Serialize + Sync, A: DeserializeOwned>(
         &self,
-        path: &str,
+        endpoint: &Endpoint<Q, A, 0>,
         request: &Q,
     ) -> Result<A, AdminError> {
-        const PATIENCE: Duration = Duration::from_secs(30);
         loop {
-            match self.change_within(PATIENCE, Method::POST, path, request).await {
+            match self.send(endpoint, [], request).await {
                 Err(AdminError::Refused { problem, .. }) if problem.code == "restore_running" => {}
                 response => return response,
             }
@@ -191,12 +182,12 @@ impl AdminClient {
 
     /// Partitions; [`Partitions`] documents the query.
     pub async fn partitions(&self, query: &Query<'_>) -> Result<Partitions, AdminError> {
-        self.fresh("admin/v1/partitions", query).await
+        self.fetch(&LIST_PARTITIONS, [], query).await
     }
 
     /// One partition.
     pub async fn partition(&self, topic: &str, partition: i32) -> Result<PartitionView, AdminError> {
-        self.fresh(&format!("admin/v1/partitions/{}/{partition}", escaped(topic)), &[]).await
+        self.fetch(&DESCRIBE_PARTITION, [topic, &partition.to_string()], &[]).await
     }
 
     /// Gives a partition another leader.
@@ -219,38 +210,14 @@ impl AdminClient {
         self.send(&MOVE_REPLICAS, [topic, &partition.to_string()], request).await
     }
 
-    /// Recovers partitions that have lost a majority of their replicas; a dry run only reports what survives.
-    pub async fn recover(&self, request: &RecoveryRequest) -> Result<RecoveryAnswer, AdminError> {
-        self.send(&RECOVER, [], request).await
-    }
-
     /// Raft groups; [`RaftGroups`] documents the query.
     pub async fn raft_groups(&self, query: &Query<'_>) -> Result<RaftGroups, AdminError> {
-        self.fresh("admin/v1/raft", query).await
+        self.fetch(&LIST_RAFT_GROUPS, [], query).await
     }
 
     /// One Raft group: `__metadata` or `topic-partition`.
     pub async fn raft_group(&self, name: &str) -> Result<RaftView, AdminError> {
-        self.fresh(&format!("admin/v1/raft/{}", escaped(name)), &[]).await
-    }
-
-    /// All consumer groups.
-    pub async fn groups(&self) -> Result<Groups, AdminError> {
-        self.fresh("admin/v1/groups", &[]).await
-    }
-
-    /// One consumer group.
-    pub async fn group(&self, group: &str) -> Result<GroupDetail, AdminError> {
-        self.fresh(&named("admin/v1/groups", group, ""), &[]).await
-    }
-
-    /// Sets the committed offsets of a group without members.
-    pub async fn reset_offsets(
-        &self,
-        group: &str,
-        request: &ResetOffsetsRequest,
-    ) -> Result<ResetOffsetsAnswer, AdminError> {
-        self.change(&named("admin/v1/groups", group, "/reset-offsets"), request).await
+        self.fetch(&DESCRIBE_RAFT_GROUP, [name], &[]).await
     }
 
     /// Deletes a group without members, and its offsets.
@@ -275,44 +242,19 @@ impl AdminClient {
         self.send(&ABORT_TRANSACTION, [], request).await
     }
 
-    /// Returns what happened in the cluster. Query: `since_ms`, `limit`, `kind`, `object`. Needs no quorum.
-    pub async fn journal(&self, query: &Query<'_>) -> Result<Events, AdminError> {
-        self.question(&with_query("admin/v1/journal", query)).await
-    }
-
-    /// Returns everything that concerns an object, such as `orders-3` or `node 2`. Query: `since_ms`. Needs no quorum.
-    pub async fn why(&self, object: &str, query: &Query<'_>) -> Result<Timeline, AdminError> {
-        self.question(&with_query(&format!("admin/v1/why/{}", escaped(object)), query)).await
-    }
-
-    /// Returns the changes that were asked for, and who asked. Query: `since_ms`, `limit`, `object`.
-    pub async fn audit(&self, query: &Query<'_>) -> Result<AuditLog, AdminError> {
-        self.fresh("admin/v1/audit", query).await
-    }
-
-    /// All API keys, without their secrets.
-    pub async fn keys(&self) -> Result<Keys, AdminError> {
-        self.fresh("admin/v1/keys", &[]).await
-    }
-
-    /// Creates an API key. Only this response contains the secret.
-    pub async fn create_key(&self, request: &CreateKeyRequest) -> Result<NewKey, AdminError> {
-        self.change("admin/v1/keys", request).await
-    }
-
     /// Revokes an API key.
     pub async fn revoke_key(&self, id: &str, request: &RevokeKeyRequest) -> Result<KeyView, AdminError> {
-        self.change_by(Method::DELETE, &format!("admin/v1/keys/{}", escaped(id)), request).await
+        self.send(&REVOKE_KEY, [id], request).await
     }
 
     /// Returns the users who may log in at the Kafka listeners.
     pub async fn users(&self) -> Result<Users, AdminError> {
-        self.fresh("admin/v1/users", &[]).await
+        self.fetch(&LIST_USERS, [], &[]).await
     }
 
     /// Creates a user. If the cluster generates the password, only this response contains it.
     pub async fn create_user(&self, request: &CreateUserRequest) -> Result<NewPassword, AdminError> {
-        self.change("admin/v1/users", request).await
+        self.send(&CREATE_USER, [], request).await
     }
 
     /// Gives a user a new password. If the cluster generates it, only this response contains it.
@@ -321,72 +263,47 @@ impl AdminClient {
         user: &str,
         request: &SetPasswordRequest,
     ) -> Result<NewPassword, AdminError> {
-        self.change_by(Method::PUT, &named("admin/v1/users", user, "/password"), request).await
+        self.send(&SET_PASSWORD, [user], request).await
     }
 
     /// Deletes a user.
     pub async fn delete_user(&self, user: &str, request: &DeleteUserRequest) -> Result<UserView, AdminError> {
-        self.change_by(Method::DELETE, &named("admin/v1/users", user, ""), request).await
+        self.send(&DELETE_USER, [user], request).await
     }
 
     /// Returns the quotas of clients.
     pub async fn quotas(&self) -> Result<Quotas, AdminError> {
-        self.fresh("admin/v1/quotas", &[]).await
+        self.fetch(&LIST_QUOTAS, [], &[]).await
     }
 
     /// Sets or removes limits of a quota. Returns the quota as it is afterwards.
     pub async fn alter_quota(&self, request: &AlterQuotaRequest) -> Result<QuotaView, AdminError> {
-        self.change_by(Method::PATCH, "admin/v1/quotas", request).await
+        self.send(&ALTER_QUOTA, [], request).await
     }
 
     /// Deletes a quota with all its limits.
     pub async fn delete_quota(&self, request: &DeleteQuotaRequest) -> Result<QuotaView, AdminError> {
-        self.change_by(Method::DELETE, "admin/v1/quotas", request).await
+        self.send(&DELETE_QUOTA, [], request).await
     }
 
-    /// Returns the access control entries. Query: the field names of [`AclFilter`](crate::admin::v1::AclFilter).
+    /// Returns the access control entries. Query: the field names of [`AclFilter`](chronik_admin_types::v1::AclFilter).
     pub async fn acls(&self, query: &Query<'_>) -> Result<Acls, AdminError> {
-        self.fresh("admin/v1/acls", query).await
+        self.fetch(&LIST_ACLS, [], query).await
     }
 
     /// Creates all of these access control entries, or none.
     pub async fn create_acls(&self, request: &CreateAclsRequest) -> Result<ChangedAcls, AdminError> {
-        self.change("admin/v1/acls", request).await
+        self.send(&CREATE_ACLS, [], request).await
     }
 
     /// Deletes access control entries.
     pub async fn delete_acls(&self, request: &DeleteAclsRequest) -> Result<ChangedAcls, AdminError> {
-        self.change_by(Method::DELETE, "admin/v1/acls", request).await
+        self.send(&DELETE_ACLS, [], request).await
     }
 
     /// Returns everything that a node knows about itself.
     pub async fn debug_bundle(&self, id: i32) -> Result<NodeBundle, AdminError> {
-        self.question(&format!("admin/v1/debug/bundle/{id}")).await
-    }
-
-    /// Sends a read that needs a quorum. If no node has one, a node responds from its local state.
-    pub(super) async fn fresh<T: DeserializeOwned>(
-        &self,
-        path: &str,
-        query: &Query<'_>,
-    ) -> Result<T, AdminError> {
-        match self.question(&with_query(path, query)).await {
-            Err(AdminError::Refused { problem, .. }) if problem.code == "no_leader" => {
-                let stale = [query, &[("consistency", "stale".to_owned())]].concat();
-                let response = self.question(&with_query(path, &stale)).await?;
-                self.stale.store(true, Ordering::Relaxed);
-                Ok(response)
-            }
-            response => response,
-        }
-    }
-}
-
-/// The path of a group or a user, followed by `action`. A name that cannot be a segment of a path goes into the query.
-pub(super) fn named(collection: &str, name: &str, action: &str) -> String {
-    match name {
-        "" | "." | ".." => format!("{collection}/-{action}?name={name}"),
-        _ => format!("{collection}/{}{action}", escaped(name)),
+        self.fetch_current(&NODE_DEBUG_BUNDLE.with_types(), [&id.to_string()], &[]).await
     }
 }
 

@@ -2,11 +2,12 @@
 //!
 //! Must never: omit the cluster; stop a script; write to standard error before an error that a script parses.
 
+use chronik_admin_types::v1::Hazard;
+
 use super::{CommandError, Console};
 use crate::admin::OperationView;
 use crate::admin::client::{AdminClient, AdminError};
 use crate::admin::render::render_preview;
-use crate::admin::v1::Hazard;
 use crate::screen::{visible, width};
 
 /// The line by which a destructive command names its cluster.

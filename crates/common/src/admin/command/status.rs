@@ -1,12 +1,12 @@
 //! `status`: the whole cluster.
 
+use chronik_admin_types::v1::{FAULT_TOLERANCE, FaultTolerance};
 use clap::Args;
 use serde::Serialize;
 
 use super::{CommandError, CommonArgs, HELP_END, Report, Session, present};
 use crate::admin::Status;
 use crate::admin::render::{is_behind, problems, render_status_with};
-use crate::admin::v1::{FAULT_TOLERANCE, FaultTolerance};
 
 /// The exit code for a cluster that is unhealthy.
 const UNHEALTHY: u8 = 10;

@@ -2,18 +2,19 @@
 //!
 //! Must never decide whether a group is stuck: the nodes do, and report it as `stuck_on`.
 
+use chronik_admin_types::v1::{GroupInfo, GroupPartition};
+
 use super::units::{count, duration, seconds_between};
-use crate::admin::v1::{GroupDetail, GroupPartition};
 
 /// Returns the partition that a group is stuck on.
-pub fn stuck_partition(group: &GroupDetail) -> Option<&GroupPartition> {
+pub fn stuck_partition(group: &GroupInfo) -> Option<&GroupPartition> {
     let name = group.summary.stuck_on.as_ref()?;
     group.partitions.iter().find(|one| *name == format!("{}-{}", one.topic, one.partition))
 }
 
 /// Returns sentences that say where a group is stuck, for how long, and which consumer has the partition. There are
 /// none if the group is not stuck. Names in them are not escaped.
-pub fn explain_stuck(group: &GroupDetail, now_ms: i64) -> Vec<String> {
+pub fn explain_stuck(group: &GroupInfo, now_ms: i64) -> Vec<String> {
     let Some(stuck) = stuck_partition(group) else { return Vec::new() };
     let since = stuck.committed_since_ms.map(|at| format!(" for {}", duration(seconds_between(at, now_ms))));
     let lag = stuck.lag.map(|lag| format!(" (lag: {})", count(lag.unsigned_abs(), "record")));

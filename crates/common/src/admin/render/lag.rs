@@ -1,9 +1,10 @@
 //! Renders replica lag.
 
+use chronik_admin_types::v1::{Follower, PartitionView};
+
 use std::cmp::Reverse;
 
 use super::units::{bytes, duration, entries};
-use crate::admin::v1::{Follower, PartitionView};
 use crate::screen::{line, paragraph};
 
 /// How many replicas are listed at most.

@@ -1,10 +1,11 @@
 //! Explains what holds up a share group. Names in the results are not escaped.
 
+use chronik_admin_types::v1::{GroupInfo, InFlightRecords, InFlightState, ShareDetail, SharePartition};
+
 use std::collections::BTreeSet;
 
 use super::group::stuck_partition;
 use super::units::{count, duration, seconds_between};
-use crate::admin::v1::{GroupDetail, InFlightRecords, InFlightState, ShareDetail, SharePartition};
 
 /// The most partitions, and the most errors, that are explained.
 const MAX_EXPLAINED: usize = 3;
@@ -17,7 +18,7 @@ pub fn offset_range(first: i64, last: i64) -> String {
 }
 
 /// Returns the client and host that hold records, or the member id if the member has left the group.
-pub fn holder(group: &GroupDetail, records: &InFlightRecords) -> Option<String> {
+pub fn holder(group: &GroupInfo, records: &InFlightRecords) -> Option<String> {
     let id = records.member_id.as_ref()?;
     Some(match group.members_detail.iter().find(|member| member.member_id == *id) {
         Some(member) => format!("{} on {}", member.client_id, member.host.trim_start_matches('/')),
@@ -44,7 +45,7 @@ fn blocking_records(partition: &SharePartition) -> Option<&InFlightRecords> {
 }
 
 /// Returns sentences about the records that hold up a window, a lack of deliveries, and failing dead letters.
-pub fn explain_share(group: &GroupDetail, share: &ShareDetail, now_ms: i64) -> Vec<String> {
+pub fn explain_share(group: &GroupInfo, share: &ShareDetail, now_ms: i64) -> Vec<String> {
     let stalled_seconds = |p: &SharePartition| {
         let position =
             group.partitions.iter().find(|it| (it.partition, &it.topic) == (p.partition, &p.topic));

@@ -3,13 +3,14 @@
 //! Each list begins with what is not healthy. The problems stand at the end, where they are seen however long the lists
 //! are.
 
+use chronik_admin_types::v1::{FaultTolerance, PartitionState, PartitionView};
+
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::ids;
 use super::lag::render_lag;
 use super::units::count;
-use crate::admin::v1::{FaultTolerance, PartitionState, PartitionView};
 use crate::admin::{NodeState, NodeStatus, PartitionStatus, Status};
 use crate::screen::{line, paragraph};
 

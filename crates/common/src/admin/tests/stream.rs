@@ -1,7 +1,8 @@
 //! Streams: what they pass on, and whom they turn to when a node is lost.
 
+use chronik_admin_types::v1::{Delta, Event, EventKind};
+
 use super::*;
-use crate::admin::v1::{Delta, Event, EventKind};
 
 fn client(urls: &[String]) -> AdminClient {
     AdminClient::new(urls.iter().map(|url| url.parse().unwrap()).collect(), None).unwrap()

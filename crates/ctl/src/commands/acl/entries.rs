@@ -3,8 +3,8 @@
 //! Must never: mean more than `kafka-acls` does by the same words.
 
 use chronik_acl::{CLUSTER_NAME, Operation, PatternType, Permission, ResourceType, UnknownName, WILDCARD};
+use chronik_admin_types::v1::{AclEntry, AclFilter, AclPattern};
 use chronik_common::admin::command::CommandError;
-use chronik_common::admin::v1::{AclEntry, AclFilter, AclPattern};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 

@@ -5,10 +5,10 @@ mod entries;
 use std::collections::BTreeMap;
 
 use chronik_acl::{Operation, PatternType};
+use chronik_admin_types::v1::{AclEntry, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
 use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::v1::{AclEntry, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
 use chronik_common::screen::line;
 use clap::{Args, Subcommand, ValueEnum};
 use entries::{EntryArgs, ResourceArgs, principal};

@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
+use chronik_admin_types::v1::{Acls, GROUP_CONFIGS, TopicDefinition, TopicDetail};
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::v1::{Acls, GROUP_CONFIGS, TopicDefinition, TopicDetail};
 use chronik_common::admin::{AdminClient, AdminError};
 use futures::{StreamExt, stream};
 

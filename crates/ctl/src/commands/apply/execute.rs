@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use chronik_acl::{Binding, PatternType};
-use chronik_common::CommandLine;
-use chronik_common::admin::command::Console;
-use chronik_common::admin::units::grouped;
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     ALTER_GROUP, AclEntry, AclFilter, AclPattern, AlterGroupRequest, AlterQuotaRequest, AlterTopicRequest,
     AlteredGroup, CreateAclsRequest, CreateTopicRequest, CreateUserRequest, DeleteAclsRequest,
     DeleteTopicRequest, DeleteUserRequest, TopicAnswer,
 };
+use chronik_common::CommandLine;
+use chronik_common::admin::command::Console;
+use chronik_common::admin::units::grouped;
 use chronik_common::admin::{AdminClient, AdminError};
 use futures::{FutureExt, StreamExt, future, stream};
 use tokio::signal::unix::{SignalKind, signal};

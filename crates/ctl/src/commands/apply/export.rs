@@ -241,7 +241,7 @@ pub(super) fn names(state: &State) -> Vec<String> {
     let acls = state.acls.iter().flatten().map(|acl| format!("acl {acl}"));
     let quotas = state.quotas.iter().flatten();
     let quotas =
-        quotas.map(|(entity, _)| format!("quota {}", chronik_common::admin::v1::quota_entity_text(entity)));
+        quotas.map(|(entity, _)| format!("quota {}", chronik_admin_types::v1::quota_entity_text(entity)));
     let groups = state.groups.iter().flatten().map(|(name, _)| format!("group {name}"));
     topics.chain(users).chain(acls).chain(quotas).chain(groups).collect()
 }

@@ -8,7 +8,7 @@ use std::fmt::Display;
 use chronik_acl::{
     Binding, CLUSTER_NAME, Operation, Pattern, PatternType, Permission, ResourceType, WILDCARD,
 };
-use chronik_common::admin::v1::{QuotaEntity, quota_entity_text};
+use chronik_admin_types::v1::{QuotaEntity, quota_entity_text};
 use chronik_common::nearest;
 use chronik_metadata::{ConfigError, check_acl, is_internal, tidy, validate_config};
 use chronik_quota::{Entity, Key, QuotaChange};

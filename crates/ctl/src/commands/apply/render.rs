@@ -2,8 +2,8 @@
 //!
 //! Must never: print a name unescaped.
 
+use chronik_admin_types::v1::ChangedValue;
 use chronik_common::admin::units::{count, grouped};
-use chronik_common::admin::v1::ChangedValue;
 use chronik_common::screen::{hanging, line, paragraph};
 
 use super::plan::{Action, Change, Plan, Status};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::Binding;
-use chronik_common::admin::v1::QuotaEntity;
+use chronik_admin_types::v1::QuotaEntity;
 use clap::ValueEnum;
 
 /// The `kind` of `export -o json`, whose output is a valid file too.

@@ -2,8 +2,8 @@ use std::cell::RefCell;
 use std::fmt::Write;
 use std::pin::Pin;
 
+use chronik_admin_types::v1::{AclEntry, Acls, Effect, GroupLoss, TopicAnswer};
 use chronik_common::admin::command::Console;
-use chronik_common::admin::v1::{AclEntry, Acls, Effect, GroupLoss, TopicAnswer};
 use chronik_common::admin::{AdminError, Attempt};
 
 use super::file::File;

@@ -2,11 +2,12 @@
 
 mod timeline;
 
+use chronik_admin_types::v1::{
+    ArchivedCluster, ArchivedClusters, BackupStatus, Following, LogVerification, RestoreProgress,
+    VERIFY_BACKUP,
+};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, duration, grouped};
-use chronik_common::admin::v1::{
-    ArchivedCluster, ArchivedClusters, BackupStatus, Following, LogVerification, RestoreProgress, VERIFY_LOG,
-};
 use chronik_common::screen::{hanging, line};
 use clap::{Args, Subcommand};
 use serde::Serialize;
@@ -127,7 +128,7 @@ impl VerifyArgs {
                 let mut next = Some(0);
                 while let Some(from) = next {
                     let place = [&*topic.topic, &partition.to_string(), &from.to_string()];
-                    let step = client.fetch(&VERIFY_LOG, place, &[]).await?;
+                    let step = client.fetch(&VERIFY_BACKUP, place, &[]).await?;
                     found.records += step.records;
                     found.bytes += step.bytes;
                     found.missing += step.missing;
@@ -274,7 +275,7 @@ fn render_archive(status: &BackupStatus, width: Option<u16>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::NodeBackup;
+    use chronik_admin_types::v1::NodeBackup;
 
     use super::*;
 

@@ -1,7 +1,7 @@
 //! `backup resume` and `backup abandon`: the operator's decisions about the timelines of the archive.
 
+use chronik_admin_types::v1::{ABANDON_TIMELINE, ChangedTimeline, RESUME_ARCHIVING, TimelineRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{ABANDON_TIMELINE, ChangedTimeline, RESUME_ARCHIVING, TimelineRequest};
 use chronik_common::screen::hanging;
 use clap::Args;
 

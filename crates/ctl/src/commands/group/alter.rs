@@ -1,7 +1,7 @@
 //! `group alter`: changes the settings of a group.
 
+use chronik_admin_types::v1::{ALTER_GROUP, AlterGroupRequest, AlteredGroup, ChangedValue};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{ALTER_GROUP, AlterGroupRequest, AlteredGroup, ChangedValue};
 use chronik_common::screen::{hanging, line};
 use clap::{ArgGroup, Args};
 

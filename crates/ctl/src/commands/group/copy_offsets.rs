@@ -1,8 +1,8 @@
 //! `group copy-offsets`: gives a group the committed offsets of another.
 
+use chronik_admin_types::v1::{COPY_OFFSETS, CopyOffsetsRequest, OffsetsReport};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{COPY_OFFSETS_WITH_REPORT, CopiedOffsets, CopyOffsetsRequest};
 use chronik_common::screen::{hanging, width};
 use clap::Args;
 
@@ -50,27 +50,29 @@ impl CopyArgs {
             reason: self.change.intent.reason.clone(),
         };
         if call.decides(&self.change) {
-            let plan = client.send(&COPY_OFFSETS_WITH_REPORT, [&self.target], &request).await?;
+            let plan = client.send(&COPY_OFFSETS, [&self.target], &request).await?;
             call.session.console.note(&describe(&plan, true, width()));
         }
         call.pass(&self.change, &effect, Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
-        let copied = client.send(&COPY_OFFSETS_WITH_REPORT, [&self.target], &request).await?;
+        let mut copied = client.send(&COPY_OFFSETS, [&self.target], &request).await?;
+        // An older node omits the field, which the JSON output always has.
+        copied.repeated.get_or_insert(0);
         let note = if request.dry_run { DRY_RUN_NOTE } else { "" };
         let text = |width| describe(&copied, request.dry_run, width) + note;
-        let report = render_response(&self.common, "OffsetsCopied", &copied, text, || names(&copied.result))?;
+        let report = render_response(&self.common, "OffsetsCopied", &copied, text, || names(&copied))?;
         Ok(undo::with_hint(report, call, &client, &self.common))
     }
 }
 
-fn describe(CopiedOffsets { result, repeated }: &CopiedOffsets, is_plan: bool, width: Option<u16>) -> String {
+fn describe(result: &OffsetsReport, is_plan: bool, width: Option<u16>) -> String {
     let mut out = new_offsets(result, is_plan, width);
-    if *repeated > 0 {
+    if let Some(repeated @ 1..) = result.repeated {
         let warning = format!(
             "group {} gets {} that the source has finished, because only start offsets are copied. To avoid that, \
              copy when the source has no records in flight or waiting for a retry.",
             result.group,
-            count(*repeated, "record")
+            count(repeated, "record")
         );
         out.push('\n');
         hanging(&mut out, "Warning: ", &warning, width);

@@ -7,13 +7,13 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     DiscardCause, DiscardFilter, GROUP_CONFIGS, NewRecord, REDELIVER_OFFSETS, ReadRecordsRequest,
     RecordHeader, RecordOffsetsRequest, RecordView, RedeliverOffsetsRequest, SearchFilter, SkippedOffsets,
     WriteRecordsRequest,
 };
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::count;
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::screen::{hanging, visible, width};
 use clap::Args;

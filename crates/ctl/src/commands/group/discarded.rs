@@ -1,9 +1,9 @@
 //! `group discarded`: lists or prints the records that a share group has discarded.
 
+use chronik_admin_types::v1::{DiscardedRange, DiscardedRecords};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::offset_range;
 use chronik_common::admin::units::{count, grouped};
-use chronik_common::admin::v1::{DiscardedRange, DiscardedRecords};
 use chronik_common::screen::hanging;
 use clap::{Args, value_parser};
 

@@ -14,12 +14,11 @@ mod tasks;
 
 use std::cmp::Reverse;
 
+use chronik_admin_types::v1::{
+    DESCRIBE_GROUP, DeleteGroupRequest, GroupInfo, GroupList, GroupPartition, LIST_GROUPS, PARTLY_PAUSED,
+};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{count, duration, seconds_between};
-use chronik_common::admin::v1::{
-    DeleteGroupRequest, GroupDetail, GroupListing, GroupPartition, GroupWithTasks, PARTLY_PAUSED,
-    TypedGroupListing,
-};
 use chronik_common::now_ms;
 use chronik_common::screen::{hanging, line};
 use clap::{Args, Subcommand, ValueEnum};
@@ -149,21 +148,19 @@ impl GroupCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let mut typed = client.typed_group_listing().await?;
-        typed.streams_groups.retain(|group| self.matching.matches(group));
-        let listing = &mut typed.listing;
-        listing.all.groups.retain(|group| self.matching.matches(&group.group));
-        listing.share_groups.retain(|group| self.matching.matches(group));
+        let mut groups = client.fetch(&LIST_GROUPS, [], &[]).await?;
+        groups.streams_groups.retain(|group| self.matching.matches(group));
+        groups.groups.retain(|group| self.matching.matches(&group.group));
+        groups.share_groups.retain(|group| self.matching.matches(group));
         let sort =
             self.sort.unwrap_or(if self.common.output.is_for_people() { Sort::Lag } else { Sort::Name });
-        listing.all.groups.sort_by(|a, b| match sort {
+        groups.groups.sort_by(|a, b| match sort {
             Sort::Name => a.group.cmp(&b.group),
             Sort::State => a.state.cmp(&b.state),
             Sort::Members => b.members.cmp(&a.members),
             Sort::Lag => b.lag.cmp(&a.lag),
             Sort::TimeLag => b.first_unread_ms.map(Reverse).cmp(&a.first_unread_ms.map(Reverse)),
         });
-        let groups = &typed.listing.all;
         call.warn_if_stale(&client);
         let names = || groups.groups.iter().map(|group| group.group.clone()).collect();
         let table = |width| match &*groups.groups {
@@ -175,16 +172,16 @@ impl ListArgs {
                 "topic clients NAME",
                 &self.common,
             ),
-            _ => list(&typed, sort, now_ms(), width),
+            _ => list(&groups, sort, now_ms(), width),
         };
-        render_response(&self.common, "Groups", &typed, table, names)
+        render_response(&self.common, "Groups", &groups, table, names)
     }
 }
 
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let group = client.group_with_tasks(&self.group).await?;
+        let group = client.fetch(&DESCRIBE_GROUP, [&self.group], &[]).await?;
         call.warn_if_stale(&client);
         let paused = if group.summary.state == PARTLY_PAUSED && self.common.output.is_for_people() {
             format!("\n{}", pause::describe(&client.group_pause(&self.group).await?, false))
@@ -273,9 +270,8 @@ fn behind(first_unread_ms: Option<i64>, lag: Option<i64>, now_ms: i64) -> String
     known(first_unread_ms, |at| duration(seconds_between(at, now_ms)))
 }
 
-fn list(typed: &TypedGroupListing, sort: Sort, now_ms: i64, width: Option<u16>) -> String {
-    let GroupListing { all: groups, share_groups } = &typed.listing;
-    let types = [("share", share_groups), ("streams", &typed.streams_groups)];
+fn list(groups: &GroupList, sort: Sort, now_ms: i64, width: Option<u16>) -> String {
+    let types = [("share", &groups.share_groups), ("streams", &groups.streams_groups)];
     let has_types = types.iter().any(|(_, names)| !names.is_empty());
     let rows: Vec<_> = groups
         .groups
@@ -319,7 +315,7 @@ const PARTITIONS: [Column; 7] = [
 const MEMBERS: [Column; 5] =
     [text("MEMBER", 0), text("CLIENT", 1), text("HOST", 1), text("INSTANCE", 3), prose("ASSIGNED", 2)];
 
-fn describe(group: &GroupWithTasks, now_ms: i64, width: Option<u16>) -> String {
+fn describe(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
     let (mut head, partitions) = match &group.share {
         Some(it) => {
             (share_group::head(group, it, now_ms, width), share_group::tables(group, it, now_ms, width))
@@ -352,7 +348,7 @@ fn describe(group: &GroupWithTasks, now_ms: i64, width: Option<u16>) -> String {
     format!("{head}\n{partitions}\n{members}")
 }
 
-fn head(group: &GroupDetail, now_ms: i64) -> String {
+fn head(group: &GroupInfo, now_ms: i64) -> String {
     let summary = &group.summary;
     facts(&[
         ("Group", summary.group.clone()),
@@ -365,7 +361,7 @@ fn head(group: &GroupDetail, now_ms: i64) -> String {
     ])
 }
 
-fn partitions(group: &GroupDetail, now_ms: i64, width: Option<u16>) -> String {
+fn partitions(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
     let mut worst_first: Vec<_> = group.partitions.iter().collect();
     worst_first.sort_by_key(|partition| Reverse(partition.lag));
     let partitions: Vec<_> = worst_first
@@ -394,14 +390,14 @@ fn name(partition: &GroupPartition) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::Groups;
+    use chronik_admin_types::build;
 
     use super::*;
     use crate::support::table::at_each_width;
 
     const NOW: i64 = 7_201_000;
 
-    fn detail() -> GroupWithTasks {
+    fn detail() -> GroupInfo {
         serde_json::from_value(serde_json::json!({
             "group": "billing", "state": "Stable", "coordinator": 2, "members": 1, "topics": ["orders"],
             "lag": "1200", "max_lag": "1000", "first_unread_ms": 1_000, "stuck_on": "orders-0", "protocol": "range",
@@ -421,13 +417,11 @@ mod tests {
 
     #[test]
     fn lists_show_lag_and_what_is_missing() {
-        let all = Groups { groups: vec![detail().description.detail.summary], missing_nodes: vec![3] };
-        let listing = GroupListing { all, share_groups: Vec::new() };
-        let mut groups = TypedGroupListing { listing, streams_groups: Vec::new() };
+        let mut groups = build!(GroupList { groups: vec![detail().summary], missing_nodes: vec![3] });
         insta::assert_snapshot!("group_list", at_each_width(|width| list(&groups, Sort::Lag, NOW, width)));
         groups.streams_groups.push("billing".into());
         assert!(list(&groups, Sort::Lag, NOW, Some(80)).contains("billing  streams  Stable"));
-        groups.listing.share_groups.push("billing".into());
+        groups.share_groups.push("billing".into());
         assert!(list(&groups, Sort::Lag, NOW, Some(80)).contains("billing  share  Stable"));
     }
 

@@ -1,8 +1,8 @@
 //! Renders a change of a group's committed offsets.
 
+use chronik_admin_types::v1::{OffsetChange, OffsetsReport};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{OffsetChange, OffsetsAnswer};
 use chronik_common::screen::{line, paragraph};
 
 use crate::support::call::render_response;
@@ -14,19 +14,19 @@ pub(super) const DRY_RUN_NOTE: &str = "\nNothing was changed: this was a dry run
 pub(crate) fn offsets_report(
     common: &CommonArgs,
     kind: &str,
-    set: &OffsetsAnswer,
+    set: &OffsetsReport,
     dry_run: bool,
 ) -> Result<Report, CommandError> {
     let note = if dry_run { DRY_RUN_NOTE } else { "" };
     render_response(common, kind, set, |width| new_offsets(set, dry_run, width) + note, || names(set))
 }
 
-pub(super) fn names(set: &OffsetsAnswer) -> Vec<String> {
+pub(super) fn names(set: &OffsetsReport) -> Vec<String> {
     set.changes.iter().map(|c| format!("{}-{}", c.topic, c.partition)).collect()
 }
 
 /// Renders the new offsets of a group, and says whether they create it.
-pub(crate) fn new_offsets(set: &OffsetsAnswer, is_plan: bool, width: Option<u16>) -> String {
+pub(crate) fn new_offsets(set: &OffsetsReport, is_plan: bool, width: Option<u16>) -> String {
     let mut out = changes(&set.changes, width);
     if set.creates_group {
         let verb = if is_plan { "does not exist: this creates it" } else { "was created" };

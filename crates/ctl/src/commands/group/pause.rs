@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use chronik_admin_types::v1::{GroupPause, PauseGroupRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{GroupPause, PauseGroupRequest};
 use chronik_common::screen::line;
 use clap::Args;
 

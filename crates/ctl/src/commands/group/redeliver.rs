@@ -1,10 +1,8 @@
 //! `group redeliver`: makes discarded records available to their share group again.
 
+use chronik_admin_types::v1::{PartitionRedelivery, REDELIVER, RedeliverRequest, RedeliveryResult};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{
-    PartitionRedelivery, REDELIVER_WITH_REPORT, RedeliverRequest, Redelivery, RedeliveryReport,
-};
 use chronik_common::screen::{hanging, width};
 use clap::Args;
 
@@ -51,7 +49,7 @@ impl RedeliverArgs {
         let reason = self.change.intent.reason.clone();
         let mut request = RedeliverRequest { filter: self.selection.filter(), dry_run: true, reason };
         if call.decides(&self.change) {
-            let plan = client.send(&REDELIVER_WITH_REPORT, [group], &request).await?;
+            let plan = client.send(&REDELIVER, [group], &request).await?;
             call.session.console.note(&table(&plan, true, width()));
         }
         call.pass(
@@ -60,13 +58,12 @@ impl RedeliverArgs {
             Risk::Destructive,
         )?;
         request.dry_run = self.change.dry_run;
-        let response = client.send(&REDELIVER_WITH_REPORT, [group], &request).await?;
-        let RedeliveryReport { redelivery, unlisted } = &response;
+        let redelivery = client.send(&REDELIVER, [group], &request).await?;
         let note = if request.dry_run { "Nothing was changed: this was a dry run.\n" } else { "" };
-        let text = |width| table(&response, request.dry_run, width) + note;
+        let text = |width| table(&redelivery, request.dry_run, width) + note;
         let names = || redelivery.partitions.iter().filter(|p| p.records > 0).map(name).collect();
-        let mut report = render_response(&self.common, "Redelivery", &response, text, names)?;
-        if *unlisted > 0
+        let mut report = render_response(&self.common, "Redelivery", &redelivery, text, names)?;
+        if redelivery.unlisted > 0
             || !redelivery.unconfirmed.is_empty()
             || redelivery.partitions.iter().any(|p| p.deferred > 0)
         {
@@ -80,12 +77,8 @@ fn name(partition: &PartitionRedelivery) -> String {
     format!("{}-{}", partition.topic, partition.partition)
 }
 
-fn table(
-    RedeliveryReport { redelivery, unlisted }: &RedeliveryReport,
-    is_plan: bool,
-    width: Option<u16>,
-) -> String {
-    let Redelivery { group, partitions, unconfirmed } = redelivery;
+fn table(redelivery: &RedeliveryResult, is_plan: bool, width: Option<u16>) -> String {
+    let RedeliveryResult { group, partitions, unconfirmed, unlisted, .. } = redelivery;
     let redelivered = partitions.iter().filter(|p| p.records > 0);
     let rows: Vec<_> = redelivered.map(|p| vec![name(p), p.records.to_string(), p.offsets.clone()]).collect();
     let columns = [text("PARTITION", 0), quantity("RECORDS", 0), prose("OFFSETS", 0)];
@@ -124,6 +117,8 @@ fn table(
 
 #[cfg(test)]
 mod tests {
+    use chronik_admin_types::build;
+
     use super::*;
 
     #[test]
@@ -131,11 +126,11 @@ mod tests {
         let (topic, offsets) = ("jobs".into(), "7, 12-15".into());
         let partitions =
             vec![PartitionRedelivery { topic, partition: 0, records: 5, offsets, deleted: 2, deferred: 1 }];
-        let redelivery =
-            Redelivery { group: "workers".into(), partitions, unconfirmed: vec!["jobs-1".into()] };
-        insta::assert_snapshot!(
-            "redeliver",
-            table(&RedeliveryReport { redelivery, unlisted: 0 }, false, Some(80))
-        );
+        let redelivery = build!(RedeliveryResult {
+            group: "workers".into(),
+            partitions,
+            unconfirmed: vec!["jobs-1".into()]
+        });
+        insta::assert_snapshot!("redeliver", table(&redelivery, false, Some(80)));
     }
 }

@@ -1,7 +1,7 @@
 //! `group reset-offsets`: sets the committed offsets of a group.
 
+use chronik_admin_types::v1::{RESET_LIVE_OFFSETS, RESET_OFFSETS, ResetOffsetsRequest, ResetTo};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{ResetOffsetsRequest, ResetTo};
 use chronik_common::screen::width;
 use clap::Args;
 
@@ -113,9 +113,9 @@ impl ResetArgs {
         };
         let send = async |group: &str, request: &ResetOffsetsRequest| {
             if self.live {
-                client.reset_live_offsets(group, request).await
+                client.send(&RESET_LIVE_OFFSETS, [group], request).await
             } else {
-                client.set_offsets(group, request).await
+                client.send(&RESET_OFFSETS, [group], request).await
             }
         };
         let Some(group) = &self.group else {

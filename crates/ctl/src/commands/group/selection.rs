@@ -1,6 +1,6 @@
 //! The arguments that select discarded records.
 
-use chronik_common::admin::v1::{DiscardCause, DiscardFilter};
+use chronik_admin_types::v1::{DiscardCause, DiscardFilter};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 

@@ -1,7 +1,7 @@
 //! `group skip`: moves a group past records that its consumers cannot process.
 
+use chronik_admin_types::v1::{SKIP_RECORDS, SkipRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::SkipRequest;
 use chronik_common::screen::width;
 use clap::Args;
 
@@ -43,7 +43,7 @@ impl SkipArgs {
         let reason = self.change.intent.reason.clone();
         let mut request = SkipRequest { topic, partition, through: self.through, dry_run: true, reason };
         if call.decides(&self.change) {
-            let plan = client.skip_records(&self.group, &request).await?;
+            let plan = client.send(&SKIP_RECORDS, [&self.group], &request).await?;
             call.session.console.note(&new_offsets(&plan, true, width()));
             // The user confirms this record, and not whichever is next by then.
             if let Some(change) = plan.changes.into_iter().next() {
@@ -53,7 +53,7 @@ impl SkipArgs {
         }
         call.pass(&self.change, &format!("make group {} skip records", self.group), Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
-        let skipped = client.skip_records(&self.group, &request).await?;
+        let skipped = client.send(&SKIP_RECORDS, [&self.group], &request).await?;
         offsets_report(&self.common, "RecordsSkipped", &skipped, request.dry_run)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use chronik_common::admin::v1::{GroupDetail, MemberTasks, StreamsDetail, Subtopology};
+use chronik_admin_types::v1::{GroupInfo, MemberTasks, StreamsDetail, Subtopology};
 
 use crate::support::table::{Column, number, prose, render, text};
 
@@ -26,7 +26,7 @@ fn joined(tasks: &[String]) -> String {
     if tasks.is_empty() { "-".to_owned() } else { tasks.join(", ") }
 }
 
-pub(super) fn tables(group: &GroupDetail, streams: &StreamsDetail, width: Option<u16>) -> String {
+pub(super) fn tables(group: &GroupInfo, streams: &StreamsDetail, width: Option<u16>) -> String {
     let mut assigned: HashMap<(&str, bool), usize> = HashMap::new();
     for member in &streams.members {
         for (tasks, is_active) in [(&member.active, true), (&member.standby, false)] {

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{ALTER_LINK, CREATE_LINK, NewLinkRequest, UpdateLinkRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{AlterLinkRequest, CreateLinkRequest, LinkExtras};
 use chronik_util::{CommandLine, input};
 use clap::Args;
 
@@ -43,13 +44,10 @@ pub struct ScopeArgs {
     pub map_principal: Option<Vec<String>>,
 }
 
-fn extras(source: &SourceArgs, scope: &ScopeArgs) -> Result<LinkExtras, CommandError> {
-    let mut extras = LinkExtras::default();
-    extras.credentials.clone_from(&source.credentials);
-    extras.principals =
-        scope.map_principal.as_deref().map(principals).transpose().map_err(CommandError::Usage)?;
-    extras.local_retention_bytes = scope.local_retention;
-    Ok(extras)
+impl ScopeArgs {
+    fn principals(&self) -> Result<Option<BTreeMap<String, String>>, CommandError> {
+        self.map_principal.as_deref().map(principals).transpose().map_err(CommandError::Usage)
+    }
 }
 
 fn principals(pairs: &[String]) -> Result<BTreeMap<String, String>, String> {
@@ -150,10 +148,10 @@ pub struct AlterArgs {
 
 impl CreateArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let extras = extras(&self.source, &self.scope)?;
+        let (credentials, principals) = (self.source.credentials.clone(), self.scope.principals()?);
         let (client, connection) = (call.client(&self.common)?, self.source.read(&self.bootstrap, call)?);
         call.pass(&self.change, &format!("create link {}", self.name), Risk::Harmless)?;
-        let request = CreateLinkRequest {
+        let request = build!(NewLinkRequest {
             name: self.name,
             connection,
             topics: patterns(self.scope.topics),
@@ -165,8 +163,11 @@ impl CreateArgs {
             rate: self.scope.rate,
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
-        };
-        let created = client.create_link_with(&request, extras).await?;
+            credentials,
+            principals,
+            local_retention_bytes: self.scope.local_retention,
+        });
+        let created = client.send(&CREATE_LINK, [], &request).await?;
         let topics = count(created.topics.len() as u64, "topic");
         let rest = if created.dry_run {
             format!("It would copy {topics}; -o name lists them.\n")
@@ -180,11 +181,11 @@ impl CreateArgs {
 
 impl AlterArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let extras = extras(&self.source, &self.scope)?;
+        let (credentials, principals) = (self.source.credentials.clone(), self.scope.principals()?);
         let client = call.client(&self.common)?;
         let connection = self.bootstrap.map(|bootstrap| self.source.read(&bootstrap, call)).transpose()?;
         call.pass(&self.change, &format!("alter link {}", self.name), Risk::Harmless)?;
-        let request = AlterLinkRequest {
+        let request = build!(UpdateLinkRequest {
             connection,
             topics: patterns(self.scope.topics),
             exclude: patterns(self.scope.exclude),
@@ -192,7 +193,10 @@ impl AlterArgs {
             rate: self.scope.rate,
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
-        };
-        report(&self.common, &client.alter_link_with(&self.name, &request, extras).await?, "altered", "")
+            credentials,
+            principals,
+            local_retention_bytes: self.scope.local_retention,
+        });
+        report(&self.common, &client.send(&ALTER_LINK, [&self.name], &request).await?, "altered", "")
     }
 }

@@ -10,9 +10,9 @@ mod render;
 mod source;
 mod verify;
 
+use chronik_admin_types::v1::ChangeLinkRequest;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::ChangeLinkRequest;
 use clap::{Args, Subcommand, ValueEnum};
 
 use self::render::report;
@@ -118,8 +118,8 @@ impl LinkCommand {
             Self::Delete(args) => args.delete(call).await,
             Self::List(args) => args.run(call).await,
             Self::Describe(DescribeArgs { name, common }) => {
-                let link = call.client(&common)?.describe_link(&name).await?;
-                let names = || link.detail.topics.iter().map(|topic| topic.topic.clone()).collect();
+                let link = call.client(&common)?.link_info(&name).await?;
+                let names = || link.topics.iter().map(|topic| topic.topic.clone()).collect();
                 render_response(
                     &common,
                     "LinkDetail",

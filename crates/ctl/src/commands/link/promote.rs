@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::v1::{PromoteLinkedRequest, PromotionReport};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{LinkPromotion, PromoteLinkedRequest};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::screen::{hanging, line, width};
 use chronik_util::input;
@@ -85,23 +85,23 @@ async fn promote(
     client: &AdminClient,
     request: &PromoteLinkedRequest,
     line: ProgressLine<'_>,
-) -> Result<LinkPromotion, AdminError> {
+) -> Result<PromotionReport, AdminError> {
     let mut run = String::new();
     loop {
-        let response = client.continue_promotion(request, &run).await?;
-        let Some(progress) = response.progress else { return Ok(response.promotion) };
+        let response = client.promote_linked_topics(request, &run).await?;
+        let Some(progress) = response.progress else { return Ok(response) };
         line.show(&progress.step);
         run = progress.run;
     }
 }
 
-fn is_ready(promotion: &LinkPromotion, request: &PromoteLinkedRequest) -> bool {
+fn is_ready(promotion: &PromotionReport, request: &PromoteLinkedRequest) -> bool {
     (promotion.blockers.is_empty() || request.force) && promotion.waiting.is_empty()
 }
 
 fn report(
     common: &CommonArgs,
-    promotion: &LinkPromotion,
+    promotion: &PromotionReport,
     request: &PromoteLinkedRequest,
 ) -> Result<Report, CommandError> {
     let text = |width| render(promotion, request, width);
@@ -109,7 +109,7 @@ fn report(
     Ok(Report { exit_code: if is_ready(promotion, request) { 0 } else { NOT_READY }, ..report })
 }
 
-fn render(promotion: &LinkPromotion, request: &PromoteLinkedRequest, width: Option<u16>) -> String {
+fn render(promotion: &PromotionReport, request: &PromoteLinkedRequest, width: Option<u16>) -> String {
     let mut out = String::new();
     let topics = match &*promotion.topics {
         [one] => format!("topic {one}"),
@@ -140,15 +140,16 @@ fn render(promotion: &LinkPromotion, request: &PromoteLinkedRequest, width: Opti
 
 #[cfg(test)]
 mod tests {
+    use chronik_admin_types::build;
+
     use super::*;
 
     #[test]
     fn blockers_prevent_a_promotion_and_with_force_list_what_is_not_proven() {
-        let blocked = LinkPromotion {
+        let blocked = build!(PromotionReport {
             topics: vec!["orders".into()],
-            blockers: vec!["orders-0: the copy is 2 records behind".into()],
-            ..LinkPromotion::default()
-        };
+            blockers: vec!["orders-0: the copy is 2 records behind".into()]
+        });
         let (usual, forced) =
             (PromoteLinkedRequest::default(), PromoteLinkedRequest { force: true, ..Default::default() });
         assert!(!is_ready(&blocked, &usual) && is_ready(&blocked, &forced));
@@ -156,7 +157,7 @@ mod tests {
             render(&blocked, &usual, None),
             "Cannot promote topic orders.\nBlockers:\n  orders-0: the copy is 2 records behind\n"
         );
-        let text = render(&LinkPromotion { promoted: true, ..blocked }, &forced, None);
+        let text = render(&build!(PromotionReport { promoted: true, ..blocked }), &forced, None);
         assert!(text.starts_with("Promoted topic orders, with the offsets of 0 groups.\nNot proven:\n"));
     }
 }

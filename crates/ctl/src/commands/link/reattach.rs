@@ -1,8 +1,8 @@
 //! `link reattach`: discards promoted topics, so that their link copies them again.
 
+use chronik_admin_types::v1::{ReattachRequest, Reattachment, TopicAnswer};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{ReattachRequest, Reattachment, TopicAnswer};
 use chronik_common::screen::{hanging, width};
 use clap::Args;
 

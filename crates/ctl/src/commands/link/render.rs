@@ -1,8 +1,8 @@
 //! The pages of `link list` and `link describe`, and what a change prints.
 
+use chronik_admin_types::v1::{LinkAnswer, LinkInfo, LinkView, Links, NotCopied};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, count, duration, grouped};
-use chronik_common::admin::v1::{LinkAnswer, LinkDescription, LinkDetail, LinkView, Links, NotCopied};
 use chronik_common::screen::{hanging, line};
 
 use crate::support::call::render_response;
@@ -59,14 +59,14 @@ pub(super) fn list(links: &Links, width: Option<u16>) -> String {
     out + &missing(&links.missing_nodes, UNKNOWN_LAG, width)
 }
 
-pub(super) fn description(link: &LinkDescription, width: Option<u16>) -> String {
-    let mut out = detail(&link.detail, width);
+pub(super) fn description(link: &LinkInfo, width: Option<u16>) -> String {
+    let mut out = detail(link, width);
     let mapped: Vec<_> = link.principals.iter().map(|(from, to)| format!("{from} becomes {to}")).collect();
     section(&mut out, "Principals", &mapped, width);
     out
 }
 
-fn detail(detail: &LinkDetail, width: Option<u16>) -> String {
+fn detail(detail: &LinkInfo, width: Option<u16>) -> String {
     let link = &detail.link;
     let patterns =
         |patterns: &[String]| if patterns.is_empty() { "none".to_owned() } else { patterns.join(", ") };
@@ -160,7 +160,8 @@ pub(super) fn report(
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::{LinkedPartition, LinkedTopicState, LinkedTopicView};
+    use chronik_admin_types::build;
+    use chronik_admin_types::v1::{LinkedPartition, LinkedTopicState, LinkedTopicView};
 
     use super::*;
 
@@ -194,7 +195,7 @@ mod tests {
             unlinked_topics: vec!["sales".into()],
             missing_nodes: vec![3],
         };
-        let one = LinkDetail { link, topics: vec![topic], not_copied, ..LinkDetail::default() };
+        let one = build!(LinkInfo { link, topics: vec![topic], not_copied });
         let text = format!("{}\n{}", list(&links, Some(100)), detail(&one, Some(100)));
         assert!(!text.contains('\u{1b}'));
         insta::assert_snapshot!("link", text);

@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
+use chronik_admin_types::v1::{LinkConnection, LinkSasl, LinkTls};
 use chronik_common::admin::command::CommandError;
-use chronik_common::admin::v1::{LinkConnection, LinkSasl, LinkTls};
 use chronik_common::pem;
 use clap::Args;
 

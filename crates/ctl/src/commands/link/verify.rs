@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{count, grouped};
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     CompareLinkRequest, LinkComparison, LinkVerdict, LinkVerification, LinkedTopicView, VerifyLinkRequest,
 };
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::{count, grouped};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::screen::{hanging, line};
 use clap::Args;
@@ -123,7 +123,7 @@ impl VerifyArgs {
             client.topics(false).await?.topics.into_iter().map(|it| it.topic).collect();
         let mut selected = Vec::new();
         for link in links {
-            let mut topics = client.link(&link).await?.topics;
+            let mut topics = client.link_info(&link).await?.topics;
             // A promoted topic may have been deleted since.
             topics.retain(|it| {
                 existing.contains(&it.topic) && (self.topics.is_empty() || self.topics.contains(&it.topic))

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::v1::{CAN_STOP_NODES, CanStopNodes};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
-use chronik_common::admin::v1::{CAN_STOP_NODES, CanStopNodes};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::screen::{line, width};
 use chronik_util::input::seconds;

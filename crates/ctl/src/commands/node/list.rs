@@ -2,10 +2,10 @@
 
 use std::cmp::Reverse;
 
+use chronik_admin_types::v1::{LIST_NODES, NodeInfo, NodeView};
 use chronik_common::admin::NodeState;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, duration};
-use chronik_common::admin::v1::{LIST_NODES, NodeView, NodeWithForecast};
 use clap::{Args, ValueEnum};
 
 use crate::support::call::{Call, help_end, render_response};
@@ -53,7 +53,7 @@ impl ListArgs {
         let client = call.client(&self.common)?;
         let mut listed = client.fetch(&LIST_NODES, [], &[]).await?;
         call.warn_if_stale(&client);
-        listed.nodes.retain(|NodeWithForecast { node, .. }| {
+        listed.nodes.retain(|NodeInfo { node, .. }| {
             let names = [node.node_id.to_string(), node.kafka.host.clone(), node.kafka.to_string()];
             names.iter().chain(&node.rack).any(|name| self.matching.matches(name))
         });
@@ -69,7 +69,7 @@ impl ListArgs {
 }
 
 /// Unknown figures come last.
-pub(super) fn sort(nodes: &mut [NodeWithForecast], order: Sort) {
+pub(super) fn sort(nodes: &mut [NodeInfo], order: Sort) {
     nodes.sort_by_key(|it| it.node.node_id);
     match order {
         Sort::Id => {}
@@ -107,10 +107,10 @@ fn columns(order: Option<Sort>) -> [Column; 15] {
     ]
 }
 
-pub(super) fn table(nodes: &[NodeWithForecast], order: Option<Sort>, width: Option<u16>) -> String {
+pub(super) fn table(nodes: &[NodeInfo], order: Option<Sort>, width: Option<u16>) -> String {
     let rows: Vec<_> = nodes
         .iter()
-        .map(|forecast @ NodeWithForecast { node, .. }| {
+        .map(|forecast @ NodeInfo { node, .. }| {
             vec![
                 node.node_id.to_string(),
                 state(node),
@@ -150,7 +150,7 @@ fn is_lost(node: &NodeView) -> bool {
     !node.alive && node.state != NodeState::Invited
 }
 
-fn full_in(forecast: &NodeWithForecast) -> String {
+fn full_in(forecast: &NodeInfo) -> String {
     const HOUR: u64 = 3600;
     const DAY: u64 = 24 * HOUR;
     known(forecast.disk_growth_bytes_per_second, |_| {

@@ -9,12 +9,12 @@ pub(crate) mod settings;
 
 use std::time::Duration;
 
+use chronik_admin_types::v1::{DrainAnswer, DrainRequest, NodeView};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{
     AddNodeArgs, CommandError, CommonArgs, RemoveNodeArgs, Report, node_id,
 };
 use chronik_common::admin::units::{bytes, count, duration, grouped};
-use chronik_common::admin::v1::{DrainAnswer, DrainRequest, NodeView};
 use chronik_common::screen::line;
 use chronik_util::input::seconds;
 use clap::{Args, Subcommand};
@@ -333,7 +333,8 @@ fn render_drain(response: &DrainAnswer, stage: Stage) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::{LeadershipMove, NodeWithForecast};
+    use chronik_admin_types::build;
+    use chronik_admin_types::v1::{LeadershipMove, NodeInfo};
     use chronik_common::admin::{BlockedOn, NodeState};
 
     use super::*;
@@ -374,10 +375,8 @@ mod tests {
     #[test]
     fn the_list_fits_80_columns_and_wide_shows_all() {
         let forecasts = [(Some(500_000), Some(107_374)), (Some(-5), None), (None, None)];
-        let forecast = |(node, (disk_growth_bytes_per_second, disk_full_in_seconds))| NodeWithForecast {
-            node,
-            disk_growth_bytes_per_second,
-            disk_full_in_seconds,
+        let forecast = |(node, (disk_growth_bytes_per_second, disk_full_in_seconds))| {
+            build!(NodeInfo { disk_growth_bytes_per_second, disk_full_in_seconds, ..NodeInfo::new(node) })
         };
         let mut nodes: Vec<_> = nodes().into_iter().zip(forecasts).map(forecast).rev().collect();
         list::sort(&mut nodes, list::Sort::FullIn);

@@ -4,10 +4,10 @@
 //!
 //! Must never: remove a node that is running, or before its successor has joined.
 
+use chronik_admin_types::v1::{NodeReplacement, ReplaceNodeRequest, ReplacementState};
 use chronik_common::HostPort;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{NodeReplacement, ReplaceNodeRequest, ReplacementState};
 use chronik_common::admin::{AddNodeRequest, AdminClient, NodeState, Proposal, RemoveNodeRequest};
 use chronik_common::screen::{hanging, width};
 use chronik_util::input::seconds;
@@ -117,7 +117,7 @@ impl ReplaceArgs {
     /// The request that invites the successor; `None` if it needs no invitation.
     async fn invitation(&self, client: &AdminClient) -> Result<Option<AddNodeRequest>, CommandError> {
         let Some(node_id) = self.successor else { return Ok(None) };
-        let nodes = retried(|| client.nodes()).await?.nodes;
+        let nodes = retried(|| client.node_views()).await?;
         let state = nodes.iter().find(|node| node.node_id == node_id).map(|node| node.state);
         match (state, self.kafka.clone(), self.wal.clone(), self.raft.clone()) {
             (None | Some(NodeState::Invited), Some(kafka_addr), Some(wal_addr), Some(raft_addr)) => {
@@ -146,7 +146,7 @@ impl ReplaceArgs {
             return Ok(None);
         }
         if let Some(new) = self.successor {
-            let nodes = retried(|| client.nodes()).await?.nodes;
+            let nodes = retried(|| client.node_views()).await?;
             if !nodes.iter().any(|node| node.node_id == new && node.alive && node.state == NodeState::Active)
             {
                 return Ok(start(new));

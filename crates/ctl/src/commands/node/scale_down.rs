@@ -98,14 +98,14 @@ impl ScaleDownArgs {
     }
 
     async fn check_reachable(&self, call: &Call<'_>) -> Result<(), CommandError> {
-        call.client(&self.common)?.nodes().await?;
+        call.client(&self.common)?.node_views().await?;
         Ok(())
     }
 
     /// Returns the highest id that is to be removed. The responding node may still list the last one that was
     /// `removed`.
     async fn next_node(&self, client: &AdminClient, removed: &[i32]) -> Result<Option<i32>, AdminError> {
-        let ids = retried(|| client.nodes()).await?.nodes.into_iter().map(|node| node.node_id);
+        let ids = retried(|| client.node_views()).await?.into_iter().map(|node| node.node_id);
         Ok(ids.filter(|id| *id > self.highest && removed.last() != Some(id)).max())
     }
 

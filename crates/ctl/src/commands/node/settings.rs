@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{
-    AlterSettingsRequest, AlteredSettingsWithEffect, ChangedValue, LiveSettings, settings_scope,
+use chronik_admin_types::v1::{
+    AlterSettingsRequest, ChangedValue, LiveSettings, SettingsReport, settings_scope,
 };
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::{AdminClient, units};
 use chronik_common::config::live;
 use chronik_common::screen::{hanging, width};
@@ -60,12 +60,12 @@ pub(crate) async fn alter(
     let mut request = AlterSettingsRequest { node_id, settings, dry_run: true, reason };
     let what = format!("change the settings of {}", settings_scope(node_id));
     let dry_run = async |client: &AdminClient| {
-        let plan = client.alter_settings_with_effect(&request).await?;
+        let plan = client.change_settings(&request).await?;
         let deletes_records = plan
             .effect
             .as_ref()
             .is_some_and(|effect| effect.records > 0 || !effect.unknown_partitions.is_empty())
-            || effect::starts_compaction(&plan.altered.changes);
+            || effect::starts_compaction(&plan.changes);
         Ok(Preview { text: render_change(&plan, width()), deletes_records })
     };
     let warning = if has_defaults || call.is_protected() {
@@ -74,9 +74,9 @@ pub(crate) async fn alter(
         call.pass(&change, &what, Risk::Harmless).map(|()| Warning::default())?
     };
     request.dry_run = change.dry_run;
-    let done = client.alter_settings_with_effect(&request).await?;
+    let done = client.change_settings(&request).await?;
     warning.print(call);
-    let names = || done.altered.changes.iter().map(|value| value.name.clone()).collect();
+    let names = || done.changes.iter().map(|value| value.name.clone()).collect();
     let report =
         render_response(common, "AlteredSettings", &done, |width| render_change(&done, width), names)?;
     Ok(undo::with_hint(report, call, &client, common))
@@ -110,8 +110,7 @@ fn render_list(live: &LiveSettings, width: Option<u16>) -> String {
     out
 }
 
-fn render_change(change: &AlteredSettingsWithEffect, width: Option<u16>) -> String {
-    let altered = &change.altered;
+fn render_change(altered: &SettingsReport, width: Option<u16>) -> String {
     let scope = settings_scope(altered.node_id);
     let mut out = match (altered.changes.is_empty(), altered.dry_run) {
         (true, _) => format!("Nothing to change for {scope}.\n"),
@@ -135,7 +134,7 @@ fn render_change(change: &AlteredSettingsWithEffect, width: Option<u16>) -> Stri
         let (node, value) = (settings_scope(own.node_id), with_unit(&own.name, &own.value));
         hanging(&mut out, "Note: ", &format!("{node} keeps its own {}: {value}", own.name), width);
     }
-    if let Some(effect) = &change.effect {
+    if let Some(effect) = &altered.effect {
         hanging(&mut out, "", &effect::next_retention_check(effect), width);
         out += &effect::details(None, effect, width);
     }

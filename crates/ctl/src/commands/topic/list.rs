@@ -1,8 +1,8 @@
 //! `topic list`: the topics with their state, size, rate and last uses.
 
+use chronik_admin_types::v1::{TOPIC_USAGE, TopicView, Topics};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
 use chronik_common::admin::units::bytes;
-use chronik_common::admin::v1::{TOPIC_USAGE, TopicView, Topics};
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 

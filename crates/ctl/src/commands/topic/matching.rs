@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin_types::v1::{AlterTopicRequest, DeleteTopicRequest, Effect};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, count};
-use chronik_common::admin::v1::{AlterTopicRequest, DeleteTopicRequest, Effect};
 
 use crate::support::bulk::{BulkChange, Objects};
 use crate::support::call::Call;

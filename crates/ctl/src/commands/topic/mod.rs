@@ -12,12 +12,12 @@ mod undelete;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
+use chronik_admin_types::v1::{
+    AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, TOPIC_USAGE, TopicAnswer, TopicDetail,
+};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, grouped};
-use chronik_common::admin::v1::{
-    AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, TOPIC_USAGE, TopicAnswer, TopicDetail,
-};
 use chronik_common::screen::width;
 use clap::{Args, Subcommand};
 
@@ -422,7 +422,7 @@ fn is_about_tiers(setting: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::{TopicConfigEntry, Topics};
+    use chronik_admin_types::v1::{TopicConfigEntry, Topics};
 
     use super::*;
     use crate::support::table::at_each_width;

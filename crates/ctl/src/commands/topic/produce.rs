@@ -10,9 +10,9 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{NewRecord, ProducerInfo, ProducerRequest, RecordBytes};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
 use chronik_common::admin::units::{count, grouped};
-use chronik_common::admin::v1::{NewRecord, ProducerInfo, ProducerRequest, RecordBytes};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::now_ms;
 use chronik_util::input;

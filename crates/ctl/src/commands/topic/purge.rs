@@ -1,7 +1,7 @@
 //! `topic purge`: erases a deleted topic from all disks and the archive, and waits for their confirmation.
 
+use chronik_admin_types::v1::{EraseTopicRequest, ErasureState, TopicErasure, TopicErasures};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{EraseTopicRequest, ErasureState, TopicErasure, TopicErasures};
 use chronik_common::screen::{hanging, width};
 use chronik_util::input::seconds;
 use clap::Args;

@@ -1,7 +1,7 @@
 //! `topic search`: prints the records that meet some conditions. The partitions' leaders do the search.
 
+use chronik_admin_types::v1::{JsonField, RecordBytes, SearchFilter};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{JsonField, RecordBytes, SearchFilter};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgGroup, Args, value_parser};
 

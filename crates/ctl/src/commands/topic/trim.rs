@@ -1,9 +1,9 @@
 //! `topic trim`: deletes the oldest records of a topic.
 
+use chronik_admin_types::v1::{TrimTopicAnswer, TrimTopicRequest};
 use chronik_common::CommandLine;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, count};
-use chronik_common::admin::v1::{TrimTopicAnswer, TrimTopicRequest};
 use chronik_common::screen::{line, paragraph, width};
 use clap::Args;
 

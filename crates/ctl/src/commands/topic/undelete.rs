@@ -1,7 +1,7 @@
 //! `topic undelete` and `topic list --deleted`: brings deleted topics back, and deleted records, as long as they are kept.
 
+use chronik_admin_types::v1::{DeletedTopics, UndeleteTopicRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{DeletedTopics, UndeleteTopicRequest};
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
@@ -98,7 +98,7 @@ fn table(deleted: &DeletedTopics, width: Option<u16>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::DeletedTopicView;
+    use chronik_admin_types::v1::DeletedTopicView;
 
     use super::*;
     use crate::support::table::at_each_width;

@@ -2,10 +2,10 @@
 //!
 //! Must never: clear the cluster while a node or a check is missing.
 
+use chronik_admin_types::v1::{ClientList, ClientVitals, LIST_CLIENTS, ProduceLatency};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::ids;
 use chronik_common::admin::units::{bytes, count, duration, seconds_between};
-use chronik_common::admin::v1::{ClientList, ClientVitals, LIST_CLIENTS, ProduceLatency};
 use chronik_common::now_ms;
 use chronik_common::screen::{hanging, line};
 

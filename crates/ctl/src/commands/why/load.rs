@@ -4,10 +4,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use chronik_common::admin::units::{bytes, count};
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     ClientList, IsolationLevel, ReadRecordsRequest, RecordBytes, RecordOffsetsRequest, RecordView,
 };
+use chronik_common::admin::units::{bytes, count};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::record_text::escaped;
 use chronik_common::screen::hanging;

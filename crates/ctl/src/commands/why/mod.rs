@@ -5,13 +5,13 @@ mod load;
 
 use std::time::Duration;
 
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{
-    ConnectionsWithMetrics, GroupWithTasks, Moment, TIMELINE, Timeline, TimelineExcerpt, Truncation,
-    partition_named,
+use chronik_admin_types::v1::{
+    ConnectionList, DESCRIBE_GROUP, GroupInfo, Moment, TIMELINE, TimelinePage, partition_named,
 };
-use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck};
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::explain::{explain_share, explain_stuck};
+use chronik_common::admin::units::count;
+use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::screen::hanging;
 use chronik_common::{CommandLine, now_ms};
 use clap::Args;
@@ -33,13 +33,11 @@ const MAX_CONSUMERS: usize = 20;
 #[derive(Serialize)]
 struct Explanation {
     #[serde(flatten)]
-    timeline: Timeline,
-    #[serde(flatten)]
-    truncation: Truncation,
+    timeline: TimelinePage,
     #[serde(skip_serializing_if = "Option::is_none")]
-    group: Option<GroupWithTasks>,
+    group: Option<GroupInfo>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    consumers: Option<ConnectionsWithMetrics>,
+    consumers: Option<ConnectionList>,
     #[serde(skip_serializing_if = "Option::is_none")]
     load: Option<PartitionLoad>,
 }
@@ -78,8 +76,7 @@ impl WhyArgs {
         }
         let client = call.client(&self.common)?;
         let object = self.object.join(" ");
-        let TimelineExcerpt { timeline, truncation } =
-            client.fetch(&TIMELINE, [&object], &period.query()).await?;
+        let timeline = client.fetch(&TIMELINE, [&object], &period.query()).await?;
         if timeline.unavailable {
             call.session.console.note("The cluster's history cannot be read now, so events may be missing.");
         }
@@ -101,8 +98,8 @@ impl WhyArgs {
             Some((topic, index)) => PartitionLoad::fetch(call, &client, topic, index).await,
             None => None,
         };
-        let explanation = Explanation { timeline, truncation, group, consumers, load };
-        let Explanation { timeline, group, consumers, load, .. } = &explanation;
+        let explanation = Explanation { timeline, group, consumers, load };
+        let Explanation { timeline, group, consumers, load } = &explanation;
         let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
         let table = |width| {
             let reported = consumers.as_ref().map(|it| render_consumers(it, width)).unwrap_or_default();
@@ -125,14 +122,14 @@ impl WhyArgs {
             state.unwrap_or_default() + &load + &history + &next.unwrap_or_default()
         };
         let report = render_response(&self.common, "Timeline", &explanation, table, names)?;
-        let note = truncation::older_entries(truncation, period, timeline.moments.len(), None);
+        let note = truncation::older_entries(timeline.truncation, period, timeline.moments.len(), None);
         Ok(truncation::with_note(report, note, call, &self.common))
     }
 }
 
 const TABLE: [Column; 4] = [text("TIME (UTC)", 0), prose("WHAT", 0), text("BY", 0), prose("REASON", 1)];
 
-fn render_timeline(timeline: &Timeline, width: Option<u16>) -> String {
+fn render_timeline(timeline: &TimelinePage, width: Option<u16>) -> String {
     let row = |moment: &Moment| {
         let is_explained = timeline.moments.iter().any(|other| Some(&other.id) == moment.cause.as_ref());
         let branch = if is_explained { "└ " } else { "" };
@@ -148,8 +145,8 @@ fn render_timeline(timeline: &Timeline, width: Option<u16>) -> String {
 }
 
 /// Returns the state of a consumer group, `None` if there is no such group, or the reason why that is unknown.
-async fn group_state(client: &AdminClient, name: &str) -> Result<Option<GroupWithTasks>, String> {
-    match tokio::time::timeout(GROUP_TIMEOUT, client.group_with_tasks(name)).await {
+async fn group_state(client: &AdminClient, name: &str) -> Result<Option<GroupInfo>, String> {
+    match tokio::time::timeout(GROUP_TIMEOUT, client.fetch(&DESCRIBE_GROUP, [name], &[])).await {
         Ok(Ok(group)) => Ok(Some(group)),
         Ok(Err(AdminError::Refused { problem, .. })) if problem.status == 404 => Ok(None),
         Ok(Err(error)) => Err(error.to_string()),
@@ -158,14 +155,14 @@ async fn group_state(client: &AdminClient, name: &str) -> Result<Option<GroupWit
 }
 
 /// Returns the group's consumers that push metrics; `None` if there are none, or if the node cannot list them.
-async fn busiest_consumers(client: &AdminClient, group: &str) -> Option<ConnectionsWithMetrics> {
+async fn busiest_consumers(client: &AdminClient, group: &str) -> Option<ConnectionList> {
     let query =
         [("group", group.to_owned()), ("sort", "busy".to_owned()), ("limit", MAX_CONSUMERS.to_string())];
-    let listed = tokio::time::timeout(GROUP_TIMEOUT, client.connections_with_metrics(&query)).await;
+    let listed = tokio::time::timeout(GROUP_TIMEOUT, client.list_connections(&query)).await;
     listed.ok()?.ok().filter(|listed| listed.total > 0)
 }
 
-fn render_consumers(consumers: &ConnectionsWithMetrics, width: Option<u16>) -> String {
+fn render_consumers(consumers: &ConnectionList, width: Option<u16>) -> String {
     let mut out = client_metrics::tables(&consumers.connections, width);
     if consumers.total > consumers.connections.len() as u64 {
         hanging(
@@ -178,7 +175,7 @@ fn render_consumers(consumers: &ConnectionsWithMetrics, width: Option<u16>) -> S
     out + &missing(&consumers.missing_nodes, "the consumers that report to them are missing.", width)
 }
 
-fn render_group(group: &GroupWithTasks, now_ms: i64, width: Option<u16>) -> String {
+fn render_group(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
     let summary = &group.summary;
     let lag = summary.lag.map_or("unknown".to_owned(), |lag| count(lag.unsigned_abs(), "record"));
     let members = count(summary.members, "member");
@@ -212,7 +209,7 @@ mod tests {
 
     #[test]
     fn a_group_is_stuck_only_if_the_node_reports_it() {
-        let mut group: GroupWithTasks = serde_json::from_value(serde_json::json!({
+        let mut group: GroupInfo = serde_json::from_value(serde_json::json!({
             "group": "billing", "state": "Stable", "coordinator": 1, "members": 1, "lag": "940",
             "stuck_on": "orders-1",
             "members_detail": [{ "member_id": "m", "client_id": "app\u{1b}[2J", "host": "10.0.0.7" }],
@@ -229,13 +226,13 @@ mod tests {
              Stuck on orders-1: committed offset 5 has not advanced for 1 min 15 s (lag: 40 records).\n\
              The partition is assigned to app\\u001b[2J on 10.0.0.7.\n"
         );
-        group.description.detail.summary.stuck_on = None;
+        group.summary.stuck_on = None;
         assert!(render_group(&group, 75_000, None).ends_with("940 records.\nIt is not stuck.\n"));
     }
 
     #[test]
     fn what_follows_stands_beneath_what_explains_it() {
-        let timeline: Timeline = serde_json::from_value(serde_json::json!({
+        let timeline: TimelinePage = serde_json::from_value(serde_json::json!({
             "object": "orders-3",
             "moments": [
                 { "id": "1", "at_ms": 0, "message": "lost contact with node 2", "explains": 92 },

@@ -2,7 +2,7 @@
 //!
 //! Must never: let the syntax of another query language pass for a name or a value that no record has.
 
-use chronik_common::admin::v1::{JsonField, RecordHeader, SearchFilter};
+use chronik_admin_types::v1::{JsonField, RecordHeader, SearchFilter};
 use serde_json::Value;
 
 const USAGE: &str = "use PATH=VALUE, such as customer.id=42 or items[0].sku=A7";

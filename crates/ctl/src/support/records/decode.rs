@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chronik_common::admin::v1::{RecordBytes, RecordView};
+use chronik_admin_types::v1::{RecordBytes, RecordView};
 use chronik_schema::{Decoded, Decoder, Field, Undecoded};
 use serde::Serialize;
 

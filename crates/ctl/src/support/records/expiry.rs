@@ -1,7 +1,7 @@
 //! Finds the records of `topic produce` that are older than the topic's retention. Pure.
 
+use chronik_admin_types::v1::TopicConfigEntry;
 use chronik_common::admin::units::duration;
-use chronik_common::admin::v1::TopicConfigEntry;
 
 use super::writer::Chunk;
 
@@ -44,7 +44,7 @@ impl Retention {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::NewRecord;
+    use chronik_admin_types::v1::NewRecord;
 
     use super::*;
 

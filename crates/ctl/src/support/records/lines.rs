@@ -2,7 +2,7 @@
 
 use std::io::{self, Read};
 
-use chronik_common::admin::v1::MAX_WRITE_BODY;
+use chronik_admin_types::v1::MAX_WRITE_BODY;
 use chronik_util::text_file;
 use tokio::sync::mpsc::{self, error::TryRecvError};
 

@@ -24,9 +24,9 @@ pub(crate) mod writer;
 
 use std::time::Duration;
 
+use chronik_admin_types::v1::RecordHeader;
 use chronik_common::admin::AdminError;
 use chronik_common::admin::command::Console;
-use chronik_common::admin::v1::RecordHeader;
 
 /// The most requests that a command has in flight.
 const PARALLEL_REQUESTS: usize = 6;

@@ -2,7 +2,7 @@
 //!
 //! Must never: quote the line in an error, because errors end up in logs.
 
-use chronik_common::admin::v1::{NewRecord, RecordBytes, RecordHeader};
+use chronik_admin_types::v1::{NewRecord, RecordBytes, RecordHeader};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
 use serde::de::IgnoredAny;

@@ -1,6 +1,6 @@
 //! The arguments that select the records to read.
 
-use chronik_common::admin::v1::IsolationLevel;
+use chronik_admin_types::v1::IsolationLevel;
 use chronik_util::input;
 use clap::{Args, ValueEnum, value_parser};
 

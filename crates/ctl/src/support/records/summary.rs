@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_admin_types::v1::{SkippedOffsets, ranges};
 use chronik_common::admin::units::{bytes, count};
-use chronik_common::admin::v1::{SkippedOffsets, ranges};
 use serde::Serialize;
 
 /// The codes of [`NotRead`] that chronikctl assigns. Nodes assign those of [`SkippedOffsets`].

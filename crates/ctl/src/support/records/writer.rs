@@ -9,7 +9,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     NewRecord, ProducerInfo, ProducerSequence, WriteRecordsRequest, WrittenRecords,
 };
 use chronik_common::admin::{AdminClient, AdminError};

@@ -11,9 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_admin::{GroupAdmin, RecordStore, Steering};
-use chronik_admin_types::v1::{
-    DiscardCause, DiscardFilter, GroupDescription, ReadRecordsRequest, RecordView,
-};
+use chronik_admin_types::v1::{DiscardCause, DiscardFilter, GroupInfo, ReadRecordsRequest, RecordView};
 
 use super::super::session::Session;
 use super::super::shares::{DELIVERY_LIMIT, Fate, Group, SharedNotes};
@@ -172,13 +170,12 @@ impl Jobs {
     }
 }
 
-fn backlog(group: &GroupDescription, place: Place) -> Option<i64> {
+fn backlog(group: &GroupInfo, place: Place) -> Option<i64> {
     group.partitions.iter().find(|it| (&*it.topic, it.partition) == place)?.lag
 }
 
-async fn describe(session: &mut Session) -> Option<GroupDescription> {
-    let group =
-        session.call_any(async |node| node.describe_group(GROUP.id().into()).await).await?.ok()?.description;
+async fn describe(session: &mut Session) -> Option<GroupInfo> {
+    let group = session.call_any(async |node| node.describe_group(GROUP.id().into()).await).await?.ok()?;
     group.share.as_ref()?.unavailable.is_empty().then_some(group)
 }
 

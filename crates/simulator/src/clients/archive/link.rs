@@ -10,10 +10,10 @@
 use std::time::Duration;
 
 use chronik_admin::{GroupAdmin, Linking, TopicAdmin};
+use chronik_admin_types::build;
 use chronik_admin_types::v1::{
-    AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, DeleteTopicRequest, LinkConnection, LinkDetail,
-    LinkVerification, LinkedTopicState, PromoteLinkedRequest, ResetOffsetsRequest, ResetTo,
-    VerifyLinkRequest,
+    ChangeLinkRequest, DeleteTopicRequest, LinkConnection, LinkInfo, LinkVerification, LinkedTopicState,
+    NewLinkRequest, PromoteLinkedRequest, ResetOffsetsRequest, ResetTo, UpdateLinkRequest, VerifyLinkRequest,
 };
 use chronik_broker::Node;
 use chronik_kafka::Backend;
@@ -49,13 +49,13 @@ impl Clusters<'_> {
     }
 
     /// Describes the link. If it does not reach the source, whose addresses may all have changed, it gets the current ones.
-    async fn describe(&mut self) -> Option<LinkDetail> {
+    async fn describe(&mut self) -> Option<LinkInfo> {
         let detail = self.target.call_any(async |node: Node| node.link(LINK.into()).await).await?.ok()?;
         let connection = self.connection();
         if !detail.errors.is_empty()
             && connection.bootstrap.iter().any(|it| !detail.link.bootstrap.contains(it))
         {
-            let request = AlterLinkRequest { connection: Some(connection), ..AlterLinkRequest::default() };
+            let request = build!(UpdateLinkRequest { connection: Some(connection) });
             self.target.call_any(async move |node: Node| node.alter_link(LINK.into(), request).await).await;
         }
         Some(detail)
@@ -119,8 +119,7 @@ impl Workload {
         self.add_producer(both.source).await?;
         self.create_topics(both.source).await?;
         until!("the link is created", {
-            let request =
-                CreateLinkRequest { name: LINK.into(), connection: both.connection(), ..Default::default() };
+            let request = build!(NewLinkRequest { name: LINK.into(), connection: both.connection() });
             let created = both.target.call_any(move |node: Node| node.create_link(request)).await?;
             created.err().is_none_or(|problem| problem.code == "link_exists").then_some(())
         });

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chronik_admin::{Linking, NodeAdmin, PartitionAdmin};
-use chronik_admin_types::v1::{CreateLinkRequest, DrainRequest, LinkConnection, TransferLeaderRequest};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{DrainRequest, LinkConnection, NewLinkRequest, TransferLeaderRequest};
 use chronik_broker::Node;
 use chronik_kafka::Backend;
 use rand::RngExt;
@@ -56,12 +57,11 @@ pub async fn intervene(client: Client, faulty: MachineId) {
 
 /// Creates a link that copies the client's topic.
 pub async fn create_link(mut client: Client, bootstrap: Vec<String>) {
-    let request = CreateLinkRequest {
+    let request = build!(NewLinkRequest {
         name: client.name.into(),
         connection: LinkConnection { bootstrap, tls: None, sasl: None },
-        topics: Some(vec![client.name.into()]),
-        ..CreateLinkRequest::default()
-    };
+        topics: Some(vec![client.name.into()])
+    });
     let create = move |node: Node, _, _| async move {
         node.create_link(request)
             .await

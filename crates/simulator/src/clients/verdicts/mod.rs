@@ -13,10 +13,10 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use chronik_admin::{Linking, TopicAdmin};
+use chronik_admin_types::build;
 use chronik_admin_types::v1::{
-    ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, CreateTopicRequest, DeleteTopicRequest,
-    LinkConnection, LinkDetail, LinkPromotion, LinkVerdict, LinkedTopicState, PromoteLinkedRequest,
-    VerifyLinkRequest,
+    ChangeLinkRequest, CompareLinkRequest, CreateTopicRequest, DeleteTopicRequest, LinkConnection, LinkInfo,
+    LinkVerdict, LinkedTopicState, NewLinkRequest, PromoteLinkedRequest, PromotionReport, VerifyLinkRequest,
 };
 use chronik_broker::Node;
 use rand::RngExt;
@@ -111,12 +111,7 @@ impl Operator {
         loop {
             let bootstrap = BROKERS.map(|broker| server::address(broker).to_string()).into();
             let connection = LinkConnection { bootstrap, ..LinkConnection::default() };
-            let request = CreateLinkRequest {
-                name: self.link.clone(),
-                connection,
-                without_acls: true,
-                ..Default::default()
-            };
+            let request = build!(NewLinkRequest { name: self.link.clone(), connection, without_acls: true });
             let created = self.session.call_any(move |node: Node| node.create_link(request)).await;
             self.retry("the link copies a topic", created).await?;
             if self.describe().await.is_some_and(|detail| !detail.topics.is_empty()) {
@@ -148,7 +143,7 @@ impl Operator {
         sleep(Duration::from_secs(4 * self.session.random.random_range(0..2))).await;
     }
 
-    async fn describe(&mut self) -> Option<LinkDetail> {
+    async fn describe(&mut self) -> Option<LinkInfo> {
         let link = self.link.clone();
         self.session.call_any(move |node: Node| node.link(link)).await?.ok()
     }
@@ -238,18 +233,18 @@ impl Operator {
         Ok(Some(verdict))
     }
 
-    async fn promote(&mut self) -> Option<LinkPromotion> {
+    async fn promote(&mut self) -> Option<PromotionReport> {
         let mut run = String::new();
         loop {
             let request = PromoteLinkedRequest { link: Some(self.link.clone()), ..Default::default() };
             let response =
                 self.session.call_any(move |node: Node| node.continue_promotion(request, run)).await?.ok()?;
-            let Some(progress) = response.progress else { return Some(response.promotion) };
+            let Some(progress) = response.progress else { return Some(response) };
             run = progress.run;
         }
     }
 
-    async fn check_promotion(&mut self) -> Result<Option<LinkPromotion>, String> {
+    async fn check_promotion(&mut self) -> Result<Option<PromotionReport>, String> {
         let Some(promotion) = self.promote().await else { return Ok(None) };
         self.session.trace(format_args!("has promoted: {} {:?}", promotion.promoted, promotion.blockers));
         *if promotion.promoted { &mut self.tally.promoted } else { &mut self.tally.refused } += 1;

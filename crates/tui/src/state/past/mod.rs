@@ -11,7 +11,7 @@ mod steps;
 
 use std::collections::BTreeMap;
 
-use chronik_common::admin::v1::{self, Delta, NodeView, Snapshot, Verdict};
+use chronik_admin_types::v1::{self, Delta, NodeView, Snapshot, Verdict};
 
 pub use numbers::{Measure, Numbers};
 use samples::Samples;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use chronik_common::admin::v1::{GroupSummary, NodePast, NodeView};
+use chronik_admin_types::v1::{GroupSummary, NodePast, NodeView};
 
 use super::series::Series;
 

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use chronik_common::admin::v1::PartitionView;
+use chronik_admin_types::v1::PartitionView;
 
 use super::series::{DAY_MS, DAY_STEP_MS, HOUR_MS, STEP_MS};
 use super::steps::Name;

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use chronik_cluster::calls::Timeouts;
-use chronik_common::admin::v1::{
-    GroupPause, OffsetChange, OffsetsAnswer, PauseGroupRequest, ResetOffsetsRequest, ResetTo,
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{
+    GroupPause, OffsetChange, OffsetsReport, PauseGroupRequest, ResetOffsetsRequest, ResetTo,
 };
+use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::GroupReport;
 use kafka_protocol::error::ResponseError;
 
@@ -162,7 +163,7 @@ impl ConsumerGroups {
         &self,
         mut report: GroupReport,
         request: ResetOffsetsRequest,
-    ) -> Result<OffsetsAnswer, ServiceError> {
+    ) -> Result<OffsetsReport, ServiceError> {
         report.share_partitions =
             self.own_partitions(&report, request.topics.as_deref(), request.partitions.as_deref())?;
         report.added_partitions.clear();
@@ -178,7 +179,7 @@ impl ConsumerGroups {
             }
             confirm(&partitions, &self.at_leaders(actions, Timeouts::DEFAULT).await)?;
         }
-        Ok(OffsetsAnswer { group: report.group, changes, creates_group: false })
+        Ok(build!(OffsetsReport { group: report.group, changes, creates_group: false }))
     }
 }
 

@@ -2,9 +2,10 @@
 
 use std::cmp::Reverse;
 
-use chronik_common::admin::v1::{
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{
     DiscardFilter, DiscardedRange, DiscardedRecords, OffsetsRedelivered, PartitionRedelivery,
-    RedeliverOffsetsRequest, RedeliverRequest, Redelivery, RedeliveryReport,
+    RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
 };
 use chronik_log::share::{OffsetOutcomes, OffsetRedelivery};
 use chronik_metadata::JOB_QUEUE_LEVEL;
@@ -66,7 +67,7 @@ impl ConsumerGroups {
         &self,
         group: String,
         RedeliverRequest { filter, dry_run, .. }: RedeliverRequest,
-    ) -> Result<RedeliveryReport, ServiceError> {
+    ) -> Result<RedeliveryResult, ServiceError> {
         let partitions = self.filtered_partitions(&group, &filter).await?;
         self.check_not_restoring(&partitions)?;
         let replies = self.at_each_leader(&group, &partitions, Action::Redeliver { filter, dry_run }).await;
@@ -74,7 +75,7 @@ impl ConsumerGroups {
             if let ShareReply::Redelivered { unlisted, .. } = reply { *unlisted } else { 0 }
         };
         let unlisted = replies.iter().flatten().map(unlisted).sum();
-        let mut redelivery = Redelivery { group, ..Redelivery::default() };
+        let mut redelivery = build!(RedeliveryResult { group, unlisted });
         for ((topic, partition), reply) in partitions.into_iter().zip(replies) {
             match reply {
                 Some(ShareReply::Redelivered { records: 0, deleted: 0, deferred: 0, .. }) => {}
@@ -91,7 +92,7 @@ impl ConsumerGroups {
                 _ => redelivery.unconfirmed.push(format!("{topic}-{partition}")),
             }
         }
-        Ok(RedeliveryReport { redelivery, unlisted })
+        Ok(redelivery)
     }
 
     pub(crate) async fn redeliver_offsets(

@@ -11,10 +11,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
+use chronik_admin_types::v1::{PartitionOffsets, RecordOffsets, RecordPage, RecordView, SearchFilter};
 use chronik_common::admin::Envelope;
 use chronik_common::admin::command::{CommandError, CommonArgs, Console, Output, Report};
 use chronik_common::admin::units::{bytes, count};
-use chronik_common::admin::v1::{PartitionOffsets, RecordOffsets, RecordPage, RecordView, SearchFilter};
 use futures::future::join_all;
 use tokio::time::sleep;
 

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     IsolationLevel, ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest, RecordPage, SearchFilter,
 };
 use chronik_common::admin::{AdminClient, AdminError};
