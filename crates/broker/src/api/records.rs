@@ -1,6 +1,6 @@
 //! The admin API's access to records.
 
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     ProducerInfo, ProducerRequest, ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest, RecordPage,
     WriteRecordsRequest, WrittenRecords,
 };

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use chronik_common::admin::v1::RestoreRequest;
+use chronik_admin_types::v1::RestoreRequest;
 use chronik_common::config::{NodeConfig, ObjectStoreConfig};
 use uuid::Uuid;
 

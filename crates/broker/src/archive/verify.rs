@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::build;
-use chronik_common::admin::v1::{ArchivedCluster, ArchivedClusters, LogVerification};
+use chronik_admin_types::v1::{ArchivedCluster, ArchivedClusters, LogVerification};
 use futures::FutureExt;
 use tokio::time::Instant;
 use uuid::Uuid;

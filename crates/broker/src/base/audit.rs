@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::AuditEntry;
+use chronik_admin_types::v1::AuditEntry;
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
 

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::v1::Hazards;
 use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
-use chronik_common::admin::v1::Hazards;
 use chronik_history::exact::{LogMarks, TopicMarks};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;

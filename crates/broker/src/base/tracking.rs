@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use chronik_admin_types::v1::Hazards;
 use chronik_cluster::ProposalError;
-use chronik_common::admin::v1::Hazards;
 use chronik_history::{ExactChange, destructive, exact, redundancy};
 use chronik_metadata::{Command, EXPIRY_LEVEL, Outcome, REVISION_LEVEL, Revision};
 use uuid::Uuid;

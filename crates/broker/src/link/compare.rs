@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{CompareLinkRequest, LinkComparison, LinkProgress};
+use chronik_admin_types::v1::{CompareLinkRequest, LinkComparison, LinkProgress};
 use chronik_link::inventory::{log_start_difference, missing_topics, topic_difference};
 use chronik_link::shown;
 use chronik_link::views::Round;

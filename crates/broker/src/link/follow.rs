@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::v1::AuditEntry;
 use chronik_archive::access::audited;
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::AuditEntry;
 use chronik_link::omission::{Omission, Resource};
 use chronik_link::source::{Source, SourceError, SourceTopic, Topology, Which};
 use chronik_link::views::Round;

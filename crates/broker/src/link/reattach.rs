@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use chronik_common::admin::v1::{DeleteTopicRequest, ReattachRequest, ReattachedTopic, Reattachment};
+use chronik_admin_types::v1::{DeleteTopicRequest, ReattachRequest, ReattachedTopic, Reattachment};
 use chronik_link::source::{Source, Topology, Which};
 use chronik_link::{selection, shown};
 use chronik_metadata::link::{Link, LinkChange};

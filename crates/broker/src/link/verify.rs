@@ -6,9 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{LinkVerdict, LinkVerification, VerifyLinkRequest};
 use chronik_cluster::calls::{PeerError, Timeouts};
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::{LinkVerdict, LinkVerification, VerifyLinkRequest};
 use chronik_common::blocking;
 use chronik_link::checksums::{Page, page};
 use chronik_link::comparison::{Comparison, Side};

@@ -3,8 +3,8 @@
 //! The metadata marks the node as drained; the node itself then hands over the groups that it leads
 //! ([`chronik_cluster::leaders`]). The answer lists the moves that are to be expected from what this node knows now.
 
+use chronik_admin_types::v1::{DrainAnswer, LeadershipMove};
 use chronik_common::admin::BlockedOn;
-use chronik_common::admin::v1::{DrainAnswer, LeadershipMove};
 use tokio::time::Instant;
 
 use super::Placement;

@@ -3,7 +3,7 @@
 //! The new leader first becomes the preferred leader. Otherwise the leadership would return to the old one as soon as that has
 //! been up for a while.
 
-use chronik_common::admin::v1::{LeadershipMove, TransferLeaderAnswer, TransferLeaderRequest};
+use chronik_admin_types::v1::{LeadershipMove, TransferLeaderAnswer, TransferLeaderRequest};
 use tokio::time::Instant;
 
 use super::Placement;

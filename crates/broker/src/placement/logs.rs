@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{LogCondition, ReplicaLog};
+use chronik_admin_types::v1::{LogCondition, ReplicaLog};
 use futures::future::{Ready, ready};
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,6 @@
 //! Moves a partition to the replicas that an operator names, as an operation.
 
-use chronik_common::admin::v1::MoveReplicasRequest;
+use chronik_admin_types::v1::MoveReplicasRequest;
 use chronik_common::admin::{BlockedOn, OperationView};
 
 use super::Placement;

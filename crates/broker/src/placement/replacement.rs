@@ -4,7 +4,7 @@
 //!
 //! Must never: report a replacement as done while a replica is lost or not in sync.
 
-use chronik_common::admin::v1::{NodeReplacement, ReplacementState};
+use chronik_admin_types::v1::{NodeReplacement, ReplacementState};
 use chronik_common::config::NODE_IDS;
 
 use super::Placement;

@@ -6,8 +6,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use chronik_acl::Authorizer;
+use chronik_admin_types::v1::{ClientFilter, ClientList};
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
-use chronik_common::admin::v1::{ClientFilter, ClientList};
 use chronik_common::blocking;
 use chronik_coordinator::MemberReport;
 use chronik_status::clients::{Clients, Evidence, Member};

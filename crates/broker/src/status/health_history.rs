@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{HealthReport, NodePast};
+use chronik_admin_types::v1::{HealthReport, NodePast};
 use chronik_common::blocking;
 use futures::future::{Ready, ready};
 use parking_lot::Mutex;

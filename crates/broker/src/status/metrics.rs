@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{PartitionState, Severity};
+use chronik_admin_types::v1::{PartitionState, Severity};
 use chronik_common::blocking;
 
 use super::StatusService;

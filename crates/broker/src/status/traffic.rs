@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chronik_admin_types::v1::{RackTraffic, TrafficFilter, TrafficFlow, TrafficKind, TrafficPath};
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
-use chronik_common::admin::v1::{RackTraffic, TrafficFilter, TrafficFlow, TrafficKind, TrafficPath};
 use chronik_common::blocking;
 use chronik_common::config::settings;
 use chronik_kafka::{ClientBytes, RecordApi};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use chronik_acl::{Binding, Filter};
-use chronik_common::admin::v1::{AclEntry, AclFilter, Acls as KnownAcls};
+use chronik_admin_types::v1::{AclEntry, AclFilter, Acls as KnownAcls};
 
 use crate::Node;
 use crate::api::problem::problem;

@@ -1,6 +1,6 @@
 //! The keys of the admin API.
 
-use chronik_common::admin::v1::KeyView;
+use chronik_admin_types::v1::KeyView;
 use chronik_common::config::ApiKey;
 
 use crate::Node;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use chronik_common::admin::v1::{QuotaEntity, QuotaView};
+use chronik_admin_types::v1::{QuotaEntity, QuotaView};
 use chronik_quota::{Entity, Limits, QuotaChange};
 
 use crate::Node;

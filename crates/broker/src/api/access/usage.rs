@@ -1,7 +1,7 @@
 //! The last uses of topics, users and keys, for the admin API.
 
 use chronik_admin::{ResponseFuture, UsageStore};
-use chronik_common::admin::v1::UsageReport;
+use chronik_admin_types::v1::UsageReport;
 use chronik_history::usage::UsageKind;
 use chronik_kafka::{ClientLogin, LoginSecret};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chronik_common::admin::v1::UserView;
+use chronik_admin_types::v1::UserView;
 use chronik_common::blocking::compute;
 use chronik_common::now_ms;
 

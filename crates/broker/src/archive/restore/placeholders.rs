@@ -10,7 +10,7 @@ use std::future::{Ready, ready};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::AuditEntry;
+use chronik_admin_types::v1::AuditEntry;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;

@@ -191,7 +191,7 @@ impl Archive {
 #[cfg(test)]
 mod tests {
     use chronik_admin::Requester;
-    use chronik_common::admin::v1::RestoreRequest;
+    use chronik_admin_types::v1::RestoreRequest;
 
     use super::*;
     use crate::archive::tests::{archive, archived_in, until};

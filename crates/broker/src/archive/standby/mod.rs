@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{PromoteRequest, Promoted};
+use chronik_admin_types::v1::{PromoteRequest, Promoted};
 use chronik_util::retry::Backoff;
 use tokio::time::Instant;
 use tracing::info;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use chronik_common::admin::v1::{PromoteRequest, RestoreRequest};
+use chronik_admin_types::v1::{PromoteRequest, RestoreRequest};
 use kafka_protocol::error::ResponseError;
 use tempfile::TempDir;
 use uuid::Uuid;

@@ -12,13 +12,13 @@ use crate::archive::Archive;
 use crate::archive::restore::Goal;
 use crate::archive::upload::UPLOAD_INTERVAL;
 use crate::base::tasks::Task;
+use chronik_admin_types::v1::AuditEntry;
 use chronik_archive::access::{self, Way};
 use chronik_archive::search::Search;
 use chronik_archive::settings::{self, Settings, TopicSettings};
 use chronik_archive::standby::{alteration, followed, origin_change};
 use chronik_archive::{Store, StoreError, group_settings};
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::AuditEntry;
 use chronik_metadata::Command;
 
 /// How often everything is compared although nothing seems to have changed there, and the offsets of groups are taken over.

@@ -1,6 +1,6 @@
 //! The operator's decisions about timelines.
 
-use chronik_common::admin::v1::{ChangedTimeline, TimelineRequest};
+use chronik_admin_types::v1::{ChangedTimeline, TimelineRequest};
 use chronik_common::nearest;
 
 use crate::archive::Archive;

@@ -8,7 +8,7 @@ use std::collections::btree_map::Entry;
 use std::time::Duration;
 
 use chronik_acl::host_text;
-use chronik_common::admin::v1::TopicClient;
+use chronik_admin_types::v1::TopicClient;
 
 use crate::data::group_config::dead_letter_topic;
 use chronik_coordinator::{GroupReport, MemberReport};

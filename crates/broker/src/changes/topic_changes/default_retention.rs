@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use chronik_admin_types::v1::{Effect, GroupLoss};
 use chronik_cluster::calls::Timeouts;
-use chronik_common::admin::v1::{Effect, GroupLoss};
 use chronik_metadata::{BrokerId, Command, Topic, deletes_records, retention_bytes, retention_ms};
 use chronik_raft::GroupId;
 

@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{Effect, GroupLoss, TopicClient, TopicClients};
+use chronik_admin_types::v1::{Effect, GroupLoss, TopicClient, TopicClients};
 use serde::{Deserialize, Serialize};
 use tokio::task::coop::consume_budget;
 use tokio::time::Instant;
@@ -279,7 +279,7 @@ impl TopicChanges {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::{AlterTopicRequest, DeleteTopicRequest};
+    use chronik_admin_types::v1::{AlterTopicRequest, DeleteTopicRequest};
 
     use super::*;
     use crate::test_node::{TEST_TIMEOUT, TestNode};

@@ -11,11 +11,11 @@ mod trim;
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use chronik_common::admin::units::{bytes, count};
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     AlterTopicRequest, ChangedValue, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics,
     Effect, Hazard, TopicAnswer, UndeleteTopicRequest,
 };
+use chronik_common::admin::units::{bytes, count};
 use chronik_common::{CommandLine, nearest};
 use futures::future::OptionFuture;
 use futures::{StreamExt, stream};

@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_admin_types::v1::{TrimTopicAnswer, TrimTopicRequest, TrimmedPartition};
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::{TrimTopicAnswer, TrimTopicRequest, TrimmedPartition};
 use chronik_kafka::backend::{Failure, OffsetQuery, OffsetSpec, TopicInfo};
 use chronik_metadata::Topic;
 use futures::{StreamExt, TryStreamExt, stream};

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{Hazard, UndoneRecords};
 use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::{Hazard, UndoneRecords};
 use chronik_history::exact::{LogMarks, TopicMarks};
 use chronik_metadata::{Command, MetadataImage, Revision};
 use chronik_raft::GroupId;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{Hazards, ResetOffsetsRequest, ResetTo, TrimTopicRequest, UndoOutcome};
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::{Hazards, ResetOffsetsRequest, ResetTo, TrimTopicRequest, UndoOutcome};
 use chronik_history::exact;
 use chronik_log::{BatchBuilder, Limits, RecordSet, batches, validate_produce};
 use chronik_partition::{Isolation, NewBatch};

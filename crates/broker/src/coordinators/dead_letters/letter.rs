@@ -1,6 +1,6 @@
 //! Builds dead letters in Kafka's format (KIP-1191).
 
-use chronik_common::admin::v1::{NewRecord, RecordBytes, RecordHeader, RecordView};
+use chronik_admin_types::v1::{NewRecord, RecordBytes, RecordHeader, RecordView};
 use chronik_log::share::{Archiving, Cause};
 
 /// Upper bounds of the bytes that a batch, a record and a header need besides their contents.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{IsolationLevel, ReadRecordsRequest, RecordView, WriteRecordsRequest};
+use chronik_admin_types::v1::{IsolationLevel, ReadRecordsRequest, RecordView, WriteRecordsRequest};
 use chronik_log::share::Archiving;
 use chronik_metadata::{DEAD_LETTERS_ENABLE, MetadataImage, Topic, max_message_bytes};
 use chronik_partition::LivePartition;

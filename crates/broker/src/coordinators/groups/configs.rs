@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_common::admin::v1::{AlterGroupRequest, AlteredGroup, ChangedValue};
+use chronik_admin_types::v1::{AlterGroupRequest, AlteredGroup, ChangedValue};
 use chronik_kafka::backend::{ConfigChange, ConfigOp, Failure};
 use chronik_metadata::group_overrides;
 use kafka_protocol::error::ResponseError;

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{ExpiringRecords, GroupPartition};
+use chronik_admin_types::v1::{ExpiringRecords, GroupPartition};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout, timeout_at};

@@ -2,7 +2,7 @@
 //!
 //! Must never: invent a lag or an offset where the log's bounds are not known.
 
-use chronik_common::admin::v1::{GroupPartition, ResetTo};
+use chronik_admin_types::v1::{GroupPartition, ResetTo};
 
 /// A group is stuck on a partition if it has had records to read there for this long, in milliseconds, without progress.
 const STUCK_MS: i64 = 60_000;

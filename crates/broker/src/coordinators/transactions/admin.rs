@@ -2,7 +2,7 @@
 //!
 //! Must never: abort another transaction than the one whose serial is named, or say that there is none while its coordinator is silent.
 
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, TransactionPartition, TransactionState, TransactionView,
     UnfinishedTransactions,
 };

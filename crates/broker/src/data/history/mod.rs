@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{Difference, Event, EventKind};
+use chronik_admin_types::v1::{Difference, Event, EventKind};
 use chronik_util::retry::Backoff;
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
@@ -262,7 +262,7 @@ impl History {
             None if group == METADATA_GROUP => METADATA_NAME.to_owned(),
             None => return,
         };
-        let touched = |(topic, index)| (topic, chronik_common::admin::v1::ranges(&BTreeSet::from([index])));
+        let touched = |(topic, index)| (topic, chronik_admin_types::v1::ranges(&BTreeSet::from([index])));
         self.recorder.record(Entry::Event(Event {
             id: self.recorder.ids().next(),
             at_ms: now_ms(),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::tasks::Task;
-use chronik_common::admin::v1::{Event, numbers};
+use chronik_admin_types::v1::{Event, numbers};
 use tokio::time::Instant;
 
 use super::History;

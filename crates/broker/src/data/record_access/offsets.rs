@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     IsolationLevel, PartitionOffsets, RecordOffsets, RecordOffsetsRequest, UnavailablePartition,
 };
 use futures::future::join_all;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chronik_common::admin::v1::{IsolationLevel, ReadRecordsRequest, RecordPage};
+use chronik_admin_types::v1::{IsolationLevel, ReadRecordsRequest, RecordPage};
 use chronik_common::blocking;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     ReadRecordsRequest, RecordBytes, RecordHeader, RecordPage, RecordView, SkippedOffsets,
 };
 
@@ -190,7 +190,7 @@ impl Scanner {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use chronik_common::admin::v1::SearchFilter;
+    use chronik_admin_types::v1::SearchFilter;
 
     use super::*;
     use chronik_log::batch::PREFIX_LEN;

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     NewRecord, ProducerInfo, ProducerRequest, ProducerSequence, WriteRecordsRequest, WrittenRecords,
 };
 use chronik_common::{blocking, now_ms};

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use chronik_admin_types::v1::UsageReport;
 use chronik_cluster::calls::{JsonCall, Method};
-use chronik_common::admin::v1::UsageReport;
 use chronik_common::{blocking, now_ms};
 use chronik_history::usage::{UsageKind, UsageLedger};
 use chronik_metadata::BrokerId;

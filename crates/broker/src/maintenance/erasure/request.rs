@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{ErasureState, TopicErasure, TopicErasures};
+use chronik_admin_types::v1::{ErasureState, TopicErasure, TopicErasures};
 use chronik_common::{CommandLine, nearest};
 use uuid::Uuid;
 

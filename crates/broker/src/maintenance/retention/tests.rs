@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use bytes::Bytes;
-use chronik_common::admin::v1::UndeleteTopicRequest;
+use chronik_admin_types::v1::UndeleteTopicRequest;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 

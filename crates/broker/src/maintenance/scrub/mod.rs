@@ -43,10 +43,10 @@ use tracing::error;
 
 use super::Maintenance;
 use crate::base::tasks::Task;
+use chronik_admin_types::v1::Difference;
 use chronik_cluster::calls::{JsonCall, Method};
 use chronik_cluster::now_ms;
 use chronik_cluster::view::{raft_id, replica};
-use chronik_common::admin::v1::Difference;
 use chronik_common::blocking;
 use chronik_common::config::settings;
 use chronik_metadata::{Replica, brokers_of};

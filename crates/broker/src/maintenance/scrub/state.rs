@@ -13,7 +13,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::maintenance::state_file::StateFile;
-use chronik_common::admin::v1::Difference;
+use chronik_admin_types::v1::Difference;
 use chronik_metadata::BrokerId;
 use chronik_raft::GroupId;
 use chronik_status::{CopyReport, DifferenceReport};

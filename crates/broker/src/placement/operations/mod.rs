@@ -12,7 +12,7 @@
 mod progress;
 mod views;
 
-use chronik_common::admin::v1::Hazard;
+use chronik_admin_types::v1::Hazard;
 use chronik_common::admin::{
     AddNodeAnswer, AddNodeRequest, Membership, OperationView, RebalanceRequest, RemoveNodeRequest,
 };

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::LogCondition;
+use chronik_admin_types::v1::LogCondition;
 use chronik_metadata::{BrokerId, GroupId, MetadataImage, Partition, RecoverRequest, Replica, brokers_of};
 use tracing::info;
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use chronik_common::admin::v1::ReplicaLog;
+use chronik_admin_types::v1::ReplicaLog;
 
 use super::*;
 use crate::placement::samples::{cluster, cluster_of};

@@ -7,9 +7,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{DiscardFilter, InFlightRecords, InFlightState, SharePartition};
 use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::{DiscardFilter, InFlightRecords, InFlightState, SharePartition};
 use chronik_kafka::backend::ShareSettings;
 use chronik_log::share::{
     Cause, DeliveryState, Discarded, GapIndex, InFlight, OffsetOutcomes, OffsetRedelivery, ShareView,

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
+use chronik_admin_types::v1::{DiscardCause, DiscardFilter};
 use chronik_common::admin::offset_range;
-use chronik_common::admin::v1::{DiscardCause, DiscardFilter};
 use chronik_log::share::{Cause, Discarded, ShareState};
 
 /// The most ranges that [`render`] names.

@@ -2,7 +2,7 @@
 //!
 //! Must never: count an offset that is known to have no record as redelivered.
 
-use chronik_common::admin::v1::DiscardFilter;
+use chronik_admin_types::v1::DiscardFilter;
 use chronik_log::share::{GapIndex, OffsetRedelivery};
 
 use super::leader::{LedShare, ShareReply};

@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, HashMap};
 
 use chronik_admin::ShareMetrics;
+use chronik_admin_types::v1::{GroupPartition, ShareDetail, SharePartition};
 use chronik_cluster::calls::Timeouts;
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{GroupPartition, ShareDetail, SharePartition};
 use chronik_coordinator::GroupReport;
 use chronik_kafka::backend::ShareSettings;
 use chronik_status::{ShareGroupReport, StuckGroupReport};

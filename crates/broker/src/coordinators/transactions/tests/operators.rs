@@ -1,6 +1,6 @@
 //! What operators see of transactions, and what they can do about them.
 
-use chronik_common::admin::v1::{AbortTransactionRequest, TransactionState};
+use chronik_admin_types::v1::{AbortTransactionRequest, TransactionState};
 use chronik_coordinator::partition_for;
 
 use super::*;
