@@ -1,6 +1,7 @@
 //! Tests that span layers.
 
 mod network;
+mod replicas;
 mod starts;
 
 use std::sync::Arc;
