@@ -2,6 +2,8 @@
 //!
 //! openraft drops their responses after its election timeout, which must be shorter than a leader's lease. With
 //! slow disks or links, no election could then succeed. A late response is safe, because it names its term.
+//!
+//! openraft 0.10.2 accepts late responses, so an upgrade removes this module.
 
 use std::time::Duration;
 
@@ -28,9 +30,10 @@ impl AsyncRuntime for Runtime {
     type Oneshot = <Tokio as AsyncRuntime>::Oneshot;
     type Mutex<T: OptionalSend + 'static> = <Tokio as AsyncRuntime>::Mutex<T>;
 
-    /// Besides requests, openraft only limits its wait for the end of its core, which has no output.
+    /// Besides requests, openraft only limits its wait for the end of its core after a response was dropped.
+    /// The state machine drops one only with an error, which ends the core and with it that wait.
     fn timeout<R, F: Future<Output = R> + OptionalSend>(time: Duration, future: F) -> Self::Timeout<R, F> {
-        Tokio::timeout(if size_of::<R>() == 0 { time } else { time.max(REQUEST_TIMEOUT) }, future)
+        Tokio::timeout(time.max(REQUEST_TIMEOUT), future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
@@ -69,5 +72,17 @@ impl AsyncRuntime for Runtime {
 
     fn block_on<F: Future<Output = T>, T>(&mut self, future: F) -> T {
         self.0.block_on(future)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_response_counts_until_the_request_timeout() {
+        let response_after = |delay| Runtime::timeout(Duration::from_millis(500), tokio::time::sleep(delay));
+        assert!(response_after(REQUEST_TIMEOUT / 2).await.is_ok());
+        assert!(response_after(REQUEST_TIMEOUT * 2).await.is_err());
     }
 }
