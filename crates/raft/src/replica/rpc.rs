@@ -151,6 +151,12 @@ impl Group {
         let meta = SnapshotMeta { last_log_id, last_membership };
         let snapshot = Snapshot { meta, snapshot: message.encode_to_vec().into() };
         let response = self.awake().await?.raft.install_full_snapshot(vote, snapshot).await.map_err(text)?;
+        // openraft responds at once if these entries are committed here, even before their flush. 0.10.2 waits.
+        if last_log_id
+            .is_some_and(|last| self.has_entry(id_to_wire(&last)) && !self.log().is_durable(last.index))
+        {
+            durable(|done| self.log().settle(done)).await.map_err(text)?;
+        }
         Ok(Body::SnapshotReply(wire::SnapshotReply { vote: Some(vote_to_wire(&response.vote)) }))
     }
 }
