@@ -1,5 +1,6 @@
 //! Tests that span layers.
 
+mod instances;
 mod network;
 mod replicas;
 mod starts;
