@@ -174,29 +174,30 @@ fn yaml(text: &str) -> Result<Node, FileError> {
         })?;
         let line = span.start.line();
         let (complete, anchor) = match event {
-            Event::Scalar(_, _, _, Some(_))
-            | Event::SequenceStart(_, _, Some(_))
-            | Event::MappingStart(_, _, Some(_)) => {
+            Event::Scalar { tag: Some(_), .. }
+            | Event::SequenceStart { tag: Some(_), .. }
+            | Event::MappingStart { tag: Some(_), .. } => {
                 return Err(FileError::at(
                     line,
                     "YAML tags are not supported; remove the tag, or quote the value",
                 ));
             }
-            Event::Scalar(text, style, anchor, None) => {
-                let is_null =
-                    style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null" | "Null" | "NULL");
+            Event::Scalar { value: text, style, anchor_id: anchor, .. } => {
+                let is_null = matches!(style, ScalarStyle::Plain { .. })
+                    && matches!(&*text, "" | "~" | "null" | "Null" | "NULL");
                 let size = NODE_SIZE + text.len();
                 let value = if is_null { Value::Null } else { Value::Text(text.into_owned()) };
                 (Measured { node: Node { line, value: Rc::new(value) }, size, height: 0 }, anchor)
             }
-            Event::SequenceStart(_, anchor, None) | Event::MappingStart(_, anchor, None) => {
+            Event::SequenceStart { anchor_id: anchor, .. }
+            | Event::MappingStart { anchor_id: anchor, .. } => {
                 if open.len() >= MAX_DEPTH {
                     return Err(too_deep(line));
                 }
                 open.push(Open { line, anchor, children: Vec::new() });
                 continue;
             }
-            Event::SequenceEnd | Event::MappingEnd => {
+            Event::SequenceEnd { .. } | Event::MappingEnd { .. } => {
                 let Some(Open { line, anchor, children }) = open.pop() else { continue };
                 let size = NODE_SIZE + children.iter().map(|child| child.size).sum::<usize>();
                 let height = 1 + children.iter().map(|child| child.height).max().unwrap_or(0);
@@ -204,10 +205,14 @@ fn yaml(text: &str) -> Result<Node, FileError> {
                     return Err(too_deep(line));
                 }
                 let nodes: Vec<_> = children.into_iter().map(|child| child.node).collect();
-                let value = if event == Event::MappingEnd { mapping(&nodes)? } else { Value::List(nodes) };
+                let value = if matches!(event, Event::MappingEnd { .. }) {
+                    mapping(&nodes)?
+                } else {
+                    Value::List(nodes)
+                };
                 (Measured { node: Node { line, value: Rc::new(value) }, size, height }, anchor)
             }
-            Event::Alias(anchor) => {
+            Event::Alias { anchor_id: anchor, .. } => {
                 let Some(target) = anchors.get(&anchor) else {
                     return Err(FileError::at(
                         line,
