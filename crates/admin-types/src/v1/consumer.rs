@@ -6,6 +6,7 @@ use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
 use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope, ShareDetail, StreamsDetail};
+use crate::decimal;
 
 /// Lists consumer groups, share groups and Streams groups.
 pub const LIST_GROUPS: Endpoint<(), GroupList, 0> = Endpoint::new(

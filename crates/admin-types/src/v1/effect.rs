@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{Access, Endpoint, HttpMethod, Resource, Scope};
+use crate::decimal;
 
 /// Returns the clients that wrote to a topic or read it in the last minutes.
 pub const TOPIC_CLIENTS: Endpoint<(), TopicClients> = Endpoint::new(

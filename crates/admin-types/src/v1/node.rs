@@ -6,6 +6,7 @@ use utoipa::ToSchema;
 
 use super::partition::LeadershipMove;
 use super::{Access, AuditAction, ConfigView, Endpoint, HttpMethod, Resource, Scope};
+use crate::decimal;
 use crate::types::{NodeState, Role};
 
 /// Lists the nodes.

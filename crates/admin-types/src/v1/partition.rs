@@ -6,6 +6,7 @@ use utoipa::ToSchema;
 use super::scrub::Difference;
 use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 use crate::change::OperationView;
+use crate::decimal;
 
 /// Gives a partition another leader.
 pub const TRANSFER_LEADER: Endpoint<TransferLeaderRequest, TransferLeaderAnswer, 2> = Endpoint::new(

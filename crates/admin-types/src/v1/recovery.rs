@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope};
+use crate::decimal;
 
 /// Recovers partitions that have lost a majority of their replicas; a dry run only reports what survives.
 pub const RECOVER_PARTITIONS: Endpoint<RecoveryRequest, RecoveryReport, 0> = Endpoint::new(

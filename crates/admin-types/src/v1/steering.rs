@@ -6,6 +6,7 @@ use utoipa::ToSchema;
 use super::{
     Access, AuditAction, Endpoint, Hazard, HttpMethod, OffsetsReport, ResetOffsetsRequest, Resource, Scope,
 };
+use crate::decimal;
 
 /// Returns what is paused of a group.
 pub const GROUP_PAUSE: Endpoint<(), GroupPause> = Endpoint::new(

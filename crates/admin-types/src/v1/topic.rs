@@ -8,6 +8,7 @@ use utoipa::ToSchema;
 use super::effect::Effect;
 use super::partition::{PartitionState, PartitionView};
 use super::{Access, AuditAction, ChangedValue, Endpoint, Hazard, HttpMethod, Resource, Scope};
+use crate::decimal;
 
 /// Creates a topic.
 pub const CREATE_TOPIC: Endpoint<CreateTopicRequest, TopicAnswer, 0> = Endpoint::new(

@@ -1,5 +1,7 @@
 //! Finds out whether a node would accept a change, and whether the change is destructive.
 
+#![expect(deprecated, reason = "released variants have the superseded requests")]
+
 use std::sync::{Arc, PoisonError};
 
 use chronik_admin_types::v1::{
@@ -27,7 +29,6 @@ pub enum Proposal<'r> {
     Promote(&'r PromoteRequest),
     /// See [`AdminClient::create_key_with_rights`].
     #[deprecated(note = "use `NewKey`")]
-    #[allow(deprecated, reason = "released variants have the superseded requests")]
     CreateKey(&'r compat::CreateKeyWithRightsRequest),
     /// See [`AdminClient::revoke_key`].
     RevokeKey(&'r str, &'r RevokeKeyRequest),
@@ -45,7 +46,6 @@ pub enum Proposal<'r> {
     CreateAcls(&'r CreateAclsRequest),
     /// See [`CREATE_KEY`](chronik_admin_types::v1::CREATE_KEY).
     #[deprecated(note = "use `NewKey`")]
-    #[allow(deprecated, reason = "released variants have the superseded requests")]
     CreateKeyWithExpiry(&'r compat::CreateKeyWithExpiryRequest),
     /// Creates an API key.
     NewKey(&'r NewKeyRequest),
@@ -53,7 +53,6 @@ pub enum Proposal<'r> {
 
 impl AdminClient {
     /// Returns the error that a change would get, without making it.
-    #[expect(deprecated, reason = "released variants have the superseded requests")]
     pub async fn dry_run(&self, proposal: Proposal<'_>) -> Result<(), AdminError> {
         let (target, mut body) = match proposal {
             Proposal::AddNode(body) => prepare(&ADD_NODE, [], body),

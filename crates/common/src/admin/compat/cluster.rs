@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// [`ClientConnections`] with the metrics that the clients push.
+///
+/// Superseded by `ConnectionList`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `ConnectionList`")]
 pub struct ConnectionsWithMetrics {
     /// The first connections in the requested order.
     pub connections: Vec<ConnectionWithMetrics>,
@@ -19,8 +20,9 @@ pub struct ConnectionsWithMetrics {
 }
 
 /// `GET /admin/v1/connections`.
+///
+/// Superseded by `ConnectionList`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `ConnectionList`")]
 pub struct ClientConnections {
     /// The first connections in the requested order.
     pub connections: Vec<ClientConnection>,
@@ -31,8 +33,9 @@ pub struct ClientConnections {
 }
 
 /// An open connection, and the metrics that the client pushes over it.
+///
+/// Superseded by `ConnectionInfo`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `ConnectionInfo`")]
 pub struct ConnectionWithMetrics {
     /// The connection.
     #[serde(flatten)]
@@ -43,8 +46,9 @@ pub struct ConnectionWithMetrics {
 }
 
 /// An open connection. The client chooses its id and the software's name and version; long ones are cut.
+///
+/// Superseded by `ConnectionInfo`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `ConnectionInfo`")]
 pub struct ClientConnection {
     /// The node that it is connected to.
     pub node_id: i32,
@@ -84,24 +88,27 @@ impl ClientConnection {
 }
 
 /// `GET /admin/v1/nodes`, with a forecast for each disk.
+///
+/// Superseded by `NodeList`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `NodeList`")]
 pub struct NodesWithForecast {
     /// Sorted by id.
     pub nodes: Vec<NodeWithForecast>,
 }
 
 /// `GET /admin/v1/nodes`.
+///
+/// Superseded by `NodeList`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `NodeList`")]
 pub struct Nodes {
     /// Sorted by id.
     pub nodes: Vec<NodeView>,
 }
 
 /// A node, and the time until its disk is full.
+///
+/// Superseded by `NodeInfo`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `NodeInfo`")]
 pub struct NodeWithForecast {
     /// The node.
     #[serde(flatten)]
@@ -116,8 +123,9 @@ pub struct NodeWithForecast {
 }
 
 /// [`AlteredSettings`] with the effect on records.
+///
+/// Superseded by `SettingsReport`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `SettingsReport`")]
 pub struct AlteredSettingsWithEffect {
     /// The changed values.
     #[serde(flatten)]
@@ -128,8 +136,9 @@ pub struct AlteredSettingsWithEffect {
 }
 
 /// The response to [`AlterSettingsRequest`].
+///
+/// Superseded by `SettingsReport`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `SettingsReport`")]
 pub struct AlteredSettings {
     /// The node; absent for all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -144,8 +153,9 @@ pub struct AlteredSettings {
 
 /// What is being restored. Records arrive in the background; clients of a partition wait until it is
 /// complete.
+///
+/// Superseded by `RestoreReport`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `RestoreReport`")]
 pub struct RestoreAnswer {
     /// The id of the cluster that archived it.
     pub cluster: String,
@@ -162,8 +172,9 @@ pub struct RestoreAnswer {
 }
 
 /// The response to a [`RecoveryRequest`].
+///
+/// Superseded by `RecoveryReport`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `RecoveryReport`")]
 pub struct RecoveryAnswer {
     /// The partitions that have no majority, by topic and number.
     pub partitions: Vec<PartitionRecovery>,
@@ -176,8 +187,9 @@ pub struct RecoveryAnswer {
 }
 
 /// `GET /admin/v1/backup/verify/{topic}/{partition}/{offset}`: what was read back of a partition, from an offset on.
+///
+/// Superseded by `LogVerification`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `LogVerification`")]
 pub struct VerifiedLog {
     /// The number of intact records.
     pub records: i64,

@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// `GET /admin/v1/groups`: groups of all types.
+///
+/// Superseded by `GroupList`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `GroupList`")]
 pub struct TypedGroupListing {
     /// All groups, and the names of the share groups.
     #[serde(flatten)]
@@ -21,8 +22,9 @@ pub struct TypedGroupListing {
 }
 
 /// `GET /admin/v1/groups`: the groups of all coordinators.
+///
+/// Superseded by `GroupList`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `GroupList`")]
 pub struct Groups {
     /// Sorted by name.
     pub groups: Vec<GroupSummary>,
@@ -32,8 +34,9 @@ pub struct Groups {
 }
 
 /// `GET /admin/v1/groups`: consumer groups and share groups.
+///
+/// Superseded by `GroupList`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `GroupList`")]
 pub struct GroupListing {
     /// All groups.
     #[serde(flatten)]
@@ -45,8 +48,9 @@ pub struct GroupListing {
 
 /// `GET /admin/v1/groups/{group}`: a group of any type. A member of a Streams group is assigned the input partitions of
 /// its active tasks.
+///
+/// Superseded by `GroupInfo`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `GroupInfo`")]
 pub struct GroupWithTasks {
     /// Its members and partitions.
     #[serde(flatten)]
@@ -65,8 +69,9 @@ impl Deref for GroupWithTasks {
 }
 
 /// `GET /admin/v1/groups/{group}`.
+///
+/// Superseded by `GroupInfo`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `GroupInfo`")]
 pub struct GroupDetail {
     /// The same as in the list.
     #[serde(flatten)]
@@ -82,8 +87,9 @@ pub struct GroupDetail {
 
 /// `GET /admin/v1/groups/{group}`. In the partitions of a share group, `committed` is the start offset (-1 if the
 /// leader did not respond), `lag` counts the unfinished records, and `member_id` holds the oldest of them.
+///
+/// Superseded by `GroupInfo`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `GroupInfo`")]
 pub struct GroupDescription {
     /// What all groups have.
     #[serde(flatten)]
@@ -102,8 +108,9 @@ impl Deref for GroupDescription {
 }
 
 /// The response to a [`CopyOffsetsRequest`].
+///
+/// Superseded by `OffsetsReport`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `OffsetsReport`")]
 pub struct CopiedOffsets {
     /// The new offsets.
     #[serde(flatten)]
@@ -114,8 +121,9 @@ pub struct CopiedOffsets {
 }
 
 /// The response to a request that resets or copies offsets.
+///
+/// Superseded by `OffsetsReport`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `OffsetsReport`")]
 pub struct OffsetsAnswer {
     /// The group.
     pub group: String,
@@ -127,8 +135,9 @@ pub struct OffsetsAnswer {
 }
 
 /// The response to a [`ResetOffsetsRequest`].
+///
+/// Superseded by `OffsetsReport`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `OffsetsReport`")]
 pub struct ResetOffsetsAnswer {
     /// The group.
     pub group: String,
@@ -137,8 +146,9 @@ pub struct ResetOffsetsAnswer {
 }
 
 /// A [`Redelivery`] with the number of records that it may lack.
+///
+/// Superseded by `RedeliveryResult`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `RedeliveryResult`")]
 pub struct RedeliveryReport {
     /// The result for the listed records.
     #[serde(flatten)]
@@ -149,8 +159,9 @@ pub struct RedeliveryReport {
 }
 
 /// The response to a [`RedeliverRequest`].
+///
+/// Superseded by `RedeliveryResult`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `RedeliveryResult`")]
 pub struct Redelivery {
     /// The group.
     pub group: String,

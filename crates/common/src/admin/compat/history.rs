@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// `GET /admin/v1/journal`.
+///
+/// Superseded by `EventPage`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `EventPage`")]
 pub struct EventsExcerpt {
     /// The events.
     #[serde(flatten)]
@@ -21,8 +22,9 @@ pub struct EventsExcerpt {
 }
 
 /// `GET /admin/v1/journal`: what happened in the cluster, oldest first. As a stream: `GET /admin/v1/events`.
+///
+/// Superseded by `EventPage`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `EventPage`")]
 pub struct Events {
     /// Oldest first.
     pub events: Vec<Event>,
@@ -33,8 +35,9 @@ pub struct Events {
 }
 
 /// `GET /admin/v1/audit`.
+///
+/// Superseded by `AuditPage`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `AuditPage`")]
 pub struct AuditExcerpt {
     /// The entries.
     #[serde(flatten)]
@@ -45,8 +48,9 @@ pub struct AuditExcerpt {
 }
 
 /// `GET /admin/v1/audit`: change requests and denied requests from the whole cluster, newest first.
+///
+/// Superseded by `AuditPage`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `AuditPage`")]
 pub struct AuditLog {
     /// Newest first.
     pub entries: Vec<AuditEntry>,
@@ -57,8 +61,9 @@ pub struct AuditLog {
 }
 
 /// `GET /admin/v1/audit`.
+///
+/// Superseded by `AuditPage`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `AuditPage`")]
 pub struct AuditLogWithHazards {
     /// Newest first.
     pub entries: Vec<AuditEntryWithHazards>,
@@ -69,8 +74,9 @@ pub struct AuditLogWithHazards {
 }
 
 /// An entry of the audit log, and whether its change was destructive.
+///
+/// Superseded by `AuditRecord`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `AuditRecord`")]
 pub struct AuditEntryWithHazards {
     /// The entry.
     #[serde(flatten)]
@@ -81,8 +87,9 @@ pub struct AuditEntryWithHazards {
 }
 
 /// `GET /admin/v1/why/{object}`.
+///
+/// Superseded by `TimelinePage`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `TimelinePage`")]
 pub struct TimelineExcerpt {
     /// The timeline.
     #[serde(flatten)]
@@ -93,8 +100,9 @@ pub struct TimelineExcerpt {
 }
 
 /// `GET /admin/v1/why/{object}`: the history of an object, oldest first, with each entry after its cause.
+///
+/// Superseded by `TimelinePage`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `TimelinePage`")]
 pub struct Timeline {
     /// The requested object.
     pub object: String,
@@ -106,8 +114,9 @@ pub struct Timeline {
 }
 
 /// The response to an [`UndoRequest`], with what the undo restores and what it cannot.
+///
+/// Superseded by `UndoResult`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `UndoResult`")]
 pub struct UndoReport {
     /// The restored values.
     #[serde(flatten)]
@@ -121,8 +130,9 @@ pub struct UndoReport {
 }
 
 /// The response to an [`UndoRequest`].
+///
+/// Superseded by `UndoResult`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `UndoResult`")]
 pub struct UndoAnswer {
     /// The id of the audit entry that is undone.
     pub audit_id: String,

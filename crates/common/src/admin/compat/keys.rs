@@ -7,32 +7,36 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// `GET /admin/v1/keys`. The secrets are not in it: the cluster has only their hashes.
+///
+/// Superseded by `KeyList`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `KeyList`")]
 pub struct KeysWithExpiry {
     /// Sorted by id.
     pub keys: Vec<KeyWithExpiry>,
 }
 
 /// `GET /admin/v1/keys`. The secrets are not in it: the cluster has only their hashes.
+///
+/// Superseded by `KeyList`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `KeyList`")]
 pub struct Keys {
     /// Sorted by id.
     pub keys: Vec<KeyView>,
 }
 
 /// `GET /admin/v1/keys`. The secrets are not in it: the cluster has only their hashes.
+///
+/// Superseded by `KeyList`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `KeyList`")]
 pub struct KeysWithRights {
     /// Sorted by id.
     pub keys: Vec<KeyWithRights>,
 }
 
 /// An API key with its rights and expiry, without its secret.
+///
+/// Superseded by `KeyInfo`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `KeyInfo`")]
 pub struct KeyWithExpiry {
     /// The key and its rights.
     #[serde(flatten)]
@@ -43,8 +47,9 @@ pub struct KeyWithExpiry {
 }
 
 /// An API key and its rights, without its secret.
+///
+/// Superseded by `KeyInfo`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `KeyInfo`")]
 pub struct KeyWithRights {
     /// The key.
     #[serde(flatten)]
@@ -55,9 +60,10 @@ pub struct KeyWithRights {
 }
 
 /// `POST /admin/v1/keys`.
+///
+/// Superseded by `NewKeyRequest`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[deprecated(note = "use `NewKeyRequest`")]
 pub struct CreateKeyWithExpiryRequest {
     /// A name that describes the key's purpose.
     pub name: String,
@@ -75,9 +81,10 @@ pub struct CreateKeyWithExpiryRequest {
 }
 
 /// `POST /admin/v1/keys`.
+///
+/// Superseded by `NewKeyRequest`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[deprecated(note = "use `NewKeyRequest`")]
 pub struct CreateKeyRequest {
     /// A name that describes the key's purpose.
     pub name: String,
@@ -89,9 +96,10 @@ pub struct CreateKeyRequest {
 }
 
 /// `POST /admin/v1/keys`.
+///
+/// Superseded by `NewKeyRequest`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[deprecated(note = "use `NewKeyRequest`")]
 pub struct CreateKeyWithRightsRequest {
     /// A name that describes the key's purpose.
     pub name: String,
@@ -106,8 +114,9 @@ pub struct CreateKeyWithRightsRequest {
 }
 
 /// A new API key: the only time that its secret is shown.
+///
+/// Superseded by `CreatedKey`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `CreatedKey`")]
 pub struct NewKeyWithExpiry {
     /// The key, its secret and its rights.
     #[serde(flatten)]
@@ -118,8 +127,9 @@ pub struct NewKeyWithExpiry {
 }
 
 /// The response to a [`CreateKeyRequest`]: the only time that the secret is shown.
+///
+/// Superseded by `CreatedKey`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `CreatedKey`")]
 pub struct NewKey {
     /// The key, as it is listed from now on.
     #[serde(flatten)]
@@ -129,8 +139,9 @@ pub struct NewKey {
 }
 
 /// The response to a [`CreateKeyWithRightsRequest`]: the only time that the secret is shown.
+///
+/// Superseded by `CreatedKey`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `CreatedKey`")]
 pub struct NewKeyWithRights {
     /// The key and its secret.
     #[serde(flatten)]

@@ -9,9 +9,10 @@ use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 /// A [`LinkDetail`] with its further fields.
+///
+/// Superseded by `LinkInfo`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-#[deprecated(note = "use `LinkInfo`")]
 pub struct LinkDescription {
     /// The link and its topics.
     #[serde(flatten)]
@@ -22,8 +23,9 @@ pub struct LinkDescription {
 }
 
 /// `GET /admin/v1/links/{link}`.
+///
+/// Superseded by `LinkInfo`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `LinkInfo`")]
 pub struct LinkDetail {
     /// The link.
     pub link: LinkView,
@@ -40,8 +42,9 @@ pub struct LinkDetail {
 }
 
 /// A [`LinkPromotion`], or the progress of its checks.
+///
+/// Superseded by `PromotionReport`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `PromotionReport`")]
 pub struct LinkPromotionWithProgress {
     /// The outcome.
     #[serde(flatten)]
@@ -52,8 +55,9 @@ pub struct LinkPromotionWithProgress {
 }
 
 /// The response to a [`PromoteLinkedRequest`].
+///
+/// Superseded by `PromotionReport`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[deprecated(note = "use `PromotionReport`")]
 pub struct LinkPromotion {
     /// The topics.
     pub topics: Vec<String>,
@@ -70,9 +74,10 @@ pub struct LinkPromotion {
 }
 
 /// `POST /admin/v1/links`. In patterns, `*` stands for any text.
+///
+/// Superseded by `NewLinkRequest`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[deprecated(note = "use `NewLinkRequest`")]
 pub struct CreateLinkRequest {
     /// The link's name.
     pub name: String,
@@ -108,9 +113,10 @@ pub struct CreateLinkRequest {
 }
 
 /// `PATCH /admin/v1/links/{link}`. What is absent stays as it is.
+///
+/// Superseded by `UpdateLinkRequest`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[deprecated(note = "use `UpdateLinkRequest`")]
 pub struct AlterLinkRequest {
     /// Replaces the addresses and all credentials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -136,9 +142,10 @@ pub struct AlterLinkRequest {
 }
 
 /// The further fields. What is absent has its default, or stays as it is.
+///
+/// Superseded by `NewLinkRequest`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-#[deprecated(note = "use `NewLinkRequest`")]
 pub struct LinkExtras {
     /// The entry of the nodes' `link_credentials_file` that secures `connection`, instead of `tls` and `sasl`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -158,8 +165,9 @@ impl LinkExtras {
 }
 
 /// A request and the further fields, as one JSON object.
+///
+/// Superseded by `NewLinkRequest`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[deprecated(note = "use `NewLinkRequest`")]
 pub struct WithLinkExtras<R> {
     /// The request.
     #[serde(flatten)]
