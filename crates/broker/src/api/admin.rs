@@ -294,7 +294,7 @@ impl AdminBackend for Node {
 
     fn storage(&self) -> ResponseFuture<StorageReport> {
         let status = self.status.clone();
-        Box::pin(async move { status.storage().await })
+        Box::pin(async move { status.storage().await.map_err(problem) })
     }
 }
 

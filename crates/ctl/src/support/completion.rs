@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_acl::Operation;
-use chronik_admin_types::v1::{LIST_AUDIT, LIST_GROUPS, TransactionState};
+use chronik_admin_types::v1::{LIST_AUDIT, LIST_GROUPS, LIST_KEYS, TransactionState};
 use chronik_common::admin::command::CommonArgs;
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::config::Environment;
@@ -75,7 +75,7 @@ async fn user_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
 }
 
 async fn key_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
-    Ok(client.keys().await?.keys.into_iter().map(|key| key.id).collect())
+    Ok(client.fetch(&LIST_KEYS, [], &[]).await?.keys.into_iter().map(|key| key.id).collect())
 }
 
 async fn client_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
