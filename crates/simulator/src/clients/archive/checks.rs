@@ -365,10 +365,7 @@ pub(super) async fn restore(session: &mut Session, request: RestoreRequest) -> R
             .await?;
         Some(response).filter(|response| !response.as_ref().is_err_and(|problem| problem.status >= 500))
     });
-    let topic = response
-        .map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))?
-        .restored
-        .topics
-        .pop();
+    let topic =
+        response.map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))?.topics.pop();
     topic.ok_or_else(|| format!("{request:?} restores nothing."))
 }

@@ -245,8 +245,7 @@ async fn request_redelivery(
     let filter =
         DiscardFilter { topic: Some(topic), partition: Some(partition), cause, ..DiscardFilter::default() };
     let request = RedeliverRequest { filter, ..RedeliverRequest::default() };
-    let response =
-        session.call_any(async |node| node.redeliver(group, request).await).await?.ok()?.redelivery;
+    let response = session.call_any(async |node| node.redeliver(group, request).await).await?.ok()?;
     response
         .unconfirmed
         .is_empty()
