@@ -106,6 +106,7 @@ struct Args {
     health_rounds: usize,
     /// In a run without another mode, replace most faults with this one, such as corrupt-messages
     #[arg(long, value_name = "FAULT", hide_possible_values = true)]
+    #[arg(conflicts_with_all = ["archive", "link", "expiry", "shares", "repair", "racks", "slow_nodes", "pressure", "groups", "sweep", "admin", "histories", "verdicts"])]
     favour: Option<nemesis::Fault>,
     /// In the end, lose two disks at once: more than the cluster promises to survive
     #[arg(long)]
