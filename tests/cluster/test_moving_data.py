@@ -1,6 +1,7 @@
 """A copied data directory may have extra files, and one that lacks files can be completed after a start."""
 
 import shutil
+import subprocess
 
 import checker
 import cluster as clusters
@@ -74,8 +75,33 @@ def test_a_start_on_an_incomplete_copy_changes_nothing(topic, tmp_path):
             before = contents(node.data)
             node.start()
             assert node.ended() == 1, missing
+            preview = subprocess.run([node.program, "recover-metadata", "--config", node.config], timeout=60, check=False)
+            assert preview.returncode in (0, 1), missing
             assert contents(node.data) == before, missing
             shutil.rmtree(missing, ignore_errors=True)
             shutil.move(tmp_path / "missing", missing)
         start(cluster, node)
+        assert log_of(node, topic) == written
+
+
+def test_the_original_restores_an_unreplicated_partition_after_a_rebuild(topic, tmp_path):
+    with clusters.Cluster(3, settings=clusters.SMALL_FILES) as cluster:
+        checker.create(cluster, topic, partitions=1, replication=1)
+        node = cluster.node(cluster.partitions(topic)[0].leader)
+        append(node, topic, b"in the first file")
+        node.stop()
+        start(cluster, node)
+        append(node, topic, b"in the second file")
+        written = log_of(node, topic)
+        node.stop()
+        shutil.copytree(node.data, tmp_path / "original")
+        wal_files(node.data)[-1].unlink()
+        node.start()
+        until(lambda: node.ctl("recover", "-o", "name").stdout.count(topic), "the cluster has given up the replica")
+        node.stop()
+        shutil.rmtree(node.data)
+        shutil.copytree(tmp_path / "original", node.data)
+        node.start()
+        until(lambda: node.ctl("recover", "--accept-loss", "--yes").returncode == 0, "the partition is recovered")
+        cluster.wait_settled()
         assert log_of(node, topic) == written

@@ -1,8 +1,8 @@
 //! Recovery of the metadata after a majority of its voters was permanently lost: one node continues with its
 //! copy.
 //!
-//! No node starts without metadata, so this runs while the node is stopped. It opens the WAL like a normal
-//! start and shows what this node's copy contains. Only if the operator accepts the loss, it bootstraps the
+//! No node starts without metadata, so this runs while the node is stopped. It reads the WAL
+//! and shows what this node's copy contains. Only if the operator accepts the loss, it bootstraps the
 //! metadata group again, and removes the lost nodes from the cluster in the same step. Partitions are
 //! recovered separately: once the node runs, `chronikctl recover` shows what is left of them.
 //!
@@ -10,7 +10,7 @@
 //! it gives up its replicas of partitions here. The others request their [renewal](super::renewal) once it runs.
 //!
 //! Must never: continue while a majority of the voters is left, without a node that still answers, or from an older copy than
-//! another node has.
+//! another node has; or change a file in a preview, because the operator may still complete the directory.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -22,27 +22,27 @@ use std::time::Duration;
 use crate::base::resources::Resources;
 use chronik_common::config::NodeConfig;
 use futures::future::LocalBoxFuture;
-use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::member::configured_peers;
 use super::{StartError, founders, known_levels, open_node_tls, start_metadata, timing};
 use chronik_cluster::identity::{DataDir, Identity, IdentityError};
+use chronik_cluster::metadata_state::MetadataState;
 use chronik_cluster::view::{raft_id, replica};
-use chronik_cluster::{MetadataLog, ProposalError, now_ms};
+use chronik_cluster::{ProposalError, now_ms};
 use chronik_metadata::{
     BrokerId, Command, MetadataError, MetadataImage, Outcome, RENEWAL_LEVEL, Renewal, Replica, listed,
 };
 use chronik_raft::liveness::Liveness;
+use chronik_raft::restored::{self, LogEnd};
 use chronik_raft::transport::hello::{self, HelloError, InitialVoter, PeerStatus};
 use chronik_raft::transport::{Dialer, Peers};
-use chronik_raft::{Groups, METADATA_GROUP, RaftNodeId, Runtimes};
-use chronik_util::retry::Backoff;
+use chronik_raft::{Groups, METADATA_GROUP, Runtimes};
 use chronik_wal::disk::LocalDisk;
-use chronik_wal::{LogId, Options, WalError};
+use chronik_wal::{Options, WalError};
 
-/// How long Raft may take to start, and to bootstrap the group again.
+/// How long Raft may take to bootstrap the group again.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Why the metadata was not recovered from this node's copy.
@@ -99,8 +99,16 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
     }
     let dialer = Dialer::new(open_node_tls(config)?);
     let (wal, recovered) = super::storage::read_wal(config, Options::default())?;
-    let last = wal.group(METADATA_GROUP).state().last.ok_or_else(no_metadata)?;
-    wal.begin()?;
+    let (log, state) = (wal.group(METADATA_GROUP), Arc::new(MetadataState::new(known_levels(config))));
+    if log.is_quarantined() {
+        return Err(RecoveryError::Refused(
+            "this node's metadata log is corrupt: add any missing files, or run this on another node"
+                .to_owned(),
+        ));
+    }
+    log.state().last.ok_or_else(no_metadata)?;
+    let end = restored::replay(&log, recovered.app_states.get(&METADATA_GROUP), state.clone())
+        .map_err(StartError::Metadata)?;
     let runtimes = Runtimes::start(config.thread_count(), Resources::blocking_threads())
         .map_err(StartError::Metadata)?;
     let timing = timing(config);
@@ -111,8 +119,8 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
     let (checkpoints, has_lost_writes) = (recovered.app_states, recovered.has_lost_writes);
     let groups = Groups::new(wal.clone(), peers.clone(), liveness.clone(), timing, &runtimes, checkpoints)
         .map_err(StartError::Metadata)?;
-    let copy = Copy { config, data_dir, identity, last, has_lost_writes, liveness, peers, groups, runtimes };
-    let summary = copy.recover(lost, accept_loss).await;
+    let copy = Copy { config, data_dir, identity, end, has_lost_writes, liveness, peers, groups, runtimes };
+    let summary = copy.recover(state.image(), lost, accept_loss).await;
     copy.groups.stop(METADATA_GROUP).await;
     let closed = wal.close();
     let summary = summary?;
@@ -125,8 +133,7 @@ struct Copy<'c> {
     config: &'c NodeConfig,
     data_dir: DataDir,
     identity: Identity,
-    /// The id of the last log entry.
-    last: LogId,
+    end: LogEnd,
     /// Whether this node's WAL has lost acknowledged writes.
     has_lost_writes: bool,
     liveness: Liveness,
@@ -136,19 +143,22 @@ struct Copy<'c> {
 }
 
 impl Copy<'_> {
-    async fn recover(&self, lost: &[BrokerId], accept_loss: bool) -> Result<String, RecoveryError> {
-        let (me, metadata) = (self.identity.node_id, self.open(None).await?);
-        let voter_sets = self.voter_sets().await;
+    async fn recover(
+        &self,
+        image: Arc<MetadataImage>,
+        lost: &[BrokerId],
+        accept_loss: bool,
+    ) -> Result<String, RecoveryError> {
+        let (me, (term, index)) = (self.identity.node_id, self.end.last);
+        let voter_sets: Vec<Vec<Replica>> =
+            self.end.voter_sets.iter().map(|set| set.iter().copied().map(replica).collect()).collect();
         let voters: BTreeSet<BrokerId> = voter_sets.iter().flatten().map(|r| r.broker).collect();
-        let image = metadata.image();
         let mut summary = format!(
             "Cluster: {}, in {}\n\
-             Node {me} has the metadata up to entry {} of term {}: {} nodes, {} topics, {} partitions.\n\
+             Node {me} has the metadata up to entry {index} of term {term}: {} nodes, {} topics, {} partitions.\n\
              Voters: {}.\n",
             self.identity.cluster_id,
             self.config.data_dir.display(),
-            self.last.index,
-            self.last.term,
             image.brokers().len(),
             image.topic_count(),
             image.partition_count(),
@@ -209,26 +219,6 @@ impl Copy<'_> {
         raise.into_iter().chain([renew]).filter(|_| self.has_lost_writes).collect()
     }
 
-    /// The voters of the metadata group according to this copy: one set, or two during a change of members. Raft knows them only
-    /// a moment after it has started.
-    async fn voter_sets(&self) -> Vec<Vec<Replica>> {
-        let (deadline, mut backoff) = (Instant::now() + TIMEOUT, Backoff::POLL);
-        loop {
-            let sets = self.groups.get(METADATA_GROUP).map(|g| g.members().voter_sets).unwrap_or_default();
-            if !sets.is_empty() || !backoff.pause_before(deadline).await {
-                return sets.into_iter().map(|set| set.into_iter().map(replica).collect()).collect();
-            }
-        }
-    }
-
-    async fn open(&self, predecessor: Option<RaftNodeId>) -> Result<MetadataLog, StartError> {
-        let Self { config, identity, liveness, peers, groups, .. } = self;
-        let founders = founders(config, identity);
-        let levels = known_levels(config);
-        let started = start_metadata(groups, liveness, peers, &founders, identity, levels, predecessor).await;
-        started.map(|(metadata, _)| metadata)
-    }
-
     /// Queries the state of all other nodes. The lost nodes must not respond. All others must, and none may have a newer
     /// copy, because its log would contradict the recovered metadata. Adds those that await a renewal to `outdated`.
     async fn check_peers(
@@ -238,7 +228,7 @@ impl Copy<'_> {
         outdated: &mut Vec<BrokerId>,
     ) -> Result<(), String> {
         let me = InitialVoter { id: self.identity.node_id, directory_id: self.identity.directory_id };
-        let (own, configured) = ((self.last.term, self.last.index), configured_peers(self.config));
+        let (own, configured) = (self.end.last, configured_peers(self.config));
         // The commit index is stored lazily, so the image may lack a node that has just registered.
         for (id, peer) in configured.iter().filter(|(id, _)| lost.contains(id) && !image.registered(**id)) {
             let response = hello::query(self.peers.dialer(), &peer.raft, me)
@@ -295,9 +285,11 @@ impl Copy<'_> {
 
     /// Bootstraps the metadata group again, and removes the lost nodes from the cluster.
     async fn go_on(&self, order: Command, renewal: Vec<Command>) -> Result<(), RecoveryError> {
-        self.groups.stop(METADATA_GROUP).await;
-        let me = raft_id(self.identity.metadata_replica());
-        let metadata = self.open(Some(me)).await?;
+        let Self { config, identity, liveness, peers, groups, .. } = self;
+        groups.wal().begin()?;
+        let (founders, me) = (founders(config, identity), Some(raft_id(identity.metadata_replica())));
+        let (metadata, _) =
+            start_metadata(groups, liveness, peers, &founders, identity, known_levels(config), me).await?;
         let stop = CancellationToken::new();
         let elects = self.liveness.clone().run(self.peers.clone(), stop.clone().cancelled_owned());
         let driver = self.runtimes.control().spawn(elects);

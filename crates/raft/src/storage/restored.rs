@@ -1,4 +1,4 @@
-//! Operations on the log of a replica that does not run, after its disk was restored from a snapshot.
+//! Operations on the log of a replica that does not run, to recover from a disk snapshot or a lost majority.
 //!
 //! Must never: give a new replica an entry that was not committed, unless it is the group's only member.
 
@@ -21,13 +21,18 @@ use crate::wire;
 /// How many bytes of a log are read at once.
 const READ_BYTES: usize = 4 << 20;
 
-/// Applies the checkpoint and all later entries to `app`, whether or not they are committed. Returns the term and index
-/// of the last one. Reads the disk, and writes nothing.
-pub fn replay(
-    log: &GroupLog,
-    checkpoint: Option<&Bytes>,
-    app: Arc<dyn StateMachine>,
-) -> io::Result<(u64, u64)> {
+/// The state of a group after the last entry of a log.
+#[derive(Debug)]
+pub struct LogEnd {
+    /// The term and index of that entry.
+    pub last: (u64, u64),
+    /// The voters: one set, or two during a change of members.
+    pub voter_sets: Vec<Vec<RaftNodeId>>,
+}
+
+/// Applies the checkpoint and all later entries to `app`, whether or not they are committed. Reads the disk, and
+/// writes nothing.
+pub fn replay(log: &GroupLog, checkpoint: Option<&Bytes>, app: Arc<dyn StateMachine>) -> io::Result<LogEnd> {
     let checkpoint = checkpoint.map(|bytes| decode_checkpoint(bytes)).transpose()?;
     let dirty = Arc::<DirtySet>::default().flag(log.id());
     let (machine, _) = Machine::open(RaftNodeId::from_raw(0), app, log.clone(), checkpoint, dirty)?;
@@ -40,7 +45,11 @@ pub fn replay(
             return Err(invalid(format!("entry {first} cannot be applied")));
         }
     }
-    machine.applied_id().map(|id| (term_of(&id), id.index)).ok_or_else(|| invalid("the log is empty"))
+    let last = machine.applied_id().ok_or_else(|| invalid("the log is empty"))?;
+    let members = machine.membership();
+    let sets = members.membership().get_joint_config().iter();
+    let voter_sets = sets.map(|set| set.iter().copied().map(RaftNodeId::from_raw).collect()).collect();
+    Ok(LogEnd { last: (term_of(&last), last.index), voter_sets })
 }
 
 /// Re-bootstraps the group with `me` as its only member, and replaces the log by a snapshot with this `state`. Returns

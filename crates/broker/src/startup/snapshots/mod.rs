@@ -100,7 +100,7 @@ fn read_metadata(wal: &Wal, checkpoint: Option<&Bytes>, identity: &Identity) -> 
     if log.is_quarantined() {
         return Err(io::Error::other("its log is corrupt"));
     }
-    let (last, image) = (restored::replay(&log, checkpoint, state.clone())?, state.image());
+    let (last, image) = (restored::replay(&log, checkpoint, state.clone())?.last, state.image());
     image
         .broker(identity.node_id)
         .filter(|me| me.directory_id == identity.directory_id)
