@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chronik_metadata::MetadataImage;
-use chronik_metadata::timelines::{Claim, EarlierTimeline};
+use chronik_metadata::timelines::{Claim, EarlierTimeline, cluster_id_of};
 
 use crate::{Object, Store, StoreError, identity, names, settings};
 
@@ -87,7 +87,7 @@ pub async fn delete(store: &Store, timeline: &str) -> Result<(), StoreError> {
 pub async fn successor_warning(store: &Store, timeline: &str) -> Result<Option<String>, StoreError> {
     let mut newest = None;
     for name in store.folders("").await? {
-        if name != timeline && name.split('.').next() == timeline.split('.').next() {
+        if name != timeline && cluster_id_of(&name) == cluster_id_of(timeline) {
             newest = newest.max(Some((last_write_ms(store, &name).await?, name)));
         }
     }

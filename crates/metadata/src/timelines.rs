@@ -234,6 +234,11 @@ impl EarlierTimeline {
     }
 }
 
+/// The id of the cluster that began a timeline, whose name is `ID` or `ID.SUFFIX`.
+pub fn cluster_id_of(timeline: &str) -> &str {
+    timeline.split_once('.').map_or(timeline, |(id, _)| id)
+}
+
 impl MetadataImage {
     /// The timelines of the archive.
     pub fn timelines(&self) -> &Timelines {
@@ -245,9 +250,9 @@ impl MetadataImage {
         self.timelines.current.as_deref().or(self.cluster_id())
     }
 
-    /// Whether a timeline has this cluster's id, as `ID` or `ID.SUFFIX`. Those of a clone's original do not.
+    /// Whether a timeline has this cluster's id. Those of a clone's original do not.
     pub fn shares_id_with(&self, timeline: &str) -> bool {
-        timeline.split('.').next() == self.cluster_id()
+        Some(cluster_id_of(timeline)) == self.cluster_id()
     }
 
     /// Whether a topic that exists or can be undeleted has yet to inherit from the timeline.

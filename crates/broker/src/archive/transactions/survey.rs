@@ -13,6 +13,7 @@ use chronik_cluster::now_ms;
 use chronik_coordinator::Logged;
 use chronik_coordinator::transactions::{Ending, Phase, Transaction, decode_key};
 use chronik_log::{BatchHeader, Outcome};
+use chronik_metadata::timelines::cluster_id_of;
 use chronik_metadata::{ProducerIdRange, TRANSACTION_STATE};
 use futures::{StreamExt, TryStreamExt, stream};
 use uuid::Uuid;
@@ -186,7 +187,7 @@ impl Survey {
         decisions.sort_by_key(|decision| decision.ms);
         Evidence {
             // The name of a timeline begins with the cluster id.
-            own_ids: ProducerIdRange::of(search.cluster().split('.').next().unwrap_or_default()),
+            own_ids: ProducerIdRange::of(cluster_id_of(search.cluster())),
             coordinators_ms: self
                 .coordinators
                 .values()
