@@ -30,6 +30,11 @@ impl Backoff {
         Self { next: pause, longest: pause }
     }
 
+    /// Pauses that double, from `first` up to `longest`.
+    pub const fn doubling(first: Duration, longest: Duration) -> Self {
+        Self { next: first, longest }
+    }
+
     /// Pauses before the next attempt of work that never gives up.
     pub async fn pause(&mut self) {
         sleep(self.advance()).await;

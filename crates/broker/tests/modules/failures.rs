@@ -1,4 +1,4 @@
-//! In the server, no failure becomes an empty result, and loops pause through `Backoff`.
+//! No failure becomes an empty result, and the server's loops pause through `Backoff`.
 //!
 //! The checks read text as rustfmt lays it out. They know no types, so they find only the usual spellings.
 
@@ -7,7 +7,8 @@ use std::fs;
 use super::sources;
 use super::vocabulary::rust_files;
 
-const CRATES: &str = "admin archive broker cluster coordinator history kafka link metadata partition status";
+const SERVER: &str =
+    "admin archive broker cluster coordinator history kafka link metadata partition raft status";
 
 /// A module, and the reason for one occurrence in it.
 type Exception = (&'static str, &'static str);
@@ -40,7 +41,11 @@ const EMPTY_RESULTS: &[Exception] = &[
     ("coordinator/service/confirmation", "lists the confirmed partitions, and a failure confirms none"),
     ("coordinator/service/group_deletion", "lists the groups that are certainly absent"),
     ("coordinator/service/shares", "the next poll covers the partition"),
+    ("ctl/commands/traffic", "an optional excerpt below another output, which older nodes lack"),
+    ("ctl/commands/why/mod", "only guesses that a name without a kind is a group's"),
     ("kafka/request", "the client id only describes a request that is rejected"),
+    ("raft/replica/phases", "the core misses the entries, and starts another instance"),
+    ("raft/replica/steady/requests", "the core treats an empty backlog as a failed read"),
 ];
 
 const SLEEPS: &[Exception] = &[
@@ -60,6 +65,10 @@ const SLEEPS: &[Exception] = &[
     ("partition/cleaning", "limits the rate of reads"),
     ("partition/cleaning", "limits the rate of rewrites"),
     ("partition/prefix", "limits the rate of proposals"),
+    ("raft/replica/phases", "the timer that ends an idle instance"),
+    ("raft/replica/steady/mod", "the core chooses the time of its next tick"),
+    ("raft/replica/steady/notifications", "the period in which notifications are merged"),
+    ("raft/transport/link/runner", "counts the intervals without a response"),
 ];
 
 fn count_empty_results(code: &str) -> usize {
@@ -104,9 +113,9 @@ fn count_sleeps_in_loops(code: &str) -> usize {
 }
 
 /// Asserts that each module has as many occurrences as exceptions.
-fn assert_only(exceptions: &[Exception], count: fn(&str) -> usize, remedy: &str) {
+fn assert_only(crates: &str, exceptions: &[Exception], count: fn(&str) -> usize, remedy: &str) {
     let (mut unused, mut violations) = (exceptions.to_vec(), Vec::new());
-    for name in CRATES.split(' ') {
+    for name in crates.split(' ') {
         for path in rust_files(sources(name)) {
             let module =
                 format!("{name}/{}", path.strip_prefix(sources(name)).unwrap().with_extension("").display());
@@ -133,12 +142,18 @@ fn assert_only(exceptions: &[Exception], count: fn(&str) -> usize, remedy: &str)
 fn no_failure_becomes_an_empty_result() {
     assert_eq!(count_empty_results("users()\n    .await\n    .unwrap_or_default()"), 1);
     assert_eq!(count_empty_results("users().await?.unwrap_or_default()"), 0);
-    assert_only(EMPTY_RESULTS, count_empty_results, "return the error or report the result as unknown");
+    let crates = format!("{SERVER} client common ctl tui");
+    assert_only(
+        &crates,
+        EMPTY_RESULTS,
+        count_empty_results,
+        "return the error or report the result as unknown",
+    );
 }
 
 #[test]
 fn loops_pause_through_backoff() {
     let body = "\n  while a\n    && b\n  {\n    sleep(PAUSE).await;\n  }\n  sleep(DELAY).await;\n}\n";
     assert_eq!(count_sleeps_in_loops(&format!("fn run(task: Task) {{{body}fn poll() {{{body}")), 1);
-    assert_only(SLEEPS, count_sleeps_in_loops, "use `retry`, `Backoff` or `Tasks::every`");
+    assert_only(SERVER, SLEEPS, count_sleeps_in_loops, "use `retry`, `Backoff` or `Tasks::every`");
 }

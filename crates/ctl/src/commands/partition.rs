@@ -279,7 +279,7 @@ impl DescribeArgs {
         let (topic, number) = &self.which.partition;
         let view = client.partition(topic, *number).await?;
         call.warn_if_stale(&client);
-        let down = raft::down_nodes(&client, &self.common).await;
+        let down = raft::down_nodes(&client, &self.common).await?;
         let names = || vec![format!("{topic}-{number}")];
         render_response(&self.common, "Partition", &view, |width| describe(&view, &down, width), names)
     }

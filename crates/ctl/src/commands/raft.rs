@@ -90,7 +90,7 @@ impl ListArgs {
         if self.sort.is_none() && self.common.output.is_for_people() {
             groups.groups.sort_by_key(|group| (group.name != "__metadata", Reverse(worst(group))));
         }
-        let down = down_nodes(&client, &self.common).await;
+        let down = down_nodes(&client, &self.common).await?;
         truncation::warn_of_omitted_names(call, &self.common, groups.groups.len(), groups.total);
         call.warn_if_stale(&client);
         if groups.unknown_groups.len() >= self.limit as usize {
@@ -112,7 +112,7 @@ impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let group = client.raft_group(&self.name).await?;
-        let down = down_nodes(&client, &self.common).await;
+        let down = down_nodes(&client, &self.common).await?;
         call.warn_if_stale(&client);
         render_response(
             &self.common,
@@ -138,12 +138,11 @@ const LIST: [Column; 8] = [
 ];
 
 /// The nodes that a table marks as down. The follower of an idle group lacks no entry even if it is dead.
-pub(crate) async fn down_nodes(client: &AdminClient, common: &CommonArgs) -> Vec<i32> {
+pub(crate) async fn down_nodes(client: &AdminClient, common: &CommonArgs) -> Result<Vec<i32>, CommandError> {
     if !common.output.is_for_people() {
-        return Vec::new();
+        return Ok(Vec::new());
     }
-    let nodes = client.node_views().await.unwrap_or_default();
-    nodes.iter().filter(|node| !node.alive).map(|node| node.node_id).collect()
+    Ok(client.node_views().await?.iter().filter(|node| !node.alive).map(|node| node.node_id).collect())
 }
 
 /// The lag of the slowest follower.

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use chronik_util::retry::Backoff;
 use openraft::errors::{ClientWriteError, ForwardReason, RaftError};
 use openraft::{ChangeMembers, EmptyNode};
 use tokio::time::Instant;
@@ -55,7 +56,7 @@ impl Group {
     async fn change(self: &Arc<Self>, change: Change) -> Result<(), ChangeError> {
         let failed = |why: String| ChangeError { group: self.id(), why };
         let instance = self.awake().await.map_err(failed)?;
-        let mut pause = Duration::from_millis(1);
+        let mut backoff = Backoff::doubling(Duration::from_millis(1), Duration::from_millis(50));
         loop {
             match instance.raft.change_membership(change.clone(), false).await {
                 Ok(_) => return Ok(()),
@@ -65,8 +66,7 @@ impl Group {
                     // The lease of an idle leader has expired. One heartbeat renews it, as in
                     // `Group::propose`.
                     instance.raft.trigger().heartbeat().await.map_err(|e| failed(e.to_string()))?;
-                    tokio::time::sleep(pause).await;
-                    pause = (pause * 2).min(Duration::from_millis(50));
+                    backoff.pause().await;
                 }
                 Err(e) => return Err(failed(e.to_string())),
             }
@@ -117,6 +117,7 @@ impl Group {
         };
         let offers = targets.iter().chain(&targets).chain(others.iter().cycle().take(others.len() * 2));
         let mut was_offered = false;
+        let mut backoff = Backoff::fixed(TRANSFER_CHECK_INTERVAL);
         for target in offers.filter(can_take_over) {
             was_offered = true;
             if instance.raft.trigger().transfer_leader(target.raw()).await.is_err() {
@@ -129,7 +130,7 @@ impl Group {
                 if self.elected() != Some(term) {
                     return true;
                 }
-                tokio::time::sleep(TRANSFER_CHECK_INTERVAL).await;
+                backoff.pause().await;
             }
         }
         if was_offered {
@@ -151,6 +152,7 @@ impl Group {
     async fn keeping_up(&self, voters: Vec<RaftNodeId>) -> Vec<RaftNodeId> {
         let max_lag = |voter| self.election_timeout / 2 + self.transfer_latency(voter) * 2;
         let (began, mut lags, mut ready) = (Instant::now(), vec![Lag::default(); voters.len()], Vec::new());
+        let mut backoff = Backoff::fixed(TRANSFER_CHECK_INTERVAL);
         while let Some((first, replication)) = voters.first().zip(self.replication()) {
             for (voter, lag) in voters.iter().zip(&mut lags) {
                 let lag = lag.observe(replication.matched(*voter), replication.last, Instant::now());
@@ -160,7 +162,7 @@ impl Group {
             if ready.contains(first) || began.elapsed() > timeout {
                 break;
             }
-            tokio::time::sleep(TRANSFER_CHECK_INTERVAL).await;
+            backoff.pause().await;
         }
         voters.into_iter().filter(|voter| ready.contains(voter)).collect()
     }

@@ -13,6 +13,7 @@
 
 use std::time::Duration;
 
+use chronik_util::retry::Backoff;
 use tokio::time::Instant;
 
 use super::node::Cluster;
@@ -43,8 +44,8 @@ pub(crate) async fn wait_for_disk_space(entries: &mut Vec<Entry>, peer: i32, liv
         return false;
     }
     let begun = Instant::now();
-    while entries.first().is_some_and(holds_records) && is_full() && begun.elapsed() < TIMEOUT {
-        tokio::time::sleep(POLL_INTERVAL).await;
+    if entries.first().is_some_and(holds_records) {
+        Backoff::fixed(POLL_INTERVAL).until(|| !is_full() || begun.elapsed() >= TIMEOUT).await;
     }
     is_full() && hold_back_records(entries)
 }

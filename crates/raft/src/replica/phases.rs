@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use chronik_util::retry::Backoff;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use openraft::RaftLogReader;
@@ -222,11 +223,11 @@ impl Group {
         }
         let _in_order = self.appends_in_order.lock().await;
         let deadline = Instant::now() + self.election_timeout * 2;
+        let mut backoff = Backoff::fixed(DRAIN_CHECK_INTERVAL);
         while instance.is_held() || (self.elected().is_some() && !self.has_applied_all()) {
-            if Instant::now() >= deadline {
+            if !backoff.pause_before(deadline).await {
                 return false;
             }
-            tokio::time::sleep(DRAIN_CHECK_INTERVAL).await;
         }
         self.try_stop(instance, Successor::Steady { matched }).await
     }

@@ -12,6 +12,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use chronik_tls::{Certificate, NodeTls};
+use chronik_util::retry::Backoff;
 use futures::future::BoxFuture;
 use futures::stream::{BoxStream, Stream, StreamExt};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
@@ -122,13 +123,14 @@ struct Listener {
 
 impl Listener {
     async fn accept(&mut self) -> Connection {
+        let mut backoff = Backoff::fixed(ACCEPT_PAUSE);
         loop {
             tokio::select! {
                 accepted = self.source.accept() => match accepted {
                     Ok((from, handshake)) => self.begin(from, handshake),
                     Err(error) => {
                         warn!(%error, "cannot accept a connection from another node");
-                        tokio::time::sleep(ACCEPT_PAUSE).await;
+                        backoff.pause().await;
                     }
                 },
                 Some(ended) = self.handshakes.join_next() => match ended {

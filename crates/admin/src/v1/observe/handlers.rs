@@ -137,7 +137,7 @@ async fn health(backend: Backend, uri: Uri) -> Result<Json<HealthReport>, ApiErr
     // The parameter matters only to a node that is starting.
     Query::of(&uri, &[CONSISTENCY])?.is_stale()?;
     let snapshot = backend.cluster_snapshot().await?;
-    let operations = backend.operations().await.map(|all| all.operations).unwrap_or_default();
+    let operations = backend.operations().await?.operations;
     let (nodes, partitions) = (views::nodes(&snapshot), views::partitions(&snapshot));
     let report = views::health(&snapshot, &nodes, &partitions, running(&operations));
     let scrubbed = Some(Scrubbed::of(&partitions));

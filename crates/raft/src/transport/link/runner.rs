@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
+use chronik_util::retry::Backoff;
 use futures::TryStreamExt;
 use parking_lot::Mutex;
 use prost::Message;
@@ -45,13 +46,13 @@ impl Runner {
     }
 
     async fn keep_connected(&self, queue: &mut mpsc::UnboundedReceiver<Command>) {
-        let mut pause = RECONNECT_MIN;
+        let mut backoff = Backoff::doubling(RECONNECT_MIN, RECONNECT_MAX);
         let mut stall_limit = STALL_INTERVALS;
         let mut last_error = String::new();
         loop {
             match self.target.connect().await {
                 Ok((frames, responses)) => {
-                    pause = RECONNECT_MIN;
+                    backoff = Backoff::doubling(RECONNECT_MIN, RECONNECT_MAX);
                     last_error.clear();
                     let has_stalled = self.exchange_frames(queue, frames, responses, stall_limit).await;
                     // The cause may also be a large message on a slow link, which must get through in the end.
@@ -67,8 +68,7 @@ impl Runner {
                     }
                 }
             }
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(RECONNECT_MAX);
+            backoff.pause().await;
         }
     }
 
