@@ -1,5 +1,7 @@
 """Cargo.toml declares the version, and rust-toolchain.toml the compiler. Everything else agrees with them."""
 
+import json
+import pathlib
 import re
 import subprocess
 import tomllib
@@ -47,6 +49,20 @@ def test_the_programs_report_the_version_in_the_form_that_scripts_parse():
     for name, program in zip(PROGRAMS, (server_binary(), ctl_binary()), strict=True):
         for argument in ("-V", "--version", "version"):
             assert subprocess.check_output([program, argument], text=True) == f"{name} {VERSION}\n"
+
+
+# In .ci/run, the first case meets the trial build and the second the checked build.
+@pytest.mark.parametrize("argument", [pytest.param("--version", marks=pytest.mark.smoke), "version"])
+def test_only_an_unoptimised_server_says_so(cluster, argument):
+    profile, node = pathlib.Path(server_binary()).resolve().parent.name, cluster.any_node()
+    if profile not in ("debug", "trial", "checked", "release"):
+        pytest.skip("the server's directory does not name its profile")
+    version = subprocess.run([server_binary(), argument], capture_output=True, text=True, check=True)
+    assert version.stdout == f"chronik-server {VERSION}\n"
+    checks = json.loads(node.ctl("doctor", "-o", "json").stdout)["checks"]
+    warnings = " ".join(check["found"] for check in checks if check["outcome"] == "warn")
+    for text in (version.stderr, node.log_text(), warnings):
+        assert ("unoptimised, and therefore slow" in text) == (profile in ("debug", "trial")), text
 
 
 def test_the_programs_report_a_commit_of_this_repository():

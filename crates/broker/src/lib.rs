@@ -39,7 +39,7 @@ mod test_node;
 pub use base::context::NewId;
 pub use base::last_lines;
 pub use base::partitions::Partitions;
-pub use base::resources::Resources;
+pub use base::resources::{IS_OPTIMISED, Resources};
 pub use chronik_cluster::snapshots::SnapshotUse;
 pub use node::Node;
 pub use startup::{

@@ -22,11 +22,13 @@ pub fn growth(hour: &NodePast) -> Option<i64> {
 /// Returns the views of all nodes with their forecasts.
 pub fn nodes(snapshot: &ClusterSnapshot) -> Vec<NodeInfo> {
     let forecast = |node: NodeView| {
-        let growth = snapshot.reports.get(&node.node_id).and_then(|report| report.node.disk_growth);
+        let report = snapshot.reports.get(&node.node_id);
+        let growth = report.and_then(|report| report.node.disk_growth);
         let full_in = growth.and_then(|rate| node.disk_free_bytes?.checked_div(rate.try_into().ok()?));
         build!(NodeInfo {
             disk_growth_bytes_per_second: growth,
             disk_full_in_seconds: full_in,
+            optimised: report.and_then(|report| report.node.is_optimised),
             ..NodeInfo::new(node)
         })
     };

@@ -119,6 +119,9 @@ pub struct NodeReport {
     /// that is intended.
     #[prost(string, repeated, tag = "20")]
     pub open_ports: Vec<String>,
+    /// Whether the node's program was compiled with optimisation; absent up to 2.5.
+    #[prost(bool, optional, tag = "152")]
+    pub is_optimised: Option<bool>,
     /// Whether the node does not serve Kafka clients yet.
     #[prost(bool, tag = "21")]
     pub is_starting: bool,

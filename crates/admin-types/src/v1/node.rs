@@ -58,7 +58,7 @@ pub struct NodeList {
     pub nodes: Vec<NodeInfo>,
 }
 
-/// A node, and the time until its disk is full.
+/// A node in the list of nodes.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct NodeInfo {
@@ -72,12 +72,15 @@ pub struct NodeInfo {
     /// Seconds until the disk is full at that rate; absent if the rate is unknown or not positive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_full_in_seconds: Option<u64>,
+    /// Whether its program was compiled with optimisation; absent if the node does not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub optimised: Option<bool>,
 }
 
 impl NodeInfo {
     /// Describes a node without a forecast.
     pub fn new(node: NodeView) -> Self {
-        Self { node, disk_growth_bytes_per_second: None, disk_full_in_seconds: None }
+        Self { node, disk_growth_bytes_per_second: None, disk_full_in_seconds: None, optimised: None }
     }
 }
 

@@ -8,6 +8,9 @@ use tracing::warn;
 
 use crate::base::machine;
 
+/// Whether this server was compiled with optimisation.
+pub const IS_OPTIMISED: bool = !matches!(env!("OPT_LEVEL").as_bytes(), b"0");
+
 const MIB: usize = 1 << 20;
 /// Rust's default for a new thread.
 const STACK_BYTES: usize = 2 * MIB;

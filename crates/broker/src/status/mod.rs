@@ -344,6 +344,7 @@ impl StatusService {
             clocks_behind: *self.context.clocks_behind.lock(),
             notices: self.notices(),
             failing_tasks: self.failing_tasks(),
+            is_optimised: Some(crate::base::resources::IS_OPTIMISED),
             recent_panic: tasks::recent_panic(),
             open_ports: self.context.config.open_ports().iter().map(ToString::to_string).collect(),
             certificate_expires_ms: self.ports.certificate_expires_ms(),

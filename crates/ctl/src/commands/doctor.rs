@@ -5,7 +5,9 @@
 
 use std::time::Duration;
 
-use chronik_admin_types::v1::{Finding, HealthReport, NodeView, RackTraffic, Severity, TOLERANCE_FINDINGS};
+use chronik_admin_types::v1::{
+    Finding, HealthReport, LIST_NODES, NodeInfo, NodeView, RackTraffic, Severity, TOLERANCE_FINDINGS,
+};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::bytes;
@@ -105,7 +107,7 @@ impl DoctorArgs {
             }
         };
         let mut checks = vec![check("configuration", Outcome::Ok, "nodes and key are known", "")];
-        match client.node_views().await {
+        match client.fetch(&LIST_NODES, [], &[]).await {
             Err(error) => {
                 let remedy = if error.is_starting() {
                     "see \"chronikctl health\""
@@ -114,12 +116,15 @@ impl DoctorArgs {
                 };
                 checks.push(check("admin API", Outcome::Fail, error.to_string(), remedy));
             }
-            Ok(nodes) => {
+            Ok(list) => {
+                let build = build(&list.nodes);
+                let nodes: Vec<_> = list.nodes.into_iter().map(|info| info.node).collect();
                 checks.push(check("admin API", Outcome::Ok, "a node responds and accepts the key", ""));
                 checks.extend(quorum(&client));
                 checks.extend(peers(&nodes));
                 checks.extend(ports(&nodes).await);
                 checks.push(versions(&nodes));
+                checks.extend(build);
                 match client.health_report().await {
                     Ok(report) => checks.extend(judged(&nodes, &report, now_ms())),
                     Err(error) => {
@@ -195,6 +200,16 @@ fn versions(nodes: &[NodeView]) -> Check {
     versions.dedup();
     let outcome = if versions.len() > 1 { Outcome::Warn } else { Outcome::Ok };
     check("versions", outcome, versions.join(", "), "finish the upgrade")
+}
+
+/// Warns of nodes that run an unoptimised program.
+fn build(nodes: &[NodeInfo]) -> Option<Check> {
+    let slow: Vec<_> =
+        nodes.iter().filter(|it| it.optimised == Some(false)).map(|it| it.node.node_id).collect();
+    let noun = if slow.len() == 1 { "node" } else { "nodes" };
+    let found = format!("unoptimised, and therefore slow, on {noun} {}", ids(&slow));
+    let remedy = "before you measure or deploy, run \"cargo build --release\" and restart the nodes";
+    (!slow.is_empty()).then(|| check("build", Outcome::Warn, found, remedy))
 }
 
 /// Makes the checks whose verdict comes from the cluster itself, by the limits that it is configured with.

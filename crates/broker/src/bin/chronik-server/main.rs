@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use chronik_broker::{Host, MarkAction, Resources, SnapshotUse, StartError};
+use chronik_broker::{Host, IS_OPTIMISED, MarkAction, Resources, SnapshotUse, StartError};
 use chronik_common::admin::command::ClusterCommand;
 use chronik_common::config::{
     CLUSTER_CONFIG_FILE, ConfigError, Environment, Flags, NodeConfig, load, settings,
@@ -33,6 +33,8 @@ const COMMIT: &str = match option_env!("CHRONIK_BUILD_COMMIT") {
         git_version::git_version!(args = ["--always", "--abbrev=40", "--exclude=*"], fallback = "unknown")
     }
 };
+
+const UNOPTIMISED: &str = "this build is unoptimised, and therefore slow: before you measure or deploy, run `cargo build --release`";
 
 /// Exit code of a node that was removed from its cluster or replaced: a supervisor need not start it again.
 const RETIRED: u8 = 3;
@@ -126,13 +128,24 @@ fn main() -> ExitCode {
     // Raft groups preallocate queues of megabytes that they hardly touch, and a huge page would make all of that
     // resident.
     chronik_wal::disk::disable_huge_pages();
-    match Cli::parse().command {
+    let command = match Cli::try_parse() {
+        Ok(cli) => cli.command,
+        Err(error) if error.kind() == clap::error::ErrorKind::DisplayVersion => {
+            Command::Version { commit: false }
+        }
+        Err(error) => error.exit(),
+    };
+    match command {
         Command::Version { commit: true } => {
             println!("{COMMIT}");
             ExitCode::SUCCESS
         }
         Command::Version { commit: false } => {
             println!("chronik-server {}", env!("CARGO_PKG_VERSION"));
+            if !IS_OPTIMISED {
+                // Scripts parse the standard output.
+                eprintln!("warning: {UNOPTIMISED}");
+            }
             ExitCode::SUCCESS
         }
         Command::Start(args) => start(args, None),
@@ -243,6 +256,9 @@ async fn serve(config: NodeConfig) -> ExitCode {
     chronik_util::panics::watch(logging::log_panic);
     let threads = config.thread_count();
     info!(node = config.node_id, threads, data_dir = %config.data_dir.display(), commit = %COMMIT, "chronik-server {}", env!("CARGO_PKG_VERSION"));
+    if !IS_OPTIMISED {
+        warn!("{UNOPTIMISED}");
+    }
     for port in config.open_ports() {
         info!(
             "open to other hosts: {port}; if that is intended, set insecure = true; else see security.md in the guide"
