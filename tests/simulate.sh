@@ -4,6 +4,7 @@
 #
 #   tests/simulate.sh
 #   tests/simulate.sh --quick          # without the last section of tests/seeds.txt
+#   tests/simulate.sh --fresh 50000    # the same kinds of runs, with the seeds from 50000 on
 #   tests/simulate.sh 1000 9999        # a night
 #   tests/simulate.sh 1 20 600         # ten hours each
 #   tests/simulate.sh 1 40 0 --link    # further options go to the simulator
@@ -19,6 +20,8 @@ if [[ $# -eq 0 || $1 == --quick ]]; then
         exit 1
     fi
     runs=$(sed "${1:+/^# Left out by --quick/q}" tests/seeds.txt | grep -v '^#')
+elif [[ $1 == --fresh ]]; then
+    runs=$(awk -v seed="${2:?--fresh needs the first seed}" '/^--/ { sub(/--seed [0-9]+/, "--seed " seed++); print }' tests/seeds.txt)
 else
     runs=$(seq -f "--seed %.0f --minutes ${3:-30} ${*:4}" "$1" "$2")
 fi

@@ -14,8 +14,12 @@ concurrency:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [rust, cluster, simulator]
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 60
     container:
       image: rust:1.95.0-bookworm
       # The tests create network namespaces and mounts.
@@ -24,13 +28,14 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: git config --global --add safe.directory "$PWD"
-      - run: rustup toolchain install
-      - run: .ci/run
+      - uses: ./.github/actions/setup
+        with:
+          cache: ${{ matrix.part }}
+      - run: .ci/run ${{ matrix.part }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: test-logs
+          name: test-logs-${{ matrix.part }}
           path: target/test-logs
           if-no-files-found: ignore
 
@@ -55,7 +60,9 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: rustup toolchain install
+      - uses: ./.github/actions/setup
+        with:
+          cache: ${{ matrix.os }}
       - run: cargo build --locked --bin chronik-server --bin chronikctl
       # On macOS no space is reserved, so no allocation fails.
       - run: cargo test --locked -p chronik-wal --lib -- --skip a_file_that_cannot_be_allocated
