@@ -35,7 +35,7 @@ usage() {
 }
 
 first_tier() {
-    local unit_tests=(env "RUSTC_WRAPPER=$PWD/tests/rustc-wrapper.sh" cargo test --profile trial --workspace --locked --lib --bins)
+    local unit_tests=(cargo test --profile trial --workspace --locked --lib --bins)
     export CHRONIK_SERVER=${CHRONIK_SERVER:-$target/trial/chronik-server}
     omitted+=(
         "lints, Rust's integration and documentation tests, and the simulator: .ci/run"
@@ -43,18 +43,11 @@ first_tier() {
         "slow tests, containers, other projects' suites, the full Raft model and the sabotage patches: tests/run.sh --all"
     )
     start install 0 tests/install.sh python
-    # The example selects the same features as in tests/cluster/start.sh.
-    step build cargo build --profile trial --workspace --locked --bin chronik-server --bin chronikctl --bin chronik-check --example empty
+    step build cargo build --profile trial --workspace --locked --bin chronik-server --bin chronikctl --bin chronik-check
     step "build of the unit tests" "${unit_tests[@]}" --no-run
     step "unit tests" "${unit_tests[@]}" -- --format terse
     step "wait for the installation" join install
     step "smoke tests" pytest "${parallel[@]}" --durations=5 -m "smoke and not slow" tests/cluster
-}
-
-selected() { # PART...
-    local part
-    for part; do [[ " ${parts[*]} " != *" $part "* ]] || return 0; done
-    return 1
 }
 
 model() {

@@ -30,6 +30,13 @@ minutes() { # NAME START
     printf '%3d.%d  %s\n' $((tenths / 10)) $((tenths % 10)) "$1"
 }
 
+# Whether any of these is in the caller's `parts`.
+selected() { # PART...
+    local part
+    for part; do [[ " ${parts[*]} " != *" $part "* ]] || return 0; done
+    return 1
+}
+
 step() { # NAME COMMAND...
     local start=$SECONDS status=0
     printf '\n=== %s: %s\n' "$1" "${*:2}"

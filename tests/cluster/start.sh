@@ -14,8 +14,8 @@ profile=
 if [ -z "${CHRONIK_SERVER:-}" ]; then
     programs=${CARGO_TARGET_DIR:-./target}/release
     CHRONIK_SERVER=$programs/chronik-server
-    # With an example, Cargo enables the features that tests need, so tests/run.sh reuses the libraries.
-    profile=trial selection=(--workspace --example empty)
+    # With the features of the whole workspace, tests/run.sh reuses the libraries.
+    profile=trial selection=(--workspace)
     if [ "${1:-}" = --release ] || { [ -f "$CHRONIK_SERVER" ] && [ ! -L "$CHRONIK_SERVER" ]; }; then profile=release selection=(); fi
     cargo build --profile $profile --locked --bin chronik-server --bin chronikctl "${selection[@]}"
     # The manual's commands name target/release. A release build replaces the links.

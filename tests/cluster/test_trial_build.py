@@ -11,7 +11,6 @@ from node import REPOSITORY
 START = "tests/cluster/start.sh"
 FILES = {
     "Cargo.toml": '[package]\nname = "programs"\nedition = "2021"\n[workspace]\n[profile.trial]\ninherits = "dev"\n',
-    "examples/empty.rs": "fn main() {}",
     # The script ends here, before it starts a node.
     "tests/cluster/stop.sh": "#!/bin/sh\nexit 3\n",
 } | {

@@ -1,9 +1,10 @@
 //! Checks the origin and the licence of every crate that the workspace is built from, as `cargo metadata` reports them
 //! for this platform. Unlike cargo-deny, it needs neither a network nor a tool, so every test run has it. Also checks
-//! that the admin types stay above the core.
+//! that the admin types stay above the core, and that programs and tests can share a build.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
 
+use std::collections::BTreeSet;
 use std::env::consts::ARCH;
 use std::iter::Peekable;
 use std::process::Command;
@@ -77,15 +78,32 @@ fn only_crates_above_the_core_depend_on_the_admin_types() {
     }
 }
 
+/// Otherwise `tests/run.sh` would compile that crate and all its dependents twice.
+#[test]
+fn no_dev_dependency_adds_a_feature_to_a_crate_of_the_programs() {
+    let crates_with_features = |edges: &str| -> BTreeSet<String> {
+        let tree = cargo(&["tree", "--workspace", "--prefix=none", "--format={p} {f}", "--edges", edges]);
+        tree.lines().map(|line| line.trim_end_matches("(*)").trim_end().to_owned()).collect()
+    };
+    let [programs, tests] = ["normal,no-proc-macro", "normal,dev,no-proc-macro"].map(crates_with_features);
+    assert!(programs.len() > ABOVE_THE_CORE.len());
+    assert_eq!(&programs - &tests, BTreeSet::new());
+}
+
 fn metadata() -> Value {
     let platform = format!("{ARCH}-unknown-linux-gnu");
-    let metadata = Command::new(env!("CARGO"))
-        .args(["metadata", "--format-version=1", "--locked", "--offline", "--filter-platform", &platform])
+    serde_json::from_str(&cargo(&["metadata", "--format-version=1", "--filter-platform", &platform])).unwrap()
+}
+
+fn cargo(arguments: &[&str]) -> String {
+    let output = Command::new(env!("CARGO"))
+        .args(arguments)
+        .args(["--locked", "--offline", "--color=never"])
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .output()
         .unwrap();
-    assert!(metadata.status.success(), "{}", String::from_utf8_lossy(&metadata.stderr));
-    serde_json::from_slice(&metadata.stdout).unwrap()
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
 }
 
 /// Whether the licences of the list satisfy an SPDX expression. A slash is the older way to write `OR`.
