@@ -10,6 +10,7 @@ import cluster as clusters
 import linking
 import pytest
 import wire
+from confluent_kafka import Consumer, TopicPartition
 from waiting import until
 
 DAY_MS = 24 * 60 * 60 * 1000
@@ -58,9 +59,16 @@ def wait_for_deletion(cluster, topic):
     return until(bounds, f"retention deletes from {topic}", 60)
 
 
-def set_wrong(cluster, node, days):
+def wait_for_finding(node, code, affected):
+    def objects():
+        return [it["objects"] for it in node.admin("/admin/v1/health?consistency=stale")["findings"] if it["code"] == code]
+
+    until(lambda: objects() == [[f"node {it.id}" for it in affected]], lambda: f"{code} names {affected}: {objects()}", 60, 0.2)
+
+
+def set_wrong(node, days):
     node.set_clock(days)
-    until(lambda: "clock_skew" in linking.findings(cluster), "health reports the clock", 60, 0.2)
+    wait_for_finding(node, "clock_skew", [node])
 
 
 def deleted_topics(node):
@@ -73,7 +81,7 @@ def test_a_clock_that_is_ahead_deletes_only_expired_records_until_a_majority_agr
         for name in topic, later:
             checker.create(three, name, 1, config={"retention.ms": DAY_MS})
         wrong = three.leader(topic)
-        set_wrong(three, wrong, 3650)
+        set_wrong(wrong, 3650)
         write(three, topic, 2)
         write(three, topic)
         assert wait_for_deletion(three, topic) == (1, 2)
@@ -126,6 +134,47 @@ def test_a_majority_that_boots_decades_ago_does_not_date_anything_back(topic):
         for node in wrong:
             node.set_clock(0)
         until(lambda: "clocks_behind" not in linking.findings(three), "the finding ends", 60, 0.2)
+
+
+@pytest.mark.slow
+def test_one_correct_clock_dates_records_and_offsets_after_a_long_downtime(topic):
+    settings = clusters.merged(QUICK, {"broker": {"offsets_topic_num_partitions": 1}})
+    with contextlib.closing(clusters.Cluster(3, WithClock, settings)) as three:
+        correct, *wrong = three.nodes
+        for node in three.nodes:
+            node.set_clock(-10)
+        three.start()
+        until(lambda: all(map(stored_bound, three.nodes)), "all nodes have stored the time")
+        for node in three.nodes:
+            node.kill()
+        for node in three.nodes:
+            node.set_clock(0 if node is correct else -20_000)
+        three.start()
+        assert [days_ahead(three, node, f"{topic}-{node.id}") for node in three.nodes] == [0, 0, 0]
+        for node in three.nodes:
+            for code in "clock_skew", "clocks_behind":
+                wait_for_finding(node, code, wrong)
+
+        stamped = checker.create(three, f"{topic}-stamped", 1, config={"message.timestamp.type": "LogAppendTime"})
+        checker.create(three, topic, 1)
+        with contextlib.closing(Consumer({"bootstrap.servers": three.bootstrap, "group.id": "billing"})) as consumer:
+            consumer.committed([TopicPartition(topic, 0)], 60)
+            consumer.commit(offsets=[TopicPartition(topic, 0, 0)], asynchronous=False)
+        # Nodes with wrong clocks lead all partitions from here on.
+        correct.stop()
+        names = topic, stamped, "__consumer_offsets"
+        until(lambda: all(three.partitions(name)[0].leader in (2, 3) for name in names), "the leaders have changed")
+        write(three, stamped)
+        write(three, topic, 8)
+        write(three, topic)
+        for node in wrong:
+            node.set_clock(0)
+        assert wait_for_deletion(three, topic) == (1, 2)
+        for name in stamped, "__consumer_offsets":
+            start, end = checker.bounds_at(three.leader(name), name, 0)
+            log = wire.read_log(three.leader(name).address, name, 0, end)
+            max_timestamp_ms = int.from_bytes(log[35:43], "big")
+            assert start == 0 and abs(max_timestamp_ms - now_ms()) < DAY_MS, name
 
 
 def test_a_wrong_bound_outlives_a_restart_expires_nothing_and_can_be_discarded(topic):

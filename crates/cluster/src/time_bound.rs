@@ -1,8 +1,11 @@
 //! The lower bound of time: the last [agreed time](crate::agreed_time), which outlives restarts.
 //!
 //! If most clocks are far behind the bound, either they are wrong now, or they were wrong before. The nodes cannot
-//! know which. They date by the bound and expire by the clocks, which deletes nothing early in both cases. That
-//! ends when the clocks are corrected, or when the operator discards the bound by raising `clock_epoch`.
+//! know which. They date by the bound and expire by the clocks. That ends when the clocks are corrected, or when
+//! the operator discards the bound by raising `clock_epoch`.
+//!
+//! The bound stands still while all nodes are down, and a date that is too early shortens a retention. So the nodes
+//! meanwhile prefer any clock that is ahead of the bound.
 //!
 //! Must never: read a clock, advance the bound to a time that no majority has reached, or let anything expire by it.
 
@@ -32,12 +35,18 @@ impl TimeBound {
     /// Returns the bound after an agreement. It follows the agreed time, except for a large step back.
     #[must_use]
     pub fn follow(self, agreed: Bounds) -> Self {
-        Self { time_ms: Some(self.date(agreed.earliest)), ..self }
+        Self { time_ms: Some(self.far_ahead_of(agreed.earliest).unwrap_or(agreed.earliest)), ..self }
     }
 
-    /// Returns the time by which to date: the given one, or the bound if that is far ahead of it.
-    pub fn date(self, time_ms: i64) -> i64 {
-        self.time_ms.filter(|bound| bound.saturating_sub(time_ms) > MAX_STEP_BACK_MS).unwrap_or(time_ms)
+    /// Returns the bound if the nodes do not follow a step back from it to this time.
+    pub fn far_ahead_of(self, time_ms: i64) -> Option<i64> {
+        self.time_ms.filter(|bound| bound.saturating_sub(time_ms) > MAX_STEP_BACK_MS)
+    }
+
+    /// Returns the time by which to date: the given one or, if the bound is far ahead of it, the latest of the bound
+    /// and the nodes' `clocks`.
+    pub fn date(self, time_ms: i64, clocks: impl IntoIterator<Item = i64>) -> i64 {
+        self.far_ahead_of(time_ms).map_or(time_ms, |bound| clocks.into_iter().fold(bound, i64::max))
     }
 }
 
@@ -56,11 +65,17 @@ mod tests {
     fn dates_follow_the_clocks_unless_they_go_back_by_more_than_a_day() {
         for step in [TEN_YEARS, -1, -MAX_STEP_BACK_MS] {
             assert_eq!(NOW.follow(at(step)), NOW.shifted(step));
-            assert_eq!(NOW.date(step), step);
+            assert_eq!(NOW.date(step, [step]), step);
         }
         for step in [-MAX_STEP_BACK_MS - 1, i64::MIN] {
-            assert_eq!(NOW.follow(at(step)).date(step), 0);
+            assert_eq!(NOW.follow(at(step)).date(step, [step]), 0);
         }
+    }
+
+    #[test]
+    fn a_single_clock_dates_only_while_the_majority_is_far_behind() {
+        assert_eq!(NOW.date(-TEN_YEARS, [-TEN_YEARS, 500, -TEN_YEARS]), 500);
+        assert_eq!(NOW.date(0, [0, TEN_YEARS, 0]), 0);
     }
 
     #[test]
@@ -73,7 +88,7 @@ mod tests {
     fn a_new_epoch_discards_all_earlier_bounds_and_protects_again() {
         let wrong = NOW.shifted(TEN_YEARS);
         let reset = wrong.max(TimeBound { epoch: 1, time_ms: None }).follow(at(0));
-        assert_eq!(reset.max(wrong).date(0), 0, "a node returns with the old bound");
-        assert_eq!(reset.max(TimeBound { epoch: 1, time_ms: None }).date(-TEN_YEARS), 0);
+        assert_eq!(reset.max(wrong).date(0, []), 0, "a node returns with the old bound");
+        assert_eq!(reset.max(TimeBound { epoch: 1, time_ms: None }).date(-TEN_YEARS, []), 0);
     }
 }

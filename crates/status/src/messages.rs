@@ -163,7 +163,7 @@ pub struct NodeReport {
     /// The place in the source code at which the node has panicked, if that was within the last hour.
     #[prost(string, optional, tag = "54")]
     pub recent_panic: Option<String>,
-    /// Present while the node dates by the lower bound of time.
+    /// Present while most clocks, including this node's, are far behind the lower bound of time.
     #[prost(message, optional, tag = "141")]
     pub clocks_behind: Option<ClocksBehindReport>,
     /// The automatic actions that the node has scheduled, runs or holds back.

@@ -2,9 +2,9 @@
 //! a majority [supports](chronik_cluster::agreed_time). Keeps the [lower bound](chronik_cluster::time_bound) of that
 //! time on disk.
 //!
-//! Must never: count a node twice in a round, or combine readings of different rounds.
+//! Must never: count a node twice in a round, or agree on readings of different rounds.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
@@ -112,6 +112,8 @@ struct Clocks {
     agreed: watch::Sender<Option<Bounds>>,
     /// Likewise.
     bound: Mutex<TimeBound>,
+    /// The last reading of each other node's clock, likewise. It stays while that node is down.
+    peer_offsets: Mutex<BTreeMap<BrokerId, i64>>,
     data_dir: DataDir,
 }
 
@@ -124,10 +126,10 @@ pub(crate) async fn start(context: Arc<Context>, data_dir: DataDir, handlers: &H
         TimeBound::default()
     });
     let bound = Mutex::new(stored.shifted(-monotonic_ms()));
-    let clocks = Arc::new(Clocks { context, agreed, bound, data_dir });
+    let clocks = Arc::new(Clocks { context, agreed, bound, peer_offsets: Mutex::default(), data_dir });
     handlers.serve(&clocks, |clocks, ClockRequest| ready(Ok(clocks.respond())));
     clocks.context.tasks.spawn("clocks", &clocks, Clocks::run);
-    drop(timeout(START_TIMEOUT, changes.wait_for(|agreed| Agreement::of(*agreed).is_reached())).await);
+    drop(timeout(START_TIMEOUT, changes.wait_for(|agreed| clocks.can_date(Agreement::of(*agreed)))).await);
     clocks.context.tasks.spawn("time bound", &clocks, move |clocks, task| clocks.store_bound(stored, task));
 }
 
@@ -139,7 +141,7 @@ impl Clocks {
             let is_starting = started.elapsed() < START_TIMEOUT;
             drop(timeout(if is_starting { START_CALL_TIMEOUT } else { CALL_TIMEOUT }, self.poll()).await);
             let agreement = Agreement::of(*self.agreed.borrow());
-            if is_starting && !agreement.is_reached() {
+            if is_starting && !self.can_date(agreement) {
                 backoff.pause().await;
                 continue;
             }
@@ -155,20 +157,30 @@ impl Clocks {
         }
     }
 
+    /// Whether a start has read enough clocks. If most are far behind, the last one may be the only correct one.
+    fn can_date(&self, agreement: Agreement) -> bool {
+        let is_behind = self.context.clocks_behind.lock().is_some();
+        let peers_read = self.peer_offsets.lock().len();
+        agreement.is_reached() && (!is_behind || peers_read + 1 >= self.nodes().len())
+    }
+
     /// Reads all clocks. Each response counts at once, so that a slow node delays nothing.
     async fn poll(&self) {
         let (nodes, me) = (self.nodes(), self.context.id());
+        self.peer_offsets.lock().retain(|node, _| nodes.contains(node));
         let others = nodes.iter().filter(|node| **node != me && self.context.liveness.is_alive(**node));
-        let mut responses: FuturesUnordered<_> = others.map(|node| self.read(*node)).collect();
+        let mut responses: FuturesUnordered<_> =
+            others.map(|&node| async move { (node, self.read(node).await) }).collect();
         let (earliest, clock_ms, latest) = (monotonic_ms(), system_ms(), monotonic_ms());
         let mut readings = vec![Reading::new(clock_ms, None, Bounds { earliest, latest })];
         loop {
             let agreed = agree(*self.agreed.borrow(), &readings, nodes.len());
             self.set_time(agreed, clock_ms.saturating_sub(latest));
             self.agreed.send_replace(agreed);
-            let Some(response) = responses.next().await else { return };
+            let Some((node, response)) = responses.next().await else { return };
             if let Some((reading, reported)) = response {
                 readings.push(reading);
+                self.peer_offsets.lock().insert(node, reading.clock.earliest);
                 let mut bound = self.bound.lock();
                 *bound = reported.max(*bound);
             }
@@ -183,16 +195,16 @@ impl Clocks {
         let current = TimeBound { epoch, time_ms: None }.max(*bound);
         *bound = agreed.map_or(current, |agreed| current.follow(agreed));
         let time = agreed.unwrap_or(Bounds { earliest: clock::NodeClock::UNKNOWN, latest: own_clock });
-        let latest = bound.date(time.latest);
+        let latest = bound.date(time.latest, self.peer_offsets.lock().values().copied().chain([own_clock]));
         clock::set_agreed(Bounds { latest, ..time });
 
-        let by_ms = latest.abs_diff(time.latest);
-        let behind = (agreed.is_some() && by_ms > 0)
+        let by_ms = bound.far_ahead_of(time.latest).map_or(0, |bound| bound.abs_diff(time.latest));
+        let behind = (agreed.is_some() && by_ms > 0 && bound.far_ahead_of(own_clock).is_some())
             .then_some(ClocksBehindReport { by_ms, epoch: bound.epoch.into() });
         if std::mem::replace(&mut *self.context.clocks_behind.lock(), behind).is_none() && behind.is_some() {
             warn!(
                 by_ms,
-                "most clocks are far behind a time that the cluster has reached, so this node dates by that time: \
+                "most clocks, including this machine's, are far behind a time that the cluster has reached: \
                  see chronikctl health"
             );
         }

@@ -14,6 +14,7 @@ use super::access::about_access;
 use super::automation::about_automation;
 use super::backup::about_the_archive;
 use super::clients::about_clients;
+use super::clocks::about_clocks;
 use super::differences::about_differences;
 use super::groups::about_groups;
 use super::leader_racks::about_leader_racks;
@@ -30,8 +31,6 @@ use crate::ClusterSnapshot;
 
 /// Objects named in a finding.
 const NAMED: usize = 20;
-/// Clocks that differ by more than this, in milliseconds, make it hard to compare the times of records and events.
-const CLOCK_SKEW_MS: i64 = 2000;
 /// For how long health reports partitions that lost records, in milliseconds.
 const LOSS_REPORTED_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 /// Certificates that expire sooner than this, in milliseconds, should be renewed.
@@ -55,7 +54,6 @@ pub fn health(
     about_leader_racks(&mut findings, snapshot);
     about_losses(&mut findings, snapshot, partitions);
     about_nodes(&mut findings, snapshot, nodes);
-    about_time_bound(&mut findings, snapshot);
     about_automation(&mut findings, snapshot);
     about_missing_reports(&mut findings, snapshot);
     about_tasks(&mut findings, snapshot);
@@ -254,24 +252,6 @@ fn about_metadata(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     findings.add("no_metadata_leader", severity, vec![METADATA_NAME.to_owned()], message, "node list");
 }
 
-fn about_time_bound(findings: &mut Findings, snapshot: &ClusterSnapshot) {
-    let reports =
-        || snapshot.reports.iter().filter_map(|(node, known)| Some((node, known.node.clocks_behind?)));
-    let Some((epoch, by_ms)) = reports().map(|(_, behind)| (behind.epoch, behind.by_ms)).max() else {
-        return;
-    };
-    let message = |_: &str| {
-        format!(
-            "most clocks are {} behind a time that the cluster has reached, so records are dated by that time and \
-             do not expire: correct the clocks. If they are correct, run `chronikctl config set clock_epoch={}`",
-            chronik_admin_types::units::duration(by_ms / 1000),
-            epoch.saturating_add(1)
-        )
-    };
-    let nodes = reports().map(|(node, _)| format!("node {node}")).collect();
-    findings.add("clocks_behind", Severity::Warning, nodes, message, "doctor");
-}
-
 /// Without a node's report there is no evidence that it is healthy.
 fn about_missing_reports(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let was_polled = !snapshot.reports.is_empty();
@@ -399,14 +379,7 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     );
     about_the_archive(findings, snapshot);
     about_disks(findings, snapshot.limits, &members().collect::<Vec<_>>());
-    let skewed = |n: &&NodeView| n.clock_offset_ms.is_some_and(|ms| ms.abs() > CLOCK_SKEW_MS);
-    findings.add(
-        "clock_skew",
-        Severity::Warning,
-        named(members().filter(skewed).collect()),
-        |n| format!("{n} whose clock differs from node {}'s by more than {CLOCK_SKEW_MS} ms", snapshot.me),
-        "doctor",
-    );
+    about_clocks(findings, snapshot);
     let expires_within =
         |n: &NodeView, ms: i64| n.certificate_expires_ms.is_some_and(|at| at < snapshot.taken_at_ms + ms);
     findings.add(

@@ -4,6 +4,7 @@ mod access;
 mod automation;
 mod backup;
 mod clients;
+mod clocks;
 mod differences;
 mod groups;
 mod health;
