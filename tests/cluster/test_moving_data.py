@@ -34,6 +34,19 @@ def start(cluster, node):
     cluster.wait_ready(node)
 
 
+def fill_files(cluster, topic):
+    """Writes to two WAL files of a single node, stops it, and returns the topic's log."""
+    (node,) = cluster.nodes
+    checker.create(cluster, topic, replication=1)
+    append(node, topic, b"in the first file")
+    node.stop()
+    start(cluster, node)
+    append(node, topic, b"in the second file")
+    written = log_of(node, topic)
+    node.stop()
+    return written
+
+
 def test_files_of_the_first_pass_are_harmless(topic, tmp_path):
     with clusters.Cluster(1, settings=clusters.merged(clusters.SMALL_FILES, {"erase_within_ms": 5000})) as cluster:
         (node,), copy = cluster.nodes, tmp_path / "copy"
@@ -63,13 +76,7 @@ def test_files_of_the_first_pass_are_harmless(topic, tmp_path):
 def test_a_start_on_an_incomplete_copy_changes_nothing(topic, tmp_path):
     with clusters.Cluster(1, settings=clusters.SMALL_FILES) as cluster:
         (node,) = cluster.nodes
-        checker.create(cluster, topic, replication=1)
-        append(node, topic, b"in the first file")
-        node.stop()
-        start(cluster, node)
-        append(node, topic, b"in the second file")
-        written = log_of(node, topic)
-        node.stop()
+        written = fill_files(cluster, topic)
         for missing in [*wal_files(node.data), node.data / "identity.json", node.data / "wal"]:
             shutil.move(missing, tmp_path / "missing")
             before = contents(node.data)
@@ -81,6 +88,27 @@ def test_a_start_on_an_incomplete_copy_changes_nothing(topic, tmp_path):
             shutil.rmtree(missing, ignore_errors=True)
             shutil.move(tmp_path / "missing", missing)
         start(cluster, node)
+        assert log_of(node, topic) == written
+
+
+def test_the_recovery_commands_name_missing_files(topic, tmp_path):
+    with clusters.Cluster(1, settings=clusters.SMALL_FILES) as cluster:
+        (node,) = cluster.nodes
+        written = fill_files(cluster, topic)
+
+        def output(*words):
+            return subprocess.check_output([node.program, *words, "--config", node.config], text=True, timeout=60)
+
+        assert "incomplete" not in output("mark-restored")
+        for missing in reversed(wal_files(node.data)):
+            shutil.move(missing, tmp_path / "missing")
+            if not node.identity().get("snapshot_mark"):
+                assert missing.name in output("recover-metadata")
+            for words in ["mark-cloned"], ["mark-restored"], ["mark-restored", "--accept-loss"]:
+                assert missing.name in output(*words), words
+            shutil.move(tmp_path / "missing", missing)
+        start(cluster, node)
+        cluster.wait_settled()
         assert log_of(node, topic) == written
 
 

@@ -120,7 +120,8 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
     let groups = Groups::new(wal.clone(), peers.clone(), liveness.clone(), timing, &runtimes, checkpoints)
         .map_err(StartError::Metadata)?;
     let copy = Copy { config, data_dir, identity, end, has_lost_writes, liveness, peers, groups, runtimes };
-    let summary = copy.recover(state.image(), lost, accept_loss).await;
+    let warning = super::storage::damage_warning(&recovered.corruptions);
+    let summary = copy.recover(state.image(), lost, accept_loss).await.map(|summary| warning + &summary);
     copy.groups.stop(METADATA_GROUP).await;
     let closed = wal.close();
     let summary = summary?;

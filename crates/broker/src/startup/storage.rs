@@ -1,6 +1,7 @@
 //! The step of a start that opens the data directory, with the identity of its node, and the WAL.
 
 use std::collections::HashMap;
+use std::fmt::Write as _;
 
 use bytes::Bytes;
 use chronik_common::config::{NodeConfig, settings};
@@ -11,7 +12,10 @@ use uuid::Uuid;
 use super::{Host, StartError};
 use chronik_cluster::identity::{DataDir, Identity};
 use chronik_raft::{GroupId, METADATA_GROUP};
-use chronik_wal::{Options, Recovered, Wal, WalError};
+use chronik_wal::{Corruption, Options, Recovered, Wal, WalError};
+
+/// How many damaged places a command lists.
+const MAX_LISTED: usize = 20;
 
 /// What is on this node's disk.
 pub(super) struct Storage {
@@ -89,6 +93,22 @@ pub(super) fn read_wal(config: &NodeConfig, options: Options) -> Result<(Wal, Re
         ..options
     };
     Wal::read(&config.wal_dir, options)
+}
+
+/// The warning of a command that continues from a damaged WAL; empty if the WAL is intact.
+pub(super) fn damage_warning(corruptions: &[Corruption]) -> String {
+    if corruptions.is_empty() {
+        return String::new();
+    }
+    let mut text = "Warning: the WAL is incomplete or damaged.\n".to_owned();
+    for Corruption { file, what, .. } in corruptions.iter().take(MAX_LISTED) {
+        let _ = writeln!(text, "  {}: {what}", file.display());
+    }
+    if corruptions.len() > MAX_LISTED {
+        let _ = writeln!(text, "  and {} more", corruptions.len() - MAX_LISTED);
+    }
+    text + "If this is an incomplete copy, complete it before the recovery. Afterwards the records that only\n\
+            these files have may be lost permanently.\n"
 }
 
 /// Does the work of a WAL without threads of its own on the current runtime, until the handle is dropped. After its work it rests

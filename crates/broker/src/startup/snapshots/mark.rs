@@ -14,7 +14,7 @@ use super::read_metadata;
 use crate::startup::host::Host;
 use crate::startup::member::{configured_peers, known_levels};
 use crate::startup::metadata_recovery::{RecoveryError, check_user};
-use crate::startup::storage::read_wal;
+use crate::startup::storage::{damage_warning, read_wal};
 
 const ROLLBACK_EFFECT: &str =
     "The cluster loses all records, offsets and changes that none of the snapshots has.\n";
@@ -74,6 +74,7 @@ pub fn mark_snapshot(
     }
     check(config, image, purpose, lost).map_err(RecoveryError::Refused)?;
     summary += &consequences(image, purpose, lost);
+    summary += &damage_warning(&recovered.corruptions);
     if action == MarkAction::Mark {
         // The other nodes may have recovered with the earlier mark already.
         let id = earlier.filter(|mark| mark.purpose == purpose).map_or_else(&*host.new_id, |mark| mark.id);
