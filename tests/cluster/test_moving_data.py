@@ -91,6 +91,23 @@ def test_a_start_on_an_incomplete_copy_changes_nothing(topic, tmp_path):
         assert log_of(node, topic) == written
 
 
+def test_a_copy_in_name_order_that_ends_before_the_newest_file_does_not_start(topic, tmp_path):
+    with clusters.Cluster(1, settings=clusters.SMALL_FILES) as cluster:
+        (node,), wal = cluster.nodes, cluster.node(1).data / "wal"
+        written = fill_files(cluster, topic)
+        newest = wal_files(node.data)[-1]
+        for path in [path for path in wal.iterdir() if path >= newest]:
+            shutil.move(path, tmp_path)
+        before = contents(node.data)
+        node.start()
+        assert node.ended() == 1
+        assert contents(node.data) == before
+        shutil.move(tmp_path / newest.name, wal)
+        (wal / "TAIL").touch()
+        start(cluster, node)
+        assert log_of(node, topic) == written
+
+
 def test_the_recovery_commands_name_missing_files(topic, tmp_path):
     with clusters.Cluster(1, settings=clusters.SMALL_FILES) as cluster:
         (node,) = cluster.nodes

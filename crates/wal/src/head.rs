@@ -10,8 +10,12 @@ use super::batch::Batch;
 use super::checkpoint::{self, GroupCheckpoint};
 use super::file::WalFile;
 use super::frame::{FrameType, Header};
+use super::manifest::tail;
 use super::scan::{Rest, ScanItem, Scanner, read_body};
 use super::{GroupId, GroupState, Position, Shared, WalError};
+
+/// A flag in the first frame: the file `TAIL` existed. Releases up to 2.5 neither set nor read it.
+const HAS_TAIL_FILE: u8 = 1;
 
 /// The condition of a file's checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +35,9 @@ pub fn add_checkpoint(shared: &Shared, batch: &mut Batch) {
     let list = || checkpoint::encode_list(live.iter().map(|group| group.id));
     let Position { file: index, seed, end: base } = *shared.position.lock();
     let head = Header::with_body(FrameType::CheckpointHead, 0, &list());
-    batch.add(Header { count: live.len() as u32, index, term: seed.into(), base, ..head }, list());
+    let has_tail_file = shared.options.disk.exists(&shared.dir.join(tail::FILE)).unwrap_or(false);
+    let kind = if has_tail_file { HAS_TAIL_FILE } else { 0 };
+    batch.add(Header { kind, count: live.len() as u32, index, term: seed.into(), base, ..head }, list());
     let mut add = |frame, group, count, body| {
         batch.add(Header { count, ..Header::with_body(frame, group, &body) }, body);
     };
@@ -57,10 +63,18 @@ pub fn head_of(file: &WalFile) -> Result<Head, WalError> {
 
 /// The end of the WAL when `file` was begun, if its checkpoint states that.
 pub fn predecessor(file: &WalFile) -> Result<Option<Position>, WalError> {
+    let header = first_header(file)?.filter(|header| header.index > 0);
+    Ok(header.map(|header| Position { file: header.index, seed: header.term as u32, end: header.base }))
+}
+
+/// Whether the checkpoint of `file` states that the file `TAIL` existed. No release deletes that file.
+pub fn had_tail_file(file: &WalFile) -> Result<bool, WalError> {
+    Ok(first_header(file)?.is_some_and(|header| header.kind & HAS_TAIL_FILE != 0))
+}
+
+fn first_header(file: &WalFile) -> Result<Option<Header>, WalError> {
     Ok(match Scanner::new(file).next().map_err(WalError::io("read", &file.path))? {
-        ScanItem::Frame { header, .. } if header.frame == FrameType::CheckpointHead && header.index > 0 => {
-            Some(Position { file: header.index, seed: header.term as u32, end: header.base })
-        }
+        ScanItem::Frame { header, .. } if header.frame == FrameType::CheckpointHead => Some(header),
         _ => None,
     })
 }

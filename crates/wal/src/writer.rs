@@ -39,7 +39,7 @@ use super::full_disk::{borrowing, retry_until_space};
 use super::group::Group;
 use super::head::add_checkpoint;
 use super::manifest::Position;
-use super::manifest::tail::TailFile;
+use super::manifest::tail::{self, TailFile};
 use super::mark::{Changes, MarkedState};
 use super::preallocator::{Preallocator, adopt};
 use super::queue::{Done, Op, Taken, id_frame};
@@ -86,6 +86,8 @@ impl Writer {
     /// Begins `first`, a prepared file, with a checkpoint of all groups.
     pub fn start(shared: Arc<Shared>, first: WalFile) -> io::Result<Self> {
         let preallocator = Preallocator::start(&shared.dir, shared.clone())?;
+        // `adopt` syncs the directory, so the name is durable before the checkpoint states that it exists.
+        tail::create(&*shared.options.disk, &shared.dir);
         let file = adopt(&*shared.options.disk, &shared.dir, first)?;
         let flushed = shared.options.clock.now();
         let mut writer = Self {

@@ -15,6 +15,11 @@ use crate::disk::{Access, Disk, DiskFile};
 /// The name of the file.
 pub const FILE: &str = "TAIL";
 
+/// Creates the file, empty, unless it exists. [`TailFile::store`] repeats a failed attempt, and logs its error.
+pub fn create(disk: &dyn Disk, dir: &Path) {
+    drop(disk.open(&dir.join(FILE), Access::Create));
+}
+
 /// What the file says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recorded {

@@ -9,7 +9,7 @@ use crate::manifest::tail::{self, Recorded};
 use crate::manifest::{self, Position, Record, SegmentRecord};
 use crate::scan::read_trailer;
 use crate::segment::{Name, is_segment};
-use crate::{GroupId, WalError};
+use crate::{GroupId, WalError, head};
 
 /// The report on a listed file that does not exist. It is dropped if no group needs the file.
 pub const MISSING: &str = "the file is listed in the manifest, but missing";
@@ -139,9 +139,24 @@ impl Recovery<'_> {
             Recorded::Nothing if newest > 0 && self.image.segments.values().any(|it| it.origin >= newest) => {
                 self.lose_writes(newest + 1, 0, "a segment is newer than all WAL files");
             }
+            Recorded::Nothing if self.has_lost_manifest()? => {
+                let what = "the file is missing, as is MANIFEST, so the newest WAL files may be missing too";
+                self.report(&self.dir.join(tail::FILE), 0, what);
+                (self.image.has_lost_writes, self.image.torn) = (true, None);
+            }
             Recorded::Nothing => self.image.is_end_unverified = newest > 0,
         }
         Ok(())
+    }
+
+    /// Whether `TAIL` is gone, and no list of files shows instead which WAL file is the newest. No crash leaves that.
+    fn has_lost_manifest(&self) -> Result<bool, WalError> {
+        for path in [tail::FILE, manifest::FILE].map(|name| self.dir.join(name)) {
+            if self.disk.exists(&path).map_err(WalError::io("look for", &path))? {
+                return Ok(false);
+            }
+        }
+        self.image.files.last_key_value().map_or(Ok(false), |(_, newest)| head::had_tail_file(newest))
     }
 
     /// Where the frames of a WAL file end; `None` if it is sealed and its trailer is corrupt.

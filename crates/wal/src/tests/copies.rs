@@ -221,6 +221,8 @@ fn segments_show_that_a_copy_without_a_manifest_lacks_its_newest_file() {
     let (files, _) = original();
     let dir = scratch();
     write_all(dir.path(), files.iter().filter(|(path, _)| has_entries(path) && *path != newest(&files)));
+    // Otherwise the absence of this file would show the loss.
+    fs::write(dir.path().join(manifest::tail::FILE), b"").unwrap();
     assert!(Wal::read(dir.path(), tiny()).unwrap().1.has_lost_writes);
 }
 

@@ -79,6 +79,15 @@ fn the_list_of_files_shows_a_missing_newest_file_without_the_tail_record() {
 }
 
 #[test]
+fn a_checkpoint_shows_that_the_manifest_is_missing_with_the_newest_file() {
+    let (dir, _) = written(true);
+    for path in [newest(dir.path()), dir.path().join(tail::FILE), dir.path().join(manifest::FILE)] {
+        fs::remove_file(path).unwrap();
+    }
+    assert!(open(dir.path()).1.has_lost_writes);
+}
+
+#[test]
 fn damage_to_the_manifest_itself_loses_nothing() {
     let damages: [fn(&Path, &Path); 4] = [
         |file, _| fs::remove_file(file).unwrap(),

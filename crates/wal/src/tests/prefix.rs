@@ -151,9 +151,9 @@ proptest! {
             let with_manifest = copy_of(copy.path());
             let (wal, recovered) = open(with_manifest.path());
             assert!(recovered.has_lost_writes || history.states.last() == Some(&everything(&wal)), "{recovered:?}");
-            // Without the manifest, this is what a crash at that moment would have left.
+            // With an empty manifest, this is what a crash at that moment would have left.
             for name in [manifest::FILE, tail::FILE] {
-                fs::remove_file(copy.path().join(name)).unwrap();
+                fs::write(copy.path().join(name), b"").unwrap();
             }
             let acknowledged = history.acknowledged.iter().filter(|(end, _)| *end <= (seq, offset));
             let least = acknowledged.map(|(_, frames)| *frames).max().unwrap_or(0);
