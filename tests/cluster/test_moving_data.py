@@ -1,5 +1,8 @@
 """A copied data directory may have extra files, and one that lacks files can be completed after a start."""
 
+import os
+import pathlib
+import re
 import shutil
 import subprocess
 
@@ -127,6 +130,19 @@ def test_the_recovery_commands_name_missing_files(topic, tmp_path):
         start(cluster, node)
         cluster.wait_settled()
         assert log_of(node, topic) == written
+
+
+def test_the_second_pass_of_the_runbook_replaces_unfinished_files(tmp_path):
+    page = (pathlib.Path(__file__).parents[2] / "docs/nodes/moving-data.md").read_text()
+    second_pass = re.search(r"until it has ended\n(.*?)^mv ", page, re.S | re.M)[1]
+    original, copy = tmp_path / "data2/wal/1.wal", tmp_path / "moved2/wal/1.wal"
+    for file, content in (original, "records"), (copy, "rec"):
+        file.parent.mkdir(parents=True)
+        file.write_text(content)
+    os.utime(original, (0, 0))
+    # A sync of the whole file system would stall the nodes of other tests.
+    subprocess.run(["bash", "-ec", "sync() { :; }\n" + second_pass], cwd=tmp_path, check=True, timeout=60)
+    assert copy.read_text() == "records"
 
 
 def test_the_original_restores_an_unreplicated_partition_after_a_rebuild(topic, tmp_path):

@@ -74,7 +74,8 @@ pub enum WalError {
     },
     /// The group was corrupted on disk and is neither read nor written.
     #[error(
-        "group {group} is quarantined because its log is damaged; remove it and rebuild it from its peers"
+        "group {group} is quarantined because its log is damaged or incomplete. Intact replicas on other nodes \
+         rebuild it. If there are none, delete nothing: stop the node, and restore the files that its start has reported"
     )]
     Quarantined {
         /// The group.
