@@ -59,6 +59,33 @@ def test_a_node_without_a_quorum_serves_only_its_diagnosis(fresh_cluster):
     assert one.ctl("topic", "list").returncode == 0
 
 
+def test_nodes_that_run_are_not_taken_for_stopped(fresh_cluster):
+    one, two, three = fresh_cluster.nodes
+    three.pause()
+    for node in one, two:
+        node.kill()
+    two.data.rename(two.directory / "unmounted")
+    for node in one, two:
+        node.start()
+    wait_for_advice(one, "empty on node 2:", "Connections to node 3 open")
+    three.kill()
+    wait_for_advice(two, "mount its volume")
+
+
+def test_every_node_names_the_missing_mark(fresh_cluster):
+    *marked, three = fresh_cluster.nodes
+    fresh_cluster.wait_settled()
+    for node in fresh_cluster.nodes:
+        node.kill()
+    for node in marked:
+        subprocess.run([node.program, "mark-restored", "--config", node.config, "--accept-loss"], check=True, timeout=60)
+        node.start()
+    for node in marked:
+        wait_for_advice(node, "nodes 3 are missing", "--lost")
+    three.start()
+    wait_for_advice(three, "marked as a snapshot on nodes 1, 2.", "mark-restored")
+
+
 def test_chronikctl_prefers_a_node_that_serves(topic):
     with clusters.Cluster(1) as cluster:
         serving, uninvited = cluster.node(1), cluster.new_node()

@@ -249,6 +249,7 @@ mod tests {
                 cluster,
                 metadata,
                 awaits_renewal: false,
+                is_marked: false,
                 raft: String::new(),
             }),
         )

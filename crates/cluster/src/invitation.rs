@@ -90,6 +90,7 @@ mod tests {
                     cluster,
                     metadata: (0, 0),
                     awaits_renewal: false,
+                    is_marked: false,
                     raft: String::new(),
                 }),
             )

@@ -52,6 +52,9 @@ pub struct HelloReply {
     /// Whether the node has lost part of that copy, and so does not vote with it.
     #[prost(bool, tag = "15")]
     pub awaits_renewal: bool,
+    /// Whether its data directory is marked as a snapshot, so that it waits for the other marked nodes.
+    #[prost(bool, tag = "16")]
+    pub is_marked: bool,
 }
 /// A first voter of the metadata group.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use chronik_cluster::joining::JoiningNode;
 use chronik_metadata::BrokerId;
-use chronik_raft::transport::hello::{self, InitialVoter};
-use chronik_status::views::starting::NodeState;
+use chronik_raft::transport::hello::{self, HelloError, InitialVoter};
+use chronik_status::views::starting::{Absence, NodeState};
 use futures::future::{join, join_all};
 
 /// Returns the states of the members at these Raft addresses, and of those in DNS. If a node has several addresses,
@@ -29,17 +29,27 @@ pub(super) async fn peer_states(
     let mut states = BTreeMap::new();
     for peer in discovered.iter().chain(&known).flatten() {
         if peer.cluster.as_ref().is_some_and(|cluster| cluster.id == cluster_id) {
-            let state = NodeState::Running { metadata: peer.metadata, has_lost_writes: peer.awaits_renewal };
+            let state = if peer.is_marked {
+                NodeState::Marked
+            } else {
+                NodeState::Running { metadata: peer.metadata, has_lost_writes: peer.awaits_renewal }
+            };
             states.entry(peer.node_id).or_insert(state);
         }
     }
     for ((id, address), response) in addresses.iter().zip(known) {
         states.entry(*id).or_insert_with(|| {
-            NodeState::Missing(match response.map(|peer| (peer.node_id, peer.cluster)) {
-                Err(error) => error.to_string(),
-                Ok((_, None)) => format!("the node at {address} has an empty data directory"),
-                Ok((other, Some(cluster))) => format!("{address} is node {other} of cluster {}", cluster.id),
-            })
+            let (absence, reason) = match response.map(|peer| (peer.node_id, peer.cluster)) {
+                Err(HelloError::NoConnection(reason)) => (Absence::Unreachable, reason),
+                Err(HelloError::NoResponse(reason)) => (Absence::Unresponsive, reason),
+                Ok((_, None)) => {
+                    (Absence::Empty, format!("the node at {address} has an empty data directory"))
+                }
+                Ok((other, Some(cluster))) => {
+                    (Absence::Unreachable, format!("{address} is node {other} of cluster {}", cluster.id))
+                }
+            };
+            NodeState::Missing(absence, reason)
         });
     }
     states

@@ -145,6 +145,7 @@ impl Fixture {
             address: peer_address(&endpoints(1)),
             cluster: Some(cluster),
             outdated_metadata: None,
+            is_marked: false,
         });
         let registry = FakeRegistry::founded_by(&founders);
         let admission = JoinAdmission::new(1, announced, secret, Dialer::over(Arc::new(NoNetwork)));

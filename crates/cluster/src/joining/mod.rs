@@ -115,6 +115,7 @@ pub fn introduction(node: &JoiningNode, formation: &Formation, identity: Option<
         address,
         cluster: identity.map(Identity::cluster),
         outdated_metadata: None,
+        is_marked: identity.is_some_and(|identity| identity.snapshot_mark.is_some()),
     }
 }
 
@@ -290,8 +291,12 @@ impl JoiningNode {
         cluster: &Cluster,
         standing: Standing,
     ) -> Result<Option<Entry>, JoinError> {
-        // The search for the cluster has ended.
-        self.wait_reasons.remove(self.id);
+        // This replaces the reason from the search for the cluster, which has ended.
+        self.wait_reasons.record(
+            self.id,
+            "this node's data directory is empty, so it counts towards no majority: if it should have data, stop \
+             the node and mount its volume",
+        );
         let registration = encode(&self.registration(standing));
         let proof = self.secret.prove(Request::Join { registration: &registration });
         for (peer, address) in addresses {

@@ -55,6 +55,7 @@ impl JoiningNode {
             metadata: copy.map(|copy| copy.last),
             history: image.and_then(crate::snapshots::history),
             peers: BTreeMap::new(),
+            wait_reason: None,
         };
         inbox.open(own.clone());
         let mut backoff = Backoff::fixed(JOIN_PAUSE);
@@ -76,7 +77,10 @@ impl JoiningNode {
             }
             match decide(self.id, image, &inbox.reports(), &unmarked) {
                 Ok(members) => return RecoveryRole::Source(members),
-                Err(reason) => self.wait_reasons.log_once(0, &reason),
+                Err(reason) => {
+                    self.wait_reasons.log_once(0, &reason);
+                    own.wait_reason = Some(reason);
+                }
             }
             backoff.pause().await;
         }

@@ -75,6 +75,8 @@ pub(crate) struct Report {
     pub(crate) history: Option<(BrokerId, i64)>,
     /// The Raft addresses of the nodes whose reports it has, including its own.
     pub(crate) peers: BTreeMap<BrokerId, String>,
+    /// The error of its last [decision](decide).
+    pub(crate) wait_reason: Option<String>,
 }
 
 pub(crate) type Reports = BTreeMap<BrokerId, Report>;
@@ -132,7 +134,11 @@ pub(crate) fn decide(
         return Err("no marked node has a usable copy of the metadata yet: mark and start the others".into());
     };
     let Some(image) = image.filter(|_| source.broker.id == me) else {
-        return Err(format!("node {} has the newest metadata: see its log", source.broker.id));
+        let reason = source.wait_reason.as_deref().unwrap_or("it is collecting the reports");
+        return Err(format!(
+            "node {} has the newest metadata, and last reported: {reason}",
+            source.broker.id
+        ));
     };
     let command = source.purpose.command();
     if let Some(id) = unmarked.first() {

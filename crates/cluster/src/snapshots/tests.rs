@@ -15,6 +15,7 @@ fn report(id: BrokerId, index: u64, peers: &[BrokerId]) -> Report {
         founders: Vec::new(),
         metadata: Some((1, index)),
         history: None,
+        wait_reason: None,
         peers: peers.iter().map(|peer| (*peer, String::new())).collect(),
     }
 }

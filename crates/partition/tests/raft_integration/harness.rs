@@ -99,6 +99,7 @@ fn introduction() -> Introduction {
         address: PeerAddress::default(),
         cluster: Some(cluster),
         outdated_metadata: None,
+        is_marked: false,
     }
 }
 

@@ -64,6 +64,8 @@ pub struct Introduction {
     pub cluster: Option<Cluster>,
     /// Term and index of the last usable entry in its copy of the metadata, while it waits to replace that copy.
     pub outdated_metadata: Option<(u64, u64)>,
+    /// Whether its data directory is marked as a snapshot, so that it waits for the other marked nodes.
+    pub is_marked: bool,
 }
 
 /// What this node tells other nodes about itself at present. Cheap to clone.
@@ -81,9 +83,13 @@ impl Announced {
         self.0.load_full()
     }
 
-    /// Announces that this node belongs to the cluster. Call this only once that is on disk.
+    /// Announces that this node belongs to the cluster, without a mark. Call this only once that is on disk.
     pub fn belongs_to(&self, cluster: Cluster) {
-        self.0.rcu(|now| Introduction { cluster: Some(cluster.clone()), ..Introduction::clone(now) });
+        self.0.rcu(|now| Introduction {
+            cluster: Some(cluster.clone()),
+            is_marked: false,
+            ..Introduction::clone(now)
+        });
     }
 
     /// Sets [`Introduction::outdated_metadata`].
@@ -115,6 +121,8 @@ pub struct PeerStatus {
     pub metadata: (u64, u64),
     /// Whether it has lost part of that copy, and so does not vote with it.
     pub awaits_renewal: bool,
+    /// See [`Introduction::is_marked`].
+    pub is_marked: bool,
     /// The Raft address that it advertises; empty if it runs an older build.
     pub raft: String,
 }
@@ -202,6 +210,7 @@ pub async fn query(dialer: &Dialer, address: &str, me: InitialVoter) -> Result<P
         cluster,
         metadata,
         awaits_renewal: reply.awaits_renewal,
+        is_marked: reply.is_marked,
         raft: reply.raft,
     })
 }

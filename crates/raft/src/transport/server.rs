@@ -295,7 +295,7 @@ impl Service {
 
     fn introduce(&self, to: i32) -> Result<HelloReply, Status> {
         let introduction = self.announced.get();
-        let Introduction { directory_id, peers, levels, address, cluster, outdated_metadata } =
+        let Introduction { directory_id, peers, levels, address, cluster, outdated_metadata, is_marked } =
             &*introduction;
         if cluster.is_none() && !peers.contains(&to) {
             return Err(Status::unavailable(format!(
@@ -322,6 +322,7 @@ impl Service {
             metadata_term,
             metadata_index,
             awaits_renewal: outdated_metadata.is_some(),
+            is_marked: *is_marked,
             raft: address.raft.clone(),
         })
     }

@@ -47,11 +47,40 @@ impl Stage {
     }
 }
 
+/// The way in which a member is missing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Absence {
+    /// It runs with an empty data directory.
+    Empty,
+    /// Its address accepts no connection, or belongs to another node.
+    Unreachable,
+    /// Its address accepts connections, but requests fail.
+    Unresponsive,
+}
+
+impl Absence {
+    fn remedy(self, nodes: &[BrokerId]) -> String {
+        let nodes = named(nodes);
+        match self {
+            Self::Empty => format!(
+                "The data directory is empty on {nodes}: if a volume is not mounted, stop its node and mount it first"
+            ),
+            Self::Unreachable => format!("Start {nodes}, or correct the addresses and the network"),
+            Self::Unresponsive => format!(
+                "Connections to {nodes} open, but requests fail: check the logs there, the addresses and, with TLS, \
+                 the certificates and clocks"
+            ),
+        }
+    }
+}
+
 /// The state of a member of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NodeState {
     /// It does not respond as a member, for this reason.
-    Missing(String),
+    Missing(Absence, String),
+    /// It is marked as a snapshot, and waits until all nodes are.
+    Marked,
     /// It responds.
     Running {
         /// The term and index of the last entry in its copy of the metadata.
@@ -81,8 +110,8 @@ pub fn diagnose(me: BrokerId, start: &Start) -> HealthReport {
     }
     sentences.extend(advice(&start.nodes));
     let missing = start.nodes.iter().filter_map(|(id, state)| match state {
-        NodeState::Missing(reason) => Some(format!("node {id}: {reason}")),
-        NodeState::Running { .. } => None,
+        NodeState::Missing(_, reason) => Some(format!("node {id}: {reason}")),
+        NodeState::Marked | NodeState::Running { .. } => None,
     });
     let objects = [format!("node {me}")].into_iter().chain(missing).collect();
     let mut findings = Findings::default();
@@ -97,21 +126,28 @@ pub fn diagnose(me: BrokerId, start: &Start) -> HealthReport {
 }
 
 fn advice(nodes: &BTreeMap<BrokerId, NodeState>) -> Vec<String> {
-    let (mut missing, mut outdated, mut newest) = (Vec::new(), Vec::new(), None);
+    let mut missing: BTreeMap<Absence, Vec<BrokerId>> = BTreeMap::new();
+    let (mut marked, mut outdated, mut newest) = (Vec::new(), Vec::new(), None);
     for (&id, state) in nodes {
         match *state {
-            NodeState::Missing(_) => missing.push(id),
+            NodeState::Missing(absence, _) => missing.entry(absence).or_default().push(id),
+            NodeState::Marked => marked.push(id),
             NodeState::Running { metadata, has_lost_writes } => {
                 outdated.extend(has_lost_writes.then_some(id));
                 newest = newest.max(Some((metadata, !has_lost_writes, Reverse(id))));
             }
         }
     }
-    let Some((_, _, Reverse(newest))) = newest else { return Vec::new() };
-    let mut advice = Vec::new();
-    if !missing.is_empty() {
-        advice.push(format!("Start {}, or correct the addresses and the network", named(&missing)));
+    if !marked.is_empty() {
+        return vec![format!(
+            "The data directory is marked as a snapshot on {}. If all nodes were restored, stop each unmarked one, run \
+             `chronik-server mark-restored` on it (`mark-cloned` in a clone), and start it. Otherwise remove the marks \
+             with --cancel; see snapshots.md",
+            named(&marked)
+        )];
     }
+    let Some((_, _, Reverse(newest))) = newest else { return Vec::new() };
+    let mut advice: Vec<_> = missing.iter().map(|(absence, nodes)| absence.remedy(nodes)).collect();
     if !outdated.is_empty() {
         advice.push(format!(
             "Acknowledged writes were lost on {}, which only a majority of intact metadata voters can rebuild. If all \
@@ -162,7 +198,7 @@ mod tests {
 
     #[test]
     fn missing_nodes_are_to_be_started_and_are_not_declared_lost() {
-        let down = || NodeState::Missing("refused".into());
+        let down = || NodeState::Missing(Absence::Unreachable, "refused".into());
         let Finding { message, objects, .. } = finding(2, [down(), running(7, false), down()]);
         assert!(message.contains("Start nodes 1, 3,") && message.contains("--lost IDS"), "{message}");
         assert!(!message.contains("snapshots"), "{message}");

@@ -56,6 +56,7 @@ pub(super) fn service(has_cluster: bool) -> Service {
             address: PeerAddress::default(),
             cluster,
             outdated_metadata: None,
+            is_marked: false,
         }),
         admission: Arc::new(TestAdmission),
         stop: CancellationToken::new(),
