@@ -1,6 +1,9 @@
-"""Transactions whose markers a recovery has lost get the outcome that their coordinator has logged."""
+"""Transactions whose markers a recovery has lost get the outcome that their coordinator has logged.
+
+Health reports those that have lost records."""
 
 import contextlib
+import shlex
 import shutil
 import subprocess
 
@@ -8,9 +11,9 @@ import cluster as clusters
 import pytest
 import transactional
 import wire
-from confluent_kafka import KafkaException
+from confluent_kafka import KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from linking import begin_transaction, ctl, send
+from linking import begin_transaction, ctl, producer_of, send
 from transactional import SECONDS
 from waiting import until
 
@@ -105,3 +108,53 @@ def test_a_recovered_transaction_is_aborted_while_the_previous_one_lacks_a_marke
         successor.commit_transaction(SECONDS)
         assert transactional.values(cluster, "online") == ["committed", "next"]
         assert transactional.values(cluster, "offline") == ["committed"]
+
+
+@pytest.mark.slow
+@pytest.mark.kills
+@pytest.mark.timeout(300)
+def test_health_names_the_transactions_that_a_rollback_splits_and_a_remedy():
+    def copy(name, numbers):
+        with contextlib.closing(transactional.consumer_of(cluster, name, "read_committed")) as consumer:
+            producer = begin_transaction(cluster, name)
+            for number in numbers:
+                send(producer, "output", [f"{name} {number}"])
+                offsets = [TopicPartition("input", 0, number + 1)]
+                producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata(), SECONDS)
+                producer.commit_transaction(SECONDS)
+                producer.begin_transaction()
+        return transactional.values(cluster, "output")
+
+    def findings():
+        found = {finding["code"]: finding["objects"] for finding in early.admin("/admin/v1/health")["findings"]}
+        return "incomplete_transactions" in found and found
+
+    with clusters.Cluster(3, settings={"broker": {"offsets_topic_num_partitions": 1}}) as cluster:
+        early, admin = cluster.node(3), AdminClient({"bootstrap.servers": cluster.bootstrap})
+        for name in ("input", "output"):
+            admin.create_topics([NewTopic(name, 1, replica_assignment=[[early.id]])])[name].result(30)
+            cluster.wait_in_sync(name)
+        send(producer_of(cluster), "input", range(5))
+        copy("idle", range(1))
+        copy("copier", range(2))
+        early.pause()
+        subprocess.run(["cp", "-a", "--sparse=always", early.data, early.directory / "snapshot"], check=True)
+        early.resume()
+        expected = copy("copier", range(2, 5))
+        for node in cluster.nodes:
+            node.kill()
+        shutil.rmtree(early.data)
+        (early.directory / "snapshot").rename(early.data)
+        for node in cluster.nodes:
+            command = [node.program, "mark-restored", "--config", node.config]
+            preview = subprocess.run(command, check=False, timeout=120, env=node.environment(), capture_output=True, text=True)
+            assert "can split committed transactions" in preview.stdout
+            subprocess.run([*command, "--accept-loss"], check=True, timeout=120, env=node.environment())
+        cluster.start()
+
+        found = until(findings, "health reports the transactions", 90)
+        (producer,), (remedy,) = found["incomplete_transactions"], found["offsets_ahead_of_output"]
+        assert producer.startswith("'copier' (begun from ") and "markers lost in output-0" in producer
+        assert transactional.offsets(cluster, "copier", "input")[0] == 5
+        ctl(cluster, *shlex.split(remedy)[1:], "--yes")
+        assert copy("copier", range(transactional.offsets(cluster, "copier", "input")[0], 5)) == expected

@@ -1,4 +1,4 @@
-"""A restore and a promotion keep transactions whole, although the archive has some partitions further than others.
+"""Restores, promotions and recoveries keep transactions whole, although the archive has some partitions further than others.
 
 One node archives all its partitions together, so the tests edit the footers of its last objects."""
 
@@ -7,6 +7,7 @@ import datetime
 import json
 import shutil
 import struct
+import subprocess
 import time
 import types
 
@@ -194,3 +195,59 @@ def test_a_restore_names_the_transactions_that_are_open_at_a_gap(tmp_path):
         )
         wait_served(restored, "payments")
         assert transactional.values(restored, "payments") == ["before the gap", "after the gap"]
+
+
+@pytest.mark.slow
+@pytest.mark.kills
+@pytest.mark.parametrize("survivor_is_current", [False, True])
+def test_a_recovery_aborts_only_what_survives_in_part(tmp_path, survivor_is_current):
+    def copy(numbers):
+        with contextlib.closing(transactional.consumer_of(cluster, "app", "read_committed")) as consumer:
+            producer = begin_transaction(cluster, "copier")
+            for number in numbers:
+                send(producer, "output", [number], number % 2)
+                offsets = [TopicPartition("input", 0, number + 1)]
+                producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata(), SECONDS)
+                producer.commit_transaction(SECONDS)
+                producer.begin_transaction()
+        assert progress(cluster) == (list(range(numbers.stop)), numbers.stop)
+        return archived_tails(cluster, tmp_path)
+
+    def findings():
+        found = {finding["code"]: finding["objects"] for finding in survivor.admin("/admin/v1/health")["findings"]}
+        return "transactions_unchecked" not in found and found
+
+    settings = {"broker": {"offsets_topic_num_partitions": 1}, "object_store": {"backend": "local", "bucket": str(tmp_path)}}
+    with clusters.Cluster(3, settings=settings) as cluster:
+        survivor, *others = cluster.nodes
+        checker.create(cluster, "input", 1, 3)
+        checker.create(cluster, "output", 2, 3)
+        send(producer_of(cluster), "input", range(6))
+        early = copy(range(2))
+        if not survivor_is_current:
+            survivor.stop()
+        copy(range(2, 6))
+        if survivor_is_current:
+            # The recovery still takes records from the archive.
+            survivor.stop()
+            send(producer_of(cluster), "input", [6])
+            archived_tails(cluster, tmp_path)
+        for node in others:
+            node.kill()
+        cluster.nodes, cluster.removed = [survivor], others
+        key = (topic_ids(tmp_path)["output"], 1)
+        for path in set(finished(tmp_path, "tail")) - {tmp_path / name for name in early}:
+            with edited_footer(path) as footer:
+                footer["runs"] = [run for run in footer["runs"] if (run["topic"], run["partition"]) != key]
+        command = [survivor.program, "recover-metadata", "--lost", "2,3", "--accept-loss", "--config", survivor.config]
+        subprocess.run(command, check=True, timeout=120, env=survivor.environment())
+        survivor.start()
+        until(lambda: survivor.ctl("recover").returncode == 0, "all partitions can be recovered", 90)
+        warnings = ctl(cluster, "recover", "--accept-loss", "--yes")["warnings"]
+        for topic in ("output", "__consumer_offsets"):
+            wait_served(cluster, topic)
+        kept = 6 if survivor_is_current else 3
+        assert progress(cluster) == (list(range(kept)), kept)
+        assert any("'copier' are aborted" in warning for warning in warnings) != survivor_is_current, warnings
+        assert "incomplete_transactions" not in until(findings, "the transactions are checked", 60)
+        until(lambda: survivor.ctl("backup", "verify").returncode == 0, "the archive agrees with the logs", 90)

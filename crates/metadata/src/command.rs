@@ -317,6 +317,11 @@ pub enum Command {
         /// The last component of the name of the store's marker object.
         id: String,
     },
+    /// Stores which transactions the latest recoveries may have split, unless these are checked already.
+    RecordTransactionCheck {
+        /// The result.
+        check: crate::TransactionCheck,
+    },
     /// Changes the timelines of the archive.
     ChangeTimelines {
         /// The proposer's timeline. The command has no effect if the cluster has left it.

@@ -29,6 +29,7 @@ use super::snapshot_recovery::SnapshotRecovery;
 use super::timelines::Timelines;
 use super::topic_config::BrokerSettings;
 use super::topic_name::folded;
+use super::transaction_checks::TransactionCheck;
 use super::user::HidingKey;
 
 /// A topic. A partition's number is its position in `partitions`.
@@ -124,6 +125,7 @@ pub struct MetadataImage {
     pub(super) next_operation: u64,
     pub(super) next_producer_id: i64,
     pub(super) snapshot_recovery: Option<Arc<SnapshotRecovery>>,
+    pub(super) transaction_checks: Arc<Vec<TransactionCheck>>,
     pub(super) recovered_from: Option<(BrokerId, i64)>,
     pub(super) archive_id: Option<String>,
     pub(super) timelines: Timelines,
@@ -552,6 +554,7 @@ impl PartialEq for MetadataImage {
             && self.next_group == other.next_group
             && self.next_producer_id == other.next_producer_id
             && self.snapshot_recovery == other.snapshot_recovery
+            && self.transaction_checks == other.transaction_checks
             && self.recovered_from == other.recovered_from
             && self.links == other.links
             && self.timelines == other.timelines

@@ -213,7 +213,8 @@ pub fn level_of(command: &Command) -> Level {
         }
         Command::Recover { partitions, lost: _, metadata_from: _, now_ms: _ } => {
             let is_restored = partitions.iter().any(|request| request.restoring.is_some());
-            if partitions.iter().any(|request| !request.reused.is_empty()) {
+            let aborts = partitions.iter().flat_map(|it| &it.restoring).any(|it| !it.aborted.is_empty());
+            if aborts || partitions.iter().any(|request| !request.reused.is_empty()) {
                 TIMELINE_LEVEL
             } else if is_restored {
                 RECOVER_FROM_ARCHIVE_LEVEL
@@ -287,9 +288,9 @@ pub fn level_of(command: &Command) -> Level {
         Command::RenewBroker { id: _, directory_id: _, replaces: _, renewal: _ } => RENEWAL_LEVEL,
         Command::RemoveInitialVoter { id: _, directory_id: _ } => PLACEMENT_LEVEL,
         Command::SetArchiveId { id: _ } => ARCHIVE_ID_LEVEL,
-        Command::ChangeTimelines { current: _, change: _ } | Command::Promote { aborted: _ } => {
-            TIMELINE_LEVEL
-        }
+        Command::ChangeTimelines { current: _, change: _ }
+        | Command::Promote { aborted: _ }
+        | Command::RecordTransactionCheck { check: _ } => TIMELINE_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,
         Command::SetClusterId { cluster_id: _, level: _ }

@@ -37,6 +37,7 @@ mod snapshot_recovery;
 pub mod timelines;
 mod topic_config;
 mod topic_name;
+mod transaction_checks;
 mod user;
 
 #[cfg(test)]
@@ -86,4 +87,5 @@ pub use topic_name::{
     CLUSTER_HISTORY, CONSUMER_OFFSETS, SHARE_GROUP_STATE, SHARE_GROUP_STATE_ID, TRANSACTION_STATE,
     is_internal,
 };
+pub use transaction_checks::{LOSS_REPORTED_MS, Rewind, TransactionCheck};
 pub use user::{HidingKey, MAX_USERS};

@@ -123,6 +123,9 @@ pub struct Recovery {
     /// `reused_from` and `at_ms` of the earlier recoveries that reused lower offsets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<(i64, i64)>,
+    /// The transactions that the recovery aborts, whatever their coordinators have logged.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub aborted: Vec<AbortedAfter>,
     /// When, in milliseconds since 1970.
     pub at_ms: i64,
     /// Whether the partition has all its other replicas again.

@@ -28,6 +28,7 @@ use super::repair::Repairs;
 use super::snapshot_recovery::SnapshotRecovery;
 use super::timelines::Timelines;
 use super::topic_config::BrokerSettings;
+use super::transaction_checks::TransactionCheck;
 use super::user::HidingKey;
 
 /// The snapshot as it is written.
@@ -63,6 +64,8 @@ struct SerializeView<'a> {
     operations: Vec<&'a Operation>,
     #[serde(skip_serializing_if = "Option::is_none")]
     snapshot_recovery: Option<&'a SnapshotRecovery>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    transaction_checks: &'a [TransactionCheck],
     #[serde(skip_serializing_if = "Option::is_none")]
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -123,6 +126,8 @@ struct Read {
     operations: Vec<Operation>,
     #[serde(default)]
     snapshot_recovery: Option<SnapshotRecovery>,
+    #[serde(default)]
+    transaction_checks: Vec<TransactionCheck>,
     #[serde(default)]
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(default)]
@@ -188,6 +193,7 @@ impl Serialize for MetadataImage {
             retired: &self.retired,
             operations: self.operations().collect(),
             snapshot_recovery: self.snapshot_recovery(),
+            transaction_checks: self.transaction_checks(),
             recovered_from: self.recovered_from,
             archive_id: self.archive_id(),
             following: self.following(),
@@ -231,6 +237,7 @@ impl TryFrom<Read> for MetadataImage {
         image.next_operation = read.next_operation;
         image.next_producer_id = read.next_producer_id;
         image.snapshot_recovery = read.snapshot_recovery.map(Arc::new);
+        image.transaction_checks = Arc::new(read.transaction_checks);
         image.recovered_from = read.recovered_from;
         image.archive_id = read.archive_id;
         image.following = read.following;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use super::accumulator::Item;
 use super::{AppendError, Appending, LivePartition, NewBatch};
+use chronik_log::transactions::Participant;
 use chronik_log::{Control, NewMarker, ProducerEpoch};
 
 /// A transaction that has records in the partition, and no marker yet.
@@ -74,6 +75,12 @@ impl LivePartition {
     /// The serial of the producer's last marker; 0 if the partition knows of none.
     pub fn last_serial(&self, producer_id: i64) -> i64 {
         self.state.lock().transactions().of(producer_id).ended
+    }
+
+    /// The transactional producers that have not expired, by id.
+    pub fn participants(&self) -> Vec<(i64, Participant)> {
+        let state = self.state.lock();
+        state.transactions().participants().map(|id| (id, state.transactions().of(id))).collect()
     }
 
     /// The open transactions, the oldest first.

@@ -48,6 +48,9 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.transactions, Transactions::write_markers_here);
     handlers.serve(&node.transactions, Transactions::report_unfinished);
     handlers.serve(&node.transactions, Transactions::report_outcomes);
+    handlers.serve(&node.transactions, Transactions::report_markers);
+    handlers.serve(&node.transactions, Transactions::report_discrepancies);
+    handlers.serve(&node.transactions, Transactions::report_rewinds);
     handlers.serve(&node.transactions, Transactions::abort_here);
     handlers.serve(&node.topic_changes, TopicChanges::handle_topic_query);
     handlers.serve(&node.usage, Usage::report_ledger);

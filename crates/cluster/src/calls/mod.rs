@@ -108,6 +108,12 @@ pub enum Method {
     AbortTransaction = 27,
     /// Looks up the outcomes of transactions that are open at the end of a recovered log.
     TransactionOutcomes = 28,
+    /// Report the last markers that partitions had at a recovery, at their leader.
+    SurvivingMarkers = 140,
+    /// Compare those markers with the logs of the node's transaction coordinators.
+    CompareMarkers = 141,
+    /// Look up group offsets from before incomplete transactions, at their coordinator.
+    Rewinds = 142,
     /// Report on the linked partitions that the node leads, or compare one with its source.
     Link = 40,
     /// Keep producers out of the node's replicas of an empty topic, or let them in again.
@@ -181,6 +187,9 @@ impl Method {
             | Self::Unfinished
             | Self::AbortTransaction
             | Self::TransactionOutcomes
+            | Self::SurvivingMarkers
+            | Self::CompareMarkers
+            | Self::Rewinds
             | Self::Effect => Class::Bulk,
         }
     }

@@ -106,6 +106,7 @@ impl MetadataImage {
                 Ok(Outcome::ArchiveIdSet)
             }
             Command::ChangeTimelines { current, change } => Ok(self.change_timelines(&current, change)),
+            Command::RecordTransactionCheck { check } => Ok(self.record_transaction_check(check)),
             Command::Promote { aborted } => Ok(self.promote_standby(aborted)),
             Command::Follow { cluster } => {
                 self.following = cluster;

@@ -119,6 +119,7 @@ impl MetadataImage {
             end_offset,
             reused_from,
             earlier,
+            aborted: restoring.iter().flat_map(|from| &from.aborted).copied().collect(),
             at_ms: now_ms,
             is_over: founders == target,
         });

@@ -7,7 +7,7 @@ use chronik_admin_types::v1::{
 };
 use chronik_admin_types::{NodeState, OperationView};
 use chronik_config::HealthLimits;
-use chronik_metadata::{GroupId, METADATA_GROUP};
+use chronik_metadata::{GroupId, LOSS_REPORTED_MS, METADATA_GROUP};
 use chronik_util::CommandLine;
 
 use super::access::about_access;
@@ -31,8 +31,6 @@ use crate::ClusterSnapshot;
 
 /// Objects named in a finding.
 const NAMED: usize = 20;
-/// For how long health reports partitions that lost records, in milliseconds.
-const LOSS_REPORTED_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 /// Certificates that expire sooner than this, in milliseconds, should be renewed.
 const RENEW_WITHIN_MS: i64 = 14 * 24 * 60 * 60 * 1000;
 

@@ -35,4 +35,4 @@ pub use raft::{METADATA_NAME, is_group, metadata_raft, raft_groups, unreported_g
 pub use stopping::{can_stop, can_stop_nodes};
 pub use tolerance::{fault_tolerance, projected_tolerance};
 pub use topics::{topic_config, topics};
-pub use transactions::LONG_TRANSACTION;
+pub use transactions::{LONG_TRANSACTION, rewind_command};

@@ -1,10 +1,13 @@
-//! Partitions whose last stable offset a long-running transaction holds back, as reported by their leaders.
+//! Partitions whose last stable offset a long-running transaction holds back, as reported by their leaders, and
+//! transactions that a recovery may have split.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use chronik_admin_types::units::duration;
+use chronik_admin_types::units::{count, duration};
 use chronik_admin_types::v1::Severity;
+use chronik_metadata::{LOSS_REPORTED_MS, Rewind, TransactionCheck};
+use chronik_util::CommandLine;
 
 use super::health::Findings;
 use super::partitions::name;
@@ -30,4 +33,63 @@ pub(super) fn about_transactions(findings: &mut Findings, snapshot: &ClusterSnap
         },
         "transaction list",
     );
+    about_recoveries(findings, snapshot);
+}
+
+fn about_recoveries(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let (image, now_ms) = (&snapshot.image, snapshot.taken_at_ms);
+    let unchecked = image.topics().flat_map(|topic| {
+        let all = (0..).zip(&topic.partitions);
+        all.filter(|(_, it)| image.unchecked_recovery(it, now_ms).is_some())
+            .map(|(index, _)| name(&topic.name, index))
+    });
+    findings.add(
+        "transactions_unchecked",
+        Severity::Info,
+        unchecked.collect(),
+        |n| format!("{n} not yet checked for incomplete transactions: keep their applications stopped"),
+        "partition list",
+    );
+    let recent = image.transaction_checks().iter().filter(|it| now_ms - it.recovered_ms < LOSS_REPORTED_MS);
+    for check in recent {
+        about_check(findings, check);
+    }
+}
+
+fn about_check(findings: &mut Findings, check: &TransactionCheck) {
+    let (first, node) = (findings.0.len(), check.node);
+    let incomplete = format!(
+        "a recovery may have kept only parts of committed transactions of {}: their output can be missing or \
+         repeated, see transactions.md; node {node} has logged the full list",
+        count(check.producer_count, "producer")
+    );
+    findings.add(
+        "incomplete_transactions",
+        Severity::Info,
+        check.producers.clone(),
+        |_| incomplete,
+        "group list",
+    );
+    let ahead = format!(
+        "{} may be ahead of the surviving output: to produce missing output again, with duplicates, stop the \
+         applications and run each of these commands once; node {node} has logged the full list",
+        count(check.rewind_count, "group offset")
+    );
+    let commands = check.rewinds.iter().map(rewind_command).collect();
+    findings.add("offsets_ahead_of_output", Severity::Info, commands, |_| ahead, "group list");
+    // The metadata has only the first objects.
+    for (finding, count) in findings.0.iter_mut().skip(first).zip([check.producer_count, check.rewind_count])
+    {
+        finding.count = count;
+    }
+}
+
+/// The command that sets a group back.
+pub fn rewind_command(Rewind { group, topic, partition, offset }: &Rewind) -> String {
+    let command = CommandLine::new("chronikctl group reset-offsets").operand(group);
+    let command = command.option("--topic", topic).option("--partition", partition);
+    match offset {
+        Some(offset) => command.option("--to-offset", offset).to_string(),
+        None => command.words("--to-earliest").to_string(),
+    }
 }

@@ -5,14 +5,14 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
-use chronik_archive::StoreError;
-use chronik_archive::search::{Copies, Search};
+use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::settings::{Settings, TopicSettings};
+use chronik_archive::{Store, StoreError};
 use chronik_coordinator::records::{CommittedOffset, Key};
 use chronik_coordinator::{Logged, StateRecord, is_copy};
 use chronik_link::shown;
 use chronik_log::Outcome;
-use chronik_metadata::{CONSUMER_OFFSETS, LINK_LEVEL};
+use chronik_metadata::{AbortedAfter, CONSUMER_OFFSETS, LINK_LEVEL};
 use chronik_util::retry::{Backoff, retry};
 use tokio::time::Instant;
 use tracing::warn;
@@ -95,6 +95,8 @@ struct Replay {
     /// The records of the transactions that the restore aborts. The coordinator repeats committed records outside
     /// of transactions when it rewrites its log.
     revoked: HashSet<StateRecord>,
+    /// Whether it has repeated one of them.
+    has_repeated: bool,
     /// The offset after the last batch.
     end: i64,
 }
@@ -110,7 +112,7 @@ impl Replay {
             self.pending.clear();
         }
         let offsets = visit_batch(batch, &mut |logged| match logged {
-            Logged::Record(record) if self.revoked.contains(&record) => {}
+            Logged::Record(record) if self.revoked.contains(&record) => self.has_repeated = true,
             Logged::Record(record) => apply(record),
             Logged::Pending(producer_id, record) => self.pending.entry(producer_id).or_default().push(record),
             Logged::Marker(producer_id, outcome) => {
@@ -120,6 +122,25 @@ impl Replay {
         });
         self.end = base_offset + offsets;
     }
+}
+
+/// Whether a log has offsets of these transactions outside of them, where no abort marker revokes them.
+pub(in crate::archive) async fn repeats_aborted(
+    store: &Store,
+    log: &ArchivedLog,
+    aborted: &[AbortedAfter],
+) -> Result<bool, StoreError> {
+    let (mut at, mut replay) = (log.extent(store).await?.map_or(0, |it| it.start), Replay::default());
+    while let Some(found) = log.read(store, at).await? {
+        for (header, batch) in found.batches() {
+            if is_aborted(aborted, &header, &batch) {
+                replay.revoke(header.producer_id);
+            }
+            replay.batch(header.base_offset, &batch, &mut drop);
+        }
+        at = found.offsets.end;
+    }
+    Ok(replay.has_repeated)
 }
 
 /// Reads what groups had committed for these topics, at the time of the search. Adds a warning if the archive
@@ -225,5 +246,6 @@ mod tests {
         replay.batch(1, &offset(BatchBuilder::new(), "7"), &mut apply);
         replay.batch(2, &offset(BatchBuilder::new(), "3"), &mut apply);
         assert_eq!(applied, ["3"]);
+        assert!(replay.has_repeated);
     }
 }

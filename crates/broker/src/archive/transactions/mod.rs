@@ -1,4 +1,4 @@
-//! Keeps transactions whole in a restore and a promotion.
+//! Keeps transactions whole in a restore, a promotion and a [`recovery`].
 //!
 //! The node that runs the command makes a [`survey`] of the archive and selects the transactions to abort. It
 //! leaves their offsets out, and stores the selection in the metadata. The leaders then replace their commit
@@ -8,6 +8,7 @@
 //! Must never: abort a committed transaction without a warning.
 
 mod gaps;
+mod recovery;
 pub(super) mod survey;
 mod window;
 

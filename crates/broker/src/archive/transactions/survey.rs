@@ -109,6 +109,17 @@ impl Survey {
         self.partitions.get(&key).map(|window| window.end)
     }
 
+    /// Where the coordinators' logs ended.
+    pub(super) fn coordinator_ends(&self) -> impl Iterator<Item = (PartitionKey, i64)> {
+        self.coordinators.iter().map(|(key, window)| (*key, window.end))
+    }
+
+    /// A partition's recent commit markers, each with the first offset of its run.
+    pub(super) fn commits(&self, key: PartitionKey) -> Vec<(i64, Commits)> {
+        let runs = self.partitions.get(&key).into_iter().flat_map(|window| &window.runs);
+        runs.flat_map(|(run, all)| all.iter().map(|commits| (run.offsets.start, *commits))).collect()
+    }
+
     pub(super) fn has_lost_records(&self, key: PartitionKey) -> bool {
         self.partitions.get(&key).is_some_and(|window| window.has_lost_records)
     }

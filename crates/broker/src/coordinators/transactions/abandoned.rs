@@ -53,6 +53,7 @@ pub(crate) fn start_tasks(service: &Arc<Transactions>) {
     });
     tasks.spawn("abandoned transactions", service, watch);
     tasks.spawn("recovered transactions", service, super::recovered::run);
+    tasks.spawn("incomplete transactions", service, super::incomplete::run);
 }
 
 async fn watch(service: Arc<Transactions>, task: Task) {

@@ -6,10 +6,12 @@
 //! - [`markers`]: the coordinator sends the outcome to the leaders;
 //! - [`unfinished`]: which transactions the coordinators know; [`abandoned`]: leaders end those that none knows;
 //! - [`recovered`]: leaders end those whose markers a recovery may have lost;
+//! - [`incomplete`]: the metadata leader reports those that a recovery may have split;
 //! - [`admin`]: the requests of the admin API. Those of Kafka clients are in [`crate::api`].
 
 mod abandoned;
 mod admin;
+mod incomplete;
 mod markers;
 mod recovered;
 #[cfg(test)]

@@ -6,7 +6,7 @@
 //!
 //! Must never: commit such a transaction unless that log proves that it was committed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
 use chronik_coordinator::transactions::lookup::{InDoubt, Lookup, Verdict};
 use chronik_coordinator::transactions::{PATIENCE, Partitions, Transaction};
 use chronik_coordinator::{Logged, StateLog};
-use chronik_log::Outcome;
+use chronik_log::{NewMarker, Outcome};
 use chronik_metadata::{TIMELINE_LEVEL, TRANSACTION_STATE};
 use chronik_partition::LivePartition;
 
@@ -31,6 +31,8 @@ use chronik_partition::LivePartition;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long `recover` waits for the coordinators, which may have lost their majority too.
 const PREVIEW_TIMEOUTS: Timeouts = Timeouts::once(Duration::from_secs(2));
+const ADVICE: &str = "stop transactional applications, and start them only after chronikctl health has checked \
+    the recovery: it names incomplete transactions, and the offsets from which to repeat them";
 
 /// Requests the outcomes of transactions from the coordinators on a node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -68,7 +70,8 @@ impl Transactions {
                 continue;
             };
             for open in in_doubt(&image, partition) {
-                places.push((partition.id(), open));
+                let aborted = recovery.aborted.iter().find(|it| it.producer_id == open.producer.id);
+                places.push((partition.id(), open, aborted.map_or(i64::MAX, |it| it.serial)));
                 doubts.push(InDoubt {
                     producer: open.producer,
                     partition: (topic.name.clone(), index),
@@ -79,7 +82,7 @@ impl Transactions {
         }
         let (verdicts, is_complete) = self.outcomes(&doubts, Timeouts::once(PATIENCE)).await;
         let mut endings = Vec::new();
-        for (number, ((group, open), doubt)) in places.into_iter().zip(&doubts).enumerate() {
+        for (number, ((group, open, last_kept), doubt)) in places.into_iter().zip(&doubts).enumerate() {
             let (id, verdict) = match verdicts.get(&number) {
                 Some((id, verdict)) => (id.as_str(), *verdict),
                 None if is_complete => ("", Verdict::Unknown),
@@ -87,6 +90,10 @@ impl Transactions {
             };
             endings.push(async move {
                 let marker = match verdict {
+                    // The recovery has aborted it in its other partitions.
+                    Verdict::Committed(NewMarker::Decided { marker, .. }) if marker.serial > last_kept => {
+                        open.abandon()
+                    }
                     Verdict::Committed(marker) => marker,
                     // It may have lost records here, so it must not commit in its other partitions.
                     Verdict::Open(serial) if self.abort_serial(id, serial).await.is_err() => return,
@@ -167,6 +174,7 @@ impl Transactions {
         &self,
         partitions: &Partitions,
         doubts: &[InDoubt],
+        archived_ids: &HashMap<i64, String>,
         dry_run: bool,
     ) -> Vec<String> {
         let image = self.context.metadata.image();
@@ -175,9 +183,10 @@ impl Transactions {
         }
         let (all, resolvable) =
             (Inquiry::default(), if image.level() >= TIMELINE_LEVEL { doubts } else { &[] });
-        let (unfinished, (verdicts, _)) = tokio::join!(
+        let (unfinished, (verdicts, _), committers) = tokio::join!(
             self.unfinished_within(PREVIEW_TIMEOUTS, &all),
-            self.outcomes(resolvable, PREVIEW_TIMEOUTS)
+            self.outcomes(resolvable, PREVIEW_TIMEOUTS),
+            self.committers(partitions, PREVIEW_TIMEOUTS)
         );
         let (mut aborted, mut incomplete) = (Vec::new(), Vec::new());
         let mut affected = unfinished.transactions;
@@ -192,13 +201,15 @@ impl Transactions {
         let mut unknown = Vec::new();
         for (number, InDoubt { producer, partition: (topic, index), .. }) in doubts.iter().enumerate() {
             let (id, verdict) = verdicts.get(&number).map(|(id, verdict)| (id.as_str(), *verdict)).unzip();
-            let name = producer_name(producer.id, id);
+            let name = producer_name(producer.id, id.or(archived_ids.get(&producer.id).map(String::as_str)));
             match verdict {
                 Some(Verdict::Committed(_)) => incomplete.push(name),
                 Some(Verdict::Open(_) | Verdict::Aborted) => {}
                 Some(Verdict::Unknown) | None => unknown.push(format!("{name} in {topic}-{index}")),
             }
         }
+        // The names are only examples, because the coordinators may be lost too.
+        incomplete.extend(committers.into_iter().flatten());
         let examples =
             listed(incomplete).map(|names| format!(", such as those of {names}")).unwrap_or_default();
         let consequence = if resolvable.is_empty() {
@@ -211,6 +222,7 @@ impl Transactions {
             listed(aborted).map(|names| format!("the recovery aborts the open transactions of {names}")),
             listed(unknown)
                 .map(|names| format!("the outcome of the transactions of {names} is unknown; {consequence}")),
+            (image.level() >= TIMELINE_LEVEL).then(|| ADVICE.to_owned()),
         ];
         warnings.into_iter().flatten().collect()
     }

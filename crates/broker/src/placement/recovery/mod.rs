@@ -12,7 +12,7 @@
 
 mod snapshots;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
 use std::time::Duration;
 
@@ -25,6 +25,7 @@ use super::Placement;
 use super::logs::{Log, Logs};
 use crate::base::errors::{ServiceError, TIMEOUT, conflict};
 use crate::coordinators::transactions::Transactions;
+use chronik_archive::StoreError;
 use chronik_cluster::reports::Reports;
 use chronik_cluster::{ProposalError, now_ms, view};
 use chronik_coordinator::transactions::Partitions;
@@ -61,13 +62,9 @@ impl Placement {
         let logs = self.logs_on(&nodes, &leaderless).await;
         let (mut found, mut requests) = self.judge(&without, &leaderless, &logs, request.give_up_damaged);
         let ends = requests.iter().map(|request| (request.group, request.end_offset)).collect();
-        let in_archive =
-            tokio::time::timeout(ARCHIVE_TIMEOUT, self.archive.records_after(&image, &ends)).await;
-        let (archived, archive_trouble) = match in_archive {
-            Ok(Ok(archived)) => (archived, None),
-            Ok(Err(e)) => (HashMap::new(), Some(e.to_string())),
-            Err(_) => (HashMap::new(), Some("the object store is not responding".to_owned())),
-        };
+        let deadline = Instant::now() + ARCHIVE_TIMEOUT;
+        let (archived, archive_trouble) =
+            from_archive(deadline, self.archive.records_after(&image, &ends)).await;
         for request in &mut requests {
             request.restoring = archived.get(&request.group).cloned();
         }
@@ -76,7 +73,13 @@ impl Placement {
             recovery.archived_end = group.and_then(|group| Some(archived.get(&group)?.end));
         }
         let (partitions, doubts) = open_transactions(&image, &requests, &logs);
-        let warnings = transactions.prepare_recovery(&partitions, &doubts, request.dry_run).await;
+        let planning = Box::pin(self.archive.plan_recovered_transactions(&image, &mut requests));
+        let (plan, failure) = from_archive(deadline, planning).await;
+        let mut warnings =
+            transactions.prepare_recovery(&partitions, &doubts, &plan.ids, request.dry_run).await;
+        warnings.extend(plan.warnings);
+        warnings
+            .extend(failure.map(|cause| format!("partly archived transactions are not aborted: {cause}")));
         if !request.dry_run {
             self.give_up(&request.lost, &lost, requests).await?;
         }
@@ -212,6 +215,18 @@ impl Placement {
     }
 }
 
+/// The result of a query, or an empty one with the cause of its failure.
+async fn from_archive<T: Default>(
+    deadline: Instant,
+    query: impl Future<Output = Result<T, StoreError>>,
+) -> (T, Option<String>) {
+    match tokio::time::timeout_at(deadline, query).await {
+        Ok(Ok(result)) => (result, None),
+        Ok(Err(error)) => (T::default(), Some(error.to_string())),
+        Err(_) => (T::default(), Some("the object store is not responding".to_owned())),
+    }
+}
+
 fn order(lost: &BTreeSet<Uuid>, partitions: Vec<RecoverRequest>) -> Command {
     Command::Recover { lost: lost.clone(), partitions, metadata_from: None, now_ms: now_ms() }
 }
@@ -226,6 +241,8 @@ fn open_transactions(
     for request in requests.iter().filter(|request| !image.is_linked(request.group)) {
         let Some((topic, index, _)) = image.partition(request.group) else { continue };
         let log = logs.get(&request.copy.broker).and_then(|logs| logs.get(&request.group));
+        // A log that continues from the archive ends with other transactions, which the archive's plan names.
+        let log = log.filter(|_| request.restoring.is_none());
         for &(producer, last_serial) in log.iter().flat_map(|log| &log.open) {
             doubts.push(InDoubt {
                 producer,

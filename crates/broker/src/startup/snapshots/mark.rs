@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use chronik_cluster::identity::{DataDir, Identity};
 use chronik_cluster::snapshots::{MetadataCopy, SnapshotMark, SnapshotUse};
 use chronik_common::config::NodeConfig;
-use chronik_metadata::{BrokerId, MetadataImage, TIMELINE_LEVEL, listed};
+use chronik_metadata::{BrokerId, MetadataImage, TIMELINE_LEVEL, TRANSACTION_STATE, listed};
 use chronik_raft::METADATA_GROUP;
 
 use super::read_metadata;
@@ -20,6 +20,10 @@ const ROLLBACK_EFFECT: &str =
     "The cluster loses all records, offsets and changes that none of the snapshots has.\n";
 const CLONE_EFFECT: &str = "The clone gets a new cluster id. Its links, its archiving and its following as a standby are paused.\n\
      It accepts the keys and passwords that the original had.\n";
+const SPLIT: &str = "Warning: snapshots of different times can split committed transactions, above all with more nodes than\n\
+     replicas. Output is then missing or repeated. Before transactional applications start, run chronikctl health:\n\
+     it names the transactional ids, and the offsets from which to repeat. `chronikctl restore --all --at TIME`\n\
+     on a new cluster keeps transactions whole, if there is an archive.\n";
 const UNDONE: &str = "Warning: revocations and erasures since the snapshots are undone. Revoked keys, old passwords and\n\
      deleted ACLs are valid again, and erased records are back. Repeat those changes before clients connect.\n";
 
@@ -114,6 +118,9 @@ fn consequences(image: Option<&MetadataImage>, purpose: SnapshotUse, lost: &[Bro
     if image.is_some_and(|image| image.level() < TIMELINE_LEVEL) {
         let _ =
             writeln!(text, "The feature level rises to {TIMELINE_LEVEL}, which older versions cannot run.");
+    }
+    if image.is_none_or(|image| image.topic(TRANSACTION_STATE).is_some()) {
+        text += SPLIT;
     }
     text + UNDONE
 }

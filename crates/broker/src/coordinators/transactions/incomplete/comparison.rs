@@ -1,0 +1,203 @@
+//! Compares a coordinator's log with the markers that partitions had at a recovery. A transaction may be incomplete
+//! if a recovered partition lacks its commit marker, or a recovered coordinator lacks the decision for a marker.
+//!
+//! Must never: report a transaction that began after the recovery.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use chronik_coordinator::transactions::{Partitions, Phase, Transaction};
+use chronik_log::Outcome;
+use serde::{Deserialize, Serialize};
+
+/// A marker of an unknown producer counts if it is at most this much older than the partition's last one.
+/// Coordinators forget the producers of older markers without any loss.
+const UNKNOWN_PRODUCER_MAX_AGE_MS: i64 = 600_000;
+
+/// A serial for each producer id. A serial is the time at which its transaction began.
+pub(super) type Serials = BTreeMap<i64, i64>;
+
+/// The last markers of a partition.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct LastMarkers {
+    pub(super) partition: (String, i32),
+    /// `None` if the partition has lost nothing.
+    pub(super) recovered_ms: Option<i64>,
+    pub(super) serials: Serials,
+}
+
+impl LastMarkers {
+    fn newest(&self) -> i64 {
+        self.serials.values().copied().max().unwrap_or(0)
+    }
+}
+
+/// The input of a comparison.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Evidence {
+    pub(super) partitions: Vec<LastMarkers>,
+    /// The recovery has aborted the later transactions of these producers in all recovered partitions.
+    pub(super) aborted_after: Serials,
+}
+
+impl Evidence {
+    fn is_aborted(&self, markers: &LastMarkers, producer: i64, serial: i64) -> bool {
+        markers.recovered_ms.is_some() && self.aborted_after.get(&producer).is_some_and(|kept| serial > *kept)
+    }
+
+    /// Adds the producers with recent markers of which no coordinator has a record.
+    pub(super) fn add_unknown(&self, result: &mut Discrepancies) {
+        for markers in &self.partitions {
+            let since = markers.newest() - UNKNOWN_PRODUCER_MAX_AGE_MS;
+            for (&producer, &last) in &markers.serials {
+                if last > since
+                    && !result.known.contains(&producer)
+                    && !self.is_aborted(markers, producer, last)
+                {
+                    result.add(producer, Suspect { last, ..Suspect::default() });
+                }
+            }
+        }
+    }
+}
+
+/// The transactions of one producer that may be incomplete.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Suspect {
+    /// The transactional id; empty if it is lost.
+    pub(super) id: String,
+    /// The bounds of their serials. `first` is at most 1 if it is unknown.
+    pub(super) first: i64,
+    pub(super) last: i64,
+    /// The partitions that are known to lack markers.
+    pub(super) partitions: Partitions,
+}
+
+/// The result of a comparison.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Discrepancies {
+    /// By producer id.
+    pub(super) suspects: BTreeMap<i64, Suspect>,
+    /// The producers of the evidence that a coordinator's log has.
+    known: BTreeSet<i64>,
+}
+
+impl Discrepancies {
+    fn add(&mut self, producer: i64, new: Suspect) {
+        let all = self.suspects.entry(producer).or_insert_with(|| new.clone());
+        (all.first, all.last) = (all.first.min(new.first), all.last.max(new.last));
+        all.partitions.extend(new.partitions);
+    }
+
+    pub(super) fn merge(&mut self, other: Self) {
+        self.known.extend(other.known);
+        for (producer, suspect) in other.suspects {
+            self.add(producer, suspect);
+        }
+    }
+}
+
+/// A producer in the coordinator's log.
+struct History {
+    id: String,
+    /// The serial in its first record. A rewrite of the log has removed the earlier decisions.
+    oldest: i64,
+    /// The serial up to which the log had decisions when it was recovered.
+    decided: i64,
+}
+
+/// A pass over one coordinator's log.
+pub(super) struct Comparison<'e> {
+    evidence: &'e Evidence,
+    /// Each partition's markers, with their newest serial.
+    partitions: HashMap<&'e (String, i32), (&'e LastMarkers, i64)>,
+    producers: HashMap<i64, History>,
+    result: Discrepancies,
+}
+
+impl<'e> Comparison<'e> {
+    pub(super) fn new(evidence: &'e Evidence) -> Self {
+        let partitions = evidence.partitions.iter().map(|it| (&it.partition, (it, it.newest()))).collect();
+        Self { evidence, partitions, producers: HashMap::new(), result: Discrepancies::default() }
+    }
+
+    /// Adds the next record, which `is_new` if it was written after the coordinator's recovery.
+    pub(super) fn add(&mut self, id: &str, state: &Transaction, is_new: bool) {
+        let producer = state.ending.as_ref().map_or(state.producer.id, |ending| ending.producer.id);
+        let new = || History { id: id.to_owned(), oldest: state.serial, decided: 0 };
+        let history = self.producers.entry(producer).or_insert_with(new);
+        if !is_new {
+            history.decided = state.serial.saturating_sub((state.phase == Phase::Ongoing).into());
+        }
+        let Some(commit) = state.ending.as_ref().filter(|it| it.outcome == Outcome::Commit) else { return };
+        for &(markers, newest) in commit.partitions.iter().filter_map(|name| self.partitions.get(name)) {
+            let (last, surviving) = (commit.serial, markers.serials.get(&producer).copied());
+            // A partition forgets idle producers. The marker of a later transaction shows that it has their records.
+            let is_lacking = surviving.map_or(state.updated_ms >= newest, |serial| serial < last);
+            if is_lacking
+                && markers.recovered_ms.is_some_and(|ms| last <= ms)
+                && !self.evidence.is_aborted(markers, producer, last)
+            {
+                let whole = surviving.unwrap_or(0);
+                let first = if history.oldest <= whole { last } else { whole + 1 };
+                let partitions = [markers.partition.clone()].into();
+                self.result.add(producer, Suspect { id: id.to_owned(), first, last, partitions });
+            }
+        }
+    }
+
+    /// The result, after the last record of a log that `is_recovered` or has lost nothing.
+    pub(super) fn finish(mut self, is_recovered: bool) -> Discrepancies {
+        for markers in &self.evidence.partitions {
+            for (&producer, &last) in &markers.serials {
+                let Some(History { id, decided, .. }) = self.producers.get(&producer) else { continue };
+                self.result.known.insert(producer);
+                if is_recovered && last > *decided && !self.evidence.is_aborted(markers, producer, last) {
+                    let (id, first) = (id.clone(), decided + 1);
+                    self.result.add(producer, Suspect { id, first, last, partitions: Partitions::new() });
+                }
+            }
+        }
+        self.result
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_coordinator::transactions::Protocol;
+
+    use super::*;
+
+    /// The suspect serials of a partition that is recovered at the time 45, after commits with these serials.
+    fn suspects(commits: &[i64], last_marker: i64, aborted_after: Option<i64>) -> Option<(i64, i64)> {
+        let partition = ("a".to_owned(), 0);
+        let partitions = Partitions::from([partition.clone()]);
+        let markers = LastMarkers { partition, recovered_ms: Some(45), serials: [(1, last_marker)].into() };
+        let aborted_after = aborted_after.into_iter().map(|serial| (1, serial)).collect();
+        let evidence = Evidence { partitions: vec![markers], aborted_after };
+        let (mut comparison, mut state) = (Comparison::new(&evidence), Transaction::new(1, None, 1000));
+        for &serial in commits {
+            state.add(state.producer, &partitions, serial).unwrap();
+            state.end(state.producer, Outcome::Commit, Protocol::Older, None).unwrap();
+            comparison.add("id", &state, serial > 45);
+            state.ending = None;
+        }
+        let mut result = comparison.finish(true);
+        evidence.add_unknown(&mut result);
+        result.suspects.get(&1).map(|suspect| (suspect.first, suspect.last))
+    }
+
+    #[test]
+    fn lost_markers_and_lost_decisions_are_reported() {
+        assert_eq!(suspects(&[10, 20, 30, 50], 10, None), Some((20, 30)));
+        assert_eq!(suspects(&[30], 10, None), Some((11, 30)), "the coordinator has rewritten its log");
+        assert_eq!(suspects(&[10, 50], 30, None), Some((11, 30)));
+        assert_eq!(suspects(&[], 30, None), Some((0, 30)));
+    }
+
+    #[test]
+    fn whole_and_aborted_transactions_are_not_reported() {
+        assert_eq!(suspects(&[10, 20, 50], 20, None), None);
+        assert_eq!(suspects(&[10, 20], 10, Some(10)), None);
+        assert_eq!(suspects(&[10], 20, Some(10)), None);
+    }
+}
