@@ -2,6 +2,7 @@
 //! which of these tests openraft 0.10.2 fails.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::ServerState;
@@ -70,6 +71,9 @@ async fn a_woken_follower_votes_at_once() {
     let groups = groups();
     for (id, pre_vote) in [(1, true), (2, false)] {
         let follower = start(groups.clone(), id, PEER, true).await;
+        let _instance = follower.awake().await.unwrap();
+        // A lease of no length ends only when the virtual clock has moved.
+        sleep(Duration::from_millis(1)).await;
         let vote = Some(wire::RaftVote { term: 2, node: replica(3).raw(), committed: false });
         let last = Some(wire::LogId { term: 1, index: 1 });
         let request = wire::Vote { vote, last, pre_vote, leadership_transfer: false };
