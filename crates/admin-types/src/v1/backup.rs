@@ -27,7 +27,7 @@ pub const ABANDON_TIMELINE: Endpoint<TimelineRequest, ChangedTimeline> = Endpoin
 )
 .slow();
 /// Restores topics from the archive.
-pub const RESTORE: Endpoint<RestoreRequest, RestoreReport, 0> =
+pub const RESTORE: Endpoint<RestoreRequest, RestoreResult, 0> =
     Endpoint::new(HttpMethod::Post, "/admin/v1/restore", Access::Operator, &[Resource::Everything]).slow();
 /// Promotes a standby, so that it accepts records.
 pub const PROMOTE: Endpoint<PromoteRequest, Promoted, 0> =
@@ -215,7 +215,7 @@ pub struct RestoreRequest {
 /// complete.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-pub struct RestoreReport {
+pub struct RestoreResult {
     /// The id of the cluster that archived it.
     pub cluster: String,
     /// The topics.

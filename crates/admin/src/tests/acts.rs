@@ -6,7 +6,7 @@ use chronik_admin_types::v1::{
     CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
     EraseTopicRequest, GroupAnswer, GroupInfo, GroupList, GroupSummary, LeadershipMove, LogVerification,
     MoveReplicasRequest, NodeReplacement, OffsetsReport, PromoteRequest, Promoted, RecoveryReport,
-    RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport, RestoreRequest, TimelineRequest,
+    RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreRequest, RestoreResult, TimelineRequest,
     TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest,
     UndeleteTopicRequest, UndoResult, UnfinishedTransactions,
 };
@@ -126,9 +126,9 @@ impl BackupAdmin for FakeNode {
         self.changes((topic, from), partition != 9, LogVerification::default())
     }
 
-    fn restore(&self, request: RestoreRequest, _: crate::Requester) -> ResponseFuture<RestoreReport> {
+    fn restore(&self, request: RestoreRequest, _: crate::Requester) -> ResponseFuture<RestoreResult> {
         let known = request.topic.as_deref() != Some("9");
-        self.changes(request, known, RestoreReport::default())
+        self.changes(request, known, RestoreResult::default())
     }
 
     fn promote(&self, request: PromoteRequest) -> ResponseFuture<Promoted> {

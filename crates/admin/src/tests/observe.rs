@@ -347,7 +347,7 @@ async fn a_stream_ends_with_the_key_that_it_was_opened_by() {
     let mut reader = Reader::open_by(&key.secret, &served, "/admin/v1/events", "").await;
     happens(&served, "before");
     assert!(reader.next().await.1.contains("\"before\""));
-    served.node.revoke_key(key.key.id).await.unwrap();
+    served.node.revoke_key(key.id).await.unwrap();
     happens(&served, "after");
     let mut rest = String::new();
     timeout(PATIENCE, reader.stream.read_to_string(&mut rest)).await.unwrap().unwrap();

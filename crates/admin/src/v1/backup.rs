@@ -7,7 +7,7 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
     ABANDON_TIMELINE, ARCHIVED_CLUSTERS, ArchivedClusters, ChangedTimeline, LogVerification, PROMOTE,
-    PromoteRequest, Promoted, RESTORE, RESUME_ARCHIVING, RestoreReport, RestoreRequest, Role,
+    PromoteRequest, Promoted, RESTORE, RESUME_ARCHIVING, RestoreRequest, RestoreResult, Role,
     TimelineRequest, VERIFY_BACKUP,
 };
 
@@ -31,7 +31,7 @@ pub trait BackupAdmin {
     /// (409), `archive_unavailable` (503).
     ///
     /// Users and ACLs are restored only for an admin.
-    fn restore(&self, request: RestoreRequest, by: Requester) -> ResponseFuture<RestoreReport>;
+    fn restore(&self, request: RestoreRequest, by: Requester) -> ResponseFuture<RestoreResult>;
     /// Begins a new timeline if archiving is paused.
     fn resume_archiving(&self, request: TimelineRequest) -> ResponseFuture<ChangedTimeline>;
     /// Abandons a timeline. Problems: `unknown_cluster` (404), `timeline_in_use` (409).
@@ -71,7 +71,7 @@ async fn restore(
     State(backend): Backend,
     Extension(key): Extension<Principal>,
     body: Body,
-) -> Result<Json<RestoreReport>, ApiError> {
+) -> Result<Json<RestoreResult>, ApiError> {
     let request: RestoreRequest = read(body).await?;
     let named = request.new_name.as_ref().or(request.topic.as_ref());
     let object = named.map_or_else(|| "all topics".to_owned(), |topic| format!("topic {topic}"));

@@ -12,7 +12,7 @@ use chronik_admin_types::v1::{
     DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance, GroupAnswer, GroupInfo,
     GroupList, HealthReport, LogVerification, MoveReplicasRequest, NodeReplacement, OffsetsReport,
     PromoteRequest, Promoted, RackTraffic, RecoveryReport, RecoveryRequest, ResetOffsetsRequest,
-    RestoreReport, RestoreRequest, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter,
+    RestoreRequest, RestoreResult, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter,
     TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UndoResult, UnfinishedTransactions,
 };
 use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
@@ -126,7 +126,7 @@ impl BackupAdmin for Node {
         &self,
         request: RestoreRequest,
         by: chronik_admin::Requester,
-    ) -> ResponseFuture<RestoreReport> {
+    ) -> ResponseFuture<RestoreResult> {
         respond(&self.archive, async move |archive| archive.restore(request, by).await)
     }
 

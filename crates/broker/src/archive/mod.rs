@@ -55,7 +55,7 @@ use crate::base::tasks::Task;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::share_copy::ShareCopy;
 use chronik_admin::Requester;
-use chronik_admin_types::v1::{PromoteRequest, Promoted, RestoreReport, RestoreRequest};
+use chronik_admin_types::v1::{PromoteRequest, Promoted, RestoreRequest, RestoreResult};
 use chronik_archive::lazy_store::LazyStore;
 use chronik_archive::progress::UploadProgress;
 use chronik_archive::schedule::Schedule;
@@ -94,7 +94,7 @@ pub(crate) struct Archive {
     verified: Mutex<Option<verify::Verified>>,
     /// Of a standby: the partitions whose log start the other cluster does not archive, because it runs an older version.
     expiring_here: Mutex<HashSet<GroupId>>,
-    restoring: InFlight<(RestoreRequest, Requester), RestoreReport>,
+    restoring: InFlight<(RestoreRequest, Requester), RestoreResult>,
     promoting: InFlight<PromoteRequest, Promoted>,
     /// Held by the task that copies topics, settings or offsets of the cluster that is followed.
     following: tokio::sync::Mutex<()>,

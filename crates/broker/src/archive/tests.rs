@@ -124,8 +124,7 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
         .clone()
         .restore(request("copy", true), chronik_admin::Requester::default())
         .await
-        .unwrap()
-        .restored;
+        .unwrap();
     assert_eq!((planned.topics[0].records, planned.topics[0].missing, planned.groups), (3, 0, 1));
     assert!(node.context.metadata.image().topic("copy").is_none());
     let restored = node
@@ -134,7 +133,7 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
         .restore(request("copy", false), chronik_admin::Requester::default())
         .await
         .unwrap();
-    assert_eq!((restored.restored, restored.warnings), (planned, vec![]));
+    assert_eq!((&restored, restored.warnings.len()), (&planned, 0));
     let copy = || node.context.metadata.image().topic("copy").cloned();
     let is_complete = async || copy().is_some_and(|copy| copy.partitions[0].restoring.is_none());
     until("the records are there", is_complete).await;
@@ -152,7 +151,7 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
         .restore(request("copy", false), chronik_admin::Requester::default())
         .await
         .unwrap();
-    assert_eq!(repeated.restored.topics[0].obstacle, None, "an interrupted request can be sent again");
+    assert_eq!(repeated.topics[0].obstacle, None, "an interrupted request can be sent again");
     node.topics.delete(&copy, true, TEST_TIMEOUT).await.unwrap();
     node.archive.clone().restore(request("copy", false), chronik_admin::Requester::default()).await.unwrap();
     assert_ne!(node.context.metadata.image().topic("copy").unwrap().id, copy.id);
@@ -163,7 +162,7 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
         .restore(request("orders", false), chronik_admin::Requester::default())
         .await
         .unwrap();
-    assert!(again.restored.topics[0].obstacle.is_some(), "a topic that exists is left alone");
+    assert!(again.topics[0].obstacle.is_some(), "a topic that exists is left alone");
     alone.stop().await;
 }
 
@@ -350,7 +349,7 @@ async fn a_restore_replaces_only_an_empty_topic_that_was_created_automatically()
             let replica = alone.partition(before);
             let request = RestoreRequest { topic, new_name, dry_run, ..RestoreRequest::default() };
             let restored = node.archive.clone().restore(request, chronik_admin::Requester::default()).await;
-            assert_eq!(restored.unwrap().restored.topics[0].obstacle.is_none(), name == "empty", "{name}");
+            assert_eq!(restored.unwrap().topics[0].obstacle.is_none(), name == "empty", "{name}");
             assert_eq!(id(name) != before, name == "empty" && !dry_run, "{name}");
             assert_eq!(replica.is_fenced(), id(name) != before, "{name}");
         }

@@ -1,6 +1,6 @@
 //! `restore`: restores topics from an object store.
 
-use chronik_admin_types::v1::{RestoreReport, RestoreRequest};
+use chronik_admin_types::v1::{RestoreRequest, RestoreResult};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::grouped;
 use chronik_common::screen::{hanging, line};
@@ -71,7 +71,7 @@ impl RestoreArgs {
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };
-        let restored = client.restore_with_warnings(&request).await?;
+        let restored = client.restore_topics(&request).await?;
         let shown = |width| {
             let mut out = render_restored(&restored, &request, width);
             for warning in &restored.warnings {
@@ -97,7 +97,7 @@ const TOPICS: [Column; 5] = [
     prose("NOT RESTORED", 1),
 ];
 
-fn render_restored(restored: &RestoreReport, request: &RestoreRequest, width: Option<u16>) -> String {
+fn render_restored(restored: &RestoreResult, request: &RestoreRequest, width: Option<u16>) -> String {
     let dry_run = request.dry_run;
     let number = |records: i64| grouped(records.unsigned_abs());
     let rows: Vec<_> = restored
@@ -119,7 +119,7 @@ fn render_restored(restored: &RestoreReport, request: &RestoreRequest, width: Op
         line(&mut out, format_args!("No topic is restored."));
         return out;
     }
-    let RestoreReport { cluster, groups, users, acls, quotas, .. } = restored;
+    let RestoreResult { cluster, groups, users, acls, quotas, .. } = restored;
     let with = [
         (*groups, "the offsets of", "consumer group", "consumer groups"),
         (*users, "", "user", "users"),
@@ -165,7 +165,7 @@ mod tests {
             missing,
             obstacle: obstacle.map(ToOwned::to_owned),
         };
-        let restored = build!(RestoreReport {
+        let restored = build!(RestoreResult {
             cluster: "28ec53d931a948c58c8cff9c2c402d97".into(),
             topics: vec![
                 topic("orders", 6_060_051, 0, None),

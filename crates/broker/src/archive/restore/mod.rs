@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::build;
-use chronik_admin_types::v1::{AuditEntry, RestoreReport, RestoreRequest, RestoredTopic};
+use chronik_admin_types::v1::{AuditEntry, RestoreRequest, RestoreResult, RestoredTopic};
 use chronik_common::{CommandLine, nearest};
 use futures::{StreamExt, TryStreamExt};
 use tracing::warn;
@@ -63,7 +63,7 @@ impl Archive {
         self: Arc<Self>,
         request: RestoreRequest,
         by: Requester,
-    ) -> Result<RestoreReport, ServiceError> {
+    ) -> Result<RestoreResult, ServiceError> {
         let archive = self.clone();
         self.restoring.run((request.clone(), by.clone()), || archive.carry_out(request, by)).await
     }
@@ -72,7 +72,7 @@ impl Archive {
         self: Arc<Self>,
         request: RestoreRequest,
         by: Requester,
-    ) -> Result<RestoreReport, ServiceError> {
+    ) -> Result<RestoreResult, ServiceError> {
         if self.context.config.object_store.is_none() {
             return Err(no_archive());
         }
@@ -124,7 +124,7 @@ impl Archive {
         let wanted = searched(&settings, &chosen);
         let search = Search::begin(store, &cluster, &wanted, at_ms).await.map_err(|e| lost(&e))?;
         let (mut with_offsets, mut report) =
-            (BTreeSet::new(), build!(RestoreReport { cluster: cluster.clone() }));
+            (BTreeSet::new(), build!(RestoreResult { cluster: cluster.clone() }));
         let planned = self.plan(&search, &settings, &chosen, follows, &mut report.warnings);
         let (plan, groups) = planned.await.map_err(|e| lost(&e))?;
         let goal = if follows { Goal::Follow(&settings) } else { Goal::Restore(&plan) };

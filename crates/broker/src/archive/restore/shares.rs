@@ -231,7 +231,7 @@ mod tests {
             ..Default::default()
         };
         let report = node.archive.clone().restore(request, Requester::default()).await.unwrap();
-        assert_eq!((report.restored.groups, report.warnings), (2, Vec::new()));
+        assert_eq!((report.groups, report.warnings), (2, Vec::new()));
         let copy = || node.context.metadata.image().topic("copy").cloned();
         until("it is restored", async || copy().is_some_and(|it| it.partitions[0].restoring.is_none())).await;
         let copy = alone.partition(copy().unwrap().id);

@@ -19,7 +19,7 @@ use chronik_admin_types::v1::{
     LIST_RAFT_GROUPS, LIST_TOPICS, LIST_TRANSACTIONS, LIST_USERS, MOVE_REPLICAS, MoveReplicasAnswer,
     MoveReplicasRequest, NODE_CONFIG, NODE_DEBUG_BUNDLE, NewPassword, NodeView, PROMOTE, PartitionView,
     Partitions, PromoteRequest, Promoted, QuotaView, Quotas, RESTORE, REVOKE_KEY, RaftGroups, RaftView,
-    RestoreReport, RestoreRequest, RevokeKeyRequest, SET_PASSWORD, SetPasswordRequest, TOPIC_CLIENTS,
+    RestoreRequest, RestoreResult, RevokeKeyRequest, SET_PASSWORD, SetPasswordRequest, TOPIC_CLIENTS,
     TOPIC_CONFIGS, TRANSFER_LEADER, TopicAnswer, TopicClients, TopicConfigs, TopicDetail, Topics,
     TransferLeaderAnswer, TransferLeaderRequest, UNDELETE_TOPIC, UNDRAIN_NODE, UndeleteTopicRequest,
     UnfinishedTransactions, UserView, Users,
@@ -158,7 +158,7 @@ impl AdminClient {
     }
 
     /// Restores topics from the archive. Retries while a node is scanning it. Older nodes return no warnings.
-    pub async fn restore_with_warnings(&self, request: &RestoreRequest) -> Result<RestoreReport, AdminError> {
+    pub async fn restore_topics(&self, request: &RestoreRequest) -> Result<RestoreResult, AdminError> {
         self.until_complete(&RESTORE, request).await
     }
 

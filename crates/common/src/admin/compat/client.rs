@@ -15,7 +15,8 @@ use super::{
     CreateLinkRequest, Events, GroupDescription, GroupDetail, GroupListing, GroupWithTasks, Groups, Keys,
     KeysWithRights, LinkDescription, LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress,
     NewKey, NewKeyWithRights, Nodes, OffsetsAnswer, RecoveryAnswer, Redelivery, ResetOffsetsAnswer,
-    RestoreAnswer, Timeline, TypedGroupListing, UndoAnswer, UndoReport, VerifiedLog, WithLinkExtras,
+    RestoreAnswer, RestoreReport, Timeline, TypedGroupListing, UndoAnswer, UndoReport, VerifiedLog,
+    WithLinkExtras,
 };
 use crate::admin::client::too_old_for;
 use crate::admin::{AdminClient, AdminError, Query};
@@ -237,8 +238,14 @@ impl AdminClient {
     }
 
     /// Restores topics from the archive. Retries while a node is scanning it.
-    #[deprecated(note = "use `restore_with_warnings`")]
+    #[deprecated(note = "use `restore_topics`")]
     pub async fn restore(&self, request: &RestoreRequest) -> Result<RestoreAnswer, AdminError> {
+        self.until_complete(&RESTORE.with_types(), request).await
+    }
+
+    /// Like [`Self::restore`], with the warnings. Older nodes return none.
+    #[deprecated(note = "use `restore_topics`")]
+    pub async fn restore_with_warnings(&self, request: &RestoreRequest) -> Result<RestoreReport, AdminError> {
         self.until_complete(&RESTORE.with_types(), request).await
     }
 

@@ -154,7 +154,7 @@ pub struct AlteredSettings {
 /// What is being restored. Records arrive in the background; clients of a partition wait until it is
 /// complete.
 ///
-/// Superseded by `RestoreReport`.
+/// Superseded by `RestoreResult`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RestoreAnswer {
     /// The id of the cluster that archived it.
@@ -201,4 +201,18 @@ pub struct VerifiedLog {
     pub damaged: Vec<String>,
     /// The offset to continue from; absent at the end.
     pub next_offset: Option<i64>,
+}
+
+/// A [`RestoreAnswer`] with its warnings.
+///
+/// Superseded by `RestoreResult`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct RestoreReport {
+    /// What is restored.
+    #[serde(flatten)]
+    pub restored: RestoreAnswer,
+    /// The groups that do not get their offsets, and the transactions that are aborted or may be incomplete.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }

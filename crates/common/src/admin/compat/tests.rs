@@ -70,7 +70,7 @@ fn successors_keep_the_json_of_superseded_types() {
     assert_succeeds::<AlteredSettingsWithEffect, SettingsReport>();
     assert_succeeds::<RedeliveryReport, RedeliveryResult>();
     assert_succeeds::<UndoReport, UndoResult>();
-    assert_succeeds::<RestoreAnswer, RestoreReport>();
+    assert_succeeds::<RestoreReport, RestoreResult>();
     assert_succeeds::<RecoveryAnswer, RecoveryReport>();
     assert_succeeds::<VerifiedLog, LogVerification>();
 }
