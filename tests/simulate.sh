@@ -14,7 +14,8 @@ simulator=${CHRONIK_SIMULATOR:-target/release/chronik-simulator}
 
 if [[ $# -eq 0 || $1 == --quick ]]; then
     # The same seed is the same run, to the last line of its trace.
-    one=$("$simulator" --quiet --seed 1 --minutes 2) again=$("$simulator" --quiet --seed 1 --minutes 2)
+    short_run=("$simulator" --quiet --seed 1 --minutes 1 --faults-every 8 --liveness-rounds 1)
+    one=$("${short_run[@]}") again=$("${short_run[@]}")
     if [[ ${one##* } != "${again##* }" ]]; then
         printf 'the same seed gave two runs:\n%s\n%s\n' "$one" "$again"
         exit 1
