@@ -140,7 +140,7 @@ fn varint_len(value: i64) -> usize {
     bits.div_ceil(7) as usize
 }
 
-fn put_varint(out: &mut BytesMut, value: i64) {
+pub(super) fn put_varint(out: &mut BytesMut, value: i64) {
     let mut rest = zigzag(value);
     while rest >= 0x80 {
         out.put_u8(rest as u8 | 0x80);

@@ -75,7 +75,7 @@ impl Cleaning {
 
 /// The maximum number of bytes that the records of a batch are expanded to. A batch that is larger stays as
 /// it is.
-const MAX_EXPANDED: usize = 64 << 20;
+pub(super) const MAX_EXPANDED: usize = 64 << 20;
 
 /// A key's digest: half of its SHA-256, so that a client cannot construct a collision.
 type Key = u128;

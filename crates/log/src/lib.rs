@@ -21,6 +21,7 @@
 //! | [`retention`] | retention by age and by size |
 //! | [`write_times`] | the age of records without a timestamp |
 //! | [`cleaning`] | log compaction |
+//! | [`trimming`] | the rest of a batch in which a log starts |
 //! | [`share`] | the progress and the locks of share groups (KIP-932) |
 //! | [`control`] | control entries |
 //! | [`state`] | the state machine: apply, snapshot, log start |
@@ -53,6 +54,7 @@ pub mod share;
 pub mod state;
 pub mod times;
 pub mod transactions;
+pub mod trimming;
 pub mod validate;
 mod wire;
 pub mod write_times;
@@ -75,6 +77,7 @@ pub use retention::Retention;
 pub use state::{AppliedEntry, ApplyError, Deleted, PartitionState, Position};
 pub use times::TimeIndex;
 pub use transactions::{Aborted, Participant, Transactions};
+pub use trimming::trim_start;
 pub use validate::{BatchSummary, Limits, greatest_timestamp, validate_produce};
 pub use wire::DecodeError;
 pub use write_times::{Stamp, WriteTimes};

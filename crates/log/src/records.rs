@@ -235,7 +235,7 @@ fn take<'a>(bytes: &mut &'a [u8], length: i32) -> Result<&'a [u8], &'static str>
     Ok(taken)
 }
 
-fn take_byte(bytes: &mut &[u8]) -> Result<u8, &'static str> {
+pub(super) fn take_byte(bytes: &mut &[u8]) -> Result<u8, &'static str> {
     let (first, rest) = bytes.split_first().ok_or("it is truncated")?;
     *bytes = rest;
     Ok(*first)

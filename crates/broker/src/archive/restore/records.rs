@@ -25,7 +25,7 @@ use crate::archive::transactions::CommitRule;
 use crate::base::tasks::Task;
 use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::{Store, StoreError};
-use chronik_log::{BatchHeader, patched_prefix};
+use chronik_log::{BatchError, BatchHeader, patched_prefix, trim_start};
 use chronik_metadata::link::{Fault, FaultKind, LinkChange};
 use chronik_metadata::{Command, RELINK_LEVEL, Restoring, SHARE_GROUP_STATE_ID};
 use chronik_partition::{AppendError, DeleteError, LivePartition, ShareError};
@@ -269,7 +269,7 @@ impl Archive {
             }
             self.context.check_disk_space(partition.id()).map_err(RestoreError::DiskSpaceLevel)?;
             let (mut run, is_linked) = (Run::default(), image.is_linked(partition.id()));
-            let first = partition.bounds().1;
+            let (start, first) = partition.bounds();
             for (header, batch) in found.batches().into_iter().filter(|(header, _)| header.base_offset < end)
             {
                 // An empty batch of a compacted copy may begin within the log.
@@ -279,6 +279,12 @@ impl Archive {
                         .await?;
                     continue;
                 }
+                // An empty log may have advanced to a log start within this batch, before the batch was archived.
+                let (header, batch) = if start == first && header.base_offset < first {
+                    rest_of(header, batch, first).map_err(|_| RestoreError::Corrupt(header.base_offset))?
+                } else {
+                    (header, batch)
+                };
                 let Some(batch) = commits.apply(&header, batch) else {
                     run.append_to(partition, *term, is_linked).await?;
                     return Err(RestoreError::Withheld(header.base_offset));
@@ -351,6 +357,14 @@ impl Archive {
         }
         propose(Command::FinishRestore { group: partition.id() }).await
     }
+}
+
+/// The part of a batch from the offset `first` on, or all of it if it lacks that offset.
+fn rest_of(header: BatchHeader, batch: Bytes, first: i64) -> Result<(BatchHeader, Bytes), BatchError> {
+    Ok(match trim_start(&batch, first)? {
+        Some(rest) => (BatchHeader::parse(&rest)?, rest),
+        None => (header, batch),
+    })
 }
 
 /// Successive batches whose entries are proposed together.

@@ -10,6 +10,8 @@ use uuid::Uuid;
 
 use crate::archive::tests::{archive, archived_in, assert_epoch_ends, content, raise_epoch, until};
 use crate::test_node::{TEST_TIMEOUT, TestNode, one_record};
+use chronik_log::BatchBuilder;
+use chronik_log::batch::PREFIX_LEN;
 use chronik_metadata::Command;
 
 /// The id that a topic has in the standby.
@@ -176,6 +178,46 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
         (0, 5),
         "nothing comes from there"
     );
+    standby.stop().await;
+    lead.stop().await;
+}
+
+#[tokio::test]
+async fn a_standby_continues_from_a_log_start_within_a_batch() {
+    let regions = Regions { lead: tempfile::tempdir().unwrap(), standby: tempfile::tempdir().unwrap() };
+    let lead = TestNode::start(archived_in(regions.lead.path())).await;
+    let orders = lead.topic("orders", "-1").await;
+    lead.append(orders, 1).await;
+    until("it is archived", async || archive(&lead).await && lead.node().archive.behind_since_ms().is_none())
+        .await;
+    regions.copy();
+    let standby = TestNode::start(archived_in(regions.standby.path())).await;
+    let cluster = lead.node().context.metadata.image().cluster_id().map(ToOwned::to_owned);
+    let request = RestoreRequest { cluster, follow: true, ..RestoreRequest::default() };
+    standby.node().archive.clone().restore(request, chronik_admin::Requester::default()).await.unwrap();
+    follows(&regions, &standby, &lead, "orders", orders).await;
+
+    let batch = |values: &[u8]| {
+        let mut builder = BatchBuilder::new();
+        for value in values {
+            builder.push(2, None, Some(&[*value]));
+        }
+        builder.finish().unwrap()
+    };
+    let copied = own(&standby, "orders").unwrap();
+    let (original, follower) = (lead.partition(orders), standby.partition(copied));
+    original.restore(original.ready_term().unwrap(), 1, vec![vec![batch(b"abc")]]).await.unwrap();
+    original.propose_log_start(2).await.unwrap();
+    // The standby does this when the log start reaches it before the batch.
+    follower.skip_to(follower.ready_term().unwrap(), 2).await.unwrap();
+    follower.propose_log_start(2).await.unwrap();
+    until("the standby has the rest of the batch", async || {
+        archive(&lead).await;
+        regions.copy();
+        follower.bounds() == (2, 4)
+    })
+    .await;
+    assert!(content(&standby, copied).await.1.ends_with(&batch(b"bc")[PREFIX_LEN..]));
     standby.stop().await;
     lead.stop().await;
 }
