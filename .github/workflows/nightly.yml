@@ -21,7 +21,8 @@ jobs:
         with:
           cache: fresh-seeds
       - run: cargo build --release --locked --bin chronik-simulator
-      - run: tests/simulate.sh --fresh $((GITHUB_RUN_NUMBER * 10000))
+      # The factor is prime, because a seed's remainders select its scenario.
+      - run: tests/simulate.sh --fresh $((GITHUB_RUN_NUMBER * 10007))
 
   slow-tests:
     strategy:
