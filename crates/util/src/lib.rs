@@ -9,6 +9,7 @@ mod config_source;
 mod config_view;
 mod host_port;
 pub mod input;
+pub mod invariants;
 mod latency;
 pub mod limits;
 pub mod panics;
