@@ -12,6 +12,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use chronik_util::invariant;
+
 use super::Options;
 use super::group::Group;
 
@@ -77,6 +79,12 @@ impl Cache {
                 log.evict(oldest.upto);
             }
         }
+        invariant!(
+            self.window.bytes <= options.cache_bytes,
+            "the WAL's cache counts {} bytes after an eviction to {}",
+            self.window.bytes,
+            options.cache_bytes
+        );
         self.pinned.evict(options.cache_bytes, |_| true);
         self.lag.evict(options.lag_cache_bytes, is_recent);
         self.led.evict(options.leader_cache_bytes.min(options.lag_cache_bytes - self.lag.bytes), is_recent);

@@ -9,6 +9,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use bytes::Bytes;
+use chronik_util::invariant;
 use parking_lot::{Mutex, MutexGuard};
 
 use super::cache::{ENTRY_OVERHEAD, release_spare};
@@ -320,6 +321,13 @@ impl Log {
     /// Adds admitted entries.
     pub fn append(&mut self, entries: impl Iterator<Item = Entry>) {
         for entry in entries {
+            let (index, base) = (self.state.next_index(), self.state.end);
+            invariant!(
+                (entry.id.index, entry.base) == (index, base),
+                "entry {} at offset {} is appended where entry {index} at offset {base} belongs",
+                entry.id.index,
+                entry.base
+            );
             self.state.append(entry.id, entry.base, entry.count);
             self.hot.push_back(entry);
         }

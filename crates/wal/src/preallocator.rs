@@ -15,6 +15,8 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use chronik_util::invariant;
+
 use super::audit::Audit;
 use super::disk::Disk;
 use super::disk_pressure::{free, is_out_of_space};
@@ -55,7 +57,12 @@ pub fn prepared_path(dir: &Path, seq: u64) -> PathBuf {
 /// Gives a prepared file its final name, durably.
 pub fn adopt(disk: &dyn Disk, dir: &Path, mut file: WalFile) -> io::Result<Arc<WalFile>> {
     let path = dir.join(file_name(file.seq));
-    debug_assert_eq!(file.path, prepared_path(dir, file.seq));
+    invariant!(
+        file.path == prepared_path(dir, file.seq),
+        "WAL file {} was prepared as {}",
+        file.seq,
+        file.path.display()
+    );
     disk.rename(&file.path, &path)?;
     disk.sync_dir(dir)?;
     file.path = path;

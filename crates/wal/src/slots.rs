@@ -10,6 +10,7 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
+use chronik_util::invariant;
 use parking_lot::Mutex;
 
 use super::contents::scan;
@@ -70,6 +71,12 @@ impl SlotCache {
         {
             blocks.remove(oldest);
         }
+        invariant!(
+            blocks.bytes <= self.limit,
+            "the slot cache counts {} bytes after an eviction to {}",
+            blocks.bytes,
+            self.limit
+        );
     }
 
     /// Drops the blocks of a file that is being deleted.

@@ -29,6 +29,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
+use chronik_util::invariant;
+
 use super::appender::Appender;
 use super::batch::Batch;
 use super::cache::{Cache, ENTRY_OVERHEAD};
@@ -223,6 +225,12 @@ impl Writer {
         let mut freed = false;
         let mut callbacks = Vec::with_capacity(self.pieces.len());
         let batch = std::mem::replace(&mut self.batch, Batch::new(self.flush_start, self.end));
+        invariant!(
+            batch.count() == 0 || batch.end() <= self.flush_start,
+            "the WAL acknowledges frames up to byte {}, but its file is synced only up to byte {}",
+            batch.end(),
+            self.flush_start
+        );
         let mut flushed_bytes = 0;
         for piece in std::mem::take(&mut self.pieces) {
             let frames = batch.frames(piece.frames);
@@ -237,7 +245,11 @@ impl Writer {
             self.shared.reclaim.want();
         }
         let queued = &self.shared.counters.queued_bytes;
-        queued.fetch_sub(flushed_bytes, Relaxed);
+        let before = queued.fetch_sub(flushed_bytes, Relaxed);
+        invariant!(
+            flushed_bytes <= before,
+            "the WAL flushed {flushed_bytes} bytes, but only {before} were queued"
+        );
         self.cache.evict(&self.shared.options, self.shared.options.clock.now());
         self.shared.counters.cache_bytes.store(self.cache.bytes(), Relaxed);
         self.shared.gauge.tail(self.capacity.saturating_sub(self.end));
@@ -253,6 +265,12 @@ impl Writer {
     }
 
     fn write_batch(&mut self) -> io::Result<()> {
+        let start = self.batch.end() - self.batch.len();
+        invariant!(
+            start == self.end,
+            "a flush begins at byte {start}, but the WAL file ends at byte {}",
+            self.end
+        );
         let counters = &self.shared.counters;
         let clock = &self.shared.options.clock;
         // A direct write does the work that the sync does otherwise, so its time counts as that of the sync.
@@ -324,6 +342,7 @@ impl Writer {
     /// Seals the file and begins the next one, with space for a frame of `frame_len` bytes.
     fn rotate(&mut self, frame_len: u64) -> io::Result<()> {
         let next = self.preallocator.take(&self.shared)?.ok_or(io::ErrorKind::StorageFull)?;
+        invariant!(next.seq == self.file.seq + 1, "WAL file {} follows file {}", next.seq, self.file.seq);
         let size = self.shared.options.clamped_file_size();
         let shared = self.shared.clone();
         retry_until_space(&shared, || borrowing(Some(&next), size, || self.seal()))?;
