@@ -3,6 +3,8 @@
 //! Must never: acknowledge a message before everything that it names is on this node's disk, or commit an entry
 //! that the message does not prove to be the leader's.
 
+use chronik_util::invariant;
+
 use super::{Action, Actions, Append, EntryId, LogEntry, View, Vote};
 use crate::types::RaftNodeId;
 
@@ -47,6 +49,11 @@ impl Follower {
         if committed > self.committed {
             self.committed = committed;
             out.push(Action::Commit(committed));
+            invariant!(
+                committed <= self.last.index,
+                "a follower commits entry {committed}, but its log ends at {}",
+                self.last.index
+            );
         }
     }
 

@@ -6,6 +6,8 @@
 //!
 //! Must never: send a follower an entry out of order, or count an entry before it is on that replica's disk.
 
+use chronik_util::invariant;
+
 use super::tracker::{Flow, Tracker};
 use super::{Action, Actions, Backlog, EntryId, Outcome, Replication, Request, View};
 use crate::types::RaftNodeId;
@@ -73,6 +75,11 @@ impl Leader {
     }
 
     pub(super) fn on_flushed(&mut self, index: u64, out: &mut Actions) {
+        invariant!(
+            index <= self.last.index,
+            "entry {index} is flushed, but the log ends at {}",
+            self.last.index
+        );
         self.tracker.flushed(index);
         self.commit_if_on_quorum(out);
     }
@@ -101,6 +108,11 @@ impl Leader {
 
     fn commit_if_on_quorum(&mut self, out: &mut Actions) {
         if let Some(index) = self.tracker.quorum_index().filter(|index| *index > self.committed) {
+            invariant!(
+                index <= self.last.index,
+                "a leader commits entry {index}, but its log ends at {}",
+                self.last.index
+            );
             self.committed = index;
             out.push(Action::Commit(index));
             self.notify_later(out);
@@ -144,6 +156,11 @@ impl Leader {
             return self.leave(out);
         };
         let last = after + entries;
+        invariant!(
+            last <= self.last.index,
+            "a backlog reaches entry {last}, but the log ends at {}",
+            self.last.index
+        );
         follower.flow = if last < self.last.index { Flow::Backlog(last) } else { Flow::Replicate };
         out.push(Action::Replicate(self.request(to, prev, last)));
         if last < self.last.index {

@@ -5,6 +5,7 @@
 use std::io;
 use std::sync::Arc;
 
+use chronik_util::invariant;
 use chronik_wal::WalError;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
@@ -101,6 +102,13 @@ impl Executor {
                 return Continuation::Delegate;
             }
         }
+        let (phase, is_steady) = (self.core.phase(), self.steady.is_some());
+        invariant!(
+            is_steady == (phase == Phase::Steady),
+            "group {} is in the phase {phase:?} {} a steady state",
+            group.id(),
+            if is_steady { "with" } else { "without" }
+        );
         next
     }
 

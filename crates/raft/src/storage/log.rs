@@ -10,6 +10,7 @@ use std::io;
 use std::sync::Arc;
 
 use chronik_util::blocking;
+use chronik_util::invariant;
 use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use tokio::sync::oneshot;
@@ -110,7 +111,13 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             committed: vote.committed,
         };
         // Set before the vote is durable, because entries of the new term may follow right after the vote in the WAL's queue.
-        *self.reader.vote.lock() = Some(*vote);
+        let before = self.reader.vote.lock().replace(*vote).map_or(0, |before| before.leader_id.term);
+        invariant!(
+            before <= record.term,
+            "the term of group {} falls from {before} to {}",
+            self.log().id(),
+            record.term
+        );
         durable(|done| self.log().save_vote(record, done)).await?;
         (self.on_vote)(vote);
         self.machine.dirty().raise();

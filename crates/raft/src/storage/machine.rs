@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chronik_util::clock::system_ms;
+use chronik_util::invariant;
 use futures::future::BoxFuture;
 use futures::{Stream, TryStreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
@@ -322,6 +323,15 @@ impl Machine {
         let reply = self.app.apply(&entry);
         position.responders.respond(log_id, reply.as_ref().unwrap_or(&Reply::None));
         let Some(reply) = reply else { return Reply::None };
+        if let Some(last) = position.last {
+            invariant!(
+                log_id.index.checked_sub(1) == Some(last.index),
+                "group {} applied entry {} after entry {}",
+                self.log.id(),
+                log_id.index,
+                last.index
+            );
+        }
         if let EntryPayload::Membership(m) = payload {
             position.membership = StoredMembership::new(Some(log_id), m.clone());
             self.note_learners(&position.membership);

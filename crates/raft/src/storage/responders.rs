@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 
+use chronik_util::invariant;
 use tokio::sync::oneshot;
 
 use crate::types::{LogId, Reply};
@@ -16,6 +17,14 @@ pub(crate) struct Responders(VecDeque<(LogId, oneshot::Sender<Reply>)>);
 impl Responders {
     /// Adds the proposer of the last entry of the log.
     pub(crate) fn add(&mut self, entry: LogId) -> oneshot::Receiver<Reply> {
+        if let Some((last, _)) = self.0.back() {
+            invariant!(
+                last.index < entry.index,
+                "entry {} is proposed after entry {}",
+                entry.index,
+                last.index
+            );
+        }
         let (sender, receiver) = oneshot::channel();
         self.0.push_back((entry, sender));
         receiver

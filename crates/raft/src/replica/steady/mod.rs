@@ -12,6 +12,7 @@ use std::io;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use chronik_util::invariant;
 use chronik_wal::WalError;
 use tokio::time::Instant;
 
@@ -128,7 +129,14 @@ impl Steady {
     /// Applies the entries up to `index`, and responds to their proposers.
     pub(super) fn commit(&mut self, group: &Group, index: u64) -> Result<(), WalError> {
         let count = self.uncommitted.partition_point(|entry| entry.log_id.index <= index);
-        let Some(last) = count.checked_sub(1).map(|at| self.uncommitted[at].log_id) else { return Ok(()) };
+        let last = count.checked_sub(1).map(|at| self.uncommitted[at].log_id);
+        invariant!(
+            last.is_some_and(|last| last.index == index),
+            "group {} commits entry {index}, which is not among its {} uncommitted entries",
+            group.id(),
+            self.uncommitted.len()
+        );
+        let Some(last) = last else { return Ok(()) };
         group.log().save_committed(chronik_wal::LogId {
             term: term_of(&last),
             leader: 0,

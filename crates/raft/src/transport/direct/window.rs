@@ -11,6 +11,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use chronik_util::invariant;
 use tokio::time::Instant;
 
 /// How long the queue on the path may be, besides an eighth of the round trip.
@@ -116,6 +117,11 @@ impl Window {
         let round_trip = lowest(self.last_receipt.replace(now).and(self.round_trip));
         (self.round_trip, self.queue) = (Some(round_trip), elapsed.saturating_sub(round_trip));
         self.in_flight -= bytes;
+        invariant!(
+            !self.pieces.is_empty() || self.in_flight == 0,
+            "a window counts {} bytes in flight, but has no piece",
+            self.in_flight
+        );
         self.is_draining &= !ends_drain;
 
         let period = &mut self.period;
