@@ -6,6 +6,8 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use chronik_util::invariant;
+
 use super::producers::{Producers, Sequenced, Verdict, check_order};
 
 /// The batches in flight: see the module. The proposer bounds their number.
@@ -50,7 +52,12 @@ impl InFlightBatches {
 
     /// Adds a batch that was accepted and proposed. Its offset must be greater than that of the last call.
     pub fn push(&mut self, batch: Sequenced, base_offset: i64, timestamp: i64) {
-        debug_assert!(self.order.back().is_none_or(|(newest, _)| *newest < base_offset), "offsets rise");
+        if let Some(&(newest, _)) = self.order.back() {
+            invariant!(
+                newest < base_offset,
+                "a batch is proposed at offset {base_offset} after one at {newest}"
+            );
+        }
         self.producers.entry(batch.producer_id).or_default().push_back(InFlight {
             batch,
             base_offset,
@@ -65,7 +72,11 @@ impl InFlightBatches {
             self.order.pop_front_if(|(base_offset, _)| *base_offset < end_offset)
         {
             if let Some(in_flight) = self.producers.get_mut(&producer_id) {
-                in_flight.pop_front();
+                let oldest = in_flight.pop_front();
+                invariant!(
+                    oldest.is_some_and(|oldest| oldest.base_offset < end_offset),
+                    "producer {producer_id} has no batch in flight before the applied offset {end_offset}"
+                );
                 if in_flight.is_empty() {
                     self.producers.remove(&producer_id);
                 }

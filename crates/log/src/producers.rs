@@ -24,6 +24,7 @@
 mod table;
 
 use bytes::BytesMut;
+use chronik_util::invariant;
 use smallvec::SmallVec;
 
 use self::table::Table;
@@ -319,6 +320,7 @@ impl Producers {
         let (_, newest_to_go, _) = offsets.select_nth_unstable(EVICTED_AT_ONCE);
         let newest_to_go = *newest_to_go;
         self.known.retain(|id, producer| last_offset((id, producer)) > newest_to_go);
+        invariant!(self.len() <= MAX_PRODUCERS, "{} producers remain after an eviction", self.len());
     }
 
     pub(super) fn encode(&self, out: &mut BytesMut) {

@@ -8,6 +8,7 @@
 use std::borrow::Cow;
 
 use bytes::{BufMut, Bytes, BytesMut};
+use chronik_util::invariant;
 use thiserror::Error;
 
 use super::batch::batches;
@@ -332,6 +333,8 @@ impl PartitionState {
         }
         let control = Control::decode(body).map_err(|source| ApplyError::Control { index, source })?;
         self.advance(position)?;
+        let log_start = self.log_start;
+        let undeletes = matches!(control, Control::Undelete | Control::UndeleteFrom(_));
         match control {
             Control::LogStart(offset) => drop(self.advance_log_start(offset)),
             Control::LocalLogStart(offset) => {
@@ -374,7 +377,23 @@ impl PartitionState {
                 }
             }
         }
+        invariant!(
+            undeletes || log_start <= self.log_start,
+            "entry {index} moved the log start offset back from {log_start} to {}",
+            self.log_start
+        );
+        self.check_offsets();
         Ok(())
+    }
+
+    /// [`PartitionState::decode`] rejects a state that fails these checks.
+    fn check_offsets(&self) {
+        let (first, start, local, end) = (self.first_kept(), self.log_start, self.local_log_start, self.end);
+        invariant!((first..=end).contains(&start), "the log start offset {start} is not in {first}..={end}");
+        invariant!(
+            (first..=end).contains(&local),
+            "the local log start offset {local} is not in {first}..={end}"
+        );
     }
 
     fn set_aside(&mut self, below: i64, at_ms: i64, by_retention: bool) {
@@ -440,6 +459,7 @@ impl PartitionState {
     /// [`ApplyError`]; the state has not changed then.
     pub fn apply<B: AsRef<[u8]>>(&mut self, entry: &AppliedEntry<'_, B>) -> Result<u32, ApplyError> {
         let end = self.check(entry)?;
+        let stable_before = self.last_stable_offset();
         self.applied = entry.position;
         self.epochs.assign(leader_epoch(entry.position.term), entry.base);
 
@@ -470,6 +490,10 @@ impl PartitionState {
             base = next;
         }
         self.end = end;
+        invariant!(base == end, "the applied batches end at offset {base}, but their entry ends at {end}");
+        let stable = self.last_stable_offset();
+        invariant!(stable_before <= stable, "the last stable offset fell from {stable_before} to {stable}");
+        invariant!(stable <= end, "the last stable offset {stable} is after the high watermark {end}");
         self.out_of_sequence = self.out_of_sequence.saturating_add(out_of_sequence.into());
         Ok(out_of_sequence)
     }

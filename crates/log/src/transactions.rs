@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use bytes::BytesMut;
+use chronik_util::invariant;
 
 use super::marker::{Marker, NewMarker, Outcome, ProducerEpoch};
 use super::producers::MAX_PRODUCERS;
@@ -130,6 +131,11 @@ impl Transactions {
         self.participants.iter().filter(|(_, known)| known.last_batch >= 0).map(|(id, _)| *id)
     }
 
+    /// All producers that are remembered, by id. Those that have expired keep their last serial.
+    pub fn remembered(&self) -> impl Iterator<Item = (i64, Participant)> {
+        self.participants.iter().map(|(id, known)| (*id, *known))
+    }
+
     /// Whether a producer has not expired, and has neither an open transaction nor a marker from `offset` on.
     pub fn any_idle_since(&self, offset: i64) -> bool {
         self.participants.values().any(|known| known.is_idle_since(offset))
@@ -156,7 +162,12 @@ impl Transactions {
 
     pub(super) fn record_batch(&mut self, producer: ProducerEpoch, offset: i64) {
         let first = self.participants.entry(producer.id).or_default().record_batch(producer.epoch, offset);
-        self.open.insert(first, producer.id);
+        let owner = self.open.insert(first, producer.id).unwrap_or(producer.id);
+        invariant!(
+            owner == producer.id,
+            "the transactions of producers {owner} and {} both begin at offset {first}",
+            producer.id
+        );
     }
 
     pub(super) fn record_marker(&mut self, marker: &Marker, offset: i64) {
@@ -164,9 +175,15 @@ impl Transactions {
         if let Some(first) = self.participants.entry(producer_id).or_default().record_marker(marker, offset) {
             if marker.outcome == Outcome::Abort {
                 let stable = self.open().next().map_or(first, |(oldest, _)| oldest);
+                let previous = self.aborted.back().map_or(-1, |aborted| aborted.marker);
+                invariant!(previous < offset, "an abort marker at offset {offset} follows one at {previous}");
                 self.aborted.push_back(Aborted { producer_id, first, marker: offset, stable });
             }
-            self.open.remove(&first);
+            let owner = self.open.remove(&first);
+            invariant!(
+                owner == Some(producer_id),
+                "a marker of producer {producer_id} ends the transaction at offset {first}, which is not its own"
+            );
         }
         self.evict_if_full();
     }
