@@ -15,6 +15,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chronik_util::invariant;
 use chronik_util::retry::Backoff;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -203,10 +204,16 @@ impl LivePartition {
         inner.waiting.retain(|queued| {
             let wanted = !queued.responder.is_closed();
             if !wanted {
-                self.node.queued.fetch_sub(queued.item.bytes(), Ordering::Relaxed);
+                self.release_queued(queued.item.bytes());
             }
             wanted
         });
+    }
+
+    /// Subtracts bytes that have left the queue from the node's total.
+    fn release_queued(&self, bytes: usize) {
+        let queued = self.node.queued.fetch_sub(bytes, Ordering::Relaxed);
+        invariant!(bytes <= queued, "{bytes} bytes left an append queue, but the node counted only {queued}");
     }
 
     /// Whether anything is queued. If not, the task has to end.
@@ -242,7 +249,7 @@ impl LivePartition {
             bytes += size;
             taken.extend(inner.waiting.pop_front());
         }
-        self.node.queued.fetch_sub(bytes, Ordering::Relaxed);
+        self.release_queued(bytes);
         taken
     }
 
@@ -250,7 +257,7 @@ impl LivePartition {
     pub(super) fn reject_queued(&self) {
         let waiting = std::mem::take(&mut self.queue.inner.lock().waiting);
         let bytes = waiting.iter().map(|queued| queued.item.bytes()).sum();
-        self.node.queued.fetch_sub(bytes, Ordering::Relaxed);
+        self.release_queued(bytes);
         for queued in waiting {
             reply(queued.responder, Err(AppendError::NotLeader));
         }

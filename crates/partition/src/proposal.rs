@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use chronik_util::invariant;
 use chronik_util::now_ms;
 
 use super::accumulator::{Item, Responder, reply};
@@ -58,6 +59,11 @@ struct Expected {
 }
 
 impl PendingResponses {
+    /// Whether no producer waits.
+    pub(super) fn is_empty(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
     /// Takes over the waiters of this entry or an earlier one.
     pub(super) fn append(&mut self, others: Self) {
         self.waiting.extend(others.waiting);
@@ -174,6 +180,11 @@ impl<'a> ProposalBuilder<'a> {
                 }
             }
             Verdict::Duplicate { base_offset, timestamp } => {
+                invariant!(
+                    base_offset < state.high_watermark(),
+                    "a duplicate is acknowledged with offset {base_offset} at the high watermark {}",
+                    state.high_watermark()
+                );
                 let log_start_offset = state.log_start_offset();
                 reply(
                     responder,

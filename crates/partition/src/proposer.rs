@@ -23,6 +23,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use chronik_util::invariant;
 use futures::future::{BoxFuture, Fuse, FusedFuture};
 use futures::stream::FuturesOrdered;
 use futures::{FutureExt, StreamExt};
@@ -167,6 +168,11 @@ impl<'a> Proposer<'a> {
         }
         let (entry, responses) = builder.finish();
         let Some((count, body)) = entry else {
+            invariant!(
+                responses.is_empty() || !self.in_flight.is_empty(),
+                "producers of group {} wait for a proposal, but none is in flight",
+                self.partition.id
+            );
             // These waiters depend on earlier proposals.
             if let Some(last) = self.in_flight.back_mut() {
                 last.responses.append(responses);
@@ -183,6 +189,15 @@ impl<'a> Proposer<'a> {
         let (group, term) = (self.group.clone(), self.term);
         self.proposals
             .push_back(async move { group.propose(term, Command { count, base: 0, body }).await }.boxed());
+        let (proposals, pending) = (self.proposals.len(), self.in_flight.len());
+        invariant!(
+            proposals == pending,
+            "{proposals} proposals are in flight, but {pending} have pending responses"
+        );
+        invariant!(
+            proposals <= MAX_IN_FLIGHT,
+            "{proposals} proposals are in flight, more than {MAX_IN_FLIGHT}"
+        );
     }
 
     /// Responds to the producers of the oldest proposal.
@@ -195,7 +210,12 @@ impl<'a> Proposer<'a> {
                 partition.node.commits.record(proposed.elapsed());
                 partition.node.appended.fetch_add(bytes as u64, Ordering::Relaxed);
                 partition.count_traffic(bytes);
-                let log_start_offset = partition.bounds().0;
+                let (log_start_offset, high_watermark) = partition.bounds();
+                invariant!(
+                    (base as i64) < high_watermark,
+                    "group {} acknowledges offset {base} at the high watermark {high_watermark}",
+                    partition.id
+                );
                 Ok(AppendedAt {
                     base_offset: base as i64,
                     log_start_offset,

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chronik_util::blocking;
+use chronik_util::invariant;
 use tokio::sync::oneshot;
 
 use super::LivePartition;
@@ -179,6 +180,11 @@ impl LivePartition {
             return Err(ReadError::OutOfRange { offset, log_start_offset, high_watermark });
         }
         let wanted = offset..empty.readable(isolation);
+        invariant!(
+            (log_start_offset..=high_watermark).contains(&wanted.end),
+            "a read ends at offset {}, which is not in {log_start_offset}..={high_watermark}",
+            wanted.end
+        );
         if wanted.is_empty() || (max_bytes == 0 && !at_least_one) {
             return Ok(empty);
         }
