@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use chronik_util::invariant;
 use chronik_util::limits::{LastRejection, Limit, Usage};
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -88,7 +89,12 @@ impl Share {
     /// Sets how many bytes the group takes.
     pub fn set(&mut self, bytes: usize) {
         self.budget.taken.fetch_add(bytes, Ordering::Relaxed);
-        self.budget.taken.fetch_sub(self.bytes, Ordering::Relaxed);
+        let taken = self.budget.taken.fetch_sub(self.bytes, Ordering::Relaxed);
+        invariant!(
+            self.bytes <= taken,
+            "{} bytes return to a budget of which only {taken} are taken",
+            self.bytes
+        );
         self.bytes = bytes;
     }
 }

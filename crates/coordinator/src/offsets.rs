@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_util::invariant;
 use kafka_protocol::protocol::StrBytes;
 
 use uuid::Uuid;
@@ -176,6 +177,12 @@ impl Offsets {
             self.count -= 1;
             self.bytes -= offset_bytes(&before.offset);
         }
+        invariant!(
+            !self.by_topic.is_empty() || (self.count, self.bytes) == (0, 0),
+            "a group without offsets counts {} offsets and {} bytes",
+            self.count,
+            self.bytes
+        );
     }
 }
 

@@ -15,6 +15,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use chronik_util::invariant;
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
@@ -390,6 +391,12 @@ impl Group {
     pub fn begin_delete(&mut self) -> Result<(), ResponseError> {
         match self.state {
             State::Empty => {
+                invariant!(
+                    self.members.is_empty(),
+                    "group {:?} is deleted with {} members",
+                    self.id,
+                    self.members.len()
+                );
                 self.state = State::Dead;
                 Ok(())
             }
@@ -406,6 +413,13 @@ impl Group {
     }
 
     fn transition(&mut self, to: State, now: Now) {
+        let is_legal = match self.state {
+            State::Empty | State::Stable => to == State::PreparingRebalance,
+            State::PreparingRebalance => matches!(to, State::Empty | State::CompletingRebalance),
+            State::CompletingRebalance => matches!(to, State::PreparingRebalance | State::Stable),
+            State::Dead => false,
+        };
+        invariant!(is_legal, "group {:?} changes from {} to {}", self.id, self.state.name(), to.name());
         self.previous_state = self.state;
         self.state = to;
         self.state_since_unix_ms = Some(now.unix_ms);

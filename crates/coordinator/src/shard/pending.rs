@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_log::{NewMarker, Outcome, ProducerEpoch};
+use chronik_util::invariant;
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
@@ -56,6 +57,11 @@ impl PendingOffsets {
         for ((group, partition), offset) in &changes {
             self.bytes -= bytes_of(group, partition, offset.as_ref());
         }
+        invariant!(
+            !self.by_producer.is_empty() || self.bytes == 0,
+            "no transaction is open, but {} bytes of offsets count as pending",
+            self.bytes
+        );
         if outcome == Outcome::Commit { changes } else { Changes::new() }
     }
 

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use chronik_log::NewMarker;
+use chronik_util::invariant;
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 use tokio::sync::oneshot;
@@ -218,6 +219,11 @@ impl AppendQueue {
             records.extend(next.records);
             self.in_flight.push(next.then);
         }
+        invariant!(
+            !self.waiting.is_empty() || self.waiting_bytes == 0,
+            "an empty append queue counts {} waiting bytes",
+            self.waiting_bytes
+        );
         self.is_busy().then_some(records)
     }
 

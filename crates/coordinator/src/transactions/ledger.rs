@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_util::invariant;
 use tokio::time::Instant;
 
 use super::records::{decode_key, encode_key};
@@ -171,7 +172,11 @@ impl Ledger {
         if let Some(transaction) = self.get_mut(&id) {
             transaction.ending = None;
         }
-        self.ending.remove(&id);
+        let was_ending = self.ending.remove(&id);
+        invariant!(
+            was_ending,
+            "the markers of transactional id {id:?} were written without a flushed decision"
+        );
         self.completed.insert(id);
     }
 
@@ -240,6 +245,12 @@ impl Ledger {
 
     /// Notes that a flush is stored from the offset `at` on. Returns the offset at which the log may begin now, if that is news.
     pub fn flush_is_stored(&mut self, flush: &Flush, at: i64) -> Option<i64> {
+        invariant!(
+            self.stored_below <= flush.below,
+            "the changes before ticket {} were stored, but now only those before {} are",
+            self.stored_below,
+            flush.below
+        );
         self.stored_below = flush.below;
         self.pass.as_mut()?.begins_at.get_or_insert(at);
         self.pass.take_if(|pass| pass.left.is_empty())?.begins_at
