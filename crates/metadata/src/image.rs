@@ -7,6 +7,7 @@ use std::sync::Arc;
 use chronik_acl::Binding;
 use chronik_quota::Quotas;
 use chronik_sasl::Credentials;
+use chronik_util::invariant;
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -490,6 +491,12 @@ impl MetadataImage {
         for (id, partitions) in by_topic {
             let Some(mut topic) = self.topics.get(&id).map(|t| Topic::clone(t)) else { continue };
             for (index, partition) in partitions {
+                invariant!(
+                    topic.partitions[index].group == partition.group,
+                    "Raft group {} replaces group {} as partition {index} of topic {id}",
+                    partition.group,
+                    topic.partitions[index].group
+                );
                 self.unindex(&topic.partitions[index]);
                 self.index(&partition);
                 topic.partitions[index] = partition;
@@ -520,10 +527,16 @@ impl MetadataImage {
             partition.replicas.iter().chain(partition.target()).map(|r| r.broker).collect();
         for broker in holders {
             let load = self.loads.entry(broker).or_default();
+            invariant!(sign > 0 || load.replicas > 0, "the replica count of broker {broker} falls below 0");
             load.replicas = load.replicas.saturating_add_signed(sign);
         }
         if let Some(leader) = partition.target().first() {
             let load = self.loads.entry(leader.broker).or_default();
+            invariant!(
+                sign > 0 || load.leaders > 0,
+                "the leader count of broker {} falls below 0",
+                leader.broker
+            );
             load.leaders = load.leaders.saturating_add_signed(sign);
         }
     }

@@ -19,6 +19,8 @@ mod users;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chronik_util::invariant;
+
 use super::broker::Broker;
 use super::command::{Command, Outcome};
 use super::error::MetadataError;
@@ -40,6 +42,30 @@ impl MetadataImage {
     /// # Errors
     /// The command is rejected and the image unchanged.
     pub fn apply(&mut self, command: Command) -> Applied {
+        let (level, group, incarnation) = (self.level, self.next_group, self.next_incarnation);
+        let (producer_id, operation) = (self.next_producer_id, self.next_operation);
+        let result = self.dispatch(command);
+        invariant!(level <= self.level, "the feature level fell from {level} to {}", self.level);
+        invariant!(group <= self.next_group, "the next Raft group fell from {group} to {}", self.next_group);
+        invariant!(
+            incarnation <= self.next_incarnation,
+            "the next incarnation fell from {incarnation} to {}",
+            self.next_incarnation
+        );
+        invariant!(
+            producer_id <= self.next_producer_id,
+            "the next producer id fell from {producer_id} to {}",
+            self.next_producer_id
+        );
+        invariant!(
+            operation <= self.next_operation,
+            "the next operation fell from {operation} to {}",
+            self.next_operation
+        );
+        result
+    }
+
+    fn dispatch(&mut self, command: Command) -> Applied {
         self.check_level(&command)?;
         self.check_linked(&command)?;
         match command {
