@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use chronik_util::invariant;
 use chronik_util::retry::Backoff;
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
@@ -142,7 +143,8 @@ impl Rounds {
             // A task, so that the round does not depend on any caller being polled.
             let task = tokio::spawn(async move {
                 let _in_flight = rounds.in_flight.lock().await;
-                *rounds.next.lock() = None;
+                let was_next = rounds.next.lock().take().is_some();
+                invariant!(was_next, "a ReadIndex round begins out of turn");
                 round.await
             });
             task.map(|result| result.unwrap_or(false)).boxed().shared()
