@@ -2,6 +2,7 @@
 simulator to find."""
 
 import concurrent.futures
+import contextlib
 import time
 
 import checker
@@ -224,3 +225,27 @@ def test_a_move_to_a_dead_node_waits_for_it_and_can_be_cancelled(five, topic):
         five.start()
         five.wait_moved(topic, 0, [5, 2, 3])
     checker.verify(load)
+
+
+def test_a_copy_that_writes_wait_for_starts_while_all_slots_are_in_use():
+    with clusters.Cluster(3, settings={"replica_move_rate": 1, "max_concurrent_moves": 1}) as cluster:
+        one, _, three = cluster.nodes
+        for topic in ("first", "second"):
+            checker.filled(cluster, checker.create(cluster, topic), 1, 4 * MIB)
+        three.kill()
+        cluster.wipe(three)
+        cluster.start()
+
+        def waiting_topics():
+            moving = {topic for topic, _ in cluster.reassignments()} & {"first", "second"}
+            return moving and {"first", "second"} - moving
+
+        def accepts_a_record():
+            with contextlib.suppress(OSError, KeyError), wire.Connection(cluster.leader(urgent).address) as connection:
+                return connection.produce(urgent, 0, wire.record_batch([b"new"])).error == 0
+
+        (urgent,) = until(waiting_topics, "a throttled copy has the only slot")
+        changed = one.ctl("topic", "alter", urgent, "--set", "min.insync.replicas=3", "--yes")
+        assert changed.returncode == 0, changed.stderr
+        until(lambda: (urgent, 0) in cluster.reassignments() or len(cluster.partitions(urgent)[0].isr) == 3, "its copy starts")
+        until(accepts_a_record, "the partition accepts writes again", 60)

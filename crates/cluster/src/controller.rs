@@ -34,7 +34,7 @@ use auto_repair::AutoRepair;
 use balance_schedule::BalanceSchedule;
 use feature_level::FeatureLevelUpgrade;
 use joined_brokers::{BrokerObservation, JoinedBrokers};
-use move_slots::{DownBrokers, MoveSlots};
+use move_slots::{DownBrokers, MoveSlots, lacks_replicas};
 pub(crate) use move_slots::{is_repair, newcomers};
 use tokio::time::Instant;
 use tracing::{info, warn};
@@ -51,7 +51,7 @@ use super::{MetadataLog, ProposalError, expiry_ms, now_ms};
 use chronik_config::settings;
 use chronik_metadata::{
     Broker, BrokerId, Command, DeletedTopic, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest,
-    Operation, OperationKind, OperationResult, OperationState, Partition, Replica,
+    Operation, OperationKind, OperationResult, OperationState, Partition, Replica, TopicDefaults,
 };
 use chronik_planner::{Goal, Plan};
 use chronik_raft::liveness::Liveness;
@@ -72,6 +72,7 @@ pub struct Controller {
     caller: Caller,
     loads: Loads,
     config: Arc<LiveConfig>,
+    defaults: TopicDefaults,
     auto_repair: AutoRepair,
     voters: VoterSelector,
     /// When leaders are spread by load.
@@ -117,6 +118,7 @@ impl Controller {
         caller: Caller,
         loads: Loads,
         config: Arc<LiveConfig>,
+        defaults: TopicDefaults,
         automation: Automation,
         voters: VoterSelector,
     ) -> Self {
@@ -128,6 +130,7 @@ impl Controller {
             caller,
             loads,
             config,
+            defaults,
             auto_repair: AutoRepair::new(automation),
             voters,
             balance_schedule: BalanceSchedule::new(None),
@@ -275,8 +278,11 @@ impl Controller {
             self.sound = Some((generation, alive));
             self.repair_retry = Some(Instant::now() + REPORT_MAX_AGE);
         }
-        let room = self.move_slots(image).repairs;
-        self.start(requests(image, plan.moves), room).await
+        let (mut moves, slots, is_urgent) =
+            (requests(image, plan.moves), self.move_slots(image), self.urgency(image));
+        moves.sort_by_cached_key(|request| !is_urgent(request.group));
+        let urgent = moves.partition_point(|request| is_urgent(request.group));
+        self.start(moves, slots.repairs.max(slots.urgent.min(urgent))).await
     }
 
     async fn advance_operation(
@@ -400,13 +406,21 @@ impl Controller {
 
     /// Returns how many moves may be started now.
     fn move_slots(&self, image: &MetadataImage) -> MoveSlots {
-        MoveSlots::beside(image, self.config.get().get(&settings::MAX_CONCURRENT_MOVES), |partition| {
+        let can_advance = |partition: &Partition| {
             let takes_records = |r: &Replica| {
                 let has_room = self.liveness.room(r.broker) != DiskSpaceLevel::Full;
                 self.liveness.is_alive(r.broker) && has_room && !image.is_lost(r)
             };
             self.liveness.leadership(partition.group).is_some() && newcomers(partition).all(takes_records)
-        })
+        };
+        let limit = self.config.get().get(&settings::MAX_CONCURRENT_MOVES);
+        MoveSlots::beside(image, limit, can_advance, self.urgency(image))
+    }
+
+    /// Returns a check of whether a partition rejects writes until it gets another replica.
+    fn urgency<'a>(&self, image: &'a MetadataImage) -> impl Fn(GroupId) -> bool + use<'a> {
+        let (defaults, alive) = (self.defaults.at(image, None), self.alive(image));
+        move |group| lacks_replicas(image, &defaults, |broker| alive.contains(&broker), group)
     }
 
     /// Starts as many moves as there are free slots.

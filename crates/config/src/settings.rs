@@ -283,7 +283,7 @@ declare! {
     REPLICA_MOVE_RATE: Option<u64> = ("replica_move_rate", "CHRONIK_REPLICA_MOVE_RATE", integer(0, i64::MAX, 16 << 20), live);
 
     /// How many partitions a rebalance or a node removal moves at a time. As many may move at a time to replace
-    /// lost replicas.
+    /// lost replicas, and as many again if writes wait for them.
     MAX_CONCURRENT_MOVES: usize = ("max_concurrent_moves", "CHRONIK_MAX_CONCURRENT_MOVES", integer(1, 1024, 64), live);
 
     /// Rebalance replicas and leaders after a node joins. With `auto_repair`, also correct an uneven placement

@@ -91,6 +91,7 @@ async fn run_controller(node: Node, task: Task) {
         caller.clone(),
         node.maintenance.loads().clone(),
         live_config.clone(),
+        topic_defaults(&node.context.config),
         automation.clone(),
         node.context.voter_selector.clone(),
     );

@@ -1,7 +1,8 @@
 //! Move slots: how many moves may start, and which moves to cancel.
 //!
 //! A move cannot advance if a target broker is down or the partition has no leader. Such a move copies
-//! nothing and takes no slot. Moves that replace lost replicas never wait for other moves.
+//! nothing and takes no slot. Moves that replace lost replicas never wait for other moves. Those without which a
+//! partition rejects writes are *urgent*, and wait only for each other.
 //!
 //! A move to a node that remains down is cancelled and replanned to a live node. Only a move requested by an
 //! operator waits for the node.
@@ -11,7 +12,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use chronik_metadata::{BrokerId, MetadataImage, Partition, RepairPhase, Replica};
+use chronik_metadata::{
+    BrokerId, MetadataImage, Partition, RepairPhase, Replica, TopicDefaults, min_insync_replicas,
+};
 use chronik_raft::GroupId;
 use tokio::time::Instant;
 
@@ -23,6 +26,8 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many moves may be started now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct MoveSlots {
+    /// Urgent moves.
+    pub(super) urgent: usize,
     /// Moves that replace lost replicas.
     pub(super) repairs: usize,
     /// Moves of any other kind.
@@ -36,12 +41,29 @@ impl MoveSlots {
         image: &MetadataImage,
         limit: usize,
         can_advance: impl Fn(&Partition) -> bool,
+        is_urgent: impl Fn(GroupId) -> bool,
     ) -> Self {
         let moving = image.moves().filter_map(|group| image.partition(group).map(|(_, _, p)| p));
         let at_work: Vec<&Partition> = moving.filter(|p| can_advance(p)).collect();
         let repairs = at_work.iter().filter(|p| is_repair(image, p)).count();
-        Self { repairs: limit.saturating_sub(repairs), others: limit.saturating_sub(at_work.len()) }
+        let urgent = at_work.iter().filter(|p| is_urgent(p.group)).count();
+        let [urgent, repairs, others] =
+            [urgent, repairs, at_work.len()].map(|used| limit.saturating_sub(used));
+        Self { urgent, repairs, others }
     }
+}
+
+/// Whether a partition has fewer live replicas than `min.insync.replicas`.
+pub(super) fn lacks_replicas(
+    image: &MetadataImage,
+    defaults: &TopicDefaults,
+    is_alive: impl Fn(BrokerId) -> bool,
+    group: GroupId,
+) -> bool {
+    image.partition(group).is_some_and(|(topic, _, partition)| {
+        let live = partition.replicas.iter().filter(|r| is_alive(r.broker) && !image.is_lost(r));
+        (live.count() as i32) < min_insync_replicas(topic, partition, defaults)
+    })
 }
 
 /// Whether a move replaces a lost replica, or belongs to an automatic repair.
@@ -140,7 +162,7 @@ mod tests {
 
     fn move_slots(image: &MetadataImage, dead: BrokerId) -> (usize, usize) {
         let can_advance = |p: &Partition| newcomers(p).all(|r| r.broker != dead);
-        let MoveSlots { repairs, others } = MoveSlots::beside(image, 64, can_advance);
+        let MoveSlots { repairs, others, .. } = MoveSlots::beside(image, 64, can_advance, |_| false);
         (repairs, others)
     }
 
@@ -161,6 +183,15 @@ mod tests {
         image.apply(register(2, 22, Standing::Member)).unwrap();
         to(&mut image, 1..=60, &[1, 3]);
         assert_eq!(move_slots(&image, 0), (4, 4));
+    }
+
+    #[test]
+    fn only_urgent_moves_take_the_slots_of_urgent_moves() {
+        let mut image = cluster();
+        image.apply(register(2, 22, Standing::Member)).unwrap();
+        to(&mut image, 1..=64, &[1, 3]);
+        let slots = MoveSlots::beside(&image, 64, |_| true, |group| group <= 4);
+        assert_eq!(slots, MoveSlots { urgent: 60, repairs: 0, others: 0 });
     }
 
     #[test]
