@@ -77,10 +77,9 @@ impl LivePartition {
         self.state.lock().transactions().of(producer_id).ended
     }
 
-    /// The transactional producers that have not expired, by id.
+    /// The transactional producers by id, including those that have expired.
     pub fn participants(&self) -> Vec<(i64, Participant)> {
-        let state = self.state.lock();
-        state.transactions().participants().map(|id| (id, state.transactions().of(id))).collect()
+        self.state.lock().transactions().remembered().collect()
     }
 
     /// The open transactions, the oldest first.

@@ -3,6 +3,7 @@
 //!
 //! Must never: reject a request without the reason, or know an HTTP status.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_common::nearest;
@@ -16,6 +17,8 @@ use chronik_util::retry::Retriable;
 
 /// How long a change of the metadata may take.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(4);
+/// How many names a message lists.
+const MAX_LISTED: usize = 100;
 
 /// Why a service did not carry out an operator's request.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -266,6 +269,14 @@ pub(crate) fn already_undone(object: &str) -> ServiceError {
 /// Cuts a name that a caller has sent to a readable length.
 pub(crate) fn shortened(name: &str) -> String {
     name.chars().take(249).collect()
+}
+
+/// Lists names in a message, each once; `None` if there are none.
+pub(crate) fn listed(names: impl IntoIterator<Item = String>) -> Option<String> {
+    let all = BTreeSet::from_iter(names);
+    let more = (all.len() > MAX_LISTED).then(|| format!("and {} more", all.len() - MAX_LISTED));
+    let shown: Vec<_> = all.into_iter().take(MAX_LISTED).chain(more).collect();
+    (!shown.is_empty()).then(|| shown.join(", "))
 }
 
 pub(crate) fn topic_named<'a>(image: &'a MetadataImage, name: &str) -> Result<&'a Topic, ServiceError> {

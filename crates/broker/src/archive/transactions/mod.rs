@@ -24,7 +24,8 @@ use chronik_metadata::{AbortedAfter, CONSUMER_OFFSETS, TIMELINE_LEVEL, TRANSACTI
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::Archive;
-use crate::coordinators::transactions::{listed, producer_name};
+use crate::base::errors::listed;
+use crate::coordinators::transactions::producer_name;
 use survey::Survey;
 
 /// How many partitions are examined at the same time. Each may hold one object.

@@ -18,7 +18,6 @@ mod recovered;
 mod tests;
 mod unfinished;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::base::context::Context;
@@ -33,9 +32,6 @@ use markers::Markers;
 
 use crate::data::transaction_registrar::{Register, Registrar, Writer};
 pub(crate) use abandoned::start_tasks;
-
-/// The most producers that a warning names.
-const MAX_LISTED: usize = 100;
 
 /// The service for transactions.
 pub(crate) struct Transactions {
@@ -94,12 +90,4 @@ pub(crate) fn producer_name(producer_id: i64, transactional_id: Option<&str>) ->
         Some(id) => format!("'{}'", chronik_link::shown(id)),
         None => format!("producer {producer_id}"),
     }
-}
-
-/// Lists names in a warning, each once; `None` if there are none.
-pub(crate) fn listed(names: impl IntoIterator<Item = String>) -> Option<String> {
-    let all = BTreeSet::from_iter(names);
-    let more = (all.len() > MAX_LISTED).then(|| format!("and {} more", all.len() - MAX_LISTED));
-    let shown: Vec<_> = all.into_iter().take(MAX_LISTED).chain(more).collect();
-    (!shown.is_empty()).then(|| shown.join(", "))
 }

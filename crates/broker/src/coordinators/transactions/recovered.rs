@@ -15,7 +15,8 @@ use serde::{Deserialize, Serialize};
 use tracing::warn;
 
 use super::unfinished::{Inquiry, Unfinished};
-use super::{Transactions, listed, producer_name};
+use super::{Transactions, producer_name};
+use crate::base::errors::listed;
 use crate::base::tasks::Task;
 use crate::coordinators::state_topic::StateTopic;
 use crate::data::transaction_registrar::in_doubt;

@@ -23,6 +23,8 @@ pub(super) struct LastMarkers {
     /// `None` if the partition has lost nothing.
     pub(super) recovered_ms: Option<i64>,
     pub(super) serials: Serials,
+    /// The producers among them that have expired in the partition. A coordinator may have forgotten them too.
+    pub(super) expired: BTreeSet<i64>,
 }
 
 impl LastMarkers {
@@ -50,6 +52,7 @@ impl Evidence {
             let since = markers.newest() - UNKNOWN_PRODUCER_MAX_AGE_MS;
             for (&producer, &last) in &markers.serials {
                 if last > since
+                    && !markers.expired.contains(&producer)
                     && !result.known.contains(&producer)
                     && !self.is_aborted(markers, producer, last)
                 {
@@ -145,8 +148,11 @@ impl<'e> Comparison<'e> {
         }
     }
 
-    /// The result, after the last record of a log that `is_recovered` or has lost nothing.
-    pub(super) fn finish(mut self, is_recovered: bool) -> Discrepancies {
+    /// The result, after the last record of a log that begins at `start`. `recovered_end` is its end at its recovery,
+    /// if it had one.
+    pub(super) fn finish(mut self, start: i64, recovered_end: Option<i64>) -> Discrepancies {
+        // After a rewrite, the log no longer shows which decisions it had at the recovery.
+        let is_recovered = recovered_end.is_some_and(|end| start == 0 || start < end);
         for markers in &self.evidence.partitions {
             for (&producer, &last) in &markers.serials {
                 let Some(History { id, decided, .. }) = self.producers.get(&producer) else { continue };
@@ -169,19 +175,26 @@ mod tests {
 
     /// The suspect serials of a partition that is recovered at the time 45, after commits with these serials.
     fn suspects(commits: &[i64], last_marker: i64, aborted_after: Option<i64>) -> Option<(i64, i64)> {
-        let partition = ("a".to_owned(), 0);
-        let partitions = Partitions::from([partition.clone()]);
-        let markers = LastMarkers { partition, recovered_ms: Some(45), serials: [(1, last_marker)].into() };
         let aborted_after = aborted_after.into_iter().map(|serial| (1, serial)).collect();
-        let evidence = Evidence { partitions: vec![markers], aborted_after };
-        let (mut comparison, mut state) = (Comparison::new(&evidence), Transaction::new(1, None, 1000));
+        compare(commits, 0, &Evidence { partitions: vec![markers(last_marker)], aborted_after })
+    }
+
+    fn markers(last: i64) -> LastMarkers {
+        let (partition, serials) = (("a".to_owned(), 0), [(1, last)].into());
+        LastMarkers { partition, recovered_ms: Some(45), serials, expired: BTreeSet::new() }
+    }
+
+    /// The coordinator's log begins at `start`, and ended at the offset 5 when it was recovered.
+    fn compare(commits: &[i64], start: i64, evidence: &Evidence) -> Option<(i64, i64)> {
+        let partitions = Partitions::from([evidence.partitions[0].partition.clone()]);
+        let (mut comparison, mut state) = (Comparison::new(evidence), Transaction::new(1, None, 1000));
         for &serial in commits {
             state.add(state.producer, &partitions, serial).unwrap();
             state.end(state.producer, Outcome::Commit, Protocol::Older, None).unwrap();
             comparison.add("id", &state, serial > 45);
             state.ending = None;
         }
-        let mut result = comparison.finish(true);
+        let mut result = comparison.finish(start, Some(5));
         evidence.add_unknown(&mut result);
         result.suspects.get(&1).map(|suspect| (suspect.first, suspect.last))
     }
@@ -199,5 +212,14 @@ mod tests {
         assert_eq!(suspects(&[10, 20, 50], 20, None), None);
         assert_eq!(suspects(&[10, 20], 10, Some(10)), None);
         assert_eq!(suspects(&[10], 20, Some(10)), None);
+    }
+
+    #[test]
+    fn neither_an_expired_producer_nor_a_later_rewrite_is_a_loss() {
+        let evidence = |markers| Evidence { partitions: vec![markers], aborted_after: Serials::new() };
+        let expired = evidence(LastMarkers { expired: [1].into(), ..markers(20) });
+        assert_eq!(compare(&[10, 20], 0, &expired), None);
+        assert_eq!(compare(&[], 0, &expired), None, "the coordinator has forgotten it too");
+        assert_eq!(compare(&[50], 5, &evidence(markers(20))), None);
     }
 }

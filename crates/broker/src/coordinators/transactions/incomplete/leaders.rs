@@ -24,13 +24,13 @@ const READ_BYTES: usize = 1 << 20;
 /// The search for a partition's last markers ends after it has read this much.
 const SEARCH_BYTES: usize = 16 << 20;
 
-/// Requests the last markers of the transactions that began up to a time.
+/// Requests the last markers of the transactions that began up to a time, and the ids of the expired producers.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct MarkersRequest(pub(super) Vec<GroupId>, pub(super) i64);
 
 impl JsonCall for MarkersRequest {
     const METHOD: Method = Method::SurvivingMarkers;
-    type Reply = BTreeMap<GroupId, Serials>;
+    type Reply = BTreeMap<GroupId, (Serials, BTreeSet<i64>)>;
 }
 
 impl LeaderCall for MarkersRequest {}
@@ -62,10 +62,12 @@ impl Transactions {
     pub(crate) async fn report_markers(
         self: Arc<Self>,
         MarkersRequest(groups, until_ms): MarkersRequest,
-    ) -> Result<BTreeMap<GroupId, Serials>, String> {
+    ) -> Result<BTreeMap<GroupId, (Serials, BTreeSet<i64>)>, String> {
         let mut reply = BTreeMap::new();
         for (partition, recovered_end) in self.ready(&groups).await? {
-            reply.insert(partition.id(), last_serials(&partition, recovered_end, until_ms).await);
+            let expired = partition.participants().into_iter().filter(|(_, known)| known.last_batch < 0);
+            let expired = expired.map(|(producer, _)| producer).collect();
+            reply.insert(partition.id(), (last_serials(&partition, recovered_end, until_ms).await, expired));
         }
         Ok(reply)
     }
@@ -89,7 +91,7 @@ impl Transactions {
                 });
             };
             read_batches(&partition, start..end, &mut visit).await?;
-            reply.insert(partition.id(), comparison.finish(recovered_end.is_some()));
+            reply.insert(partition.id(), comparison.finish(start, recovered_end));
         }
         Ok(reply)
     }

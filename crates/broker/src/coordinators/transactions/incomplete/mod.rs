@@ -10,7 +10,7 @@ mod comparison;
 mod leaders;
 mod rewinds;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,8 +25,8 @@ use chronik_status::views::rewind_command;
 use chronik_util::screen::visible;
 use tracing::warn;
 
-use super::{Transactions, listed, producer_name};
-use crate::base::errors::TIMEOUT;
+use super::{Transactions, producer_name};
+use crate::base::errors::{TIMEOUT, listed};
 use crate::base::tasks::Task;
 use comparison::{Discrepancies, Evidence, LastMarkers, Serials, Suspect};
 use leaders::{ComparisonRequest, MarkersRequest, RewindsRequest};
@@ -100,10 +100,10 @@ impl Transactions {
         let mut result = Discrepancies::default();
         for groups in groups.chunks(AT_ONCE) {
             let serials = self.call_all(groups, TIMEOUTS, |led| MarkersRequest(led, until_ms)).await?;
-            let markers = |(group, serials)| {
+            let markers = |(group, (serials, expired))| {
                 let (topic, index, _) = image.partition(group)?;
                 let recovered_ms = recovery(group).map(|it| it.at_ms);
-                Some(LastMarkers { partition: (topic.name.clone(), index), recovered_ms, serials })
+                Some(LastMarkers { partition: (topic.name.clone(), index), recovered_ms, serials, expired })
             };
             let partitions = serials.into_iter().filter_map(markers).collect();
             let evidence = Evidence { partitions, aborted_after: aborted_after.clone() };
@@ -149,8 +149,12 @@ impl Transactions {
         partitions: &Partitions,
         timeouts: Timeouts,
     ) -> Result<Vec<String>, String> {
-        let empty =
-            |partition| LastMarkers { partition, recovered_ms: Some(i64::MAX), serials: Serials::new() };
+        let empty = |partition| LastMarkers {
+            partition,
+            recovered_ms: Some(i64::MAX),
+            serials: Serials::new(),
+            expired: BTreeSet::new(),
+        };
         let partitions = partitions.iter().cloned().map(empty).collect();
         let mut result = Discrepancies::default();
         self.compare(&Evidence { partitions, aborted_after: Serials::new() }, timeouts, &mut result).await?;
