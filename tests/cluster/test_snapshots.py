@@ -211,6 +211,7 @@ def test_a_log_of_another_history_is_copied_again_without_the_throttle(topic):
 
 def test_a_clone_runs_beside_its_original_and_never_contacts_it(topic):
     with clusters.Cluster(3) as original, contextlib.closing(clusters.Cluster(2)) as clone:
+        create(original, "only-on-3", [3])
         expected = stagger(original, checker.create(original, topic))[:2]
         for node in clone.nodes:
             copy(original.node(node.id).directory / "snapshot", node.data)
@@ -218,6 +219,7 @@ def test_a_clone_runs_beside_its_original_and_never_contacts_it(topic):
         first.write_config([first, original.node(2)])
         assert "an address of the original" in mark(first, "mark-cloned", "--accept-loss", status=1)
         first.write_config(clone.nodes)
+        assert "so they begin empty: only-on-3-0." in mark(first, "mark-cloned", "--lost", 3)
 
         # While the original is down, only the clone could connect to its ports.
         for node in original.nodes:

@@ -113,6 +113,12 @@ def test_a_rollback_continues_in_a_new_timeline_and_the_earlier_one_stays_until_
         assert "--cluster-id" in cluster.nodes[0].ctl("restore", "plain", "--as", "old", "--at", "1h").stderr
         assert findings(cluster)["archive_forked"]["objects"] == [earlier]
 
+        topic_id = ctl(cluster, "topic", "describe", "tiered")["topic_id"]
+        min(store.glob(f"{timeline(cluster)}/log/{topic_id}/0/*")).unlink()
+        cluster.nodes[0].ctl("backup", "verify", "tiered")
+        until(lambda: "archive_incomplete" in findings(cluster), "the loss is found", SECONDS)
+        assert "lacks records of tiered-0" in cluster.nodes[0].ctl("backup", "abandon", earlier, "--yes").stderr
+
         ctl(cluster, "topic", "delete", "tiered", "--yes")
         [erasure] = ctl(cluster, "topic", "purge", "tiered", "--yes", codes=[10])["topics"]
         assert f"backup abandon {earlier}" in erasure["unverified"][0]

@@ -115,7 +115,11 @@ impl BackupAdmin for Node {
     }
 
     fn abandon_timeline(&self, name: String, request: TimelineRequest) -> ResponseFuture<ChangedTimeline> {
-        respond(&self.archive, async move |archive| archive.abandon(&name, request).await)
+        let status = self.status.clone();
+        respond(&self.archive, async move |archive| {
+            let snapshot = status.snapshot_for_operator().await?;
+            archive.abandon(&name, chronik_status::views::incomplete_archives(&snapshot), request).await
+        })
     }
 
     fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<LogVerification> {

@@ -166,17 +166,22 @@ fn about_timelines(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     );
 }
 
+/// The partitions of which the store has lost the only copy of some records.
+pub fn incomplete_archives(snapshot: &ClusterSnapshot) -> Vec<String> {
+    let archives = snapshot.reports.values().filter_map(|known| known.node.archive.as_ref());
+    let groups = archives.flat_map(|archive| &archive.incomplete);
+    let partitions = groups.filter_map(|group| snapshot.image.partition(*group));
+    partitions.map(|(topic, index, _)| name(&topic.name, index)).collect()
+}
+
 /// Adds the partitions of which the store has lost records, and the nodes that use another store.
 fn about_losses(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let archives =
         || snapshot.reports.iter().filter_map(|(id, known)| Some((*id, known.node.archive.as_ref()?)));
-    let incomplete = archives()
-        .flat_map(|(_, archive)| &archive.incomplete)
-        .filter_map(|group| snapshot.image.partition(*group));
     findings.add(
         "archive_incomplete",
         Severity::Critical,
-        incomplete.map(|(topic, index, _)| name(&topic.name, index)).collect(),
+        incomplete_archives(snapshot),
         |n| format!("records of {n} are missing from the object store, which had the only copy: consumers stop at the gap"),
         "backup verify",
     );

@@ -25,7 +25,7 @@ mod tolerance;
 mod topics;
 mod transactions;
 
-pub use backup::backup;
+pub use backup::{backup, incomplete_archives};
 pub use clients::{OVERDUE, UNSUPPORTED_REPORTED};
 pub use health::health;
 pub(super) use health::{is_reported_by_nodes, verdict};

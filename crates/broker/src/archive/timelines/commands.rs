@@ -5,7 +5,7 @@ use chronik_common::nearest;
 
 use crate::archive::Archive;
 use crate::archive::restore::lost;
-use crate::base::errors::{ServiceError, TIMEOUT, conflict, shortened, unknown};
+use crate::base::errors::{ServiceError, TIMEOUT, conflict, listed, shortened, unknown};
 use chronik_archive::gc::expired::store_time_ms;
 use chronik_archive::timelines::{self, IN_USE_MS};
 use chronik_cluster::now_ms;
@@ -28,10 +28,12 @@ impl Archive {
         Ok(ChangedTimeline::new(after.timeline().filter(|_| !request.dry_run).unwrap_or(&planned), true))
     }
 
-    /// Lets retention and purges delete from another timeline of this cluster.
+    /// Lets retention and purges delete from another timeline of this cluster, unless the current one lacks records of
+    /// the `incomplete` partitions.
     pub(crate) async fn abandon(
         &self,
         name: &str,
+        incomplete: Vec<String>,
         request: TimelineRequest,
     ) -> Result<ChangedTimeline, ServiceError> {
         let (store, image) = (self.store_for_operators().await?, self.context.current_image().await?);
@@ -48,6 +50,13 @@ impl Archive {
                 "choose another timeline that begins with this cluster's id: see chronikctl backup list";
             return Err(conflict("invalid_request", detail, hint));
         };
+        if let Some(partitions) = listed(incomplete) {
+            let detail = format!("the current timeline lacks records of {partitions}, which {name} may have");
+            let hint = format!(
+                "restore these topics with --cluster-id {name} if you need the records; then trim or delete the originals"
+            );
+            return Err(conflict("archive_incomplete", detail, hint));
+        }
         let store = self.own_store().await.map_err(|e| lost(&e))?;
         let store_ms = store_time_ms(&store, current, (self.context.new_id)()).await.map_err(|e| lost(&e))?;
         let last_write_ms = timelines::last_write_ms(&store, name).await.map_err(|e| lost(&e))?;

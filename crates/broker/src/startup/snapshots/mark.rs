@@ -11,6 +11,7 @@ use chronik_metadata::{BrokerId, MetadataImage, TIMELINE_LEVEL, TRANSACTION_STAT
 use chronik_raft::METADATA_GROUP;
 
 use super::read_metadata;
+use crate::base::errors;
 use crate::startup::host::Host;
 use crate::startup::member::{configured_peers, known_levels};
 use crate::startup::metadata_recovery::{RecoveryError, check_user};
@@ -114,6 +115,12 @@ fn consequences(image: Option<&MetadataImage>, purpose: SnapshotUse, lost: &[Bro
             "These nodes are removed, with the records that only they have: {}.",
             listed(lost)
         );
+        if let Some(partitions) = image.and_then(|image| errors::listed(only_on(image, lost))) {
+            let _ = writeln!(
+                text,
+                "Warning: in this snapshot, no other node has these partitions, so they begin empty: {partitions}."
+            );
+        }
     }
     if image.is_some_and(|image| image.level() < TIMELINE_LEVEL) {
         let _ =
@@ -123,6 +130,17 @@ fn consequences(image: Option<&MetadataImage>, purpose: SnapshotUse, lost: &[Bro
         text += SPLIT;
     }
     text + UNDONE
+}
+
+/// The partitions that have all their replicas on these nodes.
+fn only_on(image: &MetadataImage, nodes: &[BrokerId]) -> Vec<String> {
+    let partitions = image.topics().flat_map(|topic| {
+        topic.partitions.iter().enumerate().map(move |(index, partition)| (topic, index, partition))
+    });
+    partitions
+        .filter(|(_, _, partition)| partition.members().all(|replica| nodes.contains(&replica.broker)))
+        .map(|(topic, index, _)| format!("{}-{index}", topic.name))
+        .collect()
 }
 
 fn check(
