@@ -12,7 +12,8 @@ pub const RECOVER_PARTITIONS: Endpoint<RecoveryRequest, RecoveryReport, 0> = End
     "/admin/v1/recovery",
     Access::Operator,
     &[Resource::Node(Scope::Body("lost")), Resource::Topic(Scope::Any), Resource::Transaction(Scope::Any)],
-);
+)
+.slow();
 
 pub(super) const ACTIONS: &[AuditAction] =
     &[AuditAction::new("partitions.recover").phrase("recovered").hazard(Hazard::UncleanRecovery)];
