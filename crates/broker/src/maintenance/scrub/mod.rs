@@ -8,9 +8,9 @@
 //!    the entries that were committed when the turn began, a [`PIECE`] at a time, and pauses after each: see `scrub_rate`.
 //!    Each replica delays its response for the bytes that its disk has read, which are many more for unsorted records.
 //! 2. It asks the nodes of all replicas for one checksum of these entries, read from the disk ([`reading`]). What one of them has
-//!    purged is left out. A node that does not answer, or is older than this call, is not compared, and the group is scrubbed
-//!    again soon. Compacted entries differ in their bytes, so replicas that have completed the same cleaning compare the offsets
-//!    of the records in them.
+//!    purged is left out. A node that does not answer, is older than this call, or may still have uncommitted entries of an
+//!    earlier term there, is not compared, and the group is scrubbed again soon. Compacted entries differ in their bytes, so
+//!    replicas that have completed the same cleaning compare the offsets of the records in them.
 //! 3. [`verdict`] decides. If an entry fails its own checksum, [`repair`](super::repair) replaces the
 //!    replica, as it always does. If intact copies differ, the leader finds the first entry that does, and
 //!    notifies all nodes of the group.
@@ -39,7 +39,7 @@ use futures::FutureExt;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
-use tracing::error;
+use tracing::{error, warn};
 
 use super::Maintenance;
 use crate::base::tasks::Task;
@@ -84,6 +84,9 @@ pub(crate) struct ChecksumRequest {
     /// The replica that is meant.
     replica: Replica,
     entries: Range<u64>,
+    /// The term of the last of them in the leader's log; absent up to 2.5.
+    #[serde(default)]
+    last_term: Option<u64>,
     /// The records before this offset are being cleaned, by each replica when it has time: their bytes are not compared.
     #[serde(default)]
     cleaned_below: i64,
@@ -205,12 +208,18 @@ impl Maintenance {
     /// Asks all replicas for the checksum of these entries.
     async fn compare(&self, group: &Group, entries: Range<u64>) -> Verdict {
         let (cleaned_below, clean) = (self.cleaned_below(group.id()), self.clean_range(group.id()));
-        let readers = self.read_replicas(group);
+        let (readers, last_term) = (self.read_replicas(group), reading::last_term(group.log(), &entries));
         let responses =
             group.voters().into_iter().chain(readers.iter().copied().map(raft_id)).map(|member| {
                 let (id, replica) = (group.id(), replica(member));
-                let question =
-                    ChecksumRequest { group: id, replica, entries: entries.clone(), cleaned_below, clean };
+                let question = ChecksumRequest {
+                    group: id,
+                    replica,
+                    entries: entries.clone(),
+                    last_term,
+                    cleaned_below,
+                    clean,
+                };
                 let response = self.context.caller.call_node(member.broker(), question, TIMEOUT);
                 async move { (member.broker(), response.await.unwrap_or(ChecksumResponse::Missing)) }
             });
@@ -232,9 +241,19 @@ impl Maintenance {
             entries = if is_before { entries.start..middle } else { middle..entries.end };
         }
         let Verdict::Differ(copies) = self.compare(group, entries.clone()).await else { return None };
-        let EntryHeader { id, base, count, .. } = headers(group.log(), entries).await.ok()?.pop()?;
+        let EntryHeader { id, kind, base, count, .. } = headers(group.log(), entries).await.ok()?.pop()?;
         let (from_offset, end_offset) = (base as i64, (base + u64::from(count)) as i64);
         let Copies { nodes: copies, is_decided } = copies;
+        warn!(
+            group = group.id(),
+            entry = id.index,
+            term = id.term,
+            kind,
+            from_offset,
+            end_offset,
+            ?copies,
+            "replicas differ"
+        );
         Some(Divergence {
             entry: id.index,
             difference: Difference { from_offset, end_offset, copies, is_decided },
@@ -293,13 +312,16 @@ impl Maintenance {
 
     /// Reads what this node's replica has of some entries. `None` if the replica that is meant does not run here.
     async fn local_checksums(&self, question: ChecksumRequest) -> Option<ChecksumResponse> {
-        let ChecksumRequest { group, replica, entries, cleaned_below, clean } = question;
+        let ChecksumRequest { group, replica, entries, last_term, cleaned_below, clean } = question;
         let group = self.context.groups.get(group).filter(|group| group.me() == raft_id(replica))?;
         // The leader did not know yet what it is to clean.
         if self.cleaned_below(group.id()) > cleaned_below {
             return None;
         }
         let log = group.log().clone();
+        if !reading::is_committed(&log, &entries, last_term, group.applied().map(|(_, index)| index)) {
+            return Some(ChecksumResponse::Missing);
+        }
         let clean = clean.filter(|clean| self.clean_range(group.id()) == Some(*clean));
         let clean_from = clean.map(|clean| clean.from as u64);
         let read = move |log: &GroupLog| reading::read(log, entries, cleaned_below as u64, clean_from);

@@ -16,6 +16,23 @@ use super::verdict::ChecksumResponse;
 use chronik_log::{Chunk, visit_offsets};
 use chronik_wal::{Entry, EntryHeader, GroupLog, LogId, WalError};
 
+/// The term of the last of these entries; `None` if the log lacks it.
+pub(super) fn last_term(log: &GroupLog, entries: &Range<u64>) -> Option<u64> {
+    Some(log.id_at(entries.end.checked_sub(1)?).ok()??.term)
+}
+
+/// Whether this replica's entries are the committed ones: it has applied them, or the last has the leader's term. A replica that
+/// returns to its group can have uncommitted entries at the same indexes, until the leader replaces them.
+pub(super) fn is_committed(
+    log: &GroupLog,
+    entries: &Range<u64>,
+    leaders_term: Option<u64>,
+    applied: Option<u64>,
+) -> bool {
+    applied.is_some_and(|applied| applied + 1 >= entries.end)
+        || leaders_term.is_some() && last_term(log, entries) == leaders_term
+}
+
 /// Reads these entries, and returns this replica's response about them, and how many bytes of bodies it has read.
 /// Those before the offset `cleaned_below` must be intact, and their bytes do not count. If the replica is clean from the
 /// offset `clean_from` on, the offsets of their records are summed up separately.
@@ -145,6 +162,17 @@ mod tests {
         assert_eq!(response(1, b"a", Some(0)), response(1, b"b", Some(0)), "the bytes may differ");
         assert_ne!(response(1, b"a", Some(0)), response(2, b"a", Some(0)), "a removed record is back");
         assert_eq!(response(1, b"a", None), response(2, b"a", None), "one replica is still cleaning");
+    }
+
+    #[test]
+    fn uncommitted_entries_of_an_earlier_term_are_not_compared() {
+        let dir = tempfile::tempdir().unwrap();
+        let (_wal, log) = log(dir.path(), |_| {});
+        assert!(!is_committed(&log, &(0..9), Some(4), Some(7)), "the leader has replaced entry 8");
+        assert!(is_committed(&log, &(0..9), Some(4), Some(8)), "an applied entry must not differ");
+        assert!(is_committed(&log, &(0..9), Some(3), None));
+        assert!(!is_committed(&log, &(0..9), None, Some(7)), "an older leader names no term");
+        assert!(!is_committed(&log, &(0..10), None, Some(8)));
     }
 
     #[test]
