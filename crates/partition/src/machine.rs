@@ -12,6 +12,7 @@ use super::LivePartition;
 use super::copying::is_copied;
 use chronik_log::{AppliedEntry, PartitionState, Position};
 use chronik_raft::{Applied, Payload, RaftNodeId, Reply, StateMachine};
+use chronik_util::invariant;
 
 /// The state machine that a partition's Raft group applies its entries to.
 pub struct PartitionMachine(pub Arc<LivePartition>);
@@ -39,19 +40,20 @@ impl PartitionMachine {
             count: u64::from(command.count),
             body: command.body.chunks(),
         };
-        match state.apply(&applied) {
-            Ok(0) => {}
-            Ok(_) if is_copied(command.body.chunks()) => {}
-            Ok(batches) => error!(
-                group = self.0.id,
-                index = entry.index,
-                batches,
-                "producer batches out of sequence reached the log; unless the topic is compacted, and what came between was cleaned, please \
-                 report this"
-            ),
-            Err(e) => return Err(e.to_string()),
-        }
+        let out_of_sequence = state.apply(&applied).map_err(|e| e.to_string())?;
+        drop(state);
+        // Compaction leaves gaps in the sequences, so only the leader that has accepted the batches can check them.
+        invariant!(
+            out_of_sequence == 0 || is_copied(command.body.chunks()) || !self.leads_in(entry.term),
+            "the leader of group {} has accepted {out_of_sequence} batches out of sequence in entry {}",
+            self.0.id,
+            entry.index
+        );
         Ok(Reply::BaseOffset(command.base))
+    }
+
+    fn leads_in(&self, term: u64) -> bool {
+        self.0.group.load().as_ref().is_some_and(|group| group.leads() == Some(term))
     }
 }
 
