@@ -3,6 +3,7 @@
 //! The process is a tokio runtime of its own with paused time, so all its tasks end at once when it is killed, and its clock can be
 //! slow, fast, or stand still.
 
+use std::cell::Cell;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -30,7 +31,7 @@ use crate::drive::Drive;
 use crate::link::{self, Uplink};
 use crate::network::{MachineId, Network};
 use crate::store::SharedStore;
-use crate::system;
+use crate::{errors, system};
 
 /// How long the service manager waits before it starts a process again.
 pub const STARTED_AGAIN_AFTER: Duration = Duration::from_secs(1);
@@ -44,6 +45,8 @@ pub struct Machine {
     disk: MemoryDisk,
     /// Whether the disk has lost something that was synced to it.
     has_rotted: bool,
+    /// Whether the disk has been full, has rejected writes, or comes from a snapshot.
+    has_had_disk_fault: Cell<bool>,
     process: Option<Process>,
     /// How often the machine was started.
     life: u64,
@@ -165,6 +168,7 @@ impl Machine {
             random: StdRng::seed_from_u64(seed),
             disk: MemoryDisk::default(),
             has_rotted: false,
+            has_had_disk_fault: Cell::new(false),
             process: None,
             life: 0,
             starts_at: None,
@@ -347,12 +351,14 @@ impl Machine {
         assert!(self.process.is_none(), "a disk is not taken out of a machine that runs");
         self.disk = MemoryDisk::default();
         self.has_rotted = false;
+        self.has_had_disk_fault.set(false);
     }
 
     /// Kills the process, and replaces the disk by another one, which counts as sound.
     pub fn insert_disk(&mut self, disk: MemoryDisk) {
         self.end_process(disk);
         (self.has_rotted, self.starts_at) = (false, None);
+        self.has_had_disk_fault.set(true);
     }
 
     /// Returns the disk itself, which no longer counts as sound.
@@ -377,11 +383,13 @@ impl Machine {
 
     /// Lets the disk reject every change after so many more, until the process is started again.
     pub fn fail_disk_after(&self, changes: u64) {
+        self.has_had_disk_fault.update(|before| before || changes < u64::MAX);
         self.disk.fail_after(changes);
     }
 
     /// Fills the disk until `free` bytes are left. `None` frees it again.
     pub fn set_free_space(&self, free: Option<u64>) {
+        self.has_had_disk_fault.update(|before| before || free.is_some());
         self.disk.set_free_space(free);
     }
 
@@ -435,7 +443,9 @@ impl Machine {
         let process = self.process.as_mut()?;
         process.ran_until += time.mul_f64(1.0 + f64::from(self.drift) / 1e6);
         let until = process.ran_until;
-        process.runtime.block_on(async move { tokio::time::sleep_until(until).await });
+        errors::watch(self.id, now, self.has_rotted || self.has_had_disk_fault.get(), || {
+            process.runtime.block_on(async move { tokio::time::sleep_until(until).await });
+        });
         let ending = process.life.ending.lock().take()?;
         match &ending {
             Ending::Stopped => {}

@@ -23,6 +23,7 @@
 //! - [`verdicts`]: a run that checks a link's verdicts against [`kafka_model`], a source with Kafka's faults.
 //! - [`sweep`]: each kind of [`damage`] to each kind of file.
 //! - [`admin`]: each operation of the admin API during changes of leader, and with a node down.
+//! - [`errors`]: the errors that a node may log.
 //! - [`system`]: the clock and the random numbers of everything else in this process.
 
 #![allow(clippy::expect_used, clippy::panic, reason = "whoever simulates wants to know at once")]
@@ -36,6 +37,7 @@ mod cluster;
 mod damage;
 mod dns;
 mod drive;
+mod errors;
 mod expiry;
 mod groups;
 mod health;
@@ -68,6 +70,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use clap::Parser;
+use tracing_subscriber::Layer;
+use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
 
 use run::{Plan, run};
 use trace::Trace;
@@ -181,9 +187,11 @@ struct Args {
 
 fn main() -> ExitCode {
     let args = Args::parse();
-    if let Some(level) = args.log {
-        tracing_subscriber::fmt().with_max_level(level).with_writer(std::io::stderr).with_ansi(false).init();
-    }
+    let log = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false);
+    tracing_subscriber::registry()
+        .with(errors::layer())
+        .with(log.with_filter(LevelFilter::from(args.log)))
+        .init();
     system::seed(args.seed);
     std::thread::spawn(watch);
     let usual = panic::take_hook();
@@ -251,8 +259,12 @@ fn simulate(args: &Args) -> ExitCode {
         let outcome = run(plan, &trace);
         (outcome.to_string(), outcome.display().to_string(), outcome.is_good())
     };
-    let is_good = is_good && !HAS_PANICKED.load(Ordering::Relaxed);
+    let errors = errors::unexpected();
+    let is_good = is_good && errors.is_empty() && !HAS_PANICKED.load(Ordering::Relaxed);
     println!("{line}");
+    for error in errors {
+        println!("{error}");
+    }
     if !is_good || !args.quiet {
         println!("{details}");
     }

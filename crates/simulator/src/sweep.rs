@@ -147,7 +147,7 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
     let log = Arc::new(Log::default());
     let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(log.clone()).finish();
     let filter = Targets::new().with_target("chronik", tracing::Level::WARN);
-    let _capture = tracing::subscriber::set_default(subscriber.with(filter));
+    let _capture = tracing::subscriber::set_default(subscriber.with(filter).with(crate::errors::layer()));
     let mut cluster = Cluster::new(3, plan.seed, trace.clone(), None);
     cluster.machines.values_mut().for_each(|machine| machine.reinstall(chronik_metadata::LEVELS.newest));
     let mut sweep = Sweep { cluster, clients: Clients::new(), log, random: StdRng::seed_from_u64(plan.seed) };
