@@ -1,7 +1,8 @@
 //! What `chronik-server` and `chronikctl` share: the client of the admin API, the commands that both programs have, and
 //! their output.
 //!
-//! Items of other crates are re-exported by name, because a release freezes every public path.
+//! It re-exports single items and a few modules of other crates, but no whole crate, because a release freezes every
+//! public path.
 
 pub mod admin;
 mod download;
