@@ -163,6 +163,9 @@ pub struct NodeReport {
     /// The place in the source code at which the node has panicked, if that was within the last hour.
     #[prost(string, optional, tag = "54")]
     pub recent_panic: Option<String>,
+    /// The places in the source code of the invariants that the node has violated within the last hour.
+    #[prost(string, repeated, tag = "153")]
+    pub violated_invariants: Vec<String>,
     /// Present while most clocks, including this node's, are far behind the lower bound of time.
     #[prost(message, optional, tag = "141")]
     pub clocks_behind: Option<ClocksBehindReport>,

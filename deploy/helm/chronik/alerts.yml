@@ -210,12 +210,12 @@ groups:
           next: "chronikctl health"
 
       - alert: ChronikTaskFailing
-        expr: max by (code) (chronik_health_finding{code=~"task_failing|node_panicked"}) > 0
+        expr: max by (code) (chronik_health_finding{code=~"task_failing|node_panicked|invariant_violated"}) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "Background work of a node keeps failing, or a node has panicked: {{ $labels.code }}"
+          summary: "Background work of a node keeps failing, or a node has met a bug: {{ $labels.code }}"
           next: "chronikctl health"
 
       - alert: ChronikNodeOverloaded

@@ -71,7 +71,7 @@ pub struct Finding {
     /// `dead_letter_topic_unusable`, `clocks_behind`, `node_not_serving`,
     /// `certificate_unusable`, `stuck_groups`, `inactive_groups`, `node_starting`, `node_not_reporting`,
     /// `task_failing`, `node_panicked`, `rack_tolerance_reduced`, `no_fault_tolerance`, `too_few_racks`,
-    /// `voter_unregistered`, `sorting_lags`.
+    /// `voter_unregistered`, `sorting_lags`, `invariant_violated`.
     pub code: String,
     /// The severity.
     pub severity: Severity,

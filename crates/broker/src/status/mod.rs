@@ -346,6 +346,7 @@ impl StatusService {
             failing_tasks: self.failing_tasks(),
             is_optimised: Some(crate::base::resources::IS_OPTIMISED),
             recent_panic: tasks::recent_panic(),
+            violated_invariants: tasks::violated_invariants(),
             open_ports: self.context.config.open_ports().iter().map(ToString::to_string).collect(),
             certificate_expires_ms: self.ports.certificate_expires_ms(),
             certificate_problems: self.ports.certificate_problems(system_ms()),

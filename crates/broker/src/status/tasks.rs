@@ -1,17 +1,17 @@
-//! The background tasks and the panics of a node, in its report and its metrics.
+//! The background tasks, the panics and the violated invariants of a node, in its report and its metrics.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin::TaskMetrics;
-use chronik_util::panics;
+use chronik_util::{invariants, panics};
 
 use super::{StatusService, finding_events, health_history, load_history, write_rates};
 use crate::base::tasks::TaskStatus;
 use crate::data::history::History;
 
-/// How long a panic is a health finding.
-const PANIC_MAX_AGE: Duration = Duration::from_hours(1);
+/// How long a panic or a violated invariant is a health finding.
+const BUG_MAX_AGE: Duration = Duration::from_hours(1);
 
 impl StatusService {
     /// Starts the tasks that record the last hour, the rates of partitions and the events of findings.
@@ -40,5 +40,10 @@ impl StatusService {
 
 /// The place in the source code of the last panic, if that was recent.
 pub(super) fn recent_panic() -> Option<String> {
-    panics::so_far().filter(|all| all.last_at.elapsed() < PANIC_MAX_AGE).map(|all| all.last_location)
+    panics::so_far().filter(|all| all.last_at.elapsed() < BUG_MAX_AGE).map(|all| all.last_location)
+}
+
+/// The places in the source code of the invariants that were violated recently.
+pub(super) fn violated_invariants() -> Vec<String> {
+    invariants::recently_violated(BUG_MAX_AGE)
 }

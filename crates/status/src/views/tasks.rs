@@ -1,4 +1,4 @@
-//! Findings about the background tasks of the nodes.
+//! Findings about the background tasks of the nodes, and the bugs that they have met.
 
 use chronik_admin_types::v1::Severity;
 
@@ -37,6 +37,16 @@ pub(super) fn about_tasks(findings: &mut Findings, snapshot: &ClusterSnapshot) {
         Severity::Warning,
         panics.map(|(node, location)| format!("node {node}: at {location}")).collect(),
         |n| format!("{n} with a panic in the last hour; this is a bug, so please report it"),
+        "debug bundle",
+    );
+    let violating = reports().filter(|(_, report)| !report.violated_invariants.is_empty());
+    findings.add(
+        "invariant_violated",
+        Severity::Warning,
+        violating
+            .map(|(node, report)| format!("node {node}: at {}", report.violated_invariants.join(", ")))
+            .collect(),
+        |n| format!("{n} with a failed internal check in the last hour; this is a bug, so please report it"),
         "debug bundle",
     );
 }

@@ -410,6 +410,13 @@ fn a_failing_task_and_a_panic_degrade_the_cluster() {
 }
 
 #[test]
+fn a_violated_invariant_degrades_the_cluster() {
+    let mut snapshot = cluster_snapshot();
+    change_node_report(&mut snapshot, 3, |report| report.violated_invariants = vec!["src/lib.rs:1:2".into()]);
+    assert_eq!(outline(&snapshot), "Degraded; invariant_violated node 3: at src/lib.rs:1:2");
+}
+
+#[test]
 fn sorting_is_reported_after_half_an_hour_of_lag() {
     for (minutes, expected) in [(29, "Healthy"), (30, "Healthy; sorting_lags node 2: 3072 MiB")] {
         let mut snapshot = cluster_snapshot();

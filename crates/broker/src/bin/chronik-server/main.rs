@@ -254,6 +254,7 @@ async fn serve(config: NodeConfig) -> ExitCode {
     let exit = exit_when(terminated.clone());
     let (last_lines, log_filter) = logging::begin(&config);
     chronik_util::panics::watch(logging::log_panic);
+    chronik_util::invariants::report_to(|violation| error!("please report this bug: {violation}"));
     let threads = config.thread_count();
     info!(node = config.node_id, threads, data_dir = %config.data_dir.display(), commit = %COMMIT, "chronik-server {}", env!("CARGO_PKG_VERSION"));
     if !IS_OPTIMISED {
