@@ -18,6 +18,8 @@ use crate::support::{completion, time};
 
 /// The exit code if a topic cannot be restored, or is corrupt in the archive.
 pub(crate) const BLOCKED: u8 = 10;
+/// The exit code if a topic is intact in the archive, but could not be compared with its log.
+const NOT_COMPARED: u8 = 1;
 
 /// `backup …`.
 #[derive(Debug, Clone, Subcommand)]
@@ -114,6 +116,12 @@ struct VerifiedTopic {
     found: LogVerification,
 }
 
+impl VerifiedTopic {
+    fn is_bad(&self) -> bool {
+        self.found.missing > 0 || !self.found.damaged.is_empty()
+    }
+}
+
 impl VerifyArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
@@ -141,8 +149,7 @@ impl VerifyArgs {
             }
             all.push(VerifiedTopic { topic: topic.topic, found });
         }
-        let is_bad = |topic: &&VerifiedTopic| topic.found.missing > 0 || !topic.found.damaged.is_empty();
-        let bad = || all.iter().filter(is_bad).map(|topic| topic.topic.clone()).collect::<Vec<_>>();
+        let bad = || all.iter().filter(|it| it.is_bad()).map(|topic| topic.topic.clone()).collect::<Vec<_>>();
         let body = VerifiedTopics { topics: &all };
         let report = render_response(
             &self.common,
@@ -151,7 +158,17 @@ impl VerifyArgs {
             |width| render_verified(&all, width),
             bad,
         )?;
-        Ok(Report { exit_code: if bad().is_empty() && !is_empty(&all) { 0 } else { BLOCKED }, ..report })
+        Ok(Report { exit_code: exit_code(&all), ..report })
+    }
+}
+
+fn exit_code(topics: &[VerifiedTopic]) -> u8 {
+    if topics.iter().any(VerifiedTopic::is_bad) || is_empty(topics) {
+        BLOCKED
+    } else if topics.iter().any(|topic| topic.found.comparison_error.is_some()) {
+        NOT_COMPARED
+    } else {
+        0
     }
 }
 
@@ -314,6 +331,18 @@ mod tests {
             "backup_status",
             shown.map(|status| render_status(&status, Some(80))).join("\n")
         );
+    }
+
+    #[test]
+    fn a_topic_that_was_not_compared_is_not_verified() {
+        let code = |missing, comparison_error: Option<&str>| {
+            let mut found = LogVerification::default();
+            (found.records, found.missing) = (5, missing);
+            found.comparison_error = comparison_error.map(Into::into);
+            exit_code(&[VerifiedTopic { topic: "orders".into(), found }])
+        };
+        let cause = Some("the partition has no leader");
+        assert_eq!([code(0, None), code(0, cause), code(1, cause)], [0, NOT_COMPARED, BLOCKED]);
     }
 
     #[test]
