@@ -1,4 +1,4 @@
-"""What all tests of real nodes share: a panic or an unexpected exit of a node fails the test, and a failure keeps the logs."""
+"""What all tests of real nodes share: a node's panic, unexpected error or unexpected exit fails the test, which keeps the logs."""
 
 import os
 import pathlib
@@ -41,7 +41,8 @@ def pytest_collection_modifyitems(items):
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_runtest_makereport(item, call):
     report = yield
-    faults = "\n".join(WATCHDOG.new_faults())
+    expected_errors = [pattern for mark in item.iter_markers("logs_errors") for pattern in mark.args]
+    faults = "\n".join(WATCHDOG.new_faults(expected_errors))
     if faults and report.failed:
         report.sections.append(("faults of nodes", faults))
     elif faults:

@@ -1,4 +1,4 @@
-"""A panic or an unexpected exit of a node fails the test during which it happened, and a failed test keeps its logs."""
+"""A node's panic, unexpected error or unexpected exit fails the test during which it happened, which keeps its logs."""
 
 import os
 import re
@@ -20,6 +20,7 @@ from guide import Block, Shell
 from node import Node
 
 PANIC = "echo \"thread 'controller' (7) panicked at src/lib.rs:1:1:\"; echo the cause"
+ERROR = "echo 2027-01-01T00:00:00.000000Z ERROR the disk is full"
 SERVE = "echo serving; exec sleep 600"
 
 
@@ -125,6 +126,16 @@ def test_fails_for_an_exit_with_an_error_during_a_stop(own):
     node.stop()
 
 
+@pytest.mark.logs_errors("disk is full")
+def test_passes_with_an_expected_error(own):
+    restart(own, ERROR)
+
+
+@pytest.mark.logs_errors("disk is damaged")
+def test_fails_for_an_error_that_it_does_not_expect(own):
+    restart(own, ERROR)
+
+
 def test_fails_by_itself():
     with Cluster(1, Script):
         assert False
@@ -160,6 +171,8 @@ def test_a_scenario_has_its_outcome_and_only_a_failure_keeps_logs(failures, dire
         assert (failures[name], kept) == ("", "")
     elif "a_panic" in name:
         assert failures[name].count("panicked at src/lib.rs:1:1:\nthe cause") == 1 and "the cause" in kept
+    elif "for_an_error" in name:
+        assert re.search(r"logged unexpected errors:\n\S+ ERROR the disk is full", failures[name]) and "serving" in kept
     elif "an_exit" in name:
         assert re.fullmatch(r"node 1 in \S+ exited unexpectedly with status (70|-12)", failures[name]) and "serving" in kept
     else:

@@ -1,4 +1,4 @@
-"""Finds the panics and unexpected exits of the servers that a test runs, and keeps their logs if the test fails.
+"""Finds the panics, unexpected errors and unexpected exits of the servers that a test runs, and keeps their logs if the test fails.
 
 The code that starts a server registers its log and its process here. `tests/conftest.py` asks for the faults after the setup,
 the call and the teardown of every test, so a fault of a shared cluster fails the test during which it happened.
@@ -12,11 +12,15 @@ import re
 import signal
 import subprocess
 import tempfile
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from typing import IO
 
 # What Rust prints for a panic, and before it aborts a process.
 CRASH = re.compile(rb"panicked at|fatal runtime error|memory allocation of \d+ bytes failed")
+# A line of the level ERROR, as text or as JSON.
+ERROR = re.compile(rb'^.*(?:\dZ ERROR |"level":"ERROR").*', re.MULTILINE)
+# A node logs these before it exits, and the exit is judged instead.
+EXIT_ERRORS = ("cannot start: ", "stopping: ", "stopping; the node must be restarted: ")
 ANY_STATUS = range(-signal.NSIG, 256)
 EXCERPT_LINES = 12
 TAIL_LINES = 60
@@ -40,14 +44,18 @@ class Log:
         text = self.read(max(self.size() - TAIL_BYTES, 0)).decode(errors="replace")
         return "\n".join(text.splitlines()[-TAIL_LINES:])
 
-    def new_crash(self) -> str | None:
-        """Describes the first crash in the output since the last call."""
+    def new_fault(self, expected_errors: Iterable[str]) -> str | None:
+        """Describes the first crash in the output since the last call, or else the errors that match no expected pattern."""
         output = self.read(self.offset)
         match = CRASH.search(output)
         if not match:
             # The server may be in the middle of the last line.
-            self.offset += output.rfind(b"\n") + 1
-            return None
+            output = output[: output.rfind(b"\n") + 1]
+            self.offset += len(output)
+            expected = re.compile("|".join([*(f"ERROR {start}" for start in EXIT_ERRORS), *expected_errors]))
+            errors = [line.decode(errors="replace") for line in ERROR.findall(output)]
+            errors = [line for line in errors if not expected.search(line)][:EXCERPT_LINES]
+            return "\n".join([f"{self.name} logged unexpected errors:", *errors]) if errors else None
         self.offset += len(output)
         lines = output[output.rfind(b"\n", 0, match.start()) + 1 :].decode(errors="replace").splitlines()
         return "\n".join([f"{self.name} panicked:", *lines[:EXCERPT_LINES]])
@@ -100,14 +108,14 @@ class Watchdog:
         """Records that a server exited unexpectedly."""
         self.faults.append(f"{name} exited unexpectedly with status {status}")
 
-    def new_faults(self) -> list[str]:
-        """Describes the panics and unexpected exits since the last call."""
+    def new_faults(self, expected_errors: Collection[str]) -> list[str]:
+        """Describes the panics, unexpected errors and unexpected exits since the last call."""
         for run in [run for run in self.runs if run.process.poll() is not None]:
             self.runs.remove(run)
             if run.process.returncode not in run.expected:
                 self.add_exit(run.name, run.process.returncode)
-        crashes = [crash for log in self.logs if (crash := log.new_crash())]
-        faults, self.faults = crashes + self.faults, []
+        logged = [fault for log in self.logs if (fault := log.new_fault(expected_errors))]
+        faults, self.faults = logged + self.faults, []
         return faults
 
     def save_logs(self, directory: pathlib.Path) -> None:
