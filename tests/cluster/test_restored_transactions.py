@@ -251,3 +251,44 @@ def test_a_recovery_aborts_only_what_survives_in_part(tmp_path, survivor_is_curr
         assert any("'copier' are aborted" in warning for warning in warnings) != survivor_is_current, warnings
         assert "incomplete_transactions" not in until(findings, "the transactions are checked", 60)
         until(lambda: survivor.ctl("backup", "verify").returncode == 0, "the archive agrees with the logs", 90)
+
+
+@pytest.mark.slow
+@pytest.mark.kills
+def test_a_recovery_names_the_partitions_that_its_metadata_lacks_and_their_transactions(tmp_path):
+    def findings():
+        found = {finding["code"]: finding["objects"] for finding in survivor.admin("/admin/v1/health")["findings"]}
+        return "transactions_unchecked" not in found and found
+
+    settings = {"broker": {"offsets_topic_num_partitions": 1}, "object_store": {"backend": "local", "bucket": str(tmp_path)}}
+    with clusters.Cluster(3, settings=settings) as cluster:
+        survivor, *others = cluster.nodes
+        checker.create(cluster, "input", 1, 3)
+        checker.create(cluster, "output", 1, 3)
+        send(producer_of(cluster), "input", range(2))
+        with contextlib.closing(transactional.consumer_of(cluster, "app", "read_committed")) as consumer:
+            producer = begin_transaction(cluster, "copier")
+            for number in range(2):
+                send(producer, "output", [number], number)
+                offsets = [TopicPartition("input", 0, number + 1)]
+                producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata(), SECONDS)
+                producer.commit_transaction(SECONDS)
+                if number == 0:
+                    checker.wait_for_equal_bounds(cluster, "__consumer_offsets", 0)
+                    survivor.stop()
+                    assert others[0].ctl("topic", "alter", "output", "--partitions", "2", "--yes").returncode == 0
+                    until(lambda: all(len(cluster.partitions("output", node)) == 2 for node in others), "the topic has grown")
+                    producer = begin_transaction(cluster, "copier")
+        archived_tails(cluster, tmp_path)
+        for node in others:
+            node.kill()
+        cluster.nodes, cluster.removed = [survivor], others
+        command = [survivor.program, "recover-metadata", "--lost", "2,3", "--accept-loss", "--config", survivor.config]
+        subprocess.run(command, check=True, timeout=120, env=survivor.environment())
+        survivor.start()
+        until(lambda: survivor.ctl("recover").returncode == 0, "all partitions can be recovered", 90)
+        warnings = ctl(cluster, "recover", "--accept-loss", "--yes")["warnings"]
+        assert any("the recovered metadata lacks output-1," in warning for warning in warnings), warnings
+        found = until(findings, "the transactions are checked", 60)
+        ((transactions,), (rewind,)) = found["incomplete_transactions"], found["offsets_ahead_of_output"]
+        assert "'copier'" in transactions and "output-1" in transactions and "app" in rewind

@@ -7,11 +7,12 @@
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
-use chronik_archive::StoreError;
+use chronik_archive::{StoreError, settings};
 use chronik_metadata::{MetadataImage, RECOVER_FROM_ARCHIVE_LEVEL, Restoring};
 use chronik_raft::GroupId;
 
 use super::Archive;
+use crate::base::errors::listed;
 use chronik_archive::search::{Copies, Search};
 
 impl Archive {
@@ -66,5 +67,38 @@ impl Archive {
             found.insert(partition.group, from);
         }
         Ok(found)
+    }
+
+    /// Names the archived partitions that a recovered metadata lacks. No recovery restores them.
+    pub(crate) async fn lost_partition_warnings(
+        &self,
+        image: &MetadataImage,
+    ) -> Result<Vec<String>, StoreError> {
+        if self.context.config.object_store.is_none() || image.recovered_from().is_none() {
+            return Ok(Vec::new());
+        }
+        let earlier = image.timelines().earlier().iter().filter(|it| it.continues_logs).map(|it| &*it.name);
+        let mut warnings = Vec::new();
+        for timeline in earlier.chain(image.timeline().filter(|_| image.timelines().continues_logs())) {
+            let Some(archived) = settings::read(&self.store().await?, timeline, None).await? else {
+                continue;
+            };
+            let lost = archived.topics.iter().filter(|topic| !topic.internal).flat_map(|topic| {
+                let is_deleted = image.deleted_topics().contains_key(&topic.id)
+                    || image.tombstones().iter().any(|it| it.id == topic.id);
+                let known = image.topic_by_id(&topic.id).map_or(0, |it| it.partitions.len() as i32);
+                (known..topic.partitions)
+                    .filter(move |_| !is_deleted)
+                    .map(|index| format!("{}-{index}", topic.name))
+            });
+            warnings.extend(listed(lost).map(|names| {
+                format!(
+                    "the recovered metadata lacks {names}, so their records are not recovered, although groups can have \
+                     offsets for the input that produced them. Timeline {timeline} has them: before you abandon it, run \
+                     chronikctl restore TOPIC --as NAME --cluster-id {timeline}, or restore it into a new cluster"
+                )
+            }));
+        }
+        Ok(warnings)
     }
 }

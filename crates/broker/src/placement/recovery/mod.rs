@@ -80,6 +80,12 @@ impl Placement {
         warnings.extend(plan.warnings);
         warnings
             .extend(failure.map(|cause| format!("partly archived transactions are not aborted: {cause}")));
+        let (lost_partitions, failure) =
+            from_archive(deadline, Box::pin(self.archive.lost_partition_warnings(&image))).await;
+        warnings.extend(lost_partitions);
+        warnings.extend(
+            failure.map(|cause| format!("the archive may have topics that the metadata lacks: {cause}")),
+        );
         if !request.dry_run {
             self.give_up(&request.lost, &lost, requests).await?;
         }

@@ -1,5 +1,6 @@
 //! Compares a coordinator's log with the markers that partitions had at a recovery. A transaction may be incomplete
-//! if a recovered partition lacks its commit marker, or a recovered coordinator lacks the decision for a marker.
+//! if a recovered partition lacks its commit marker, a recovered coordinator lacks the decision for a marker, or the
+//! recovered metadata lacks one of its partitions.
 //!
 //! Must never: report a transaction that began after the recovery.
 
@@ -148,6 +149,19 @@ impl<'e> Comparison<'e> {
         }
     }
 
+    /// Reports the record that was added last if it commits in partitions that were lost with the metadata.
+    pub(super) fn add_lost_partitions(&mut self, state: &Transaction, is_lost: impl Fn(&str, i32) -> bool) {
+        let Some(commit) = state.ending.as_ref().filter(|it| it.outcome == Outcome::Commit) else { return };
+        let partitions: Partitions =
+            commit.partitions.iter().filter(|(topic, index)| is_lost(topic, *index)).cloned().collect();
+        if let Some(History { id, oldest, .. }) = self.producers.get(&commit.producer.id)
+            && !partitions.is_empty()
+        {
+            let (first, last) = (if *oldest < commit.serial { commit.serial } else { 1 }, commit.serial);
+            self.result.add(commit.producer.id, Suspect { id: id.clone(), first, last, partitions });
+        }
+    }
+
     /// The result, after the last record of a log that begins at `start`. `recovered_end` is its end at its recovery,
     /// if it had one.
     pub(super) fn finish(mut self, start: i64, recovered_end: Option<i64>) -> Discrepancies {
@@ -212,6 +226,21 @@ mod tests {
         assert_eq!(suspects(&[10, 20, 50], 20, None), None);
         assert_eq!(suspects(&[10, 20], 10, Some(10)), None);
         assert_eq!(suspects(&[10], 20, Some(10)), None);
+    }
+
+    #[test]
+    fn commits_in_a_partition_that_the_metadata_lacks_are_reported() {
+        let evidence = Evidence { partitions: Vec::new(), aborted_after: Serials::new() };
+        let (mut comparison, mut state) = (Comparison::new(&evidence), Transaction::new(1, None, 1000));
+        for (serial, index) in [(10, 0), (20, 1), (30, 1), (40, 0)] {
+            state.add(state.producer, &[("a".to_owned(), index)].into(), serial).unwrap();
+            state.end(state.producer, Outcome::Commit, Protocol::Older, None).unwrap();
+            comparison.add("id", &state, false);
+            comparison.add_lost_partitions(&state, |_, index| index > 0);
+            state.ending = None;
+        }
+        let suspect = Suspect { id: "id".into(), first: 20, last: 30, partitions: [("a".into(), 1)].into() };
+        assert_eq!(comparison.finish(0, None).suspects, [(1, suspect)].into());
     }
 
     #[test]

@@ -77,8 +77,17 @@ impl Transactions {
         self: Arc<Self>,
         ComparisonRequest(groups, evidence): ComparisonRequest,
     ) -> Result<BTreeMap<GroupId, Discrepancies>, String> {
-        let mut reply = BTreeMap::new();
-        for (partition, recovered_end) in self.ready(&groups).await? {
+        let (mut reply, ready) = (BTreeMap::new(), self.ready(&groups).await?);
+        let image = self.context.metadata.image();
+        let metadata_recovered_ms = image.recovered_from().map_or(i64::MIN, |(_, at_ms)| at_ms);
+        let deleted = image.deleted_topics().values().map(|deleted| &deleted.topic.name);
+        let deleted: BTreeSet<&str> =
+            deleted.chain(image.tombstones().iter().map(|topic| &topic.name)).map(String::as_str).collect();
+        let is_lost = |topic: &str, index: i32| {
+            !deleted.contains(topic)
+                && image.topic(topic).is_none_or(|it| index as usize >= it.partitions.len())
+        };
+        for (partition, recovered_end) in ready {
             let (mut comparison, (start, end)) = (Comparison::new(&evidence), partition.bounds());
             let mut visit = |header: &BatchHeader, batch: &[u8]| {
                 let is_new = recovered_end.is_some_and(|end| header.base_offset >= end);
@@ -87,6 +96,9 @@ impl Transactions {
                         && let (Ok(id), Ok(state)) = (decode_key(key), Transaction::decode(value))
                     {
                         comparison.add(&id, &state, is_new);
+                        if state.serial <= metadata_recovered_ms {
+                            comparison.add_lost_partitions(&state, is_lost);
+                        }
                     }
                 });
             };
