@@ -395,6 +395,7 @@ async fn old_records_leave_the_disk_and_are_read_as_before() {
     let image = alone.node().context.metadata.image();
     let folder = dir.path().join(names::partition_folder(image.cluster_id().unwrap(), topic, 0));
     std::fs::remove_dir_all(folder).unwrap();
+    assert_eq!(alone.node().archive.verify("orders", 0, 0).await.unwrap().missing, 3);
     alone.node().archive.remote_reader.segments.forget();
     let lost = partition.read(1, 1, true).await;
     assert!(lost.unwrap_err().to_string().contains("the archive"), "nothing is passed over in silence");

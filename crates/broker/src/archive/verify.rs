@@ -104,17 +104,19 @@ impl Archive {
                 "try again when chronikctl backup status shows no lag",
             ));
         }
-        let log = self.log_to_verify(&store, cluster, topic.id, partition).await.map_err(|e| lost(&e))?;
-        let Extent { mut start, mut end, .. } =
-            log.extent(&store).await.map_err(|e| lost(&e))?.unwrap_or_default();
         let assigned =
             topic.partitions.get(partition as usize).filter(|assigned| assigned.restoring.is_none());
         let live = assigned.and_then(|assigned| self.context.partitions.get(assigned.group));
+        // Records leave the disk only after their upload, so the listing that follows must have them.
+        let tiered_end = live.as_ref().map_or(0, |live| live.local_log_start_offset());
+        let log = self.log_to_verify(&store, cluster, topic.id, partition).await.map_err(|e| lost(&e))?;
+        let Extent { mut start, mut end, .. } =
+            log.extent(&store).await.map_err(|e| lost(&e))?.unwrap_or_default();
         if let Some(live) = &live {
             // The replica also knows of records that never reached the store.
             let late =
                 self.moments.lock().get(&live.id()).and_then(|moments| moments.end_at(now_ms() - LATE_MS));
-            (start, end) = (start.max(live.bounds().0), end.max(late.unwrap_or(0)));
+            (start, end) = (start.max(live.bounds().0), end.max(late.unwrap_or(0)).max(tiered_end));
         }
         let leader = assigned.map(|assigned| LeaderLog { context: &self.context, group: assigned.group });
         let leader = leader.as_ref().map(|leader| leader as &dyn LiveLog);
