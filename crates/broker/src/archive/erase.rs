@@ -66,7 +66,8 @@ impl Archive {
             if !own.contains(&other.as_str()) && has_records(&store, &other, &topics).await? {
                 let remedy = if image.shares_id_with(&other) && !own.is_empty() {
                     format!(
-                        "if no cluster uses it, run chronikctl backup abandon {other} and repeat the purge"
+                        "if it belongs to no other cluster, not even a stopped original of this one, run chronikctl backup \
+                         abandon {other} and repeat the purge"
                     )
                 } else {
                     "purge the topic in that cluster too".to_owned()

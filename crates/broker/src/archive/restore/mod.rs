@@ -305,8 +305,8 @@ impl Archive {
         }
         if let Some(source) = &from.inherits_from {
             return Ok(Some(format!(
-                "its records are not yet copied to this timeline; try again later, or restore a time before the fork \
-                 with --cluster-id {source} --at TIME"
+                "its records were not yet copied to this timeline at that time; restore a later time, or one before \
+                 the fork with --cluster-id {source} --at TIME"
             )));
         }
         let nodes = self.context.metadata.image().brokers().len() as i16;

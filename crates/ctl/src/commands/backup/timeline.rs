@@ -8,6 +8,9 @@ use clap::Args;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 
+const ABANDON_WARNING: &str = "Warning: purges erase topics in an abandoned timeline at once.\n\
+                               If this cluster is a clone, the timeline may be its original's.";
+
 /// The arguments of `backup resume`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["backup resume --dry-run", "backup resume"]))]
@@ -55,6 +58,7 @@ impl ResumeArgs {
 impl AbandonArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (client, name) = (call.client(&self.common)?, &self.timeline);
+        call.session.console.note(ABANDON_WARNING);
         call.pass(&self.change, &format!("abandon timeline {name}"), Risk::Destructive)?;
         let response = client.send(&ABANDON_TIMELINE, [name], &request(&self.change)).await?;
         let text = match (response.changed, self.change.dry_run) {
