@@ -162,7 +162,12 @@ impl ListArgs {
             Sort::TimeLag => b.first_unread_ms.map(Reverse).cmp(&a.first_unread_ms.map(Reverse)),
         });
         call.warn_if_stale(&client);
-        let names = || groups.groups.iter().map(|group| group.group.clone()).collect();
+        let names = || {
+            if !groups.missing_nodes.is_empty() {
+                call.session.console.note(missing(&groups.missing_nodes, MISSING_GROUPS, None).trim());
+            }
+            groups.groups.iter().map(|group| group.group.clone()).collect()
+        };
         let table = |width| match &*groups.groups {
             [] if groups.missing_nodes.is_empty() && self.matching.is_given() => {
                 self.matching.no_match("group")
@@ -299,9 +304,10 @@ fn list(groups: &GroupList, sort: Sort, now_ms: i64, width: Option<u16>) -> Stri
     if has_types {
         columns.insert(1, text("TYPE", 1));
     }
-    render(&columns, &rows, width)
-        + &missing(&groups.missing_nodes, "the groups that they coordinate may be missing", width)
+    render(&columns, &rows, width) + &missing(&groups.missing_nodes, MISSING_GROUPS, width)
 }
+
+const MISSING_GROUPS: &str = "the groups that they coordinate may be missing";
 
 const PARTITIONS: [Column; 7] = [
     text("PARTITION", 0),
