@@ -70,7 +70,7 @@ fn if_a_footer_in_use_is_corrupt_the_entries_are_found_by_a_scan() {
     // Of the last slots in the footer, those of group 2.
     flip(&first, fs::metadata(&first).unwrap().len() - 64 - 20, 3);
     assert_eq!(everything(&wal), expected);
-    assert_eq!(wal.damaged(), []);
+    assert!(wal.damaged().is_empty());
     assert!(wal.group(2).locate(250).unwrap() == Some(250));
 }
 
