@@ -384,7 +384,11 @@ impl Partitions {
             }
             Err(e) => {
                 self.failures.write().note(group, me, Instant::now());
-                error!(topic = %topic.name, partition = index, group, "this replica cannot start and serves nothing: {e}");
+                if self.groups.owner(group).is_some_and(|owner| owner.raw() > me.raw()) {
+                    info!(topic = %topic.name, partition = index, group, "this replica waits for newer metadata: {e}");
+                } else {
+                    error!(topic = %topic.name, partition = index, group, "this replica cannot start and serves nothing: {e}");
+                }
             }
         }
     }

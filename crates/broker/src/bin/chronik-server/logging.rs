@@ -157,23 +157,14 @@ fn with_layers(filter: Targets) -> Targets {
 /// Returns the filter for log events. `wanted` is a level, or `target=level` parts separated by commas; text that cannot be
 /// parsed counts as empty.
 ///
-/// Unless `wanted` names openraft, openraft logs only errors: at `info` it reports on each of thousands of
-/// groups, and this program logs what matters of that. Its management API logs nothing at all: it rejects
-/// changes of a group's members again and again while replicas move, and its caller gets the error and logs
-/// it if it matters.
+/// Unless `wanted` names openraft, openraft logs nothing. At `info` it reports on each of thousands of groups, and it logs
+/// errors whenever a group stops or quiesces during a request. `chronik-raft` logs the cause if a group fails.
 fn filter(wanted: &str) -> Targets {
     let usual = || Targets::new().with_default(Level::INFO);
     let wanted = if wanted.trim().is_empty() { usual() } else { wanted.parse().unwrap_or_else(|_| usual()) };
     let wanted = with_layers(wanted);
     let names_openraft = wanted.iter().any(|(target, _)| target.starts_with("openraft"));
-    if names_openraft {
-        return wanted;
-    }
-    wanted
-        .with_target("openraft", Level::ERROR)
-        .with_target("openraft::raft::api::management", LevelFilter::OFF)
-        // It calls it an error when the answer to a heartbeat finds the group stopped, or quiesced.
-        .with_target("openraft::core::heartbeat::worker", LevelFilter::OFF)
+    if names_openraft { wanted } else { wanted.with_target("openraft", LevelFilter::OFF) }
 }
 
 /// Writes the message and the fields of an event as the library does, with control characters escaped so that an event stays on
@@ -197,14 +188,13 @@ mod tests {
 
     #[test]
     fn openraft_is_heard_by_name_only() {
-        let faults =
-            "openraft=error,openraft::raft::api::management=off,openraft::core::heartbeat::worker=off";
+        let off = "openraft=off";
         let cases = [
-            ("", "info", faults),
-            ("info", "info", faults),
+            ("", "info", off),
+            ("info", "info", off),
             ("debug,openraft=info", "debug", "openraft=info"),
-            ("info,chronik_coordinator=debug", "info,chronik_coordinator=debug", faults),
-            ("chronik_wal=nonsense", "info", faults),
+            ("info,chronik_coordinator=debug", "info,chronik_coordinator=debug", off),
+            ("chronik_wal=nonsense", "info", off),
         ];
         for (wanted, ours, openraft) in cases {
             assert_eq!(filter(wanted), format!("{ours},{openraft}").parse().unwrap(), "{wanted}");
