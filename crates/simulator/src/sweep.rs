@@ -18,6 +18,7 @@ use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
+use tracing_subscriber::Layer;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt;
 
@@ -145,9 +146,10 @@ struct Sweep {
 /// Runs the cases in random order until the time of the plan is over. Returns a summary, and what was wrong.
 pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
     let log = Arc::new(Log::default());
-    let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(log.clone()).finish();
-    let filter = Targets::new().with_target("chronik", tracing::Level::WARN);
-    let _capture = tracing::subscriber::set_default(subscriber.with(filter).with(crate::errors::layer()));
+    let warnings = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(log.clone());
+    let warnings = warnings.with_filter(Targets::new().with_target("chronik", tracing::Level::WARN));
+    let subscriber = tracing_subscriber::registry().with(warnings).with(crate::errors::layer());
+    let _capture = tracing::subscriber::set_default(subscriber);
     let mut cluster = Cluster::new(3, plan.seed, trace.clone(), None);
     cluster.machines.values_mut().for_each(|machine| machine.reinstall(chronik_metadata::LEVELS.newest));
     let mut sweep = Sweep { cluster, clients: Clients::new(), log, random: StdRng::seed_from_u64(plan.seed) };
