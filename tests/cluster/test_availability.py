@@ -18,11 +18,12 @@ import pytest
 import wire
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from marks import fails_writes
 from primitives import string
 from transactional import answer, offsets_by
 from waiting import until
 
-pytestmark = [pytest.mark.root, pytest.mark.kills, pytest.mark.timeout(300)]
+pytestmark = [fails_writes, pytest.mark.root, pytest.mark.kills, pytest.mark.timeout(300)]
 
 PARTITIONS = 3
 SETTINGS = {"leader_rebalance_after_ms": 500}

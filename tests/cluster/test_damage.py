@@ -11,8 +11,9 @@ import pytest
 import wire
 from cluster import until
 from faults import flip_a_bit_of
+from marks import damages_files
 
-pytestmark = pytest.mark.kills
+pytestmark = [damages_files, pytest.mark.kills]
 
 NEEDLE = b"a value that is easily found in a file"
 

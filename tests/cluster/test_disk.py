@@ -11,6 +11,7 @@ import pytest
 import wire
 from cluster import until
 from confluent_kafka.admin import AdminClient
+from marks import fails_writes
 
 MIB = 1 << 20
 DISK = 128 * MIB
@@ -20,7 +21,7 @@ SMALL = clusters.merged(
     {"broker": {"replica_lag_time_max_ms": 2000}, "leader_rebalance_after_ms": 500, "health": {"disk_full_percent": 0}},
 )
 
-pytestmark = [pytest.mark.kills, pytest.mark.skipif(os.getuid() != 0, reason="only root can mount a small disk")]
+pytestmark = [fails_writes, pytest.mark.kills, pytest.mark.skipif(os.getuid() != 0, reason="only root can mount a small disk")]
 
 
 @contextlib.contextmanager

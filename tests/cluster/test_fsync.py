@@ -9,11 +9,12 @@ import checker
 import cluster as clusters
 import pytest
 import wire
+from marks import fails_writes
 
 MIB = 1 << 20
 TOPIC = "kept"
 
-pytestmark = [pytest.mark.kills, pytest.mark.skipif(os.getuid() != 0, reason="only root can mount a disk that fails")]
+pytestmark = [fails_writes, pytest.mark.kills, pytest.mark.skipif(os.getuid() != 0, reason="only root can mount a disk that fails")]
 
 
 def run(*command):

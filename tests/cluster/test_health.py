@@ -1,5 +1,6 @@
 """Health and its metric report what keeps clients from logging in."""
 
+import pytest
 import security
 from cluster import Cluster, until
 
@@ -15,6 +16,7 @@ def wait_finding(node, code, severity):
     return until(objects, f"health reports {code}")
 
 
+@pytest.mark.logs_errors("the old certificates stay in use", "cannot read the keys for tokens")
 def test_unusable_certificates_and_token_keys_are_reported():
     with Cluster(1, security.GuardedNode) as cluster:
         (node,) = cluster.nodes

@@ -11,6 +11,7 @@ import pytest
 import wire
 from cluster import until
 from confluent_kafka import ShareConsumer
+from marks import damages_files
 from node import ADMIN_KEY, Node
 from security import LOGIN, MECHANISMS, LoginNode
 
@@ -169,6 +170,7 @@ def test_an_admin_key_without_expiry_always_remains():
         assert json.load(rejected.value)["code"] == "last_admin_key"
 
 
+@damages_files
 def test_uses_survive_a_crash_and_missing_evidence_is_never_shown_as_unused(fresh_cluster):
     def complete(node):
         return until(lambda: "recorded_since_ms" in (found := usage(node, "topic", "orders")) and found, "all nodes report")

@@ -7,9 +7,10 @@ import cluster as clusters
 import pytest
 import wire
 from cluster import until
+from marks import damages_files
 from test_recover import RECORDS, create, fill, recover, recover_metadata
 
-pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
+pytestmark = [damages_files, pytest.mark.kills, pytest.mark.timeout(300)]
 
 REFUSAL = "this node has lost acknowledged writes"
 

@@ -236,16 +236,13 @@ def test_a_copy_that_writes_wait_for_starts_while_all_slots_are_in_use():
         cluster.wipe(three)
         cluster.start()
 
-        def waiting_topics():
-            moving = {topic for topic, _ in cluster.reassignments()} & {"first", "second"}
-            return moving and {"first", "second"} - moving
-
         def accepts_a_record():
             with contextlib.suppress(OSError, KeyError), wire.Connection(cluster.leader(urgent).address) as connection:
                 return connection.produce(urgent, 0, wire.record_batch([b"new"])).error == 0
 
-        (urgent,) = until(waiting_topics, "a throttled copy has the only slot")
+        ((moving, _),) = until(cluster.reassignments, "a throttled copy has the only slot")
+        urgent = "second" if moving == "first" else "first"
         changed = one.ctl("topic", "alter", urgent, "--set", "min.insync.replicas=3", "--yes")
         assert changed.returncode == 0, changed.stderr
-        until(lambda: (urgent, 0) in cluster.reassignments() or len(cluster.partitions(urgent)[0].isr) == 3, "its copy starts")
+        cluster.wait_in_sync(urgent)
         until(accepts_a_record, "the partition accepts writes again", 60)

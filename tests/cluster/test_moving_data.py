@@ -11,8 +11,9 @@ import cluster as clusters
 import pytest
 import wire
 from cluster import until
+from marks import damages_files
 
-pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
+pytestmark = [damages_files, pytest.mark.kills, pytest.mark.timeout(300)]
 
 
 def wal_files(directory):

@@ -12,9 +12,15 @@ import messages
 import pytest
 import wire
 from cluster import merged
+from marks import fails_writes
 from waiting import until
 
-pytestmark = [pytest.mark.kills, pytest.mark.timeout(240), pytest.mark.skipif(os.getuid() != 0, reason="faults need root")]
+pytestmark = [
+    fails_writes,
+    pytest.mark.kills,
+    pytest.mark.timeout(240),
+    pytest.mark.skipif(os.getuid() != 0, reason="faults need root"),
+]
 
 FAULTS = {
     "full": lambda _, node: faults.full_disk(node),

@@ -8,7 +8,10 @@ import pytest
 import wire
 from cluster import until
 from forging import forge
+from marks import forges_entries
 from test_chronikctl import ctl, ctl_json
+
+pytestmark = forges_entries
 
 
 @pytest.fixture(scope="module")

@@ -176,6 +176,7 @@ def served(node):
     return ssl.get_server_certificate(("127.0.0.1", node.ports[SECURE]), ca_certs=node.authority.file)
 
 
+@pytest.mark.logs_errors("the old certificates stay in use")
 def test_certificates_are_renewed_under_load(guarded, topic):
     with Load(librdkafka(guarded), topic) as load:
         for node in guarded.nodes:

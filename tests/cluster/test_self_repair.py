@@ -7,6 +7,7 @@ import cluster as clusters
 import pytest
 from cluster import until
 from forging import forge
+from marks import forges_entries
 from test_chronikctl import ctl, ctl_json
 from test_disk import DISK, MIB, small_disks
 from test_read_replicas import RACKS, TwoRackNode, read_replica
@@ -137,6 +138,7 @@ def test_a_filling_disk_gives_replicas_away_before_it_rejects_records(topic):
 
 
 @pytest.mark.slow
+@forges_entries
 def test_a_read_replica_is_scrubbed_and_replaced_when_its_node_dies(topic):
     with clusters.Cluster(5, TwoRackNode, clusters.UNHURRIED | SOON | {"scrub_interval_ms": 1000}) as cluster:
         checker.create(cluster, topic, config={RACKS: "far"})

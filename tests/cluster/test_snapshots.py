@@ -17,8 +17,9 @@ import wire
 from cluster import until
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from marks import restores_old_disks
 
-pytestmark = [pytest.mark.kills, pytest.mark.timeout(400)]
+pytestmark = [restores_old_disks, pytest.mark.kills, pytest.mark.timeout(400)]
 
 # No copy that obeys this rate ends within a test.
 HELD = {"replica_move_rate": 1}

@@ -7,9 +7,10 @@ from urllib.error import HTTPError
 import cluster as clusters
 import pytest
 from cluster import until
+from marks import damages_files
 from node import ADMIN_KEY
 
-pytestmark = [pytest.mark.kills, pytest.mark.timeout(240)]
+pytestmark = [damages_files, pytest.mark.kills, pytest.mark.timeout(240)]
 
 DIAGNOSIS = "/admin/v1/health?consistency=stale"
 

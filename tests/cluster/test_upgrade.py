@@ -56,6 +56,7 @@ def produce_of_tomorrow(cluster, topic):
     return until(answered, "a record is taken or refused")[0]
 
 
+@pytest.mark.logs_errors("cannot apply further metadata")
 def test_what_is_new_waits_until_the_last_node_is_upgraded(topic):
     settings = {"feature_level_after_ms": 0}
     with clusters.Cluster(3, Upgradable, settings) as cluster:

@@ -5,13 +5,14 @@ import checker
 import cluster as clusters
 import pytest
 import wire
+from marks import runs_a_release
 from node import server_binary
 from test_archive import QUICK, wait_archived
 from test_store_incidents import troubles, use_directories, write
 from waiting import until
 
 # The time limit includes the build of the release.
-pytestmark = [pytest.mark.slow, pytest.mark.kills, pytest.mark.timeout(1800)]
+pytestmark = [runs_a_release, pytest.mark.slow, pytest.mark.kills, pytest.mark.timeout(1800)]
 
 RELEASE = "34d55c9c"  # the last one that records no marker
 TIERED = {"remote.storage.enable": "true", "local.retention.ms": "1"}

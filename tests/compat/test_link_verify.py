@@ -6,9 +6,10 @@ import linking
 import pytest
 from confluent_kafka.admin import NewPartitions
 from linking import Link, done, producer_of, send
+from marks import runs_a_release
 
 # The time limit includes the build of the release.
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
+pytestmark = [runs_a_release, pytest.mark.slow, pytest.mark.timeout(1800)]
 
 RELEASE = "34d55c9c"  # the last one whose verdict ignores the records that are not copied
 

@@ -21,6 +21,7 @@ import stored
 import transaction_load
 import transactional
 from confluent_kafka import Producer
+from marks import runs_a_release
 from members import JavaMember, Member, Running
 from node import server_binary
 from waiting import until
@@ -28,7 +29,7 @@ from word_count import PARTITIONS as WORD_PARTITIONS
 from word_count import WordCount, Words
 
 # The time limit includes the build of the release.
-pytestmark = [pytest.mark.slow, pytest.mark.alone, pytest.mark.root, pytest.mark.kills, pytest.mark.timeout(3600)]
+pytestmark = [runs_a_release, pytest.mark.slow, pytest.mark.alone, pytest.mark.root, pytest.mark.kills, pytest.mark.timeout(3600)]
 
 RELEASE = list(stored.SAMPLES)[-1]
 SECONDS = 300

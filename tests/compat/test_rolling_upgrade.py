@@ -13,11 +13,12 @@ import transaction_load
 import transactional
 from command_facts import output_facts
 from installation import VERSION
+from marks import runs_a_release
 from node import server_binary
 from waiting import until
 
 # The time limit includes the build of the release.
-pytestmark = [pytest.mark.slow, pytest.mark.kills, pytest.mark.timeout(3600)]
+pytestmark = [runs_a_release, pytest.mark.slow, pytest.mark.kills, pytest.mark.timeout(3600)]
 
 RELEASE = list(stored.SAMPLES)[-1]
 PARTITIONS = 3

@@ -1,4 +1,4 @@
-"""Finds the panics, unexpected errors and unexpected exits of the servers that a test runs, and keeps their logs if the test fails.
+"""Finds the panics, and the unexpected errors and exits, of the servers that a test runs. Keeps their logs if the test fails.
 
 The code that starts a server registers its log and its process here. `tests/conftest.py` asks for the faults after the setup,
 the call and the teardown of every test, so a fault of a shared cluster fails the test during which it happened.
