@@ -228,21 +228,21 @@ def test_a_move_to_a_dead_node_waits_for_it_and_can_be_cancelled(five, topic):
 
 
 def test_a_copy_that_writes_wait_for_starts_while_all_slots_are_in_use():
-    with clusters.Cluster(3, settings={"replica_move_rate": 1, "max_concurrent_moves": 1}) as cluster:
-        one, _, three = cluster.nodes
+    def accepts_a_record():
+        with contextlib.suppress(OSError, KeyError), wire.Connection(cluster.leader(urgent).address) as connection:
+            return connection.produce(urgent, 0, wire.record_batch([b"new"])).error == 0
+
+    def moving_topics():
+        return {topic for topic, _ in cluster.reassignments()}
+
+    with clusters.Cluster(4, settings={"max_concurrent_moves": 1, "auto_rebalance": False}) as cluster:
+        one, three = cluster.node(1), cluster.node(3)
         for topic in ("first", "second"):
-            checker.filled(cluster, checker.create(cluster, topic), 1, 4 * MIB)
+            checker.filled(cluster, create(cluster, topic), 1, 4 * MIB)
+        assert one.ctl("config", "set", "replica_move_rate=1", "--yes").returncode == 0
         three.kill()
-        cluster.wipe(three)
-        cluster.start()
-
-        def accepts_a_record():
-            with contextlib.suppress(OSError, KeyError), wire.Connection(cluster.leader(urgent).address) as connection:
-                return connection.produce(urgent, 0, wire.record_batch([b"new"])).error == 0
-
-        ((moving, _),) = until(cluster.reassignments, "a throttled copy has the only slot")
-        urgent = "second" if moving == "first" else "first"
-        changed = one.ctl("topic", "alter", urgent, "--set", "min.insync.replicas=3", "--yes")
-        assert changed.returncode == 0, changed.stderr
-        cluster.wait_in_sync(urgent)
+        cluster.begin_removal(three, force=True)
+        urgent = "second" if "first" in until(moving_topics, "a throttled copy has the only slot") else "first"
+        assert one.ctl("topic", "alter", urgent, "--set", "min.insync.replicas=3", "--yes").returncode == 0
+        until(lambda: set(cluster.partitions(urgent, one)[0].isr) == {1, 2, 4}, "node 4 has its copy", 60)
         until(accepts_a_record, "the partition accepts writes again", 60)
