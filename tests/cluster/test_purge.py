@@ -8,6 +8,7 @@ import cluster as clusters
 import pytest
 import s3
 from cluster import until
+from marks import fails_writes
 from sessions import keep, literals, prompt, session
 from test_chronikctl import ctl, ctl_json
 from test_disk import MIB, delete, others_fill, refusing, small_disks
@@ -90,6 +91,7 @@ def test_a_topic_that_was_deleted_before_the_upgrade_is_found_in_the_archive():
 
 @needs_root
 @pytest.mark.slow
+@fails_writes
 def test_a_topic_is_erased_from_the_disks_that_it_has_filled():
     with small_disks() as cluster:
         create(cluster, "people")
@@ -108,6 +110,7 @@ def test_a_topic_is_erased_from_the_disks_that_it_has_filled():
 
 @needs_root
 @pytest.mark.slow
+@fails_writes
 def test_two_files_of_free_space_suffice_on_a_disk_that_another_program_has_filled():
     with small_disks() as cluster:
         create(cluster, "people")
@@ -128,6 +131,7 @@ def test_two_files_of_free_space_suffice_on_a_disk_that_another_program_has_fill
 
 @needs_root
 @pytest.mark.slow
+@fails_writes
 def test_a_low_disk_gives_up_a_large_deleted_topic_and_keeps_a_small_one():
     with small_disks({"health": {"disk_low_percent": 99}}) as cluster:
         node = cluster.node(1)

@@ -7,7 +7,7 @@ import cluster as clusters
 import pytest
 from cluster import until
 from forging import forge
-from marks import forges_entries
+from marks import fails_writes, forges_entries
 from test_chronikctl import ctl, ctl_json
 from test_disk import DISK, MIB, small_disks
 from test_read_replicas import RACKS, TwoRackNode, read_replica
@@ -122,6 +122,7 @@ def test_an_upgraded_cluster_repairs_only_once_the_operator_enables_it(topic):
 
 @pytest.mark.slow
 @pytest.mark.skipif(os.getuid() != 0, reason="only root can mount a small disk")
+@fails_writes
 def test_a_filling_disk_gives_replicas_away_before_it_rejects_records(topic):
     with small_disks(SOON | {"repair_disk_percent": 70}) as cluster:
         full = cluster.nodes[0]
