@@ -124,7 +124,7 @@ def test_a_restore_directs_letters_to_an_existing_topic_only_with_rights_to_reco
     restore = ("restore", "--all", "--cluster", nodes.status()["cluster_id"], "--dry-run", "-o", "json")
     with clusters.Cluster(1, settings=archived) as other:
         checker.create(other, "dlq.local", 1, 1, OPT_IN)
-        key = operator_key(other, tmp_path / "plain")
+        key = operator_key(other, tmp_path / "reader", "--allow", "records:read")
 
         def is_withheld(*flags):
             warnings = json.loads(other.any_node().ctl(*restore, *flags).stdout or "{}").get("warnings", [])
@@ -132,6 +132,25 @@ def test_a_restore_directs_letters_to_an_existing_topic_only_with_rights_to_reco
 
         until(lambda: is_withheld(*key), "the settings are archived, and withheld", 60, 0.5)
         assert not is_withheld()
+        assert other.any_node().ctl(*restore, *operator_key(other, tmp_path / "plain")).returncode == 4
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_acls", [True, False], ids=["here", "there"])
+def test_a_topic_of_another_cluster_needs_the_right_to_read_records(nodes, archived, topic, tmp_path, has_acls):
+    if not has_acls:
+        acl(nodes, "create", "owner", "read", "--topic", topic)
+    checker.create(nodes, topic, 1, 1)
+    restore = ("restore", topic, "--cluster", nodes.status()["cluster_id"], "--yes")
+    with clusters.Cluster(1, settings=archived if has_acls else {"object_store": archived["object_store"]}) as other:
+        node, plain = other.any_node(), operator_key(other, tmp_path / "plain")
+        reader = operator_key(other, tmp_path / "reader", "--allow", "records:read")
+        until(lambda: node.ctl(*restore, "--dry-run", *reader).returncode == 0, "the topic is archived", 60)
+        for flags in ((), ("--dry-run",)):
+            denied = node.ctl(*restore, *flags, *plain)
+            assert denied.returncode == 4 and "records:read" in denied.stderr, denied.stderr
+        assert topic not in ctl(other, "topic", "list", "-o", "name").split()
+    ctl(nodes, "topic", "delete", topic, "--yes")
 
 
 def test_a_key_needs_the_rights_to_records_to_configure_dead_letters(nodes, tmp_path):

@@ -52,6 +52,11 @@ pub struct Requester {
 }
 
 impl Requester {
+    /// Whether it may read records.
+    pub fn may_read_records(&self) -> bool {
+        self.rights.contains(&Right::ReadRecords)
+    }
+
     /// Whether it may both read and write records.
     pub fn has_record_rights(&self) -> bool {
         [Right::ReadRecords, Right::WriteRecords].iter().all(|right| self.rights.contains(right))

@@ -30,7 +30,8 @@ pub trait BackupAdmin {
     /// Restores topics from the archive. Problems: `unknown_cluster`, `unknown_topic` (404), `no_archive`, `feature_level_too_low`
     /// (409), `archive_unavailable` (503).
     ///
-    /// Users and ACLs are restored only for an admin.
+    /// Users and ACLs are restored only for an admin. If either cluster has ACLs, the topics of another timeline need
+    /// the right to read records: `forbidden` (403).
     fn restore(&self, request: RestoreRequest, by: Requester) -> ResponseFuture<RestoreResult>;
     /// Begins a new timeline if archiving is paused.
     fn resume_archiving(&self, request: TimelineRequest) -> ResponseFuture<ChangedTimeline>;

@@ -21,6 +21,7 @@ where
 pub(super) fn problem(error: impl Into<ServiceError>) -> Problem {
     let ServiceError { kind, code, title, message, remedy } = error.into();
     let (status, default_title) = match kind {
+        ErrorKind::Forbidden => (403, "Forbidden"),
         ErrorKind::NotFound => (404, "Not found"),
         ErrorKind::Conflict => (409, "Conflict"),
         ErrorKind::Stale => (412, "Precondition failed"),
@@ -46,6 +47,7 @@ mod tests {
     #[test]
     fn each_kind_has_a_status_and_a_default_title() {
         for (kind, status, title) in [
+            (ErrorKind::Forbidden, 403, "Forbidden"),
             (ErrorKind::NotFound, 404, "Not found"),
             (ErrorKind::Conflict, 409, "Conflict"),
             (ErrorKind::Stale, 412, "Precondition failed"),

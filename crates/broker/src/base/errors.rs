@@ -37,6 +37,8 @@ pub(crate) struct ServiceError {
 /// The class of a [`ServiceError`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ErrorKind {
+    /// The key lacks a right that this particular request needs.
+    Forbidden,
     /// The request names an object that does not exist.
     NotFound,
     /// The cluster's current state does not allow the request.

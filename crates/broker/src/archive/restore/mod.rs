@@ -3,8 +3,8 @@
 //! Here the topics are created, with what each partition is to get. Their leaders then restore the
 //! [`records`]. A retry after a failure restores what is missing: topics that exist are left as they are.
 //!
-//! Must never: change an existing topic other than [`placeholders`], or change users or ACLs for a key
-//! without the role `admin`.
+//! Must never: change an existing topic other than [`placeholders`], change users or ACLs for a key
+//! without the role `admin`, or put records under other ACLs for a key that may not read them.
 
 mod epochs;
 pub(super) mod offsets;
@@ -26,7 +26,7 @@ use uuid::{Builder, Uuid};
 
 use super::Archive;
 use super::transactions::{Plan, has_transactions, settled_end};
-use crate::base::errors::{ServiceError, conflict, failure, shortened, unavailable, unknown};
+use crate::base::errors::{ErrorKind, ServiceError, conflict, failure, shortened, unavailable, unknown};
 use crate::data::group_config::{self, dead_letter_rights};
 use chronik_admin::Requester;
 use chronik_archive::access::{self, Way};
@@ -114,6 +114,10 @@ impl Archive {
             let detail = format!("cluster {cluster} has nothing in the archive from that time");
             return Err(naming_earlier(unknown("unknown_cluster", detail, None, "chronikctl backup list")));
         };
+        // Only an admin gets here with `follows`, and a standby takes over the ACLs.
+        if !follows && image.timeline() != Some(&cluster) {
+            self.check_may_import(&cluster, &settings, &by)?;
+        }
         if image.timeline() == Some(&cluster) && self.fork().is_none() {
             // The metadata is more recent than the archived settings.
             for topic in &mut settings.topics {
@@ -339,6 +343,20 @@ impl Archive {
             Err(ProposalError::Refused(e @ MetadataError::TopicExists { .. })) => Ok(Some(e.to_string())),
             Err(e) => Err(e.into()),
         }
+    }
+
+    /// Rejects a key that may not read records, if ACLs protect those of the other `cluster` there or would here.
+    fn check_may_import(&self, cluster: &str, theirs: &Settings, by: &Requester) -> Result<(), ServiceError> {
+        if by.may_read_records() || (!self.context.config.acl.enabled && theirs.acls.is_empty()) {
+            return Ok(());
+        }
+        let detail = format!(
+            "restoring from cluster {cluster} requires the right records:read, which the key {} lacks, because other \
+             ACLs apply to the records here",
+            by.key_id
+        );
+        let hint = "an admin can create a key with it: chronikctl key create NAME --role operator --allow records:read";
+        Err(ServiceError::new(ErrorKind::Forbidden, "forbidden", detail, hint))
     }
 
     /// Rejects following another cluster if that would replace anything here.
