@@ -216,6 +216,9 @@ pub enum FaultKind {
     Unverified,
     /// The records below the offset come from an archive, which may lack some.
     Restored,
+    /// The archive has a gap that may have held the abort marker of the open transaction that begins at the offset.
+    /// The source's next commit marker of that producer would commit it.
+    Undecided,
 }
 
 impl FaultKind {
@@ -227,6 +230,11 @@ impl FaultKind {
     /// Whether the fault blocks the promotion until a verification has passed.
     pub fn needs_verification(self) -> bool {
         matches!(self, Self::Unverified | Self::Restored)
+    }
+
+    /// Whether resuming the link keeps the fault, because the link would not find it again.
+    pub(crate) fn survives_resume(self) -> bool {
+        self.needs_verification() || self == Self::Undecided
     }
 }
 
@@ -246,6 +254,9 @@ impl fmt::Display for Fault {
                 )
             }
             FaultKind::Restored => write!(f, "the records below offset {offset} were restored from a backup"),
+            FaultKind::Undecided => {
+                write!(f, "the backup may have lost the abort marker of the transaction at offset {offset}")
+            }
             FaultKind::Overtaken => {
                 write!(f, "the source deleted records from offset {offset} on before they were copied")
             }
@@ -269,7 +280,7 @@ pub enum LinkChange {
     Alter(Uuid, Option<Connection>, Option<Options>),
     /// Pauses a link.
     Pause(Uuid),
-    /// Resumes a link, and clears its faults except those that need a verification.
+    /// Resumes a link, and clears its faults except those that the link would not find again.
     Resume(Uuid),
     /// Deletes a link. Its topics stay read-only.
     Delete(Uuid),
@@ -331,6 +342,11 @@ impl LinkChange {
             Self::AddFaults(faults) => faults.iter().any(|(_, fault)| fault.kind == FaultKind::Restored),
             _ => false,
         }
+    }
+
+    /// Whether the change needs [`TIMELINE_LEVEL`](crate::TIMELINE_LEVEL).
+    pub(crate) fn needs_timeline_level(&self) -> bool {
+        matches!(self, Self::AddFaults(faults) if faults.iter().any(|(_, fault)| fault.kind == FaultKind::Undecided))
     }
 }
 

@@ -56,7 +56,7 @@ impl LivePartition {
     }
 
     /// The open transactions that began before the last narrow gap.
-    fn undecided(&self) -> Vec<OpenTransaction> {
+    pub fn undecided(&self) -> Vec<OpenTransaction> {
         let gap = self.state.lock().transactions().of(NARROW_GAP.producer.id).last_batch;
         self.open_transactions().into_iter().filter(|open| open.first < gap).collect()
     }

@@ -36,7 +36,7 @@ impl MetadataImage {
             LinkChange::Resume(id) => {
                 self.link_mut(id)?.is_paused = false;
                 for linked in Arc::make_mut(&mut self.links).topics.values_mut().filter(|it| it.link == id) {
-                    Arc::make_mut(linked).faults.retain(|fault| fault.kind.needs_verification());
+                    Arc::make_mut(linked).faults.retain(|fault| fault.kind.survives_resume());
                 }
             }
             LinkChange::Delete(id) => drop(Arc::make_mut(&mut self.links).by_id.remove(&id)),

@@ -216,3 +216,16 @@ fn a_promotion_is_forgotten_only_after_the_deletion_of_its_topic() {
     change(&mut image, add("orders", 2));
     assert_eq!(image.copied_by(LINK).count(), 1);
 }
+
+#[test]
+fn an_undecided_transaction_waits_for_its_level_and_stops_the_partition_for_good() {
+    let mut image = linked();
+    let fault =
+        LinkChange::AddFaults(vec![(TOPIC, Fault { partition: 0, kind: FaultKind::Undecided, offset: 10 })]);
+    assert_eq!(level_of(&fault.clone().into()), crate::TIMELINE_LEVEL);
+    change(&mut image, Command::RaiseLevel { level: crate::TIMELINE_LEVEL });
+    change(&mut image, fault);
+    change(&mut image, LinkChange::Resume(LINK));
+    change(&mut image, LinkChange::Verified(1, 20));
+    assert!(image.linked(&TOPIC).unwrap().is_stopped(0));
+}

@@ -59,10 +59,22 @@ fn about_faults(findings: &mut Findings, snapshot: &ClusterSnapshot, link: &Link
     findings.add(
         "link_stopped",
         Severity::Warning,
-        with(FaultKind::stops),
+        with(|kind| kind.stops() && kind != FaultKind::Undecided),
         |n| {
             format!(
                 "link {link} has stopped copying {n}, because the source's log no longer continues the copy"
+            )
+        },
+        describe,
+    );
+    findings.add(
+        "link_stopped",
+        Severity::Warning,
+        with(|kind| kind == FaultKind::Undecided),
+        |n| {
+            format!(
+                "link {link} does not continue {n}, because the backup may have lost the abort markers of open \
+                 transactions; delete the topic here to copy it again"
             )
         },
         describe,

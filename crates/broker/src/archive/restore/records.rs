@@ -4,7 +4,8 @@
 //! that they wait; see [`topics::view`](crate::data::topics). In a standby cluster the partition then keeps
 //! [following](crate::archive::standby), and only its promotion ends that.
 //!
-//! Must never: give a record another offset, or let producers in before all records are there.
+//! Must never: give a record another offset, let producers in before all records are there, or let a link continue
+//! a transaction whose abort marker may be lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -27,7 +28,7 @@ use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::{Store, StoreError};
 use chronik_log::{BatchError, BatchHeader, patched_prefix, trim_start};
 use chronik_metadata::link::{Fault, FaultKind, LinkChange};
-use chronik_metadata::{Command, RELINK_LEVEL, Restoring, SHARE_GROUP_STATE_ID};
+use chronik_metadata::{Command, RELINK_LEVEL, Restoring, SHARE_GROUP_STATE_ID, TIMELINE_LEVEL};
 use chronik_partition::{AppendError, DeleteError, LivePartition, ShareError};
 
 /// How often partitions without their records are looked for.
@@ -344,8 +345,18 @@ impl Archive {
         if image.is_linked(partition.id()) {
             // Open transactions stay open: their markers come from the source.
             if start < end && image.level() >= RELINK_LEVEL {
-                let fault = Fault { partition: partition.index(), kind: FaultKind::Restored, offset: end };
-                propose(LinkChange::AddFaults(vec![(partition.topic(), fault)]).into()).await?;
+                let fault =
+                    |kind, offset| (partition.topic(), Fault { partition: partition.index(), kind, offset });
+                let mut faults = vec![fault(FaultKind::Restored, end)];
+                // The source's next marker may be that of a later transaction, and no offset is free for an abort.
+                if let Some(first) = partition.undecided().iter().map(|open| open.first).min() {
+                    let is_known = image.level() >= TIMELINE_LEVEL;
+                    faults.push(fault(
+                        if is_known { FaultKind::Undecided } else { FaultKind::MarkerLost },
+                        first,
+                    ));
+                }
+                propose(LinkChange::AddFaults(faults).into()).await?;
             }
         } else if from.topic != partition.topic() && image.level() >= RELINK_LEVEL {
             let is_read_only = || self.context.metadata.image().is_copy(partition.id());
@@ -413,5 +424,67 @@ impl Run {
         } else {
             Err(RestoreError::Taken(self.first))
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_log::{BatchBuilder, ProducerEpoch};
+    use chronik_metadata::link::{Link, LinkedTopic};
+    use uuid::Uuid;
+
+    use super::*;
+    use crate::archive::tests::until;
+    use crate::test_node::TestNode;
+
+    /// The first five offsets of a partition that no archive has.
+    fn source() -> Restoring {
+        Restoring {
+            cluster: "lost".into(),
+            topic: Uuid::from_u128(7),
+            partition: 0,
+            start: 0,
+            end: 5,
+            missing: 0,
+            follows: false,
+            copy_ms: None,
+            at_ms: None,
+            aborted: Vec::new(),
+        }
+    }
+
+    #[tokio::test]
+    async fn a_link_does_not_continue_transactions_that_are_open_at_a_narrow_gap() {
+        let alone = TestNode::start(|_| {}).await;
+        let (metadata, link) = (&alone.node().context.metadata, Uuid::from_u128(100));
+        let paused = Link { id: link, name: "old".into(), is_paused: true, ..Link::default() };
+        metadata.propose(LinkChange::Create(paused).into(), TIMEOUT).await.unwrap();
+        // Two transactions are open at a gap of one offset, and at one of two.
+        for (end, is_stopped) in [(3, true), (4, false)] {
+            let (name, id) = (format!("orders-{end}"), Uuid::from_u128(200 + end as u128));
+            let add = LinkChange::AddTopic {
+                name: name.clone(),
+                id,
+                partitions: 1,
+                replication_factor: 1,
+                linked: LinkedTopic { link, ..LinkedTopic::default() },
+                unavailable: BTreeSet::new(),
+            };
+            metadata.propose(add.into(), TIMEOUT).await.unwrap();
+            until("it is led", async || alone.find(id).is_some_and(|it| it.ready_term().is_some())).await;
+            let partition = alone.partition(id);
+            let term = partition.ready_term().unwrap();
+            let open = [8, 9].map(|id| {
+                let mut batch = BatchBuilder::transactional(ProducerEpoch { id, epoch: 0 }, 0);
+                batch.push(1, None, None);
+                batch.finish().unwrap()
+            });
+            partition.restore(term, 0, vec![open.into()]).await.unwrap();
+            partition.skip_to(term, end).await.unwrap();
+            let led = LedPartition { partition, term, name, from: source(), is_standby: false };
+            alone.node().archive.finish(&led).await.unwrap();
+            assert_eq!(metadata.image().linked(&id).unwrap().is_stopped(0), is_stopped);
+        }
+        alone.stop().await;
     }
 }
