@@ -146,3 +146,16 @@ def test_any_consumer_can_read_the_history_and_nobody_can_change_it(cluster, top
     producer.produce(HISTORY, "{}", on_delivery=lambda error, _: errors.append(error))
     producer.flush(30)
     assert errors[0] is not None
+
+
+def test_commands_warn_of_what_nodes_that_are_down_may_have(fresh_cluster):
+    node, *others = fresh_cluster.nodes
+    undo = ("undo", f"{others[0].id}-5f3a9c20-17", "--dry-run")
+    until(lambda: "has no entry with this id" in node.ctl(*undo).stderr, "the history has a leader")
+    assert "unavailable" not in ask(node, "audit")
+    for other in others:
+        other.kill()
+    until(lambda: node.admin("/admin/v1/audit", timeout=30).get("unavailable"), "the history has no leader")
+    for command in (("audit",), ("events",), ("why", "node", "1")):
+        assert "entries may be missing" in node.ctl(*command).stderr, command
+    assert "cannot be read completely" in node.ctl(*undo).stderr

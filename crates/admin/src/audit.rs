@@ -189,9 +189,9 @@ async fn audit(
     let next_until_ms = entries.get(limit).map(|omitted| omitted.entry.at_ms).max(recalled.unread_until_ms);
     let truncation = Truncation { truncated: Some(next_until_ms.is_some()), next_until_ms };
     entries.truncate(limit);
-    // If the topic can be read, it also has the entries of nodes that are down, so no node is missing.
-    let missing_nodes = if recalled.end.is_some() { Vec::new() } else { gathered.missing };
-    Ok(Json(build!(AuditPage { entries, missing_nodes, truncation })))
+    // The topic's leader also has the entries of nodes that are down, so no node is missing.
+    let missing_nodes = if recalled.is_current { Vec::new() } else { gathered.missing };
+    Ok(Json(build!(AuditPage { entries, missing_nodes, unavailable: !recalled.is_current, truncation })))
 }
 
 fn with_hazards(entry: Entry) -> Option<AuditRecord> {

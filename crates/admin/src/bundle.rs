@@ -74,8 +74,9 @@ async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Js
         fits: Box::new(|entry| matches!(entry, Entry::Event(_))),
     };
     let happened = backend.recall(events).await;
-    if changes.end.is_none() || happened.end.is_none() {
-        let detail = "the cluster's history cannot be read, so the audit log and the events are incomplete";
+    if !changes.is_current || !happened.is_current {
+        let detail =
+            "the cluster's history is unavailable, so the audit log and the events may be incomplete";
         problems.push(Problem::new(
             503,
             "history_unavailable",

@@ -69,6 +69,8 @@ pub struct Recalled {
     pub end: Option<i64>,
     /// If the search stopped early, the time up to which entries may be missing.
     pub unread_until_ms: Option<i64>,
+    /// Whether the topic's leader was read. Otherwise the newest entries may be missing.
+    pub is_current: bool,
 }
 
 impl Recalled {

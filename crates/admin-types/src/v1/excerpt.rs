@@ -33,9 +33,12 @@ pub struct EventPage {
     /// Oldest first.
     pub events: Vec<Event>,
     /// The position after the last event; pass it as `Last-Event-ID` to continue the stream. Absent if the
-    /// cluster's history is unavailable.
+    /// cluster's history cannot be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<String>,
+    /// Whether the cluster's history has no leader or cannot be read, so that entries may be missing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unavailable: bool,
     /// Whether older events are omitted.
     #[serde(flatten)]
     pub truncation: Truncation,
@@ -51,6 +54,9 @@ pub struct AuditPage {
     /// are missing.
     #[serde(default)]
     pub missing_nodes: Vec<i32>,
+    /// Whether the cluster's history has no leader or cannot be read, so that entries may be missing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unavailable: bool,
     /// Whether older entries are omitted.
     #[serde(flatten)]
     pub truncation: Truncation,
@@ -64,7 +70,7 @@ pub struct TimelinePage {
     pub object: String,
     /// Oldest first; what has a cause comes after it.
     pub moments: Vec<Moment>,
-    /// Whether the cluster's history cannot be read. Only this node's unrecorded entries are then listed.
+    /// Whether the cluster's history has no leader or cannot be read, so that entries may be missing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unavailable: bool,
     /// Whether older entries are omitted.

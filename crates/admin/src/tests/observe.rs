@@ -54,7 +54,7 @@ impl Observe for FakeNode {
         let end = Some(entries.len() as i64);
         entries.retain(|entry| wanted.includes(entry));
         entries.drain(..entries.len().saturating_sub(wanted.limit));
-        Box::pin(std::future::ready(Recalled { entries, end, unread_until_ms: None }))
+        Box::pin(std::future::ready(Recalled { entries, end, unread_until_ms: None, is_current: true }))
     }
 
     fn follow(&self, from: Option<i64>) -> BoxFuture<'static, Page> {

@@ -40,6 +40,9 @@ impl AuditArgs {
         query.extend(self.object.map(|object| ("object", object)));
         let log = client.fetch(&LIST_AUDIT, [], &query).await?;
         call.warn_if_stale(&client);
+        if log.unavailable {
+            call.session.console.note(truncation::HISTORY_UNAVAILABLE);
+        }
         let names =
             || log.entries.iter().map(|it| format!("{} {}", it.entry.action, it.entry.object)).collect();
         let table = |width| match &*log.entries {

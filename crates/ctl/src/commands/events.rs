@@ -64,8 +64,8 @@ impl EventsArgs {
         let period = self.period.resolve()?;
         let client = call.client(&self.common)?;
         let events = client.fetch(&LIST_EVENTS, [], &self.query(period)).await?;
-        if events.position.is_none() {
-            call.session.console.note("The cluster's history cannot be read now, so events may be missing.");
+        if events.unavailable || events.position.is_none() {
+            call.session.console.note(truncation::HISTORY_UNAVAILABLE);
         }
         let note =
             truncation::older_entries(events.truncation, period, events.events.len(), Some(self.limit));

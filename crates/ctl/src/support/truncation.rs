@@ -8,6 +8,9 @@ use chronik_common::screen::{hanging, width};
 use super::call::Call;
 use super::period::Period;
 
+/// The note for an excerpt of a history that has no leader.
+pub const HISTORY_UNAVAILABLE: &str = "The cluster's history is unavailable, so entries may be missing.";
+
 /// The highest `--limit`.
 const MAX_LIMIT: usize = 10_000;
 /// A node that does not report truncation returns at most so many audit entries.

@@ -87,7 +87,7 @@ async fn journal(backend: Backend, uri: Uri) -> Result<Json<EventPage>, ApiError
     let truncation = recalled.keep_newest(limit);
     let events = recalled.entries.into_iter().filter_map(|entry| shown(is_admin, entry)).collect();
     let position = recalled.end.map(|end| (end - 1).to_string());
-    Ok(Json(build!(EventPage { events, position, truncation })))
+    Ok(Json(build!(EventPage { events, position, unavailable: !recalled.is_current, truncation })))
 }
 
 /// Whether the caller may read the audit log.
@@ -134,7 +134,7 @@ async fn why(backend: Backend, Path(object): Path<String>, uri: Uri) -> Result<J
     let mut recalled = backend.recall(Wanted { since_ms, until_ms, limit: MOST_MOMENTS + 1, fits }).await;
     let truncation = recalled.keep_newest(MOST_MOMENTS);
     let mut history = build!(TimelinePage {
-        unavailable: recalled.end.is_none(),
+        unavailable: !recalled.is_current,
         truncation,
         ..timeline(&object, &recalled.entries)
     });

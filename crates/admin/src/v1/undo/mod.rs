@@ -124,9 +124,10 @@ async fn find(backend: &dyn AdminBackend, id: &str, principal: &Principal) -> Re
         backend.recall(Wanted { since_ms: None, until_ms: None, limit: 1, fits: Box::new(fits) }).await;
     match recalled.entries.pop() {
         Some(Entry::Change(change)) => Ok(change),
-        _ if recalled.end.is_some() => Err(unknown(principal)),
+        _ if recalled.is_current => Err(unknown(principal)),
         _ => {
-            let (detail, hint) = ("the audit log cannot be read now", "see chronikctl health, and try again");
+            let (detail, hint) =
+                ("the audit log cannot be read completely now", "see chronikctl health, and try again");
             Err(Problem::new(503, "history_unavailable", "Service Unavailable", detail, hint).into())
         }
     }

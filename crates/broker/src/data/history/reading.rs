@@ -68,6 +68,8 @@ struct Range {
     is_past: bool,
     /// When the first entry of the range was written.
     first_written_ms: Option<i64>,
+    /// Whether the leader has returned every part. A follower's log may end within the range.
+    is_leaders: bool,
 }
 
 impl Call for PartRequest {
@@ -119,13 +121,13 @@ impl History {
         // These come first: an entry that is written to the topic meanwhile is then found twice, and not missed.
         let unrecorded = self.unrecorded();
         self.wait_for_leader().await;
-        let Recalled { mut entries, end, unread_until_ms } = self.recall_recorded(&wanted).await;
+        let Recalled { mut entries, end, unread_until_ms, is_current } = self.recall_recorded(&wanted).await;
         entries.extend(unrecorded.into_iter().filter(|entry| wanted.includes(entry)));
         let mut known = HashSet::new();
         entries.retain(|entry| known.insert(entry.id().to_owned()));
         entries.sort_by_key(Entry::at_ms);
         entries.drain(..entries.len().saturating_sub(wanted.limit));
-        Recalled { entries, end, unread_until_ms }
+        Recalled { entries, end, unread_until_ms, is_current }
     }
 
     /// Waits for the end of an election. Until then a replica may not have applied the newest entries, above all
@@ -148,7 +150,8 @@ impl History {
 
     async fn search(&self, wanted: &Wanted) -> Option<Recalled> {
         let group = self.history_group()?;
-        let Part { start, end, .. } = self.read_history(group, i64::MAX, Duration::ZERO).await?;
+        let Part { start, end, is_leaders: mut is_current, .. } =
+            self.read_history(group, i64::MAX, Duration::ZERO).await?;
         let mut before = match wanted.until_ms.filter(|_| end - start > MOST_READ) {
             Some(until_ms) => {
                 self.offset_after(group, start, end, until_ms.saturating_add(MAX_WRITE_DELAY_MS)).await?
@@ -167,6 +170,7 @@ impl History {
             range.found.append(&mut entries);
             entries = range.found;
             bytes += range.bytes;
+            is_current &= range.is_leaders;
             read_since_ms = range.first_written_ms.unwrap_or(read_since_ms);
             // An entry that was written late may be older than unread ones, so it does not count.
             let newest = entries.iter().filter(|entry| entry.at_ms() >= read_since_ms);
@@ -175,7 +179,7 @@ impl History {
             }
             (before, step) = (from, (step * 2).min(10_000));
         }
-        Some(Recalled { entries, end: Some(end), unread_until_ms })
+        Some(Recalled { entries, end: Some(end), unread_until_ms, is_current })
     }
 
     /// Finds by bisection the first offset from `low` to `high` that was written after a time.
@@ -194,10 +198,11 @@ impl History {
 
     /// The wanted entries from the offset `from` up to `before`, which is excluded; `None` if the topic cannot be read.
     async fn read_range(&self, group: GroupId, from: i64, before: i64, wanted: &Wanted) -> Option<Range> {
-        let mut range = Range { is_past: true, ..Range::default() };
+        let mut range = Range { is_past: true, is_leaders: true, ..Range::default() };
         let mut at = from;
         while at < before {
             let part = self.read_history(group, at, Duration::ZERO).await?;
+            range.is_leaders &= part.is_leaders;
             let next = entry::read(&part.stored, |Stored { offset, written_ms, bytes, entry }| {
                 if offset >= before {
                     return ControlFlow::Break(());

@@ -129,8 +129,8 @@ impl History {
         }
         let fits = Box::new(move |entry: &Entry| matches!(entry, Entry::Event(event) if matches(event)));
         let wanted = Wanted { since_ms: Some(since_ms), until_ms: None, limit, fits };
-        let Recalled { entries, end, .. } = self.recall_recorded(&wanted).await;
-        end.map(|_| entries.into_iter().filter_map(Entry::into_event).collect())
+        let Recalled { entries, is_current, .. } = self.recall_recorded(&wanted).await;
+        is_current.then(|| entries.into_iter().filter_map(Entry::into_event).collect())
     }
 }
 

@@ -78,7 +78,7 @@ impl WhyArgs {
         let object = self.object.join(" ");
         let timeline = client.fetch(&TIMELINE, [&object], &period.query()).await?;
         if timeline.unavailable {
-            call.session.console.note("The cluster's history cannot be read now, so events may be missing.");
+            call.session.console.note(truncation::HISTORY_UNAVAILABLE);
         }
         let group = match object.strip_prefix("group ") {
             Some(name) => group_state(&client, name).await.unwrap_or_else(|cause| {
