@@ -49,6 +49,10 @@ pub struct ToleratedLoss {
 }
 
 impl FaultTolerance {
+    /// A replica that lags by at most this many bytes counts as caught up, because that much may be in flight. ISR
+    /// membership does not prove that: a new leader counts every live replica until the allowed lag time has passed.
+    pub const MAX_LAG_BYTES: u64 = 4 << 20;
+
     /// Returns the figures, such as `2 nodes or 1 rack`.
     pub fn in_words(&self) -> String {
         match (&self.nodes, &self.racks) {

@@ -36,10 +36,6 @@ impl Observe for FakeNode {
         Box::pin(std::future::ready(Ok(snapshot)))
     }
 
-    fn fault_tolerance(&self) -> chronik_admin_types::v1::FaultTolerance {
-        chronik_status::views::fault_tolerance(&chronik_status::samples::cluster_snapshot())
-    }
-
     fn remember(&self, report: HealthReport, _: &ClusterSnapshot) -> HealthReport {
         HealthReport { since_ms: Some(5), ..report }
     }

@@ -9,10 +9,10 @@ use bytes::Bytes;
 use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ChangedTimeline,
     ClientFilter, ClientList, ConfigView, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
-    DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, FaultTolerance, GroupAnswer, GroupInfo,
-    GroupList, HealthReport, LogVerification, MoveReplicasRequest, NodeReplacement, OffsetsReport,
-    PromoteRequest, Promoted, RackTraffic, RecoveryReport, RecoveryRequest, ResetOffsetsRequest,
-    RestoreRequest, RestoreResult, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter,
+    DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, GroupAnswer, GroupInfo, GroupList,
+    HealthReport, LogVerification, MoveReplicasRequest, NodeReplacement, OffsetsReport, PromoteRequest,
+    Promoted, RackTraffic, RecoveryReport, RecoveryRequest, ResetOffsetsRequest, RestoreRequest,
+    RestoreResult, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter,
     TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UndoResult, UnfinishedTransactions,
 };
 use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
@@ -192,10 +192,6 @@ impl TransactionAdmin for Node {
 impl Observe for Node {
     fn cluster_snapshot(&self) -> ResponseFuture<Arc<ClusterSnapshot>> {
         respond(&self.status, async move |status| status.snapshot_for_operator().await)
-    }
-
-    fn fault_tolerance(&self) -> FaultTolerance {
-        chronik_status::views::fault_tolerance(&self.context.cluster_snapshot())
     }
 
     fn remember(&self, report: HealthReport, cluster_snapshot: &ClusterSnapshot) -> HealthReport {

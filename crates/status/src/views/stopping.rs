@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use chronik_admin_types::v1::{CanStop, CanStopNodes, Severity};
+use chronik_admin_types::v1::{CanStop, CanStopNodes, FaultTolerance, Severity};
 
 use super::health::Findings;
 use super::partitions::{each, name};
@@ -18,9 +18,6 @@ use chronik_metadata::{
     brokers_of,
 };
 use chronik_util::majority;
-
-/// A replica that lags by at most this many bytes counts as caught up, because that much may be in flight.
-const IN_FLIGHT_BYTES: u64 = 4 << 20;
 
 /// Returns whether the node can be stopped; `None` if it is not a member.
 pub fn can_stop(snapshot: &ClusterSnapshot, node: BrokerId) -> Option<CanStop> {
@@ -162,7 +159,9 @@ impl Rest<'_> {
     fn has_caught_up(self, group: GroupId, broker: BrokerId) -> bool {
         let Some(led) = self.snapshot.leaderships.get(&group) else { return false };
         let is_near = |follower: &FollowerReport| {
-            follower.node == broker && follower.matched.is_some() && follower.lacks_bytes <= IN_FLIGHT_BYTES
+            follower.node == broker
+                && follower.matched.is_some()
+                && follower.lacks_bytes <= FaultTolerance::MAX_LAG_BYTES
         };
         // A leader that does not answer is a finding of its own.
         let is_silent = !self.snapshot.reports.contains_key(&led.leader);

@@ -18,7 +18,7 @@ use chronik_util::{CommandLine, Tolerance, majority};
 use super::health::Findings;
 use super::partitions::name;
 use super::raft::METADATA_NAME;
-use crate::ClusterSnapshot;
+use crate::{ClusterSnapshot, FollowerReport};
 
 /// The fewest replicas, nodes or racks that keep a majority without one of them.
 const MIN_REDUNDANCY: usize = 3;
@@ -65,7 +65,7 @@ fn measure(
         image.registered(*id) && !snapshot.conditions.get(id).is_some_and(Condition::is_stalled)
     });
     let votes =
-        |id: &BrokerId| !snapshot.metadata_voters.contains(id) || is_in_sync(snapshot, METADATA_GROUP, *id);
+        |id: &BrokerId| !snapshot.metadata_voters.contains(id) || keeps_up(snapshot, METADATA_GROUP, *id);
     let working: Vec<BrokerId> =
         voters.iter().copied().filter(|id| nodes.contains(id) && votes(id)).collect();
     let racks = image.brokers().values().map(|broker| (broker.id, broker.rack.as_deref())).collect();
@@ -76,7 +76,7 @@ fn measure(
             let (mut working, copied) = replicas(partition);
             let voters = working.len();
             working.retain(|id| {
-                nodes.contains(id) && (copied.contains(id) || is_in_sync(snapshot, partition.group, *id))
+                nodes.contains(id) && (copied.contains(id) || keeps_up(snapshot, partition.group, *id))
             });
             builder.add_partition(
                 &topic.name,
@@ -91,6 +91,14 @@ fn measure(
 
 fn is_in_sync(snapshot: &ClusterSnapshot, group: GroupId, node: BrokerId) -> bool {
     snapshot.leaderships.get(&group).is_some_and(|led| led.isr.contains(&node))
+}
+
+/// Whether a replica is in the ISR, and its leader does not report a lag.
+fn keeps_up(snapshot: &ClusterSnapshot, group: GroupId, node: BrokerId) -> bool {
+    let lags =
+        |it: &FollowerReport| it.node == node && it.votes && it.lacks_bytes > FaultTolerance::MAX_LAG_BYTES;
+    is_in_sync(snapshot, group, node)
+        && !snapshot.led_group(group).is_some_and(|led| led.group.followers.iter().any(lags))
 }
 
 /// How many of a partition's replicas must work for it to accept writes.
@@ -290,5 +298,20 @@ pub(super) mod tests {
         assert_eq!(after(|it| it.leaderships.get_mut(&1).unwrap().isr = vec![1, 2]), "0 nodes");
         assert_eq!(after(|it| it.defaults.min_insync_replicas = 3), "0 nodes");
         assert_eq!(after(|it| it.leader = None), "unknown");
+    }
+
+    #[test]
+    fn a_replica_that_lags_does_not_count_although_it_is_in_the_isr() {
+        let with_lag = |bytes| {
+            let mut snapshot = crate::samples::cluster_snapshot();
+            let group = crate::samples::groups(&snapshot.image)[0];
+            crate::samples::change_known(&mut snapshot, 1, |report| {
+                Arc::make_mut(report.groups.get_mut(&group).unwrap()).followers[0].lacks_bytes = bytes;
+            });
+            fault_tolerance(&snapshot).in_words()
+        };
+        assert_eq!(with_lag(FaultTolerance::MAX_LAG_BYTES), with_lag(0));
+        assert_ne!(with_lag(0), "0 nodes");
+        assert_eq!(with_lag(FaultTolerance::MAX_LAG_BYTES + 1), "0 nodes");
     }
 }

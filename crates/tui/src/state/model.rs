@@ -236,15 +236,22 @@ fn tolerance(cluster: &Snapshot) -> FaultTolerance {
     let followers = cluster.metadata_raft.iter().flat_map(|group| &group.followers);
     let voter_count = voters().count().max(1 + followers.filter(|follower| follower.votes).count());
     let mut working: Vec<i32> = voters().filter(|node| node.alive).map(|node| node.node_id).collect();
+    working.retain(|node| !lags(cluster.metadata_raft.as_ref(), *node));
     let racks = members().map(|node| (node.node_id, node.rack.as_deref())).collect();
     let mut builder = ToleranceBuilder::new(racks, voter_count, &working);
     let down: Vec<i32> = members().filter(|node| !node.alive).map(|node| node.node_id).collect();
     for partition in &cluster.partitions {
         working.clone_from(&partition.isr);
-        working.retain(|node| !down.contains(node));
+        working.retain(|node| !down.contains(node) && !lags(partition.raft.as_ref(), *node));
         builder.add_partition(&partition.topic, partition.replicas.len(), partition.min_isr, &working);
     }
     builder.build()
+}
+
+/// Whether the group's leader reports that its voter on the node lags.
+fn lags(group: Option<&RaftView>, node: i32) -> bool {
+    let mut followers = group.into_iter().flat_map(|group| &group.followers);
+    followers.any(|it| it.node_id == node && it.votes && it.trails_by_bytes > FaultTolerance::MAX_LAG_BYTES)
 }
 
 /// Sorts the partitions of a snapshot by topic and number, as the searches in this model need them.

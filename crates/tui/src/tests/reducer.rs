@@ -204,3 +204,19 @@ fn ten_thousand_partitions_are_smooth() {
     println!("a delta of 1,000 partitions of 10,000 and a frame: {best:?}");
     assert!(best < Duration::from_millis(250), "{best:?}");
 }
+
+#[test]
+fn the_fault_tolerance_does_not_count_a_replica_that_lags() {
+    let tolerated = |lag| {
+        let (mut state, mut cluster, mut only) =
+            (dashboard(View::Overview, false), snapshot(0), partition(0));
+        only.raft.as_mut().unwrap().followers[0].trails_by_bytes = lag;
+        cluster.partitions.push(only.into());
+        for node in &mut cluster.nodes {
+            (node.alive, node.role) = (true, Some(chronik_common::admin::Role::Follower));
+        }
+        state.on(Event::Snapshot(Box::new(cluster)));
+        state.data().model.tolerance.nodes.as_ref().unwrap().count
+    };
+    assert_eq!([0, 1 << 30].map(tolerated), [1, 0]);
+}

@@ -192,7 +192,13 @@ async fn can_stop_nodes(backend: Backend, uri: Uri) -> Result<Json<CanStopNodes>
 async fn fault_tolerance(backend: Backend, uri: Uri) -> Result<Json<FaultTolerance>, ApiError> {
     // Without a quorum the figures are unknown, so there is always a response.
     Query::of(&uri, &[CONSISTENCY])?.is_stale()?;
-    Ok(Json(backend.fault_tolerance()))
+    let mut snapshot = backend.cluster_snapshot().await?;
+    // Only the report of a new leader shows which of its followers lag.
+    if snapshot.leader.is_some() && snapshot.has_outdated_reports() {
+        tokio::time::sleep(ClusterSnapshot::MAX_REPORT_AGE).await;
+        snapshot = backend.cluster_snapshot().await?;
+    }
+    Ok(Json(views::fault_tolerance(&snapshot)))
 }
 
 async fn topics(backend: Backend, uri: Uri) -> Result<Json<Topics>, ApiError> {

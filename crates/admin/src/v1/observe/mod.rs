@@ -13,7 +13,7 @@ mod stream;
 
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{FaultTolerance, HealthReport};
+use chronik_admin_types::v1::HealthReport;
 use chronik_history::{Page, Recalled, Wanted};
 use chronik_status::ClusterSnapshot;
 use futures::future::BoxFuture;
@@ -28,8 +28,6 @@ use crate::route::Route;
 pub trait Observe {
     /// The whole cluster, as it was at most a second ago. Concurrent callers share one look at the cluster.
     fn cluster_snapshot(&self) -> ResponseFuture<Arc<ClusterSnapshot>>;
-    /// The fault tolerance, as this node knows it without contacting others.
-    fn fault_tolerance(&self) -> FaultTolerance;
     /// Remembers the findings of a report, and returns the report with the times since when they have existed, as far
     /// as the node knows.
     fn remember(&self, report: HealthReport, snapshot: &ClusterSnapshot) -> HealthReport;
