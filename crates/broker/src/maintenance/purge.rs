@@ -16,9 +16,11 @@ use std::time::Duration;
 use crate::base::partitions::worklist::Worklist;
 use crate::base::tasks::Task;
 use bytes::Bytes;
+use chronik_admin_types::units::count;
 use chronik_common::blocking;
 use futures::{StreamExt, stream};
-use tracing::{debug, warn};
+use parking_lot::Mutex;
+use tracing::debug;
 
 use super::Maintenance;
 use chronik_partition::LivePartition;
@@ -38,29 +40,46 @@ struct Due {
     log_start: Option<u64>,
 }
 
+/// A log that was not purged, and the cause.
+type PurgeFailure = (GroupId, String);
+
 impl Due {
-    async fn purge_up_to(self, state: Bytes) {
-        let Some(limit) = self.limit().await else { return };
-        match self.group.purge_up_to(&state, limit).await {
-            Ok(Some(index)) => debug!(group = self.group.id(), index, "purged"),
-            Ok(None) => {}
-            Err(e) => warn!("cannot purge a log: {e}"),
+    async fn purge(self, state: Result<Bytes, String>, failures: &Mutex<Vec<PurgeFailure>>) {
+        if let Err(failure) = self.purge_up_to(state).await {
+            failures.lock().push(failure);
         }
     }
 
+    async fn purge_up_to(self, state: Result<Bytes, String>) -> Result<(), PurgeFailure> {
+        let id = self.group.id();
+        let state = state.map_err(|cause| (id, cause))?;
+        let limit = self.limit().await.map_err(|e| (id, format!("cannot find the log start: {e}")))?;
+        if let Some(limit) = limit
+            && let Some(index) = self.group.purge_up_to(&state, limit).await.map_err(|e| (id, e.why))?
+        {
+            debug!(group = id, index, "purged");
+        }
+        Ok(())
+    }
+
     /// The index of the last entry that may be purged. Reads the disk.
-    async fn limit(&self) -> Option<u64> {
-        let Some(log_start) = self.log_start else { return Some(u64::MAX) };
+    async fn limit(&self) -> Result<Option<u64>, WalError> {
+        let Some(log_start) = self.log_start else { return Ok(Some(u64::MAX)) };
         let log = self.group.log().clone();
         let next = log.state().next_index();
-        match blocking::run(move || log.locate(log_start)).await? {
-            Ok(first) => first.unwrap_or(next).checked_sub(1),
-            Err(e) => {
-                warn!(group = self.group.id(), "cannot find the log start, nothing is purged up to it: {e}");
-                None
-            }
-        }
+        let Some(first) = blocking::run(move || log.locate(log_start)).await else { return Ok(None) };
+        Ok(first?.unwrap_or(next).checked_sub(1))
     }
+}
+
+/// Lets the next pass repeat the purges that have failed, and returns the outcome of this one.
+fn conclude(failures: &[PurgeFailure], tried: &mut HashMap<GroupId, u64>) -> Result<(), String> {
+    for (group, _) in failures {
+        tried.remove(group);
+    }
+    let Some((group, cause)) = failures.iter().min() else { return Ok(()) };
+    let logs = count(failures.len() as u64, "log");
+    Err(format!("cannot free the disk space of {logs}; Raft group {group}: {cause}"))
 }
 
 pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
@@ -76,19 +95,20 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
             wal.end_file(wal.tail_file());
         }
         let due = maintenance.due_for_purge(&worklist, &mut tried);
+        let failures = Mutex::new(Vec::new());
         // A log that begins in a segment has that file to itself, so the purges of different files are concurrent too.
         stream::iter(due)
             .then(|(file, logs)| maintenance.with_states_at_head(file, logs))
             .flat_map(stream::iter)
-            .for_each_concurrent(AT_ONCE, |(due, state)| due.purge_up_to(state))
+            .for_each_concurrent(AT_ONCE, |(due, state)| due.purge(state, &failures))
             .await;
-        task.succeed();
+        task.record(conclude(&failures.into_inner(), &mut tried));
         tokio::time::sleep(maintenance.context.partitions.pace(CHECK_INTERVAL)).await;
     }
 }
 
 impl Maintenance {
-    /// The logs that can be purged up to the head of a file for which that was not tried before, by file.
+    /// The logs that can be purged up to the head of a file, by file, unless that has been `tried`.
     fn due_for_purge(
         &self,
         worklist: &Worklist,
@@ -123,8 +143,9 @@ impl Maintenance {
         is_due.then(|| (log.file_with(log_start).unwrap_or(tail), Some(log_start)))
     }
 
-    /// Pairs the logs with their states at the head of the file. A log without one is left out.
-    async fn with_states_at_head(&self, file: u64, logs: Vec<Due>) -> Vec<(Due, Bytes)> {
+    /// Pairs the logs with their states at the head of the file, or with the error of the read. A log
+    /// without a state is left out.
+    async fn with_states_at_head(&self, file: u64, logs: Vec<Due>) -> Vec<(Due, Result<Bytes, String>)> {
         let wal = self.context.groups.wal().clone();
         let ids: HashSet<GroupId> = logs.iter().map(|due| due.group.id()).collect();
         let mut states = match blocking::run(move || wal.checkpointed_states(file, &ids)).await {
@@ -132,14 +153,13 @@ impl Maintenance {
             // The file was deleted meanwhile: the next check finds another one.
             Some(Err(WalError::NoSuchFile { .. })) | None => return Vec::new(),
             Some(Err(e)) => {
-                warn!(
-                    file,
-                    "cannot read the states at the head of a WAL file, nothing is purged up to it: {e}"
-                );
-                return Vec::new();
+                let cause = format!("cannot read the states at the head of WAL file {file}: {e}");
+                return logs.into_iter().map(|due| (due, Err(cause.clone()))).collect();
             }
         };
-        logs.into_iter().filter_map(|due| states.remove(&due.group.id()).map(|state| (due, state))).collect()
+        logs.into_iter()
+            .filter_map(|due| states.remove(&due.group.id()).map(|state| (due, Ok(state))))
+            .collect()
     }
 }
 
@@ -160,6 +180,19 @@ mod tests {
             }
         };
         tokio::time::timeout(CHECK_INTERVAL * 12, repaired).await.unwrap();
+        node.stop().await;
+    }
+
+    #[tokio::test]
+    async fn a_purge_that_fails_is_the_error_of_its_pass_and_is_repeated() {
+        let node = TestNode::start(|_| {}).await;
+        let group = node.node().context.groups.get(METADATA_GROUP).unwrap();
+        let unreadable = Ok(Bytes::from_static(b"no state"));
+        let failure = Due { group, log_start: None }.purge_up_to(unreadable).await.unwrap_err();
+        let (cause, mut tried) = (failure.1.clone(), HashMap::from([(METADATA_GROUP, 4), (7, 4)]));
+        assert!(conclude(&[failure], &mut tried).unwrap_err().ends_with(&cause));
+        assert_eq!(tried, [(7, 4)].into());
+        assert_eq!(conclude(&[], &mut tried), Ok(()));
         node.stop().await;
     }
 }
