@@ -11,6 +11,7 @@
 //! Must never: decide where replicas go (that is in the metadata), wait for one group with the others, or act on
 //! an outdated target or leadership. Once a move is finished, nothing compares the group's members with the metadata.
 
+mod failures;
 mod outages;
 mod scheduler;
 
@@ -18,6 +19,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use failures::StepFailures;
 use outages::Outages;
 use parking_lot::Mutex;
 use scheduler::{Awaited, Candidate, MoveScheduler};
@@ -52,6 +54,7 @@ pub struct Mover {
     /// Chooses the moves to work on.
     scheduler: Mutex<MoveScheduler>,
     outages: Mutex<Outages>,
+    failures: Mutex<StepFailures>,
     /// The groups for which a step is in progress.
     busy: Mutex<HashSet<GroupId>>,
     catch_ups: Mutex<HashMap<GroupId, HashMap<RaftNodeId, CatchUp>>>,
@@ -95,13 +98,14 @@ impl Mover {
             voters,
             scheduler,
             outages: Mutex::default(),
+            failures: Mutex::default(),
             busy,
             catch_ups,
         })
     }
 
-    /// Begins the next step of each move that can continue.
-    pub fn tick(self: &Arc<Self>) {
+    /// Begins the next step of each move that can continue. Returns an error while the last step of one has failed.
+    pub fn tick(self: &Arc<Self>) -> Result<(), String> {
         let image = self.metadata.image();
         let led = |group: &GroupId| self.groups.get(*group).is_some_and(|g| g.leads().is_some());
         let moves: Vec<GroupId> = image.moves().filter(led).collect();
@@ -113,9 +117,14 @@ impl Mover {
         let mut active = self.scheduler.lock().choose(moves.into_iter().map(candidate));
         active.extend(Some(METADATA_GROUP).filter(led));
         self.catch_ups.lock().retain(|group, _| active.contains(group));
-        for group in active {
-            self.advance(&image, group);
+        for group in &active {
+            self.advance(&image, *group);
         }
+        let Some((group, error)) = self.failures.lock().first_among(&active) else { return Ok(()) };
+        Err(match image.partition(group) {
+            Some((topic, index, _)) => format!("cannot move {}-{index}: {error}", topic.name),
+            None => format!("cannot change the members of the metadata group: {error}"),
+        })
     }
 
     /// Exempts from the throttle the copies that writes wait for. Returns the partitions that reject writes.
@@ -156,10 +165,12 @@ impl Mover {
         if let Step::Await(behind) = &step {
             let awaited = self.awaited(behind, &replication);
             self.scheduler.lock().waits(id, awaited, Instant::now());
+            self.failures.lock().clear(id);
             return;
         }
         self.scheduler.lock().resume(id);
         if step == Step::Done && (plan.finish.is_none() || !self.have_arrived(id, &plan.newcomers)) {
+            self.failures.lock().clear(id);
             return;
         }
         if !self.busy.lock().insert(id) {
@@ -169,16 +180,28 @@ impl Mover {
         tokio::spawn(async move {
             let _essential = chronik_util::panics::Essential("step of a replica move");
             if id == METADATA_GROUP || this.is_current(&group, &step, &plan, &members).await {
-                match tokio::time::timeout(STEP_TIMEOUT, this.take(&group, step.clone(), plan.finish)).await {
-                    Ok(Ok(())) => debug!(group = id, ?step, "completed a move step"),
-                    Ok(Err(e)) => warn!(group = id, ?step, "move step failed, retrying: {e}"),
-                    Err(_) => warn!(group = id, ?step, "move step timed out, rechecking"),
-                }
+                let taken =
+                    tokio::time::timeout(STEP_TIMEOUT, this.take(&group, step.clone(), plan.finish)).await;
+                let error = match taken {
+                    Ok(result) => result.err().map(|e| format!("move step failed: {}", e.why)),
+                    Err(_) => Some("move step timed out".to_owned()),
+                };
+                this.note_outcome(id, &step, error);
             } else {
                 debug!(group = id, ?step, "postponed a move step that may be outdated");
             }
             this.busy.lock().remove(&id);
         });
+    }
+
+    fn note_outcome(&self, group: GroupId, step: &Step, error: Option<String>) {
+        let Some(error) = error else {
+            debug!(group, ?step, "completed a move step");
+            return self.failures.lock().clear(group);
+        };
+        if self.failures.lock().fail(group, &error) {
+            warn!(group, ?step, "{error}; retrying");
+        }
     }
 
     /// Confirms what a partition's step was chosen from. The metadata rejects the end of a move to an old target,
@@ -213,8 +236,13 @@ impl Mover {
             Step::DropLearners(ids) => group.drop_learners(&ids).await,
             Step::HandOver(transfer_targets) => {
                 info!(group = group.id(), to = %transfer_targets[0], "transferring leadership before leaving the group");
-                group.hand_over(&transfer_targets).await;
-                Ok(())
+                if group.hand_over(&transfer_targets).await {
+                    return Ok(());
+                }
+                Err(ChangeError {
+                    group: group.id(),
+                    why: "no remaining replica takes over the leadership".into(),
+                })
             }
             Step::Done => {
                 let Some(command) = finish else { return Ok(()) };
