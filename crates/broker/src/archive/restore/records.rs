@@ -113,12 +113,7 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let wanted = archive.led_from_archive(|from, end, follows| !follows || end < from.end);
-        let is_done = wanted.is_empty() || archive.restore_all_records(wanted, &mut silent).await;
-        task.record(if is_done {
-            Ok(())
-        } else {
-            Err("a partition cannot be restored; the node's log has the cause")
-        });
+        let is_done = task.record(archive.restore_all_records(wanted, &mut silent).await);
         if !is_done && silent.is_none() {
             backoff.pause().await;
         }
@@ -150,14 +145,18 @@ impl Archive {
         image.restores().filter_map(|group| self.context.partitions.get(group)).filter_map(led).collect()
     }
 
-    /// Returns whether all of them have their records now. `silent` is since when the store has not answered.
+    /// Fails unless all of them have their records now. `silent` is since when the store has not answered.
     /// After a while, partitions of a promoted cluster continue with what they have.
-    async fn restore_all_records(&self, wanted: Vec<LedPartition>, silent: &mut Option<Instant>) -> bool {
+    async fn restore_all_records(
+        &self,
+        wanted: Vec<LedPartition>,
+        silent: &mut Option<Instant>,
+    ) -> Result<(), String> {
         let mut by_cluster: BTreeMap<String, Vec<LedPartition>> = BTreeMap::new();
         for one in wanted {
             by_cluster.entry(one.from.cluster.clone()).or_default().push(one);
         }
-        let mut is_well = true;
+        let mut errors = Vec::new();
         for (cluster, wanted) in by_cluster {
             let topics = wanted.iter().map(|one| one.from.topic).chain([SHARE_GROUP_STATE_ID]).collect();
             let read = async {
@@ -169,7 +168,7 @@ impl Archive {
                 Ok(read) => read,
                 Err(e) => {
                     warn!(cluster, "cannot restore partitions; retrying: {e}");
-                    is_well = false;
+                    errors.push(format!("cannot read the archive of cluster {cluster}: {e}"));
                     if silent.get_or_insert_with(Instant::now).elapsed() >= LAST_RECORDS_WITHIN {
                         for one in wanted.iter().filter(|one| one.is_promoted()) {
                             self.go_on_without(one).await;
@@ -188,7 +187,7 @@ impl Archive {
                 async |one: LedPartition| match self.restore_records(&search, &shares, &one).await {
                     Ok(()) => {
                         info!(partition = one.name, end = one.partition.bounds().1, "restored");
-                        true
+                        None
                     }
                     Err(e) => {
                         warn!(partition = one.name, "cannot restore the partition; retrying: {e}");
@@ -197,13 +196,13 @@ impl Archive {
                         if matches!(e, RestoreError::Taken(_)) && (is_own || one.is_promoted()) {
                             self.go_on_without(&one).await;
                         }
-                        false
+                        Some(format!("cannot restore {}: {e}", one.name))
                     }
                 };
             let done = futures::stream::iter(wanted).map(restore_records).buffer_unordered(AT_ONCE);
-            is_well &= done.all(std::future::ready).await;
+            errors.extend(done.filter_map(std::future::ready).collect::<Vec<_>>().await);
         }
-        is_well
+        errors.into_iter().min().map_or(Ok(()), Err)
     }
 
     async fn restore_records(
@@ -434,7 +433,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::archive::tests::until;
+    use crate::archive::tests::{archived_in, until};
     use crate::test_node::TestNode;
 
     /// The first five offsets of a partition that no archive has.
@@ -485,6 +484,28 @@ mod tests {
             alone.node().archive.finish(&led).await.unwrap();
             assert_eq!(metadata.image().linked(&id).unwrap().is_stopped(0), is_stopped);
         }
+        alone.stop().await;
+    }
+
+    #[tokio::test]
+    async fn the_task_names_a_partition_that_cannot_be_restored_and_the_cause() {
+        let dir = tempfile::tempdir().unwrap();
+        let alone = TestNode::start(archived_in(dir.path())).await;
+        let context = &alone.node().context;
+        let restore = Command::RestoreTopic {
+            name: "orders".into(),
+            id: Uuid::from_u128(200),
+            replication_factor: 1,
+            config: BTreeMap::new(),
+            partitions: vec![source()],
+            origin: None,
+            unavailable: BTreeSet::new(),
+        };
+        context.metadata.propose(restore, TIMEOUT).await.unwrap();
+        let expected = format!("cannot restore orders-0: {}", RestoreError::Gone(5));
+        let is_reported =
+            async || context.tasks.statuses().iter().any(|it| it.last_error.as_ref() == Some(&expected));
+        until("the cause is reported", is_reported).await;
         alone.stop().await;
     }
 }
