@@ -20,6 +20,7 @@ PARTITIONS = 4
 RECORDS_PER_SECOND = 4000
 # It takes so long to see that a node is silent, and an election that waits for it may take much longer.
 SILENCE_MS, ELECTION_MS = 2000, 12_000
+ELECTION_NOT_NEEDED = 84
 
 pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
 
@@ -90,6 +91,15 @@ def test_who_is_no_longer_in_sync_is_not_asked_to_lead_again_and_again(patient_c
         assert answer.result(30) == wire.PREFERRED_LEADER_NOT_AVAILABLE
     # One hand-over may have been on its way.
     assert max(seen(node).epoch for node in others) <= epoch + 1
+
+
+def test_a_leader_that_has_just_stalled_is_not_reported_as_elected(patient_cluster, topic):
+    checker.create(patient_cluster, topic)
+    leader = patient_cluster.node(patient_cluster.partitions(topic)[0].replicas[0])
+    with wire.Connection(patient_cluster.others(leader)[0].address, timeout=30) as connection:
+        until(lambda: connection.elect_preferred(topic, 0, ELECTION_MS) == ELECTION_NOT_NEEDED, "the preferred replica leads")
+        leader.pause()
+        assert connection.elect_preferred(topic, 0, ELECTION_MS) == wire.PREFERRED_LEADER_NOT_AVAILABLE
 
 
 def test_no_record_is_doubled_when_the_pipeline_of_a_producer_meets_two_leaders(fresh_cluster, topic):

@@ -417,6 +417,14 @@ impl Backend for Node {
         async move { placement.elect_leaders(&by, partitions, timeout).await }
     }
 
+    fn unresponsive_brokers(
+        &self,
+        brokers: BTreeSet<i32>,
+    ) -> impl Future<Output = BTreeSet<i32>> + Send + 'static {
+        let placement = self.placement.clone();
+        async move { placement.unresponsive_brokers(brokers).await }
+    }
+
     fn log_dir(&self) -> impl Future<Output = LogDir> + Send + 'static {
         let status = self.status.clone();
         async move { status.log_dir().await }

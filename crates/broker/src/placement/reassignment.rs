@@ -1,6 +1,7 @@
 //! Moves replicas and leaderships for Kafka clients (KIP-455, KIP-460) and for the admin API. The metadata records the replicas
 //! that are wanted; the partitions' leaders carry out the moves.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ use chronik_cluster::view::raft_id;
 use chronik_history::{destructive, redundancy};
 use chronik_kafka::backend::{Failure, Identity, Reassign, Reassignment, TopicInfo};
 use chronik_metadata::{BrokerId, Command, MetadataImage, MoveRequest, Outcome, Partition, brokers_of};
-use chronik_raft::{GroupId, RaftNodeId};
+use chronik_raft::{GroupId, METADATA_GROUP, RaftNodeId};
 
 /// How long to wait for a transfer of leadership before it is requested again. The leader that was asked may
 /// have just stepped down, may not know the transfer target as a voter yet, or may have chosen another target
@@ -177,6 +178,15 @@ impl Placement {
     pub(super) async fn confirm_leader(&self, group: GroupId, leader: BrokerId) -> Result<(), Failure> {
         let call = HandOver { group, transferee: Some(leader) };
         self.context.caller.call_node(leader, call, RESPONSE_TIMEOUT).await.map_err(call_failure)
+    }
+
+    /// Returns those of the brokers that have failed, perhaps unnoticed. Any group serves for that check.
+    pub(crate) async fn unresponsive_brokers(&self, brokers: BTreeSet<BrokerId>) -> BTreeSet<BrokerId> {
+        let checks = brokers.into_iter().map(|broker| async move {
+            self.confirm_leader(METADATA_GROUP, broker).await.is_err().then_some(broker)
+        });
+        let unresponsive = futures::future::join_all(checks).await;
+        unresponsive.into_iter().flatten().collect()
     }
 
     fn preferred_replica(&self, group: GroupId) -> Option<RaftNodeId> {

@@ -4,11 +4,14 @@
 //! that lacks acknowledged records.
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeSet, HashMap, HashSet},
     sync::Arc,
 };
 
-use futures::{FutureExt, future::ready};
+use futures::{
+    FutureExt,
+    future::{join, ready},
+};
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -65,15 +68,20 @@ pub(super) fn start<B: Backend>(
         Some(topics) => named(session, topics),
         None => every_partition(session),
     };
-    let mut possible = Vec::new();
+    let (mut possible, mut leaders) = (Vec::new(), BTreeSet::new());
     let mut checked = Vec::with_capacity(requested.len());
     for RequestedTopic { name, topic, partitions } in requested {
         let results = partitions.into_iter().map(|partition| {
-            let result = check(election, topic.as_ref().and_then(|topic| topic.partition(partition)));
+            let info = topic.as_ref().and_then(|topic| topic.partition(partition));
+            let result = check(election, info);
+            // The result states that the preferred replica leads, so that broker must be alive.
+            let is_led = election == Election::Preferred && is_not_needed(&result);
+            let leader = info.and_then(|info| info.leader).filter(|_| is_led);
+            leaders.extend(leader);
             if let (Ok(()), Some(topic)) = (&result, &topic) {
                 possible.push((Arc::clone(topic), partition));
             }
-            (partition, result)
+            (partition, result, leader)
         });
         checked.push((name, results.collect::<Vec<_>>()));
     }
@@ -81,12 +89,15 @@ pub(super) fn start<B: Backend>(
     later_confirmed(
         &session.node,
         envelope,
-        elected.map(move |elected| {
+        join(elected, session.node.unresponsive_brokers(leaders)).map(move |(elected, unresponsive)| {
             let mut elected = elected.into_iter();
             let topics = checked.into_iter().map(|(name, results)| {
-                let results = results
-                    .into_iter()
-                    .map(|(partition, result)| (partition, result.and_then(|()| next_result(&mut elected))));
+                let results = results.into_iter().map(|(partition, result, leader)| {
+                    if leader.is_some_and(|leader| unresponsive.contains(&leader)) {
+                        return (partition, Err(preferred_leader_unavailable()));
+                    }
+                    (partition, result.and_then(|()| next_result(&mut elected)))
+                });
                 // If the request is for all partitions, the response leaves out those that needed no election.
                 let reported = results.filter(|(_, result)| !(all && is_not_needed(result))).map(respond);
                 ReplicaElectionResult::default().with_topic(name).with_partition_result(reported.collect())
@@ -126,10 +137,7 @@ fn check(election: Election, partition: Option<&PartitionInfo>) -> Result<(), Fa
             Err(ResponseError::ElectionNotNeeded.into())
         }
         (Election::Preferred, _) if preferred.is_none_or(|id| !partition.isr.contains(id)) => {
-            Err(Failure::new(
-                ResponseError::PreferredLeaderNotAvailable,
-                "the preferred leader is not alive or not in sync: try again once it is",
-            ))
+            Err(preferred_leader_unavailable())
         }
         (Election::Preferred, _) => Ok(()),
         (Election::Unclean, Some(_)) => Err(ResponseError::ElectionNotNeeded.into()),
@@ -138,6 +146,13 @@ fn check(election: Election, partition: Option<&PartitionInfo>) -> Result<(), Fa
             "unclean leader election is not supported: restart brokers until a majority of the replicas is alive",
         )),
     }
+}
+
+fn preferred_leader_unavailable() -> Failure {
+    Failure::new(
+        ResponseError::PreferredLeaderNotAvailable,
+        "the preferred leader is not alive or not in sync: try again once it is",
+    )
 }
 
 fn is_not_needed(result: &Result<(), Failure>) -> bool {

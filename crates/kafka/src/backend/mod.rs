@@ -25,7 +25,7 @@ mod transactions;
 mod users;
 mod view;
 
-use std::{fmt::Debug, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, fmt::Debug, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use chronik_acl::{Authorizer, Binding, Filter};
@@ -345,6 +345,12 @@ pub trait Backend:
         partitions: Vec<(Arc<TopicInfo>, i32)>,
         timeout: Duration,
     ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static;
+
+    /// Contacts the brokers, and returns those that do not respond. This node may not have noticed their failure yet.
+    fn unresponsive_brokers(
+        &self,
+        brokers: BTreeSet<i32>,
+    ) -> impl Future<Output = BTreeSet<i32>> + Send + 'static;
 
     /// Describes this node's log directory and the replicas in it.
     fn log_dir(&self) -> impl Future<Output = LogDir> + Send + 'static;

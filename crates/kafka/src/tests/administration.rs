@@ -161,6 +161,17 @@ async fn a_preferred_election_is_held_where_another_broker_leads() {
 }
 
 #[tokio::test]
+async fn a_preferred_leader_that_has_failed_unnoticed_is_not_reported_as_elected() {
+    let running = Running::new().await;
+    let mut connection = running.connect().await;
+    running.node.admin().dead_broker = Some(1);
+    let unavailable = ("topic", 0, ResponseError::PreferredLeaderNotAvailable.code());
+    assert_eq!(elected(&connection.call(2, &elect_leaders_of(2, "topic", &[0])).await), [unavailable]);
+    let all = connection.call(2, &elect_leaders(2).with_topic_partitions(None)).await;
+    assert!(elected(&all).contains(&unavailable));
+}
+
+#[tokio::test]
 async fn an_unclean_election_is_never_held() {
     let running = Running::new().await;
     let mut connection = running.connect().await;

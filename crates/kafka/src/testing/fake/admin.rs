@@ -14,6 +14,8 @@ pub(crate) struct Admin {
     pub(crate) altered: Vec<AlterConfig>,
     /// Partitions that elections were held for.
     pub(crate) elected: Vec<(String, i32)>,
+    /// A broker that has failed, although the metadata still shows it.
+    pub(crate) dead_broker: Option<i32>,
 }
 
 impl Admin {

@@ -1,6 +1,7 @@
 //! The fake as a [`Backend`].
 
 use std::{
+    collections::BTreeSet,
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
@@ -416,6 +417,15 @@ impl Backend for Node {
     ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static {
         let mut admin = self.0.admin();
         ready(partitions.iter().map(|(topic, partition)| admin.elect(topic, *partition, timeout)).collect())
+    }
+
+    fn unresponsive_brokers(
+        &self,
+        mut brokers: BTreeSet<i32>,
+    ) -> impl Future<Output = BTreeSet<i32>> + Send + 'static {
+        let dead = self.0.admin().dead_broker;
+        brokers.retain(|broker| Some(*broker) == dead);
+        ready(brokers)
     }
 
     fn log_dir(&self) -> impl Future<Output = LogDir> + Send + 'static {
