@@ -212,5 +212,6 @@ def test_a_topic_is_not_shown_as_unused_across_a_crash_without_a_warning():
             cluster.start()
             wait_recording(first)
             assert ("stopped without saving" not in run(first, "topic list")) == is_complete
+            assert ("usage_warning" not in ctl(first, "topic describe idle")) == is_complete
         until(lambda: write(first, "idle"), "it is written")
         assert "stopped without saving" not in run(first, "topic list")

@@ -25,6 +25,9 @@ pub(crate) struct WithUsage<'a, T> {
     object: &'a T,
     #[serde(skip_serializing_if = "Option::is_none")]
     usage: Option<&'a ObjectUsage>,
+    /// Why uses may be missing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    usage_warning: Option<String>,
 }
 
 /// The last uses of objects by name. By default, all are unknown.
@@ -47,7 +50,7 @@ impl LastUses {
     }
 
     pub(crate) fn attach<'a, T>(&'a self, name: &str, object: &'a T) -> WithUsage<'a, T> {
-        WithUsage { object, usage: self.report.objects.get(name) }
+        WithUsage { object, usage: self.report.objects.get(name), usage_warning: self.warning(&[name]) }
     }
 
     /// Returns the last recorded use.
@@ -91,23 +94,31 @@ impl LastUses {
         largest_unit(&duration(seconds_between(at_ms, self.report.now_ms)))
     }
 
-    /// Explains why uses are unknown. Empty if the records are complete.
-    pub(crate) fn caveat(&self, width: Option<u16>) -> String {
+    /// Explains why uses of these objects may be missing, unless their records are complete.
+    fn warning(&self, names: &[&str]) -> Option<String> {
+        let reported = || names.iter().filter(|name| self.report.objects.contains_key(**name));
         let cause = if self.has_failed {
             "the node did not report them, and may have an older version".to_owned()
         } else if !self.report.missing_nodes.is_empty() {
             format!("these nodes are down or have an older version: {}", ids(&self.report.missing_nodes))
-        } else if self.report.objects.values().any(|usage| usage.recorded_since_ms.is_none()) {
+        } else if reported().any(|name| self.since_ms(name).is_none()) {
             "the records are complete only from feature level 18".to_owned()
         } else if let Some(restart_ms) = self.report.unclean_restart_ms
-            && self.report.objects.keys().any(|name| self.idle_order(name, ANY_USE).0 < restart_ms)
+            && reported().any(|name| self.idle_order(name, ANY_USE).0 < restart_ms)
         {
             format!("a node stopped without saving its last ones, and restarted {} ago", self.age(restart_ms))
         } else {
-            return String::new();
+            return None;
         };
+        Some(format!("Uses may be missing, because {cause}."))
+    }
+
+    /// Renders the warning for all objects. Empty if the records are complete.
+    pub(crate) fn caveat(&self, width: Option<u16>) -> String {
+        let names: Vec<_> = self.report.objects.keys().map(String::as_str).collect();
+        let Some(warning) = self.warning(&names) else { return String::new() };
         let mut out = "\n".to_owned();
-        hanging(&mut out, "", &format!("Uses may be missing, because {cause}."), width);
+        hanging(&mut out, "", &warning, width);
         out
     }
 
@@ -171,5 +182,21 @@ mod tests {
             orders.push(uses.idle_order("t", WRITE));
         }
         assert!(orders.is_sorted());
+    }
+
+    #[test]
+    fn json_warns_of_the_objects_whose_last_use_a_crash_may_have_lost() {
+        let used =
+            |last_use_ms| ObjectUsage { recorded_since_ms: Some(1), last_use_ms, ..ObjectUsage::default() };
+        let report = UsageReport {
+            now_ms: 9_000,
+            objects: [("idle".into(), used(None)), ("busy".into(), used(Some(6_000)))].into(),
+            unclean_restart_ms: Some(5_000),
+            ..UsageReport::default()
+        };
+        let (uses, object) = (LastUses { report, has_failed: false }, serde_json::json!({}));
+        let warning = |name| serde_json::json!(uses.attach(name, &object))["usage_warning"].clone();
+        assert!(warning("idle").as_str().unwrap().contains("stopped without saving"));
+        assert!(warning("busy").is_null());
     }
 }
