@@ -43,6 +43,7 @@ def test_a_migration_at_the_terminal(tmp_path):
         type_in("verify", "old", "old --topic orders")
         until(is_ready, "the leader has checked the source", linking.SECONDS)
         type_in("pause", "old")
+        assert "lag_records" not in linking.ctl(cluster, "link", "describe", "old")["link"]
         refused = terminal.run("chronikctl link promote orders --yes")
         type_in("resume", "old")
         type_in("alter", "old --rate 50MiB")

@@ -61,9 +61,11 @@ pub struct PartitionReport {
 }
 
 impl PartitionReport {
-    /// The offsets that the source has and the copy lacks.
+    /// The offsets that the source has and the copy lacks. Unless the last fetch has succeeded, the source may have
+    /// grown: the lag is then a lower bound, and unknown instead of 0.
     pub fn lag_records(&self) -> Option<i64> {
-        self.source_end.map(|end| end.saturating_sub(self.end).max(0))
+        let lag = self.source_end?.saturating_sub(self.end).max(0);
+        (self.is_checked || lag > 0).then_some(lag)
     }
 }
 
@@ -166,5 +168,14 @@ mod tests {
         progress.succeed();
         assert!(!progress.suspect(FaultKind::Truncated, 5, now + CONFIRMED_AFTER));
         assert!(progress.suspect(FaultKind::Truncated, 5, now + CONFIRMED_AFTER * 2));
+    }
+
+    #[test]
+    fn only_a_successful_fetch_proves_that_there_is_no_lag() {
+        let lag = |end, is_checked| {
+            PartitionReport { end, source_end: Some(10), is_checked, ..PartitionReport::default() }
+                .lag_records()
+        };
+        assert_eq!([lag(10, true), lag(10, false), lag(7, false)], [Some(0), None, Some(3)]);
     }
 }

@@ -38,8 +38,11 @@ pub fn written_text(end: i64, source_end: i64) -> String {
     )
 }
 
-/// Describes a link.
-pub fn detail(image: &MetadataImage, link: &Link, reports: &Reports, round: Round) -> LinkInfo {
+/// Describes a link. There is no `round` unless a metadata leader has completed and reported one.
+pub fn detail(image: &MetadataImage, link: &Link, reports: &Reports, round: Option<Round>) -> LinkInfo {
+    let has_counted = |round: &Round| round.groups > 0 || (round.errors.is_empty() && !link.is_paused);
+    let unknown_groups = !link.options.groups.is_empty() && !round.as_ref().is_some_and(has_counted);
+    let round = round.unwrap_or_default();
     let copied = image.copied_by(link.id).map(|(topic, linked)| copied_topic(topic, linked, reports));
     let mut topics: Vec<_> = copied.collect();
     let (lag_records, lag_ms) = lags(topics.iter().map(|topic| (topic.lag_records, topic.lag_ms)));
@@ -88,7 +91,15 @@ pub fn detail(image: &MetadataImage, link: &Link, reports: &Reports, round: Roun
     };
     let Round { errors, not_copied, groups, .. } = round;
     let not_copied = not_copied.into_iter().map(Into::into).collect();
-    build!(LinkInfo { link: view, topics, groups, errors, not_copied, missing_nodes: Vec::new() })
+    build!(LinkInfo {
+        link: view,
+        topics,
+        groups,
+        unknown_groups,
+        errors,
+        not_copied,
+        missing_nodes: Vec::new()
+    })
 }
 
 fn copied_topic(topic: &Topic, linked: &LinkedTopic, reports: &Reports) -> LinkedTopicView {
@@ -142,10 +153,20 @@ mod tests {
             )
         };
         let lag = |reports: Reports| {
-            let view = detail(&image, image.link(&LINK).unwrap(), &reports, Round::default()).link;
+            let view = detail(&image, image.link(&LINK).unwrap(), &reports, None).link;
             (view.topics, view.lag_records, view.lag_ms)
         };
         assert_eq!(lag([report(1, 5), report(2, 8)].into()), (2, Some(14), Some(8)));
         assert_eq!(lag([report(1, 5)].into()), (2, None, None));
+    }
+
+    #[test]
+    fn no_groups_are_counted_without_a_round_that_has_read_them() {
+        let image = image(&["a"], &[]);
+        let is_unknown =
+            |round| detail(&image, image.link(&LINK).unwrap(), &Reports::new(), round).unknown_groups;
+        let failed = Round { errors: vec!["the source is down".into()], ..Round::default() };
+        assert!(is_unknown(None) && is_unknown(Some(failed.clone())));
+        assert!(!is_unknown(Some(Round::default())) && !is_unknown(Some(Round { groups: 2, ..failed })));
     }
 }

@@ -263,7 +263,8 @@ pub struct LinkView {
     pub topics: u64,
     /// How many of its topics have been promoted.
     pub promoted_topics: u64,
-    /// Offsets that the source has and this cluster lacks; absent if a partition's lag is unknown.
+    /// Offsets that the source has and this cluster lacks; absent if a partition's lag is unknown. While a partition is
+    /// not being copied, its lag is a lower bound, and unknown instead of 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag_records: Option<i64>,
     /// Everything that the source had this many milliseconds ago is here; absent if that is unknown.
@@ -283,6 +284,9 @@ pub struct LinkInfo {
     pub topics: Vec<LinkedTopicView>,
     /// How many consumer groups got their offsets in the last round.
     pub groups: u64,
+    /// Whether `groups` is 0 only because no round has been reported, or the last one could not count them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unknown_groups: bool,
     /// What went wrong in the last round of copying topics, offsets, ACLs and quotas.
     pub errors: Vec<String>,
     /// What the source has and the link does not copy; at most 1,000 entries.

@@ -10,7 +10,7 @@ use chronik_common::config::settings::LINK_CREDENTIALS_FILE;
 use chronik_common::{HostPort, nearest};
 use chronik_link::credentials::NodeCredentials;
 use chronik_link::source::{Source, Topology};
-use chronik_link::views::{self, Reports, Round};
+use chronik_link::views::{self, Reports};
 use chronik_link::{acls, principals, selection, shown};
 use chronik_metadata::MetadataImage;
 use chronik_metadata::link::{Connection, CredentialsRef, Link, LinkChange, Options};
@@ -308,7 +308,7 @@ impl Links {
             // The operator's next request should see the change. It is made even if this node is slow to apply it.
             drop(self.current_image().await);
         }
-        let view = views::detail(&image, link, &Reports::new(), Round::default()).link;
+        let view = views::detail(&image, link, &Reports::new(), None).link;
         let mut topics: Vec<_> = image.copied_by(link.id).map(|(topic, _)| topic.name.clone()).collect();
         topics.sort_unstable();
         Ok(LinkAnswer { link: view, topics, not_copied: Vec::new(), dry_run })

@@ -58,7 +58,7 @@ impl LeaderCall for LinkCall {
 #[derive(Default)]
 pub(super) struct Gathered {
     pub(super) reports: Reports,
-    round: Round,
+    round: Option<Round>,
     missing_nodes: Vec<BrokerId>,
 }
 
@@ -91,8 +91,10 @@ impl Links {
             let report = self.track(group, term, |progress| progress.report(Instant::now(), now_ms()));
             let (end, has_open_transaction) =
                 (partition.bounds().1, !partition.open_transactions().is_empty());
+            let is_stopped =
+                image.linked(&partition.topic()).is_some_and(|it| it.is_stopped(partition.index()));
             let (is_checked, error) =
-                (report.is_checked && is_running, report.error.clone().filter(|_| is_running));
+                (report.is_checked && is_running && !is_stopped, report.error.clone().filter(|_| is_running));
             Some(PartitionReport { group, term, end, has_open_transaction, is_checked, error, ..report })
         };
         let partitions = image.copied_by(link).flat_map(|(topic, _)| &topic.partitions);
@@ -109,7 +111,7 @@ impl Links {
                 gathered.missing_nodes.push(node);
                 continue;
             };
-            gathered.round = round.unwrap_or(gathered.round);
+            gathered.round = round.or(gathered.round);
             for report in reports {
                 if gathered.reports.get(&report.group).is_none_or(|known| known.term < report.term) {
                     gathered.reports.insert(report.group, report);
@@ -121,7 +123,9 @@ impl Links {
 
     async fn detail(&self, image: &MetadataImage, link: &Link, role: Role) -> LinkInfo {
         let Gathered { reports, mut round, missing_nodes } = self.gather(link.id).await;
-        round.not_copied.retain(|it| it.resource.is_visible_to(role));
+        if let Some(round) = &mut round {
+            round.not_copied.retain(|it| it.resource.is_visible_to(role));
+        }
         build!(LinkInfo { missing_nodes, ..views::detail(image, link, &reports, round) })
     }
 

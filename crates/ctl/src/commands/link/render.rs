@@ -71,13 +71,15 @@ fn detail(detail: &LinkInfo, width: Option<u16>) -> String {
     let patterns =
         |patterns: &[String]| if patterns.is_empty() { "none".to_owned() } else { patterns.join(", ") };
     let records = known(link.lag_records, |records| count(records.unsigned_abs(), "record"));
+    let groups =
+        if detail.unknown_groups { "unknown how many are".to_owned() } else { grouped(detail.groups) };
     let mut out = facts(&[
         ("Link", format!("{} ({})", link.name, state(link))),
         ("Source", format!("{} ({})", link.bootstrap.join(", "), link.security_protocol)),
         ("Source cluster", known(link.source_cluster_id.as_ref(), Clone::clone)),
         ("Topics", patterns(&link.topic_patterns)),
         ("Excluded", patterns(&link.exclude_patterns)),
-        ("Groups", format!("{} ({} copied)", patterns(&link.group_patterns), grouped(detail.groups))),
+        ("Groups", format!("{} ({groups} copied)", patterns(&link.group_patterns))),
         ("Rate limit", link.rate.map_or_else(|| "none".to_owned(), |rate| format!("{}/s", bytes(rate)))),
         ("Lag", format!("{records}, {}", time_lag(link.lag_ms))),
     ]);
