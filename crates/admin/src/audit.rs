@@ -34,6 +34,16 @@ const USUAL_LIMIT: usize = 100;
 /// The most offsets that an entry shows.
 pub(super) const MAX_VALUES: usize = 1000;
 
+/// The first values of a change, followed by the number of the others.
+pub(super) fn first_values(mut values: impl Iterator<Item = ChangedValue>) -> Vec<ChangedValue> {
+    let mut first: Vec<_> = values.by_ref().take(MAX_VALUES).collect();
+    let omitted = values.count();
+    if omitted > 0 {
+        first.push(ChangedValue { name: "omitted values".into(), old: None, new: Some(omitted.to_string()) });
+    }
+    first
+}
+
 /// The note of one change.
 pub(super) struct Audit(Note);
 
@@ -226,5 +236,14 @@ mod tests {
             shown.iter().map(|change| change.entry.id.as_str()).collect::<Vec<_>>(),
             ["a", "c", "b", "early"]
         );
+    }
+
+    #[test]
+    fn an_entry_counts_the_values_that_it_omits() {
+        let value = ChangedValue { name: "orders-0".into(), old: None, new: None };
+        let listed = |count| first_values(std::iter::repeat_n(value.clone(), count));
+        assert_eq!(listed(MAX_VALUES).len(), MAX_VALUES);
+        let omitted = ChangedValue { name: "omitted values".into(), old: None, new: Some("2".into()) };
+        assert_eq!(listed(MAX_VALUES + 2)[MAX_VALUES..], [omitted]);
     }
 }

@@ -63,17 +63,17 @@ async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Js
     let changes = Wanted {
         since_ms: None,
         until_ms: None,
-        limit: ENTRIES,
+        limit: ENTRIES + 1,
         fits: Box::new(|entry| matches!(entry, Entry::Change(_))),
     };
-    let changes = backend.recall(changes).await;
+    let mut changes = backend.recall(changes).await;
     let events = Wanted {
         since_ms: None,
         until_ms: None,
-        limit: ENTRIES,
+        limit: ENTRIES + 1,
         fits: Box::new(|entry| matches!(entry, Entry::Event(_))),
     };
-    let happened = backend.recall(events).await;
+    let mut happened = backend.recall(events).await;
     if !changes.is_current || !happened.is_current {
         let detail =
             "the cluster's history is unavailable, so the audit log and the events may be incomplete";
@@ -84,6 +84,14 @@ async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Js
             detail,
             "see chronikctl health",
         ));
+    }
+    for (recalled, what, command) in [(&mut changes, "changes", "audit"), (&mut happened, "events", "events")]
+    {
+        if let Some(until_ms) = recalled.keep_newest(ENTRIES).next_until_ms {
+            let detail = format!("the bundle has only the newest {} {what}", recalled.entries.len());
+            let hint = format!("for older ones, see chronikctl {command} --until {until_ms}");
+            problems.push(Problem::new(206, "history_truncated", "Partial Content", detail, hint));
+        }
     }
     Json(DebugBundle {
         node_id: backend.node_id(),

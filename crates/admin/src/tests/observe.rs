@@ -210,6 +210,17 @@ async fn the_journal_is_filtered_and_the_newest_fit() {
     assert_eq!(objects(served.see("/admin/v1/journal?kind=leader_changed").await).len(), 3);
 }
 
+#[tokio::test]
+async fn a_debug_bundle_reports_that_it_omits_older_events() {
+    let served = served().await;
+    for partition in 0..=200 {
+        happens(&served, &format!("orders-{partition}"));
+    }
+    let bundle: chronik_admin_types::v1::DebugBundle = served.see("/admin/v1/debug/bundle").await;
+    let codes: Vec<_> = bundle.problems.iter().map(|problem| problem.code.as_str()).collect();
+    assert_eq!((bundle.events.len(), codes), (200, vec!["history_truncated"]));
+}
+
 /// A stream, read message by message.
 struct Reader {
     stream: TcpStream,

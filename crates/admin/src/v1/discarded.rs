@@ -12,7 +12,7 @@ use chronik_admin_types::v1::{
 
 use super::observe::query::{Query, bad};
 use crate::api_error::ApiError;
-use crate::audit::{Audit, MAX_VALUES};
+use crate::audit::{Audit, first_values};
 use crate::body::{RequestBody, read};
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
@@ -111,6 +111,6 @@ fn audited_values(redelivery: &RedeliveryResult) -> Vec<ChangedValue> {
     let confirmed = redelivery.partitions.iter().filter(|p| p.records > 0).map(|p| {
         (format!("{}-{}", p.topic, p.partition), format!("{} at {}", count(p.records, "record"), p.offsets))
     });
-    let values = unconfirmed.chain(confirmed).take(MAX_VALUES);
-    values.map(|(name, value)| ChangedValue { name, old: None, new: Some(value) }).collect()
+    let values = unconfirmed.chain(confirmed);
+    first_values(values.map(|(name, value)| ChangedValue { name, old: None, new: Some(value) }))
 }

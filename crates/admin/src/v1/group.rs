@@ -10,7 +10,7 @@ use chronik_admin_types::v1::{
 
 use crate::ResponseFuture;
 use crate::api_error::ApiError;
-use crate::audit::{Audit, MAX_VALUES};
+use crate::audit::{Audit, first_values};
 use crate::body::{RequestBody, read};
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
@@ -105,7 +105,7 @@ pub(super) fn offsets(response: &OffsetsReport) -> Vec<ChangedValue> {
         old: change.from.map(|offset| offset.to_string()),
         new: Some(change.to.to_string()),
     });
-    changed.take(MAX_VALUES).collect()
+    first_values(changed)
 }
 
 async fn delete(

@@ -13,7 +13,7 @@ use chronik_admin_types::v1::{
 
 use crate::ResponseFuture;
 use crate::api_error::ApiError;
-use crate::audit::{Audit, MAX_VALUES};
+use crate::audit::{Audit, first_values};
 use crate::auth::allow_new_name;
 use crate::body::{RequestBody, read};
 use crate::caller::Principal;
@@ -180,7 +180,7 @@ fn log_starts(response: &TrimTopicAnswer) -> Vec<ChangedValue> {
         old: Some(one.from.to_string()),
         new: Some(format!("{}{}", one.to, if one.error.is_some() { " (failed)" } else { "" })),
     });
-    std::iter::once(records).chain(moved).take(MAX_VALUES).collect()
+    first_values(std::iter::once(records).chain(moved))
 }
 
 /// Needs the role `admin`, because it also destroys the topic's backups.
@@ -202,8 +202,6 @@ async fn erasure_progress(
 }
 
 fn ids(erasures: &TopicErasures) -> Vec<ChangedValue> {
-    let topics = erasures.topics.iter().take(MAX_VALUES);
-    topics
-        .map(|topic| ChangedValue { name: "id".into(), old: Some(topic.topic_id.clone()), new: None })
-        .collect()
+    let ids = erasures.topics.iter().map(|topic| topic.topic_id.clone());
+    first_values(ids.map(|id| ChangedValue { name: "id".into(), old: Some(id), new: None }))
 }

@@ -10,9 +10,11 @@ use chronik_common::screen::{hanging, line};
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
-use crate::support::completion;
 use crate::support::table::{Column, known, missing, number, prose, render, text};
+use crate::support::{completion, truncation};
 
+/// The highest limit that a node accepts.
+const MAX_LIMIT: u32 = 10_000;
 /// How many flows another command shows, and how long it waits for them.
 const EXCERPT_FLOWS: usize = 10;
 const EXCERPT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -37,7 +39,7 @@ pub struct TrafficArgs {
     pub node: Option<i32>,
 
     /// Show at most this many flows and savings
-    #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_LIMIT)))]
     pub limit: u32,
 
     /// Connection and output options.
@@ -51,18 +53,29 @@ impl TrafficArgs {
             ("node", self.node.map(|id| id.to_string())),
             ("topic", self.topic),
             ("client_id", self.client_id),
-            ("limit", Some(self.limit.to_string())),
+            // The response has no total of the savings, so a further one shows that some are omitted.
+            ("limit", Some((self.limit + 1).min(MAX_LIMIT).to_string())),
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let traffic = call.client(&self.common)?.traffic(&query).await?;
-        render_response(
+        let mut traffic = call.client(&self.common)?.traffic(&query).await?;
+        let note = truncate(&mut traffic, self.limit as usize);
+        let report = render_response(
             &self.common,
             "RackTraffic",
             &traffic,
             |width| tables(&traffic, width),
             || traffic.racks.clone(),
-        )
+        )?;
+        Ok(truncation::with_note(report, note, call, &self.common))
     }
+}
+
+/// Keeps the largest flows and savings. Returns a note if that omits savings.
+fn truncate(traffic: &mut RackTraffic, limit: usize) -> Option<String> {
+    let has_more = traffic.savings.len() > limit;
+    traffic.flows.truncate(limit);
+    traffic.savings.truncate(limit);
+    has_more.then(|| "Smaller savings are omitted; raise --limit to see them.".to_owned())
 }
 
 /// The largest flows between racks, at the end of another command's table.
@@ -199,5 +212,14 @@ pub(crate) mod tests {
         let shown = at_each_width(|width| tables(&sample(), width));
         assert!(!shown.contains('\x1b'));
         insta::assert_snapshot!("traffic", tables(&sample(), Some(80)));
+    }
+
+    #[test]
+    fn omitted_savings_have_a_note() {
+        let mut traffic = sample();
+        assert_eq!(truncate(&mut traffic, 1), None);
+        traffic.savings.extend(sample().savings);
+        assert!(truncate(&mut traffic, 1).is_some());
+        assert_eq!(traffic, sample());
     }
 }

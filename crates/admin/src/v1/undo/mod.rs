@@ -22,7 +22,7 @@ use chronik_history::{Change, Entry, ExactChange, Ids, Wanted};
 
 use super::observe::may_see;
 use crate::api_error::ApiError;
-use crate::audit::{Audit, MAX_VALUES};
+use crate::audit::{Audit, first_values};
 use crate::auth::allow;
 use crate::body::{RequestBody, read};
 use crate::caller::Principal;
@@ -108,7 +108,10 @@ fn audited_values(report: &UndoResult) -> Vec<ChangedValue> {
     let restored = report.records.iter().fold(0, |sum, topic| topic.restored.saturating_add(sum));
     let records =
         ChangedValue { name: "restored records".into(), old: None, new: Some(restored.to_string()) };
-    report.changes.iter().take(MAX_VALUES).cloned().chain((restored > 0).then_some(records)).collect()
+    first_values(report.changes.iter().cloned())
+        .into_iter()
+        .chain((restored > 0).then_some(records))
+        .collect()
 }
 
 /// Finds an entry that the caller may see: a change that its events and timelines show, or one of its own.
