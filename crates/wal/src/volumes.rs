@@ -43,8 +43,8 @@ impl SegmentDir {
             )));
         }
         let mut held = None;
-        if path != default {
-            if path == dir {
+        if !disk.is_same_dir(&path, &default) {
+            if disk.is_same_dir(&path, dir) {
                 return Err(mismatch("it is the WAL's own directory. Name another one".into()));
             }
             if has_segments(disk, &default)? {

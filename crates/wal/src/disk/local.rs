@@ -40,6 +40,11 @@ impl Disk for LocalDisk {
         Ok(Metadata { is_dir: found.is_dir(), size: found.len() })
     }
 
+    fn is_same_dir(&self, one: &Path, other: &Path) -> bool {
+        let identity = |path: &Path| fs::metadata(path).ok().map(|found| (found.dev(), found.ino()));
+        one == other || identity(one).is_some_and(|one| Some(one) == identity(other))
+    }
+
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         fs::rename(from, to)
     }

@@ -83,6 +83,11 @@ pub trait Disk: fmt::Debug + Send + Sync {
         self.sync_dir(if dir == Path::new("") { Path::new(".") } else { dir })
     }
 
+    /// Whether both paths name the same directory, perhaps through a symbolic link or a second mount.
+    fn is_same_dir(&self, one: &Path, other: &Path) -> bool {
+        one == other
+    }
+
     /// Whether there is a file or a directory at `path`.
     fn exists(&self, path: &Path) -> io::Result<bool> {
         match self.metadata(path) {

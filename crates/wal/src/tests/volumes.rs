@@ -57,3 +57,19 @@ fn segments_move_to_another_directory_and_back_and_a_wrong_directory_changes_not
     move_files(volume, &default);
     assert_eq!(contents(&open_sound(dir).group(1)), entries);
 }
+
+#[test]
+fn another_path_to_the_default_directory_is_the_default_directory() {
+    let (wal_dir, links) = (scratch(), scratch());
+    let (dir, link) = (wal_dir.path(), links.path().join("wal"));
+    std::os::unix::fs::symlink(dir, &link).unwrap();
+    assert!(rejection(dir, Some(&link)).contains("the WAL's own directory"));
+
+    let (wal, _) = open_with(dir, Some(&link.join("segments"))).unwrap();
+    write(&wal.group(1), 100);
+    churn(&wal.group(9), 2);
+    wal.reclaim().unwrap();
+    let entries = contents(&wal.group(1));
+    drop(wal);
+    assert_eq!(contents(&open_with(dir, Some(&link.join("segments"))).unwrap().0.group(1)), entries);
+}
