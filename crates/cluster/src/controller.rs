@@ -34,8 +34,8 @@ use auto_repair::AutoRepair;
 use balance_schedule::BalanceSchedule;
 use feature_level::FeatureLevelUpgrade;
 use joined_brokers::{BrokerObservation, JoinedBrokers};
-use move_slots::{DownBrokers, MoveSlots, lacks_replicas};
-pub(crate) use move_slots::{is_repair, newcomers};
+use move_slots::{DownBrokers, MoveSlots};
+pub(crate) use move_slots::{is_repair, newcomers, rejects_writes};
 use tokio::time::Instant;
 use tracing::{info, warn};
 use uuid::Uuid;
@@ -419,8 +419,8 @@ impl Controller {
 
     /// Returns a check of whether a partition rejects writes until it gets another replica.
     fn urgency<'a>(&self, image: &'a MetadataImage) -> impl Fn(GroupId) -> bool + use<'a> {
-        let (defaults, alive) = (self.defaults.at(image, None), self.alive(image));
-        move |group| lacks_replicas(image, &defaults, |broker| alive.contains(&broker), group)
+        let (defaults, liveness) = (self.defaults.at(image, None), self.liveness.clone());
+        move |group| rejects_writes(image, &defaults, group, liveness.leadership(group))
     }
 
     /// Starts as many moves as there are free slots.

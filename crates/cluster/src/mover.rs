@@ -27,7 +27,7 @@ use tokio::time::Instant;
 use tracing::{debug, info, warn};
 
 use super::MetadataLog;
-use super::controller::{is_repair, newcomers};
+use super::controller::{is_repair, newcomers, rejects_writes};
 use super::read_index::ReadIndex;
 use super::view::raft_id;
 use super::voters::VoterSelector;
@@ -130,14 +130,9 @@ impl Mover {
     /// Exempts from the throttle the copies that writes wait for. Returns the partitions that reject writes.
     fn unthrottle_urgent(&self, image: &MetadataImage, moves: &[GroupId]) -> BTreeSet<GroupId> {
         let defaults = self.defaults.at(image, None);
-        let rejects_writes = |group: &GroupId| {
-            image.partition(*group).zip(self.liveness.leadership(*group)).is_some_and(
-                |((topic, _, partition), led)| {
-                    (led.isr.len() as i32) < min_insync_replicas(topic, partition, &defaults)
-                },
-            )
-        };
-        let urgent = self.outages.lock().update(moves.iter().copied().filter(rejects_writes), Instant::now());
+        let is_blocked =
+            |group: &GroupId| rejects_writes(image, &defaults, *group, self.liveness.leadership(*group));
+        let urgent = self.outages.lock().update(moves.iter().copied().filter(is_blocked), Instant::now());
         let copies =
             moves.iter().filter_map(|group| image.partition(*group)).flat_map(|(_, _, partition)| {
                 let (group, is_urgent) = (partition.group, urgent.contains(&partition.group));

@@ -100,10 +100,25 @@ impl Controller {
 
     fn with_facts<T>(&mut self, decide: impl FnOnce(&Facts, &mut Repairer) -> T) -> T {
         let (image, policy) = (&self.metadata.image(), Policy::of(&self.config.get()));
-        let MoveSlots { repairs: slots, others: spreading_slots, .. } = self.move_slots(image);
+        let MoveSlots { repairs: slots, others: spreading_slots, urgent: urgent_slots } =
+            self.move_slots(image);
+        let is_urgent = &self.urgency(image);
         let AutoRepair { presences, disks, repairer, .. } = &mut self.auto_repair;
         let leadership = &|group| self.liveness.leadership(group);
-        decide(&Facts { image, policy, presences, disks, leadership, slots, spreading_slots }, repairer)
+        decide(
+            &Facts {
+                image,
+                policy,
+                presences,
+                disks,
+                leadership,
+                slots,
+                spreading_slots,
+                urgent_slots,
+                is_urgent,
+            },
+            repairer,
+        )
     }
 
     /// The sizes of the partitions of which a replica in sync has reported.

@@ -16,6 +16,7 @@ use chronik_metadata::{
     BrokerId, MetadataImage, Partition, RepairPhase, Replica, TopicDefaults, min_insync_replicas,
 };
 use chronik_raft::GroupId;
+use chronik_raft::liveness::Leadership;
 use tokio::time::Instant;
 
 /// How many stalled moves are cancelled at a time.
@@ -53,16 +54,16 @@ impl MoveSlots {
     }
 }
 
-/// Whether a partition has fewer live replicas than `min.insync.replicas`.
-pub(super) fn lacks_replicas(
+/// Whether a partition's leader rejects writes because its ISR is smaller than `min.insync.replicas`. Without a leader,
+/// no copy can help.
+pub(crate) fn rejects_writes(
     image: &MetadataImage,
     defaults: &TopicDefaults,
-    is_alive: impl Fn(BrokerId) -> bool,
     group: GroupId,
+    leadership: Option<Leadership>,
 ) -> bool {
-    image.partition(group).is_some_and(|(topic, _, partition)| {
-        let live = partition.replicas.iter().filter(|r| is_alive(r.broker) && !image.is_lost(r));
-        (live.count() as i32) < min_insync_replicas(topic, partition, defaults)
+    image.partition(group).zip(leadership).is_some_and(|((topic, _, partition), led)| {
+        (led.isr.len() as i32) < min_insync_replicas(topic, partition, defaults)
     })
 }
 

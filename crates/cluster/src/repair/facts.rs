@@ -73,6 +73,10 @@ pub(crate) struct Facts<'a> {
     pub(crate) slots: usize,
     /// The same for spreading partitions over the racks, which yields to all other moves.
     pub(crate) spreading_slots: usize,
+    /// The same for the copies that writes wait for.
+    pub(crate) urgent_slots: usize,
+    /// Whether a partition rejects writes until it gets another replica.
+    pub(crate) is_urgent: &'a dyn Fn(GroupId) -> bool,
 }
 
 impl Facts<'_> {

@@ -98,7 +98,7 @@ fn placements(task: &Task, facts: &Facts, sizes: &Sizes) -> Vec<Placement> {
     placements
 }
 
-/// Returns the commands that start the first moves, as many as there are slots.
+/// Returns the commands that start the first moves, as many as there are slots. Urgent moves go first.
 pub(super) fn commands(task: &Task, planned: &[Relocation], facts: &Facts) -> Vec<Command> {
     let slots = if task.kind == Kind::Spread { facts.spreading_slots } else { facts.slots };
     // The change of a read replica ends before the copy does, so copies are counted instead.
@@ -109,8 +109,12 @@ pub(super) fn commands(task: &Task, planned: &[Relocation], facts: &Facts) -> Ve
         in_sync.is_some_and(|in_sync| usable.any(|r| !in_sync.contains(&r.broker)))
     };
     let read_slots = slots.saturating_sub(facts.read_partitions().filter(is_copying).count());
+    let is_urgent =
+        |it: &&Relocation| task.kind == Kind::Rebuild && it.is_voter && (facts.is_urgent)(it.group);
+    let (urgent, others): (Vec<&Relocation>, Vec<&Relocation>) = planned.iter().partition(is_urgent);
+    let slots = slots.max(facts.urgent_slots.min(urgent.len()));
     let (mut moves, mut changes) = (Vec::new(), Vec::new());
-    for &Relocation { group, from, to, is_voter, .. } in planned.iter().take(slots) {
+    for &Relocation { group, from, to, is_voter, .. } in urgent.into_iter().chain(others).take(slots) {
         let Some((_, _, partition)) = facts.image.partition(group) else { continue };
         let replaced =
             |old: &[Replica]| old.iter().map(|r| if r.broker == from { to } else { r.broker }).collect();

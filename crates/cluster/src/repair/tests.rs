@@ -27,6 +27,8 @@ struct World {
     /// The bytes of other files on each disk.
     foreign: BTreeMap<BrokerId, u64>,
     moves_finish: bool,
+    /// The partitions that reject writes.
+    urgent: BTreeSet<u64>,
     presences: Presences,
     repairer: Repairer,
     now: Instant,
@@ -51,6 +53,7 @@ impl World {
             contacts: BTreeMap::new(),
             foreign: BTreeMap::new(),
             moves_finish: true,
+            urgent: BTreeSet::new(),
             presences: Presences::default(),
             repairer: Repairer::default(),
             now: Instant::now(),
@@ -144,6 +147,9 @@ impl World {
             leadership: &leadership,
             slots: 4usize.saturating_sub(self.image.moves().count()),
             spreading_slots: 4usize.saturating_sub(self.image.moves().count()),
+            urgent_slots: 4usize
+                .saturating_sub(self.image.moves().filter(|it| self.urgent.contains(it)).count()),
+            is_urgent: &|group| self.urgent.contains(&group),
         };
         self.repairer.decide(&facts, &(1..=20).map(|group| (group, SIZE)).collect(), self.now)
     }
@@ -290,6 +296,17 @@ fn a_new_controller_cancels_unfinished_moves_when_the_node_is_back() {
     world.pass(200);
     assert_eq!((world.held(), world.image.repair_phase(1)), (vec![10, 10, 10, 0, 0], None));
     assert_eq!(world.records[1], "cancelled rebuilding 4 replicas of node 1: the node is back");
+}
+
+#[test]
+fn copies_that_writes_wait_for_have_slots_of_their_own() {
+    let mut world = World::rebuilding();
+    let before: BTreeSet<_> = world.image.moves().collect();
+    world.urgent = (1..=10).rev().filter(|group| !before.contains(group)).take(5).collect();
+    world.pass(3);
+    let started: BTreeSet<_> = world.image.moves().filter(|group| !before.contains(group)).collect();
+    assert_eq!((before.len(), started.len()), (4, 4));
+    assert!(started.is_subset(&world.urgent));
 }
 
 #[test]
