@@ -448,12 +448,14 @@ impl PartitionState {
 
     /// Applies an entry with records, and returns how many of its batches were out of sequence.
     ///
-    /// That number is 0 unless there is a bug. A leader checks producers against the applied state and its
-    /// in-flight batches. It serves only after it has applied the first entry of its own term, so it knows
-    /// everything that earlier leaders committed, and a proposal of an earlier term that is not in the log by
-    /// then never will be. Should it happen anyway, every replica keeps the records, since their offsets are
-    /// given, and leaves the producer in the same defined state (see [`Producers::record`]). The caller
-    /// reports it.
+    /// On the leader that has accepted the batches from their producers, that number is 0 unless there is a bug. It
+    /// checks producers against the applied state and its in-flight batches. It serves only after it has applied the
+    /// first entry of its own term, so it knows everything that earlier leaders committed, and a proposal of an
+    /// earlier term that is not in the log by then never will be.
+    ///
+    /// Compaction leaves gaps in the sequences, so the number can be positive for a replica that applies a compacted
+    /// log, and for batches that are copied from one. In every case the replica keeps the records, since their
+    /// offsets are given, and leaves the producer in a defined state (see [`Producers::record`]).
     ///
     /// # Errors
     /// [`ApplyError`]; the state has not changed then.
