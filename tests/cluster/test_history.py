@@ -159,3 +159,5 @@ def test_commands_warn_of_what_nodes_that_are_down_may_have(fresh_cluster):
     for command in (("audit",), ("events",), ("why", "node", "1")):
         assert "entries may be missing" in node.ctl(*command).stderr, command
     assert "cannot be read completely" in node.ctl(*undo).stderr
+    names = node.ctl("group", "list", "-o", "name")
+    assert names.stdout.split() == [] and "the groups that they coordinate may be missing" in " ".join(names.stderr.split())
