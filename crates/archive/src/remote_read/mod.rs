@@ -136,9 +136,11 @@ impl SegmentFetcher {
         self.cache.clear();
     }
 
-    /// Evicts the segments that were not requested for `time`, so that deleted records leave the cache.
+    /// Evicts the segments and listings that were not requested for `time`, so that deleted records and topics
+    /// leave the cache.
     pub fn evict_unused(&self, time: std::time::Duration) {
         self.cache.evict_unused(time);
+        self.logs.lock().retain(|_, (last_use, _)| last_use.elapsed() < time);
     }
 
     /// Forgets all that was fetched and listed, as after a restart.
@@ -285,4 +287,26 @@ async fn list(
     let layout = Layout(parts);
     let coverage = layout.coverage(layout.choose(None, seen.first_kept));
     Ok(Arc::new(Log { timeline: cluster, layout, sizes, coverage, seen }))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use uuid::Uuid;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_listing_of_a_partition_that_is_no_longer_read_is_evicted() {
+        const HOUR: Duration = Duration::from_hours(1);
+        let (fetcher, store) = (SegmentFetcher::new(None, 1 << 20), Store::in_memory());
+        let [deleted, active] = [1, 2].map(|topic| (Uuid::from_u128(topic), 0));
+        for key in [active, deleted, active] {
+            fetcher.list(&store, "cluster", key, ReadScope::default(), None).await.unwrap();
+            tokio::time::advance(HOUR).await;
+        }
+        fetcher.evict_unused(2 * HOUR);
+        assert_eq!(fetcher.logs.lock().keys().copied().collect::<Vec<_>>(), [active]);
+    }
 }
