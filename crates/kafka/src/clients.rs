@@ -135,7 +135,7 @@ impl Clients {
     fn note(&self, key: Key, does: Use, now: Instant) {
         self.uses.note_topic(key.topic, does);
         let mut known = self.table.lock();
-        if known.last.len() >= MAX_CLIENTS && !known.last.contains_key(&key) && !known.evict_inactive(now) {
+        if !known.last.contains_key(&key) && !known.evict_inactive(now) {
             known.left_out = Some(now);
             return;
         }
@@ -271,6 +271,21 @@ mod tests {
         assert_eq!(seen(start + RETENTION), [client(None, Some(RETENTION.saturating_sub(PAUSE)))]);
         assert_eq!(seen(start + RETENTION + PAUSE), []);
         assert_eq!(clients.of(Uuid::from_u128(2), start), RecentClients::default());
+    }
+
+    #[test]
+    fn a_new_client_evicts_inactive_ones_before_the_table_is_full() {
+        let (clients, start) = (Clients::default(), Instant::now());
+        for day in 0..10 {
+            note(
+                &clients,
+                &mut RecordedTopics::default(),
+                &day.to_string(),
+                Use::Read,
+                start + RETENTION * day,
+            );
+        }
+        assert_eq!(clients.table.lock().last.len(), 1);
     }
 
     #[test]
