@@ -25,7 +25,8 @@ impl RecentlyDeleted {
     /// Notes that the topic of this name was deleted.
     pub(super) fn note(&self, topic: &str, now: Instant) {
         let mut deleted = self.0.lock();
-        if deleted.len() >= MAX_NAMES {
+        // Expired names go before the table grows.
+        if deleted.len() >= deleted.capacity().min(MAX_NAMES) {
             deleted.retain(|_, at| is_recent(*at, now));
         }
         if deleted.len() < MAX_NAMES {
@@ -60,6 +61,15 @@ mod tests {
         assert!(!deleted.has("orders", start + RETENTION));
         deleted.note("orders", start + RETENTION);
         assert!(deleted.has("orders", start + RETENTION * 3 / 2));
+    }
+
+    #[test]
+    fn expired_names_do_not_accumulate() {
+        let (deleted, start) = (RecentlyDeleted::default(), Instant::now());
+        for number in 0..1_000 {
+            deleted.note(&number.to_string(), start + RETENTION * number);
+        }
+        assert!(deleted.0.lock().len() < 10);
     }
 
     #[test]
