@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use chronik_cluster::loads::Loads;
 use chronik_history::{Recorder, values_of};
-use chronik_kafka::Clients;
+use chronik_kafka::{Clients, Traffic};
 
 use crate::archive::Archive;
 use crate::base::audit::Audit;
@@ -161,5 +161,10 @@ impl Node {
     /// This node's broker id.
     pub fn id(&self) -> i32 {
         self.context.id()
+    }
+
+    /// The counters that the node reads from its Kafka server. A caller that creates the server must pass them to it.
+    pub fn kafka_traffic(&self) -> Arc<Traffic> {
+        self.ports.traffic.clone()
     }
 }
