@@ -32,9 +32,11 @@ const GCS_ENDPOINT: &str = "https://storage.googleapis.com";
 /// The client of a store and, for S3, that of its versions.
 type Clients = (Arc<dyn ObjectStore>, Option<Arc<VersionLister>>);
 
-/// The environment's session token belongs to the environment's key, which may be the configured one.
+/// The environment's session token belongs to the environment's key, which may be the configured one. Without such a
+/// key it belongs to the configured one, unless that is a permanent key of AWS.
 fn session_token(key_id: &str, variable: impl Fn(&str) -> Option<String>) -> Option<String> {
-    variable("SESSION_TOKEN").filter(|_| variable("ACCESS_KEY_ID").is_some_and(|other| other == key_id))
+    let is_its_key = variable("ACCESS_KEY_ID").map_or(!key_id.starts_with("AKIA"), |other| other == key_id);
+    variable("SESSION_TOKEN").filter(|_| is_its_key)
 }
 
 /// Returns the clients. No request is sent, but a directory is looked for, which may block the thread.
@@ -222,12 +224,13 @@ mod tests {
     }
 
     #[test]
-    fn a_session_token_is_sent_only_with_the_key_of_the_environment() {
-        let token = |key: Option<&str>| {
+    fn a_session_token_is_not_sent_with_another_key_or_a_permanent_one() {
+        let is_sent = |(configured, key): (&str, Option<&str>)| {
             let variable =
                 |name: &str| if name == "SESSION_TOKEN" { Some("token") } else { key }.map(str::to_owned);
-            session_token("configured", variable).is_some()
+            session_token(configured, variable).is_some()
         };
-        assert_eq!([Some("configured"), Some("other"), None].map(token), [true, false, false]);
+        let cases = [("ASIA1", Some("ASIA1")), ("ASIA1", Some("ASIA2")), ("ASIA1", None), ("AKIA1", None)];
+        assert_eq!(cases.map(is_sent), [true, false, true, false]);
     }
 }
