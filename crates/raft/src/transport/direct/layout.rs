@@ -172,8 +172,9 @@ pub fn encode(frame: Frame, format: Format) -> io::Result<Vec<Bytes>> {
 /// Decodes the bytes after a prefix. The payloads are slices of them.
 pub fn decode(prefix: Prefix, mut bytes: Bytes, format: Format) -> io::Result<Frame> {
     let whole_head = split(&mut bytes, prefix.head)?;
-    let expected =
-        if format == Format::Checksums { Some(split(&mut bytes, CHECKSUM_BYTES)?.get_u32()) } else { None };
+    // A lane whose messages were discarded sends a frame without messages, which has no checksum.
+    let has_checksum = format == Format::Checksums && prefix.frame_bytes() > 0;
+    let expected = if has_checksum { Some(split(&mut bytes, CHECKSUM_BYTES)?.get_u32()) } else { None };
     let (mut head, mut envelopes, mut checksum) = (&whole_head[..], Vec::new(), 0);
     while !head.is_empty() {
         if envelopes.len() == MAX_ENVELOPES {

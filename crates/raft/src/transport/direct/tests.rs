@@ -206,6 +206,15 @@ async fn a_small_frame_passes_the_pieces_of_a_large_one_whose_receipts_open_the_
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_piece_without_messages_is_not_corrupt() {
+    let [(mut writer, _receipts), (_peer, mut requests)] = pair(1 << 20);
+    for sent in [Frame::default(), frame([append(vec!["next".into()])])] {
+        assert!(writer.write(Lane::CatchUp, Some(sent.clone())).await.unwrap().1);
+        assert_eq!(requests.next().await.unwrap().unwrap(), sent);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_older_build_gets_neither_pieces_nor_receipts() {
     let (near, mut far) = duplex(1 << 20);
     let (mut writer, mut frames) = split(PeerStream::new(near), 1, Format::WholeFrames);
