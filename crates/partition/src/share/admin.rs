@@ -25,7 +25,7 @@ impl LivePartition {
     }
 
     /// Describes a share group. A leader includes its locks, and the changes that it is committing.
-    pub fn share_view(&self, group: &str, max_record_locks: u32) -> Option<ShareView> {
+    pub fn share_view(self: &Arc<Self>, group: &str, max_record_locks: u32) -> Option<ShareView> {
         let mut share = match self.share_leader_in_use() {
             Some(leader) => leader.inner.lock().core.group(group).ok()?.clone(),
             None => SharePartition::new(self.share_state(group)?),

@@ -276,10 +276,15 @@ impl LivePartition {
     }
 
     /// The share partitions of the term that this node leads, if they can have locks.
-    pub(super) fn share_leader_in_use(&self) -> Option<Arc<Leader>> {
+    pub(super) fn share_leader_in_use(self: &Arc<Self>) -> Option<Arc<Leader>> {
         let leader = self.share_leader.lock().clone().filter(|leader| self.ready_term() == Some(leader.term));
         let has_inherited = self.inherited_locks.lock().is_some();
-        leader.or_else(|| has_inherited.then(|| self.lead_shares().ok())?)
+        leader.or_else(|| {
+            let leader = has_inherited.then(|| self.lead_shares().ok())??;
+            // This starts the task that expires the inherited locks, even if no member sends a request.
+            leader.update(self, |_| ());
+            Some(leader)
+        })
     }
 
     /// Like [`Self::lead_shares`], and waits for a new leader to become ready.

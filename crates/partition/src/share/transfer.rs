@@ -168,3 +168,16 @@ impl LivePartition {
         }
     }
 }
+
+#[cfg(test)]
+impl LivePartition {
+    /// The locks of a group as a successor would receive them, with `left` until each expires.
+    pub(crate) fn transfer_of_locks(&self, group: &str, left: Duration) -> LockTransfer {
+        let leader = self.lead_shares().unwrap();
+        let mut locks = leader.inner.lock().core.group(group).unwrap().export_locks(now());
+        for lock in &mut locks {
+            lock.left = left;
+        }
+        LockTransfer { partition: self.id, term: 0, groups: vec![(group.to_owned(), locks)] }
+    }
+}

@@ -65,6 +65,28 @@ async fn simultaneous_acknowledgements_share_an_entry_and_survive_a_restart() {
 }
 
 #[tokio::test]
+async fn an_inherited_lock_expires_without_a_request_of_any_member() {
+    let node = Node::start().await;
+    node.append(&batch(3)).await.unwrap();
+    node.acquire(fetch("a")).await;
+    node.ack(2..3, Action::Accept).await.unwrap();
+    let transfer = node.partition.transfer_of_locks("g", Duration::from_secs(1));
+    let node = node.restart().await;
+    node.append(&batch(1)).await.unwrap();
+    node.partition.receive_locks(transfer);
+    let is_locked = || {
+        node.partition.share_view("g", 100).unwrap().in_flight.iter().any(|records| records.member.is_some())
+    };
+    assert!(is_locked());
+    soon(async {
+        while is_locked() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn the_latest_offset_is_committed_before_an_empty_response() {
     let node = Node::start().await;
     node.append(&batch(3)).await.unwrap();
