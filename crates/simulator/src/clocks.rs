@@ -1,24 +1,21 @@
-//! The faults of dates that `--clocks` adds to the [expiry run](crate::expiry): one clock that is wrong by a minute
-//! to ten years in either direction, and days in which nothing is written.
+//! The faults of dates: one clock that is wrong by a minute to ten years in either direction, and days in which nothing
+//! is written.
 
 use std::time::Duration;
 
+use crate::activity;
 use crate::cluster::{Cluster, STEP};
+use crate::parts::Part;
 use crate::system;
 
-/// The setting `offsets_retention_minutes` of these runs.
+/// The setting `offsets_retention_minutes` of the runs with idle days.
 pub const OFFSETS_RETENTION: Duration = Duration::from_mins(2);
 
 const DAY_MS: i64 = 86_400_000;
 const ERRORS_MS: [i64; 6] = [60_000, 3_600_000, DAY_MS, 30 * DAY_MS, 3653 * DAY_MS, 3653 * DAY_MS];
 
-/// Restarts the nodes with a retention of offsets that ends within a run.
-pub fn configure(cluster: &mut Cluster) {
-    for machine in cluster.machines.values_mut() {
-        machine.kill();
-        machine.set_offsets_retention(OFFSETS_RETENTION);
-        machine.start();
-    }
+pub fn is_one_wrong(cluster: &Cluster) -> bool {
+    cluster.machines.values().any(|machine| machine.date_is_off_by != 0)
 }
 
 /// Sets one machine's clock wrong. All others must be correct.
@@ -27,6 +24,7 @@ pub fn set_one_wrong(cluster: &mut Cluster) {
     let id = members[cluster.draw(members.len())];
     let error_ms = ERRORS_MS[cluster.draw(ERRORS_MS.len())] * [-1, 1][cluster.draw(2)];
     cluster.trace.line(cluster.now, format_args!("the date of node {id} is off by {error_ms} ms"));
+    activity::note(Part::WrongClocks);
     cluster.machines.entry(id).and_modify(|machine| machine.date_is_off_by = error_ms);
 }
 
@@ -57,5 +55,6 @@ pub fn correct_if_undecidable(cluster: &mut Cluster) {
 pub fn skip_days(cluster: &mut Cluster) {
     let days = 2 + cluster.draw(5) as u64;
     cluster.trace.line(cluster.now, format_args!("{days} idle days pass"));
+    activity::note(Part::IdleDays);
     system::skip(Duration::from_hours(24 * days));
 }

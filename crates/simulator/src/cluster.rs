@@ -5,11 +5,10 @@
 //! follows from the seed.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_config::{Environment, Flags, Formation, NodeConfig, ObjectStoreConfig, Peer, Seed, load};
+use chronik_config::{Formation, NodeConfig, Peer, Seed};
 use chronik_metadata::LEVELS;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
@@ -20,16 +19,13 @@ use crate::dns::{RAFT_PORT, WAL_PORT};
 use crate::link::Uplink;
 use crate::machine::{Ending, Endpoint, Machine, STARTED_AGAIN_AFTER};
 use crate::network::{MachineId, Network};
-use crate::store::{KEEP_DELETED, SharedStore};
+use crate::settings::Settings;
+use crate::store::SharedStore;
 use crate::system;
 use crate::trace::Trace;
 
 /// How long a step is. A message between machines arrives after the step in which it was sent.
 pub const STEP: Duration = Duration::from_millis(5);
-
-/// The settings `retention_check_interval_ms` of clusters with an object store, and `erase_within_ms` of all.
-pub const RETENTION_CHECK: Duration = Duration::from_secs(20);
-pub const ERASE_WITHIN: Duration = Duration::from_mins(8);
 
 /// The ways to the nodes that serve, for clients.
 pub type Endpoints = Arc<Mutex<BTreeMap<MachineId, Endpoint>>>;
@@ -44,8 +40,8 @@ pub struct Cluster {
     /// What should not have happened, in whole sentences.
     pub findings: Vec<String>,
     pub uplink: Uplink,
-    /// The setting `erase_within_ms` of new machines.
-    pub erase_within: Duration,
+    /// The settings of new machines.
+    pub settings: Settings,
     store: Option<SharedStore>,
     /// The number of initial voters, if the nodes find each other by DNS.
     discovery: Option<MachineId>,
@@ -56,10 +52,13 @@ impl Cluster {
     /// Starts a cluster of so many nodes, which bootstrap it together. In every third cluster without a store they run an older
     /// version. With an odd seed they find each other by DNS.
     pub fn new(size: MachineId, seed: u64, trace: Trace, store: Option<SharedStore>) -> Self {
-        Self::empty(seed, trace, store).bootstrap(size, seed)
+        let mut cluster = Self::empty(seed, trace, store);
+        let older = cluster.random.random_ratio(1, 3).then(|| cluster.random.random_range(1..LEVELS.newest));
+        cluster.settings.old_level = older.filter(|_| cluster.store.is_none());
+        cluster.bootstrap(size, seed)
     }
 
-    /// Starts the nodes of [`Self::new`] in an empty cluster.
+    /// Starts the nodes of an empty cluster, with its settings.
     pub fn bootstrap(mut self, size: MachineId, seed: u64) -> Self {
         self.discovery = (seed % 2 == 1).then_some(size);
         let address = |id, port| self.network.dns().address(id, port);
@@ -70,10 +69,8 @@ impl Cluster {
             raft: address(id, RAFT_PORT),
         };
         let formation = Formation::Peers((1..=size).map(peer).collect());
-        let older = self.random.random_ratio(1, 3).then(|| self.random.random_range(1..LEVELS.newest));
-        let older = older.filter(|_| self.store.is_none());
         for id in 1..=size {
-            self.add(id, formation.clone(), older);
+            self.add(id, formation.clone(), self.settings.old_level);
         }
         self
     }
@@ -89,7 +86,7 @@ impl Cluster {
             trace,
             findings: Vec::new(),
             uplink: Uplink::default(),
-            erase_within: ERASE_WITHIN,
+            settings: Settings::default(),
             store,
             discovery: None,
             random,
@@ -125,18 +122,8 @@ impl Cluster {
     }
 
     fn add(&mut self, id: MachineId, formation: Formation, newest_feature_level: Option<u32>) {
-        let mut config = NodeConfig {
-            newest_feature_level,
-            ..configuration(id, formation, self.discovery, self.erase_within)
-        };
-        if self.store.is_some() {
-            config.object_store = Some(ObjectStoreConfig {
-                keep_deleted: KEEP_DELETED,
-                ..ObjectStoreConfig::directory("memory".as_ref())
-            });
-            config.upkeep.undelete_within = Some(KEEP_DELETED);
-            config.upkeep.retention_check_interval = RETENTION_CHECK;
-        }
+        let config = self.settings.configuration(id, formation, self.discovery, self.store.is_some());
+        let config = NodeConfig { newest_feature_level, ..config };
         self.install(config).start();
     }
 
@@ -145,6 +132,7 @@ impl Cluster {
         let id = config.node_id;
         let mut machine = Machine::new(id, config, self.network.clone(), self.random.next_u64());
         machine.store.clone_from(&self.store);
+        machine.has_small_buffers = self.settings.has_small_buffers;
         machine.uplink = self.uplink.clone();
         machine.update_addresses();
         self.network.dns().list(id);
@@ -236,40 +224,4 @@ impl Cluster {
     pub fn draw(&mut self, end: usize) -> usize {
         self.random.random_range(0..end)
     }
-}
-
-fn configuration(
-    id: MachineId,
-    formation: Formation,
-    initial_voters: Option<MachineId>,
-    erase_within: Duration,
-) -> NodeConfig {
-    let environment = initial_voters.map_or_else(Environment::default, |count| {
-        Environment::default()
-            .or("CHRONIK_NODE_ID", id.to_string())
-            .or("CHRONIK_DISCOVERY_DNS", "nodes")
-            .or("CHRONIK_DISCOVERY_INITIAL_VOTERS", count.to_string())
-            .or("CHRONIK_ADVERTISE_HOST", "node")
-            .or("CHRONIK_AUTO_JOIN", "true")
-            .or("CHRONIK_JOIN_SECRET", "the secret of the simulation")
-    });
-    let environment = environment.or("CHRONIK_ERASE_WITHIN_MS", erase_within.as_millis().to_string());
-    let environment = environment.or("CHRONIK_FEATURE_LEVEL_AFTER_MS", "20000");
-    let environment = environment.or("CHRONIK_SORT_AFTER_MS", "5000");
-    // A run that checks automatic repair switches it on.
-    let environment = environment.or("CHRONIK_AUTO_REPAIR", "false");
-    // A machine may change its address and lose writes at once, and no original stays behind.
-    let environment = environment.or("CHRONIK_REBUILD_AT_NEW_ADDRESS", "true");
-    let mut config = load(&Flags::default(), &environment).expect("the settings are consistent");
-    config.node_id = id;
-    config.rack = Some(format!("rack-{id}"));
-    config.data_dir = PathBuf::from("/data");
-    config.wal_dir = PathBuf::from("/data/wal");
-    config.wal_file_size = 1 << 20;
-    config.formation = formation;
-    config.upkeep.scrub_interval = Some(Duration::from_mins(2));
-    config.offsets_topic_partitions = 2;
-    config.replication_factor = 3;
-    config.min_insync_replicas = 2;
-    config
 }

@@ -9,6 +9,8 @@ use chronik_wal::{Options, Recovered, Threads, Wal, WalError};
 
 pub const DATA_DIR: &str = "/data";
 pub const WAL_DIR: &str = "/data/wal";
+/// The `segment_dir` of the nodes that have one.
+pub const SECOND_VOLUME: &str = "/segments";
 const PAGE: u64 = 4096;
 const SECTOR: u64 = 512;
 
@@ -112,13 +114,30 @@ pub fn wal_files(disk: &MemoryDisk) -> Vec<PathBuf> {
 
 /// The segments, in the order of their groups and entries.
 pub fn segments(disk: &MemoryDisk) -> Vec<PathBuf> {
-    files(disk, &Path::new(WAL_DIR).join("segments"), ".seg")
+    files(disk, &segment_dir(disk), ".seg")
+}
+
+fn segment_dir(disk: &MemoryDisk) -> PathBuf {
+    second_volume(disk).unwrap_or_else(|| Path::new(WAL_DIR).join("segments"))
+}
+
+fn second_volume(disk: &MemoryDisk) -> Option<PathBuf> {
+    Some(PathBuf::from(SECOND_VOLUME)).filter(|path| disk.exists(path).unwrap_or(false))
+}
+
+/// The options with which the simulator opens the WAL on a disk.
+pub fn wal_options(disk: MemoryDisk) -> Options {
+    Options {
+        segment_dir: second_volume(&disk),
+        disk: Arc::new(disk),
+        threads: Threads::None,
+        ..Options::default()
+    }
 }
 
 /// Reads the WAL on a copy of the disk.
 pub fn read_wal(disk: &MemoryDisk) -> Result<(Wal, Recovered), WalError> {
-    let options = Options { disk: Arc::new(disk.kill()), threads: Threads::None, ..Options::default() };
-    Wal::read(Path::new(WAL_DIR), options)
+    Wal::read(Path::new(WAL_DIR), wal_options(disk.kill()))
 }
 
 /// Puts back the WAL files, segments and temporary files that were deleted since `earlier`, as a copy in two passes
@@ -134,7 +153,7 @@ pub fn add_leftovers(disk: &MemoryDisk, earlier: &MemoryDisk) -> Result<usize, S
     };
     let Ok((before, _)) = logs() else { return Ok(0) };
     let mut count = 0;
-    for dir in [DATA_DIR.into(), WAL_DIR.into(), Path::new(WAL_DIR).join("segments")] {
+    for dir in [DATA_DIR.into(), WAL_DIR.into(), segment_dir(disk)] {
         for path in [".wal", ".seg", ".new"].into_iter().flat_map(|suffix| files(earlier, &dir, suffix)) {
             if let (Ok(false), Ok(Some(content))) = (disk.exists(&path), earlier.read_file(&path)) {
                 let write = || {

@@ -61,11 +61,17 @@ pub fn watch(machine: MachineId, now: Duration, has_faulty_disk: bool, step: imp
     step();
     for line in LOGGED.take() {
         if !(has_faulty_disk && DISK_ERRORS.iter().any(|part| line.contains(part))) {
-            let error =
-                format!("At {:.3} s, node {machine} logged an unexpected error:{line}", now.as_secs_f64());
-            UNEXPECTED.with_borrow_mut(|all| all.extend((all.len() < MAX_REPORTED).then_some(error)));
+            report(format!(
+                "At {:.3} s, node {machine} logged an unexpected error:{line}",
+                now.as_secs_f64()
+            ));
         }
     }
+}
+
+/// Notes an error that no fault explains.
+pub fn report(error: String) {
+    UNEXPECTED.with_borrow_mut(|all| all.extend((all.len() < MAX_REPORTED).then_some(error)));
 }
 
 /// The first unexpected errors of the run.

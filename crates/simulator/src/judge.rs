@@ -6,15 +6,15 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_checker::history::{Action, Operation, Outcome};
 use chronik_log::{Chunk, Control, RecordSet, batches};
-use chronik_wal::{Entry, GroupLog, Options, Threads, Wal};
+use chronik_wal::{Entry, GroupLog, Options, Wal};
 
 use crate::cluster::Cluster;
+use crate::damage::{WAL_DIR, wal_options};
 use crate::machine::Machine;
 use crate::network::MachineId;
 
@@ -44,6 +44,8 @@ struct Log {
     dead_entries: usize,
     /// Whether the log has the key [`PERMANENT_KEY`].
     has_permanent_key: bool,
+    /// Whether it has a batch of a transaction, whose records only a cleaned replica has removed if it was aborted.
+    has_transactions: bool,
 }
 
 /// The last value of each key.
@@ -91,13 +93,8 @@ impl Replicas {
 
     /// Reads whatever can be read, and returns why something could not be.
     fn read_disk(&mut self, id: MachineId, machine: &Machine) -> Result<(), String> {
-        let options = Options {
-            file_size: machine.config().wal_file_size,
-            disk: Arc::new(machine.disk()),
-            threads: Threads::None,
-            ..Options::default()
-        };
-        let (wal, _) = Wal::open(Path::new("/data/wal"), options).map_err(|error| error.to_string())?;
+        let options = Options { file_size: machine.config().wal_file_size, ..wal_options(machine.disk()) };
+        let (wal, _) = Wal::open(Path::new(WAL_DIR), options).map_err(|error| error.to_string())?;
         let mut result = Ok(());
         for group in wal.groups() {
             let mut log = Log::default();
@@ -107,10 +104,12 @@ impl Replicas {
         result
     }
 
-    /// Compares the last values of each key in compacted topics. Returns, in whole sentences, where replicas differ.
+    /// Compares the last values of each key in compacted topics without transactions. Returns, in whole sentences, where replicas differ.
     pub fn differing_tables(&self) -> Vec<String> {
         let mut findings = Vec::new();
-        for (group, logs) in &self.groups {
+        for (group, logs) in
+            self.groups.iter().filter(|(_, logs)| !logs.values().any(|it| it.has_transactions))
+        {
             let (below, term) = (cleaned_below(logs), logs.values().map(|log| log.term).max());
             // A replica that has cleaned knew all records before that offset. A replica that does not know
             // them yet may have other last values.
@@ -190,6 +189,7 @@ fn read_records(entry: &Entry, log: &mut Log) {
     let body = entry.body.to_bytes();
     if entry.count > 0 {
         let records = records_of(&body, entry.base as i64);
+        log.has_transactions |= batches(&body).flatten().any(|(header, _)| header.is_transactional());
         log.dead_entries += usize::from(records.is_empty());
         log.records.extend(records);
         log.end = entry.base as i64 + i64::from(entry.count);

@@ -15,8 +15,10 @@ use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
+use crate::activity;
 use crate::cluster::Cluster;
 use crate::network::{MachineId, Network};
+use crate::parts::Part;
 
 /// The number that a machine of the target has in the source's network is its own plus this.
 const OUTSIDE: MachineId = 500;
@@ -68,7 +70,7 @@ pub struct Cuts {
 
 impl Cuts {
     pub fn new(random: StdRng) -> Self {
-        Self { random, next: Duration::from_mins(1), is_cut: false, caused: 0 }
+        Self { random, next: Duration::from_secs(25), is_cut: false, caused: 0 }
     }
 
     pub fn act(&mut self, source: &Cluster, target: &Cluster) {
@@ -85,6 +87,7 @@ impl Cuts {
             return source.network.heal();
         }
         self.caused += 1;
+        activity::note(Part::LinkCuts);
         let share = [0.3, 1.0][self.random.random_range(0..2)];
         for (one, other) in source
             .machines

@@ -61,6 +61,8 @@ pub struct Machine {
     /// The time that the process has agreed with the other nodes.
     node_clock: Arc<NodeClock>,
     pub drive: Drive,
+    /// Whether the caches, the index and the buffers of the WAL hold only a few entries.
+    pub has_small_buffers: bool,
     /// The cluster does not want this node any more.
     pub is_retired: bool,
     /// The object store, if the node has one.
@@ -177,6 +179,7 @@ impl Machine {
             date_is_off_by: 0,
             node_clock: Arc::default(),
             drive: Drive::default(),
+            has_small_buffers: false,
             is_retired: false,
             store: None,
             uplink: Uplink::default(),
@@ -232,11 +235,6 @@ impl Machine {
         (self.config.heartbeat_interval, self.config.election_timeout) = timing;
     }
 
-    /// Changes how long committed offsets are kept, from the node's next start on.
-    pub fn set_offsets_retention(&mut self, retention: Duration) {
-        self.config.offsets_retention = retention;
-    }
-
     /// Changes how often retention runs, from the node's next start on.
     pub fn set_retention_check_interval(&mut self, interval: Duration) {
         self.config.upkeep.retention_check_interval = interval;
@@ -284,9 +282,14 @@ impl Machine {
         let store = self.store.as_ref().map(SharedStore::for_node);
         let resolver = self.network.dns().resolver(self.id);
         let (uplink, dialer) = (self.uplink.clone(), self.uplink.dialer(self.id, self.life));
+        let has_small_buffers = self.has_small_buffers;
         let ran_until = runtime.block_on(async move {
             let mut host = Host::simulated(disk.clone(), seed);
-            if seed.is_multiple_of(3) {
+            if has_small_buffers {
+                (host.wal.index_bytes, host.wal.relocation_bytes, host.wal.open_segments) =
+                    (4 << 10, 64 << 10, 2);
+            }
+            if has_small_buffers || seed.is_multiple_of(3) {
                 // Simulated clients write too little to fill the usual caches.
                 (host.wal.cache_bytes, host.wal.lag_cache_bytes) = (16 << 10, 64 << 10);
             }

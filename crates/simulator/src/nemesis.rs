@@ -15,12 +15,14 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
+use crate::activity;
 use crate::cluster::Cluster;
 use crate::damage::{DATA_DIR, Damage, Region, WAL_DIR, add_leftovers, read_wal, segments, wal_files};
 use crate::dns::{Dns, RAFT_PORT, WAL_PORT};
 use crate::drive::STALLED;
 use crate::machine::Machine;
 use crate::network::{Delays, Direction, Flow, MachineId, Network};
+use crate::parts::{Part, Parts};
 
 /// The kinds of faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
@@ -94,6 +96,36 @@ pub enum Fault {
 }
 
 impl Fault {
+    /// The part of a combined run that has this fault.
+    pub fn part(self) -> Part {
+        match self {
+            Self::Kill | Self::KillAll => Part::Crashes,
+            Self::PowerCut | Self::PowerCutEverywhere | Self::PowerCutAfterStall => Part::PowerCuts,
+            Self::Restart => Part::Restarts,
+            Self::Upgrade => Part::Upgrade,
+            Self::Freeze => Part::Pauses,
+            Self::Isolate
+            | Self::CutBetweenTwo
+            | Self::CutOneWay
+            | Self::CutPort
+            | Self::CutPortBetweenTwo
+            | Self::Split => Part::NetworkCuts,
+            Self::SlowNetwork => Part::SlowNetwork,
+            Self::DateJumps => Part::DateJumps,
+            Self::ClockDrifts => Part::ClockDrift,
+            Self::DiskFails => Part::FailingDisks,
+            Self::SlowDisk | Self::DiskStalls => Part::SlowDisks,
+            Self::DiskIsFull => Part::FullDisks,
+            Self::DiskRots | Self::FileIsDamaged | Self::DiskIsRestored => Part::DamagedDisks,
+            Self::DiskIsLost => Part::LostDisks,
+            Self::Join => Part::Joins,
+            Self::AddressChanges | Self::AllAddressesChange | Self::AddressesSwap => Part::AddressChanges,
+            Self::DnsFails | Self::DnsIsOutdated => Part::DnsFaults,
+            Self::LeftoverFiles => Part::LeftoverFiles,
+            Self::CorruptMessages => Part::CorruptMessages,
+        }
+    }
+
     /// Whether something that was synced is lost.
     fn loses_synced_data(self) -> bool {
         self.damages_disk() || self == Self::DiskIsLost
@@ -141,13 +173,10 @@ const FAULTS: [(Fault, u32); 33] = [
     (Fault::CorruptMessages, 6),
 ];
 
-/// For how long the same disk is the bad one.
-const SAME_DISK: Duration = Duration::from_mins(8);
-
 /// The bytes that a full disk has left: none, part of the WAL's reserve, or too few for producers.
 const FREE_BYTES: [u64; 3] = [0, 256 << 10, 8 << 20];
 
-/// The largest cluster.
+/// The largest cluster, unless [`Nemesis::limit_to`] sets another.
 const MOST_NODES: usize = 6;
 
 /// The fault injector.
@@ -160,15 +189,16 @@ pub struct Nemesis {
     ends: Vec<(Duration, End)>,
     /// The machine with the bad disk: no other loses what was synced.
     unlucky: MachineId,
-    /// Until when it is that one.
-    unlucky_until: Duration,
     /// An earlier state of the bad disk.
     snapshot: Option<MemoryDisk>,
     /// The first pass of a copy of each disk.
     first_passes: BTreeMap<MachineId, MemoryDisk>,
     /// How often each fault was caused.
     caused: BTreeMap<Fault, u64>,
-    /// The faults that are not caused.
+    /// The faults that are drawn, with their weights.
+    faults: Vec<(Fault, u32)>,
+    most_nodes: usize,
+    /// The faults that are not caused if they are drawn.
     pub spared: Vec<Fault>,
     /// The fault that replaces most random ones.
     favoured: Option<Fault>,
@@ -203,23 +233,20 @@ impl Nemesis {
             next,
             ends: Vec::new(),
             unlucky,
-            unlucky_until: SAME_DISK,
             snapshot: None,
             first_passes: BTreeMap::new(),
             caused,
+            faults: FAULTS.into(),
+            most_nodes: MOST_NODES,
             spared: Vec::new(),
             favoured: None,
         }
     }
 
-    /// Replaces three of four random faults with this one.
-    pub fn favour(self, favoured: Option<Fault>) -> Self {
-        Self { favoured, ..self }
-    }
-
-    /// Lets a cluster that is bootstrapped at `now` start before anything breaks.
-    pub fn begin_at(&mut self, now: Duration) {
-        self.next += now;
+    /// Draws only the faults of these parts. The `favoured` one replaces three of four.
+    pub fn limit_to(&mut self, parts: &Parts, favoured: Option<Fault>, most_nodes: usize) {
+        self.faults.retain(|(fault, _)| parts.has(fault.part()));
+        (self.favoured, self.most_nodes) = (favoured, most_nodes);
     }
 
     /// Sets the time of the next fault.
@@ -239,13 +266,8 @@ impl Nemesis {
         }
     }
 
-    /// Whether it is time to replace the bad disk.
-    pub fn is_done_with_disk(&self, cluster: &Cluster) -> bool {
-        cluster.now >= self.unlucky_until
-    }
-
     /// Repairs everything, and replaces the bad disk by an empty one.
-    pub fn replace_disk(&mut self, cluster: &mut Cluster) {
+    fn replace_disk(&mut self, cluster: &mut Cluster) {
         cluster.trace.line(cluster.now, format_args!("node {} gets another disk", self.unlucky));
         self.repair_everything(cluster);
         self.snapshot = None;
@@ -278,11 +300,10 @@ impl Nemesis {
         }
     }
 
-    /// Continues, and may damage the disk of another machine from now on. The cluster must be healthy.
+    /// Chooses the machine whose disk may be damaged from now on. The cluster must be healthy.
     pub fn choose_disk(&mut self, cluster: &Cluster) {
         self.unlucky = cluster.members().choose(&mut self.random).copied().unwrap_or(self.unlucky);
         self.snapshot = None;
-        (self.unlucky_until, self.next) = (cluster.now + SAME_DISK, cluster.now + self.pause);
     }
 
     /// How often each fault was caused.
@@ -310,17 +331,29 @@ impl Nemesis {
     }
 
     fn break_something(&mut self, cluster: &mut Cluster) {
-        let Ok((fault, _)) = FAULTS.choose_weighted(&mut self.random, |(_, weight)| *weight) else { return };
+        let Ok((fault, _)) = self.faults.choose_weighted(&mut self.random, |(_, weight)| *weight) else {
+            return;
+        };
         let fault = self.favoured.filter(|_| self.random.random_ratio(3, 4)).unwrap_or(*fault);
         let ids: Vec<MachineId> = cluster.machines.keys().copied().collect();
         let (one, other) = (ids[cluster.draw(ids.len())], ids[cluster.draw(ids.len())]);
         let time = self.while_();
         let one = if fault.loses_synced_data() { self.unlucky } else { one };
         let kind = if fault.damages_disk() { Fault::DiskRots } else { fault };
-        if self.spared.contains(&kind) || (fault == Fault::Join && cluster.members().len() >= MOST_NODES) {
+        if self.spared.contains(&kind) || (fault == Fault::Join && cluster.members().len() >= self.most_nodes)
+        {
             return;
         }
-        self.cause(cluster, fault, [one, other], time);
+        let was_old = cluster.machines[&one].config().newest_feature_level.is_some();
+        let what = self.cause(cluster, fault, [one, other], time);
+        let has_had_effect = match fault {
+            // These name what they have changed.
+            Fault::FileIsDamaged | Fault::LeftoverFiles => what.contains('[') && !what.contains("[0 files]"),
+            Fault::DiskIsRestored => what.contains("[restored]"),
+            Fault::Upgrade => was_old,
+            _ => true,
+        };
+        activity::note_if(has_had_effect, fault.part());
     }
 
     /// Causes a fault of the machine `one` that lasts for `time`. Some faults are between it and the `other`.

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::activity;
+use crate::parts::Part;
 use chronik_archive::{Link, Store, StoreError};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -63,7 +65,7 @@ impl SharedStore {
         if now < way.until {
             return None;
         }
-        (way.longest_ms, way.lost) = match way.random.random_range(0..10) {
+        (way.longest_ms, way.lost) = match way.random.random_range(0..8) {
             0 => (3_000, 0.0),
             1 => (QUICK_MS, 0.2),
             2 => (QUICK_MS, 1.0),
@@ -95,6 +97,7 @@ impl Link for Way {
     fn carry(&self) -> BoxFuture<'static, Result<(), StoreError>> {
         let Conditions { random, longest_ms, lost, messages, .. } = &mut *self.0.lock();
         *messages += 1;
+        activity::note_if(*longest_ms > QUICK_MS || *lost > 0.0, Part::StoreFaults);
         let (delay, is_lost) =
             (Duration::from_millis(random.random_range(0..*longest_ms)), random.random_bool(*lost));
         let carry = async move {

@@ -38,6 +38,11 @@ pub fn set_time(now: Duration) {
     NOW.store(now.as_micros() as u64, Ordering::Relaxed);
 }
 
+/// The time since the simulation began.
+pub fn now() -> Duration {
+    Duration::from_micros(NOW.load(Ordering::Relaxed))
+}
+
 /// Advances the date, and no monotonic clock.
 pub fn skip(time: Duration) {
     SKIPPED.fetch_add(time.as_secs(), Ordering::Relaxed);

@@ -6,10 +6,12 @@ use chronik_checker::transactions::Event;
 
 use super::transactions::is_version_2;
 use super::{Clients, table};
+use crate::parts::Part::{ClassicGroups, Records, Table, Transactions};
+use crate::parts::Parts;
 
 impl Clients {
-    /// The kinds of operation of which no client has completed any.
-    pub fn missing_operations(&self) -> Vec<&'static str> {
+    /// The kinds of operation of these parts of which no client has completed any.
+    pub fn missing_operations(&self, parts: &Parts) -> Vec<&'static str> {
         let (history, notes) = (self.history.lock(), self.transactions.lock());
         let has = |is_kind: fn(&Action) -> bool| {
             history.iter().any(|operation| operation.outcome == Outcome::Done && is_kind(&operation.action))
@@ -23,21 +25,29 @@ impl Clients {
         };
         let has_read = |event: &Event| matches!(event, Event::Read { records, .. } if !records.is_empty());
         let kinds = [
-            ("topic creation", has(|it| matches!(it, Action::CreateTopic { .. }))),
-            ("plain write", has(|it| matches!(it, Action::Produce { producer: None, .. }))),
-            ("idempotent write", has(|it| matches!(it, Action::Produce { producer: Some(_), .. }))),
-            ("fetch", has(|it| matches!(it, Action::Fetch { records, .. } if !records.is_empty()))),
-            ("offset look-up", has(|it| matches!(it, Action::ListOffsets { .. }))),
-            ("offset commit", has(|it| matches!(it, Action::CommitOffset { generation: None, .. }))),
-            ("offset fetch", has(|it| matches!(it, Action::FetchOffset { .. }))),
-            ("commit in a group", has(|it| matches!(it, Action::CommitOffset { generation: Some(_), .. }))),
-            ("commit in the mixed group", self.mixed_group.lock().has_commits()),
-            ("write to the compacted topic", table::has_values(&self.table)),
-            ("transaction of version 1", has_committed(false)),
-            ("transaction of version 2", has_committed(true)),
-            ("read of a transaction", notes.history.iter().any(has_read)),
+            (Records, "topic creation", has(|it| matches!(it, Action::CreateTopic { .. }))),
+            (Records, "plain write", has(|it| matches!(it, Action::Produce { producer: None, .. }))),
+            (Records, "idempotent write", has(|it| matches!(it, Action::Produce { producer: Some(_), .. }))),
+            (Records, "fetch", has(|it| matches!(it, Action::Fetch { records, .. } if !records.is_empty()))),
+            (Records, "offset look-up", has(|it| matches!(it, Action::ListOffsets { .. }))),
+            (Records, "offset commit", has(|it| matches!(it, Action::CommitOffset { generation: None, .. }))),
+            (Records, "offset fetch", has(|it| matches!(it, Action::FetchOffset { .. }))),
+            (
+                ClassicGroups,
+                "commit in a group",
+                has(|it| matches!(it, Action::CommitOffset { generation: Some(_), .. })),
+            ),
+            (ClassicGroups, "commit in the mixed group", self.mixed_group.lock().has_commits()),
+            (Table, "write to the compacted topic", table::has_values(&self.table)),
+            (Transactions, "transaction of version 1", has_committed(false)),
+            (Transactions, "transaction of version 2", has_committed(true)),
+            (Transactions, "read of a transaction", notes.history.iter().any(has_read)),
         ];
-        kinds.into_iter().filter(|(_, is_covered)| !is_covered).map(|(kind, _)| kind).collect()
+        kinds
+            .into_iter()
+            .filter(|(part, _, is_covered)| parts.has(*part) && !is_covered)
+            .map(|(_, kind, _)| kind)
+            .collect()
     }
 }
 
@@ -51,7 +61,7 @@ mod tests {
     fn each_transaction_protocol_needs_a_commit() {
         let clients = Clients::new();
         clients.transactions.lock().commits = vec![7, 0];
-        let missing = clients.missing_operations();
+        let missing = clients.missing_operations(&Parts::of([Records, Transactions]));
         assert!(
             missing.contains(&"transaction of version 1") && !missing.contains(&"transaction of version 2")
         );
@@ -69,7 +79,10 @@ mod tests {
                 outcome,
                 action,
             });
-            assert_eq!(clients.missing_operations().contains(&"topic creation"), outcome != Outcome::Done);
+            assert_eq!(
+                clients.missing_operations(&Parts::of([Records, Transactions])).contains(&"topic creation"),
+                outcome != Outcome::Done
+            );
         }
     }
 }

@@ -19,15 +19,14 @@ use super::consumer::{read_request, values};
 use super::producer::{SendOutcome, send};
 use super::session::Session;
 use super::table::create;
-use crate::cluster::RETENTION_CHECK;
+use crate::activity;
+use crate::parts::Part;
+use crate::settings::RETENTION_CHECK;
 use crate::system::date_ms;
 
 /// The bytes that follow the id in each value, by which records are found in files and objects.
 pub const MARK: &[u8; 8] = b"#expires";
 
-/// `retention.ms`, and `max.compaction.lag.ms`.
-const LIMIT_MS: i64 = 120_000;
-const MIN_LAG_MS: i64 = 40_000;
 const SEGMENT_MS: i64 = 10_000;
 /// A check interval, and the time to commit and apply the result.
 const CHECK_MS: i64 = RETENTION_CHECK.as_millis() as i64 + 3_000;
@@ -71,6 +70,8 @@ pub struct Record {
 /// What the clients and the run share.
 #[derive(Debug, Default)]
 pub struct Model {
+    /// `retention.ms`, and `max.compaction.lag.ms`.
+    limit_ms: i64,
     /// By id.
     pub records: BTreeMap<u64, Record>,
     last_id: u64,
@@ -95,7 +96,9 @@ struct Reading {
 /// Creates the topic, and writes to it until the model says to stop.
 pub async fn write(mut session: Session, kind: Kind, model: SharedModel) {
     let name = format!("{kind:?}");
-    let [limit, min_lag, segment] = [LIMIT_MS, MIN_LAG_MS, SEGMENT_MS].map(|ms| ms.to_string());
+    let limit_ms = model.lock().limit_ms;
+    let min_lag_ms = limit_ms / 3;
+    let [limit, min_lag, segment] = [limit_ms, min_lag_ms, SEGMENT_MS].map(|ms| ms.to_string());
     let mut settings = vec![
         ("retention.ms", &*limit),
         ("segment.ms", &segment),
@@ -137,7 +140,7 @@ pub async fn write(mut session: Session, kind: Kind, model: SharedModel) {
             continue;
         };
         session.trace(format_args!("has written offset {offset} with the timestamp {timestamp}"));
-        let (records, due) = (&mut model.lock().records, Due::At(now_ms + LIMIT_MS + SEGMENT_MS));
+        let (records, due) = (&mut model.lock().records, Due::At(now_ms + limit_ms + SEGMENT_MS));
         let (kept_until_ms, due) = match (kind, replaced.and_then(|id| records.get_mut(&id))) {
             (Kind::Compacted, Some(replaced)) => {
                 replaced.due = due;
@@ -145,15 +148,16 @@ pub async fn write(mut session: Session, kind: Kind, model: SharedModel) {
             }
             (Kind::Compacted, None) => {
                 to_replace = Some(id);
-                (now_ms + MIN_LAG_MS, Due::Never)
+                (now_ms + min_lag_ms, Due::Never)
             }
             // A record with a timestamp waits for those before it.
-            (Kind::Untimed, _) => (now_ms + LIMIT_MS - TOLERANCE_MS, Due::Undated(date_ms())),
+            (Kind::Untimed, _) => (now_ms + limit_ms - TOLERANCE_MS, Due::Undated(date_ms())),
             (Kind::AppendTime, _) => {
-                (now_ms + LIMIT_MS - TOLERANCE_MS, Due::At(date_ms() + LIMIT_MS + SEGMENT_MS))
+                (now_ms + limit_ms - TOLERANCE_MS, Due::At(date_ms() + limit_ms + SEGMENT_MS))
             }
-            _ => (now_ms + LIMIT_MS, due),
+            _ => (now_ms + limit_ms, due),
         };
+        activity::note(Part::Expiry);
         records.insert(id, Record { kind, offset, kept_until_ms, due, is_gone: false });
     }
 }
@@ -211,6 +215,10 @@ async fn read(session: &mut Session, kind: Kind) -> Option<Reading> {
 }
 
 impl Model {
+    pub fn new(limit: Duration) -> Self {
+        Self { limit_ms: limit.as_millis() as i64, ..Self::default() }
+    }
+
     fn judge(&mut self, kind: Kind, reading: &Reading) -> Result<(), String> {
         let now_ms = date_ms();
         for (id, record) in
@@ -229,7 +237,7 @@ impl Model {
             }
             match (record.due, self.calm_since_ms) {
                 (Due::Undated(written_ms), Some(calm_ms)) if now_ms >= written_ms.max(calm_ms) + CHECK_MS => {
-                    record.due = Due::At(now_ms + LIMIT_MS + SEGMENT_MS);
+                    record.due = Due::At(now_ms + self.limit_ms + SEGMENT_MS);
                 }
                 (Due::At(due_ms), Some(calm_ms))
                     if reading.began_ms > due_ms.max(calm_ms + RECOVERY_MS) + CHECK_MS =>

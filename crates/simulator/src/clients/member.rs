@@ -17,6 +17,8 @@ use rand::RngExt;
 use super::offsets::{call_coordinator, commit_request, text};
 use super::operator::PARTITIONS;
 use super::session::{Session, name_of};
+use crate::activity;
+use crate::parts::Part;
 
 const GROUP: &str = "team";
 const TOPIC: &str = "topic-0";
@@ -141,5 +143,6 @@ async fn commit(session: &mut Session, standing: &Standing, topic: &Name, offset
     });
     let response = call_coordinator(session, GROUP, COMMIT, request).await;
     let is_done = response.is_some_and(|response| response.topics[0].partitions[0].error_code == 0);
+    activity::note_if(is_done, Part::ClassicGroups);
     session.end(begun, if is_done { Outcome::Done } else { Outcome::Unknown }, |_| {});
 }

@@ -14,7 +14,7 @@ pub mod groups;
 mod member;
 mod mixed_group;
 mod offsets;
-mod operator;
+pub mod operator;
 pub mod patient;
 pub mod pressure;
 pub mod probes;
@@ -31,6 +31,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_checker::history::Operation;
+use futures::FutureExt;
+use futures::future::join_all;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -39,7 +41,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::cluster::{Cluster, Endpoints};
-use crate::dns::Dns;
+use crate::parts::{Part, Parts};
 use crate::trace::Trace;
 pub use session::Session;
 
@@ -85,48 +87,38 @@ impl Clients {
         Self { runtime, began, ran_until: began, history, tasks, table, mixed_group, transactions, progress }
     }
 
-    /// Starts the clients.
-    pub fn start(&self, load: Load, endpoints: &Endpoints, trace: &Trace, seed: u64) {
+    /// Starts the clients of those parts whose history the checker verifies.
+    pub fn start(&self, load: Load, parts: &Parts, endpoints: &Endpoints, trace: &Trace, seed: u64) {
         let mut random = StdRng::seed_from_u64(seed);
         let mut session = |name: String| self.session(name, load, endpoints, trace, random.next_u64());
-        let mut tasks = vec![
-            self.runtime.spawn(operator::create_topics(session("operator".into()), load.topics)),
-            self.runtime.spawn(offsets::run(session("committer".into()), load.topics)),
-            self.runtime.spawn(table::run(session("clerk".into()), self.table.clone())),
-        ];
-        for n in 0..MEMBERS {
-            tasks.push(self.runtime.spawn(member::run(session(format!("member-{n}")))));
+        if parts.has(Part::Records) {
+            self.keep(operator::create_topics(session("operator".into()), load.topics));
+            self.keep(offsets::run(session("committer".into()), load.topics));
+            for n in 0..load.clients {
+                self.keep(producer::run(session(format!("producer-{n}")), load.topics, n));
+                self.keep(consumer::run(session(format!("consumer-{n}")), load.topics));
+            }
         }
-        for n in 0..load.clients {
-            tasks.push(self.runtime.spawn(producer::run(session(format!("producer-{n}")), load.topics, n)));
-            tasks.push(self.runtime.spawn(consumer::run(session(format!("consumer-{n}")), load.topics)));
+        if parts.has(Part::ClassicGroups) {
+            for n in 0..MEMBERS {
+                self.keep(member::run(session(format!("member-{n}"))));
+            }
+            for n in 0..mixed_group::MEMBERS {
+                self.keep(mixed_group::run(session(format!("mixed-{n}")), self.mixed_group.clone()));
+            }
+            self.keep(mixed_group::steer(session("group-operator".into()), self.mixed_group.clone()));
         }
-        let notes = &self.transactions;
-        notes.lock().commits = vec![0; load.transactional];
-        for n in 0..load.transactional {
-            tasks.push(self.runtime.spawn(transactions::producer::run(
-                session(format!("teller-{n}")),
-                notes.clone(),
-                n,
-            )));
+        if parts.has(Part::Table) {
+            self.keep(table::run(session("clerk".into()), self.table.clone()));
         }
-        tasks
-            .push(self.runtime.spawn(transactions::reader::run(session("accountant".into()), notes.clone())));
-        for n in 0..mixed_group::MEMBERS {
-            tasks.push(
-                self.runtime.spawn(mixed_group::run(session(format!("mixed-{n}")), self.mixed_group.clone())),
-            );
+        if parts.has(Part::Transactions) {
+            let notes = &self.transactions;
+            notes.lock().commits = vec![0; load.transactional];
+            for n in 0..load.transactional {
+                self.keep(transactions::producer::run(session(format!("teller-{n}")), notes.clone(), n));
+            }
+            self.keep(transactions::reader::run(session("accountant".into()), notes.clone()));
         }
-        tasks.push(
-            self.runtime
-                .spawn(mixed_group::steer(session("group-operator".into()), self.mixed_group.clone())),
-        );
-        self.tasks.lock().extend(tasks);
-    }
-
-    /// Starts the operator who moves replicas and leaders.
-    pub fn start_changes(&self, load: Load, cluster: &mut Cluster) {
-        self.keep(operator::run(self.session_in(cluster, "operator".into()), load.topics));
     }
 
     /// Starts a client that has a result.
@@ -164,6 +156,7 @@ impl Clients {
     pub fn audit(
         &self,
         load: Load,
+        parts: &Parts,
         endpoints: &Endpoints,
         trace: &Trace,
         patience: Duration,
@@ -174,7 +167,14 @@ impl Clients {
         let member = |n: usize| self.session(format!("last-member-{n}"), load, endpoints, trace, n as u64);
         let members = (0..mixed_group::MEMBERS).map(member).collect();
         let group = mixed_group::audit(session(), members, self.mixed_group.clone(), patience);
-        self.runtime.spawn(async { [table.await, transactions.await, group.await].concat() })
+        let audits = [
+            (Part::Table, table.boxed()),
+            (Part::Transactions, transactions.boxed()),
+            (Part::ClassicGroups, group.boxed()),
+        ];
+        let audits: Vec<_> =
+            audits.into_iter().filter(|(part, _)| parts.has(*part)).map(|(_, it)| it).collect();
+        self.runtime.spawn(async { join_all(audits).await.concat() })
     }
 
     /// Starts the client that waits until the cluster is healthy. It returns what is still wrong when its patience is over.
@@ -187,28 +187,6 @@ impl Clients {
     ) -> JoinHandle<Vec<String>> {
         let session = self.session("patient".into(), load, endpoints, trace, 0);
         self.runtime.spawn(patient::run(session, patience))
-    }
-
-    /// Starts the workload of the archive on a cluster and its standby. It ends when the cluster is to be lost, or the run is over.
-    /// With the host names of the `source`, the second cluster has a link to the first instead.
-    pub fn archive(
-        &self,
-        mut workload: archive::Workload,
-        [primary, standby]: [&Endpoints; 2],
-        source: Option<Dns>,
-        trace: &Trace,
-    ) -> JoinHandle<(archive::Workload, Result<(), String>)> {
-        let load = Load { topics: 0, clients: 1, transactional: 1, rest: Duration::from_millis(300) };
-        let mut session =
-            |name: &str, endpoints| self.session(name.to_owned(), load, endpoints, trace, workload.seed());
-        let (mut primary, mut standby) = (session("primary", primary), session("standby", standby));
-        self.runtime.spawn(async move {
-            let result = match source {
-                Some(dns) => workload.run_with_link(&mut primary, &mut standby, &dns).await,
-                None => workload.run(&mut primary, &mut standby).await,
-            };
-            (workload, result)
-        })
     }
 
     /// Returns the result of a client that has ended.

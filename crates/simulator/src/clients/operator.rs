@@ -11,9 +11,11 @@ use chronik_kafka::Backend;
 use chronik_kafka::backend::{NewTopic, Reassign, TopicRef};
 use kafka_protocol::error::ResponseError;
 use rand::RngExt;
-use rand::seq::SliceRandom;
+use rand::seq::{IndexedRandom, IteratorRandom, SliceRandom};
 
 use super::session::{Session, name_of};
+use crate::activity;
+use crate::parts::{Part, Parts};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 pub const PARTITIONS: i32 = 3;
@@ -33,25 +35,41 @@ pub async fn create_topics(mut session: Session, topics: usize) {
     }
 }
 
-/// Works until the run ends.
-pub async fn run(mut session: Session, topics: usize) {
+/// Gives the commands of these parts until the run ends, one per `pause` on average. Replicas and leaders are moved in the
+/// topics of all workloads, and in the internal ones.
+pub async fn run(mut session: Session, parts: Parts, pause: Duration) {
+    let weight = |part: &Part| match part {
+        Part::Moves | Part::Deletions => 3,
+        Part::ReadReplicas => 2,
+        other => u8::from(other.is_command()),
+    };
+    let commands: Vec<Part> = parts.iter().collect();
     loop {
-        let pause = Duration::from_millis(session.random.random_range(1_000..30_000));
-        tokio::time::sleep(pause).await;
-        let topic = format!("topic-{}", session.random.random_range(0..topics));
-        match session.random.random_range(0..11) {
-            0..=2 => move_replicas(&mut session, &topic).await,
-            3 => transfer_leader(&mut session, &topic).await,
-            4 => drain(&mut session).await,
-            5 => delete_records(&mut session, &topic).await,
-            6 => rebalance(&mut session).await,
-            7 => remove_node(&mut session).await,
-            8 | 9 => choose_read_racks(&mut session, topic).await,
+        tokio::time::sleep(pause.mul_f64(session.random.random_range(0.1..1.9))).await;
+        let topics = session.call_any(async |node| node.topics()).await.unwrap_or_default();
+        let names = topics.iter().map(|topic| topic.name.clone());
+        let Some(any) = names.clone().choose(&mut session.random) else { continue };
+        let own = names.filter(|name| name.starts_with("topic-")).choose(&mut session.random);
+        match (commands.choose_weighted(&mut session.random, weight), own) {
+            (Ok(Part::Moves), _) => move_replicas(&mut session, &any).await,
+            (Ok(Part::Transfers), _) => transfer_leader(&mut session, &any).await,
+            (Ok(Part::Drains), _) => drain(&mut session).await,
+            (Ok(Part::Rebalances), _) => rebalance(&mut session).await,
+            (Ok(Part::Removals), _) => remove_node(&mut session).await,
+            (Ok(Part::ReadReplicas), _) => choose_read_racks(&mut session, any).await,
+            (_, Some(own)) if session.random.random() => delete_records(&mut session, &own).await,
+            _ if !topics.iter().any(|topic| topic.name == PASSING) && session.random.random_ratio(1, 3) => {
+                undelete(&mut session).await;
+            }
             _ if session.random.random() => create(&mut session, PASSING, false).await,
-            _ if session.random.random_ratio(1, 3) => undelete(&mut session).await,
             _ => delete(&mut session).await,
         }
     }
+}
+
+/// Notes the activity of a command that has succeeded.
+fn note<T, E>(part: Part, response: Option<Result<T, E>>) {
+    activity::note_if(response.is_some_and(|result| result.is_ok()), part);
 }
 
 async fn create(session: &mut Session, name: &str, deletes: bool) {
@@ -92,6 +110,7 @@ async fn delete(session: &mut Session) {
         Some(Err(failure)) if failure.error == ResponseError::UnknownTopicOrPartition => Outcome::Refused,
         _ => Outcome::Unknown,
     };
+    activity::note_if(outcome == Outcome::Done, Part::Deletions);
     session.end(begun, outcome, |_| {});
 }
 
@@ -99,7 +118,8 @@ async fn delete(session: &mut Session) {
 async fn undelete(session: &mut Session) {
     let Some((_, endpoint, _)) = session.connect(None) else { return };
     let deleted = session.call(&endpoint, async move |node| node.deleted_topics().await).await;
-    let Some(last) = deleted.and_then(Result::ok).and_then(|deleted| deleted.topics.into_iter().next())
+    let Some(last) =
+        deleted.and_then(Result::ok).and_then(|all| all.topics.into_iter().find(|it| it.topic == PASSING))
     else {
         return;
     };
@@ -115,6 +135,7 @@ async fn undelete(session: &mut Session) {
         Some(Err(problem)) if problem.status < 500 => Outcome::Refused,
         _ => Outcome::Unknown,
     };
+    activity::note_if(outcome == Outcome::Done, Part::Deletions);
     session.end(begun, outcome, |_| {});
 }
 
@@ -132,6 +153,7 @@ async fn delete_records(session: &mut Session, name: &str) {
         Some(Err(ResponseError::OffsetOutOfRange)) => Outcome::Refused,
         _ => Outcome::Unknown,
     };
+    activity::note_if(outcome == Outcome::Done, Part::Deletions);
     session.end(begun, outcome, |_| {});
 }
 
@@ -144,10 +166,10 @@ pub async fn move_replicas(session: &mut Session, name: &str) {
     let partition = session.random.random_range(0..topic.partitions.len()) as i32;
     session.trace(format_args!("moves {name}-{partition} to {brokers:?}"));
     let (by, change) = (session.identity(), Reassign { topic, partition, replicas: Some(brokers) });
-    let Some((_, endpoint, _)) = session.connect(None) else { return };
-    session
-        .call(&endpoint, async move |node| node.alter_reassignments(by, vec![change], true, TIMEOUT).await)
+    let moved = session
+        .call_any(async move |node| node.alter_reassignments(by, vec![change], true, TIMEOUT).await)
         .await;
+    note(Part::Moves, moved.and_then(|mut results| results.pop()));
 }
 
 /// Asks for read replicas in the racks of some nodes, or in none. Each node has a rack of its own.
@@ -157,18 +179,20 @@ async fn choose_read_racks(session: &mut Session, name: String) {
     session.trace(format_args!("gives {name} read replicas in {racks:?}"));
     let config = [("read.replica.racks".to_owned(), Some(racks.join(",")))].into();
     let request = AlterTopicRequest { config, ..AlterTopicRequest::default() };
-    let Some((_, endpoint, _)) = session.connect(None) else { return };
-    session.call(&endpoint, async move |node| node.alter_topic(name, request).await).await;
+    note(Part::ReadReplicas, session.call_any(async move |node| node.alter_topic(name, request).await).await);
 }
 
 pub async fn transfer_leader(session: &mut Session, name: &str) {
-    let partition = session.random.random_range(0..PARTITIONS);
+    let Some(topic) = session.topic(name).await else { return };
+    let partition = session.random.random_range(0..topic.partitions.len()) as i32;
     let to = session.some_nodes(1).pop();
     session.trace(format_args!("makes {to:?} the leader of {name}-{partition}"));
     let request = TransferLeaderRequest { to, dry_run: false, reason: None };
-    let Some((_, endpoint, _)) = session.connect(None) else { return };
     let name = name.to_owned();
-    session.call(&endpoint, async move |node| node.transfer_leader(name, partition, request).await).await;
+    note(
+        Part::Transfers,
+        session.call_any(async move |node| node.transfer_leader(name, partition, request).await).await,
+    );
 }
 
 /// Drains a node, or lets it lead again.
@@ -176,16 +200,16 @@ async fn drain(session: &mut Session) {
     let Some(node) = session.some_nodes(1).pop() else { return };
     let drained = session.random.random_bool(0.4);
     session.trace(format_args!("drains node {node}: {drained}"));
-    let Some((_, endpoint, _)) = session.connect(None) else { return };
-    session
-        .call(&endpoint, async move |endpoint| endpoint.drain(node, drained, DrainRequest::default()).await)
-        .await;
+    let drain = async move |endpoint: Node| endpoint.drain(node, drained, DrainRequest::default()).await;
+    note(Part::Drains, session.call_any(drain).await.filter(|_| drained));
 }
 
 async fn rebalance(session: &mut Session) {
     session.trace(format_args!("rebalances"));
-    let Some((_, endpoint, _)) = session.connect(None) else { return };
-    session.call(&endpoint, async move |node| node.rebalance(RebalanceRequest::default()).await).await;
+    note(
+        Part::Rebalances,
+        session.call_any(async move |node| node.rebalance(RebalanceRequest::default()).await).await,
+    );
 }
 
 /// Removes a node, if enough others are left.
@@ -196,8 +220,7 @@ async fn remove_node(session: &mut Session) {
     }
     session.trace(format_args!("removes node {}", nodes[0]));
     let request = RemoveNodeRequest { node_id: nodes[0], force: false, dry_run: false, reason: None };
-    let Some((_, endpoint, _)) = session.connect(None) else { return };
-    session.call(&endpoint, async move |node| node.remove_node(request).await).await;
+    note(Part::Removals, session.call_any(async move |node| node.remove_node(request).await).await);
 }
 
 impl Session {

@@ -12,6 +12,8 @@ use kafka_protocol::error::ResponseError;
 use rand::RngExt;
 
 use super::session::{Session, name_of};
+use crate::activity;
+use crate::parts::Part;
 use crate::system::date_ms;
 
 /// How long a node may take to append a batch.
@@ -73,6 +75,7 @@ async fn send_once(session: &mut Session, topic: Arc<TopicInfo>, partition: i32,
         SendOutcome::Perhaps | SendOutcome::OutOfSequence => (Outcome::Unknown, None),
     };
     session.end(begun, outcome, |action| set_offset(action, offset));
+    activity::note_if(outcome == Outcome::Done, Part::Records);
     outcome == Outcome::Done
 }
 

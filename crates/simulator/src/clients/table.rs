@@ -16,8 +16,11 @@ use rand::RngExt;
 use super::consumer::read_request;
 use super::producer::{SendOutcome, send};
 use super::session::Session;
+use crate::activity;
+use crate::parts::Part;
+use crate::system::date_ms;
 
-const NAME: &str = "table";
+const NAME: &str = "values";
 const PARTITIONS: i32 = 2;
 const KEYS: u8 = 20;
 /// With these, the log is cleaned every other minute, and tombstones go soon.
@@ -89,7 +92,7 @@ async fn write(session: &mut Session, table: &Table, partition: i32, key: u8, va
     let mut builder = BatchBuilder::new();
     let size = if session.random.random_bool(0.05) { 20_000 } else { 2_000 };
     let bytes = value.map(|value| [&value.to_be_bytes()[..], &vec![b'x'; size]].concat());
-    builder.push(chronik_util::now_ms(), Some(&[key]), bytes.as_deref());
+    builder.push(date_ms(), Some(&[key]), bytes.as_deref());
     let batch = builder.finish().unwrap_or_default();
     // Noted before, since the run may end while the client waits.
     let is_news = table.lock().entry((partition, key)).or_default().perhaps.insert(value);
@@ -101,6 +104,7 @@ async fn write(session: &mut Session, table: &Table, partition: i32, key: u8, va
     }
     if let SendOutcome::Appended(_) = outcome {
         written.last = value;
+        activity::note(Part::Table);
     }
     matches!(outcome, SendOutcome::Appended(_))
 }

@@ -20,6 +20,7 @@ use crate::clients::{Clients, Load};
 use crate::cluster::{Cluster, Endpoints, STEP};
 use crate::judge::Replicas;
 use crate::network::MachineId;
+use crate::parts::{Part, Parts};
 use crate::run::Plan;
 use crate::trace::Trace;
 use episodes::EPISODES;
@@ -128,7 +129,8 @@ impl Run {
         self.wait_until("the cluster has not formed", |run| {
             run.image.level() >= REPAIR_LEVEL && run.image.brokers().len() == run.cluster.machines.len()
         })?;
-        self.clients.start(LOAD, &self.cluster.endpoints, &self.cluster.trace, seed);
+        let parts = Parts::of([Part::ClassicGroups, Part::Table, Part::Transactions]);
+        self.clients.start(LOAD, &parts, &self.cluster.endpoints, &self.cluster.trace, seed);
         self.clients.keep(repair::write(writer, LOAD.topics, self.observations.clone()));
         Ok(())
     }

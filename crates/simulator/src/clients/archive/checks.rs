@@ -6,6 +6,7 @@
 //! 4. Old objects exist only for records that the cluster still has, and not for replaced records of the table.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use chronik_broker::Node;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use tokio::time::sleep;
+use uuid::Uuid;
 
 use super::super::session::Session;
 use super::super::shares::Queues;
@@ -23,6 +25,8 @@ use super::model::Topic;
 use super::queues::inherit;
 use super::requests::until;
 use super::{TABLE, Workload};
+use crate::activity;
+use crate::parts::Part;
 use crate::store::KEEP_DELETED;
 use crate::system::date_ms;
 
@@ -46,13 +50,8 @@ pub struct Checkpoint {
 impl Workload {
     /// Waits until all is archived and no offset has moved for a while, and notes what the topics have.
     pub(super) async fn checkpoint(&mut self, session: &mut Session) -> Result<(), String> {
-        let (at_ms, offsets) = until!("the cluster reports that all is archived", {
-            let before = self.offsets_if_archived(session).await?;
-            sleep(STEADILY.saturating_sub(PRECISION)).await;
-            let at_ms = date_ms();
-            sleep(PRECISION).await;
-            (self.offsets_if_archived(session).await? == before).then_some((at_ms, before))
-        });
+        let topics: Vec<_> = self.topics.iter().map(|(name, topic)| (*name, Some(topic.id))).collect();
+        let (at_ms, offsets) = self.wait_until_archived(session, &topics).await?;
         session.trace(format_args!("has a checkpoint at {at_ms}: {:?} have {offsets:?}", self.topics.keys()));
         for (topic, offsets) in self.topics.values_mut().zip(offsets) {
             topic.offsets = offsets;
@@ -67,27 +66,37 @@ impl Workload {
         Ok(())
     }
 
-    async fn offsets_if_archived(&self, session: &mut Session) -> Option<Vec<std::ops::Range<i64>>> {
-        let mut all = Vec::new();
-        for (name, topic) in &self.topics {
-            all.push(session.offsets(name, Some(topic.id)).await?.1);
-        }
-        let backup = session.backup().await?;
-        (backup.behind_ms == Some(0) && backup.nodes.iter().all(|node| node.trouble.is_none())).then_some(all)
+    /// Waits until these topics are archived, and have not changed for a while. Returns a time within that while, and
+    /// their offsets.
+    pub(super) async fn wait_until_archived(
+        &self,
+        session: &mut Session,
+        topics: &[(&str, Option<Uuid>)],
+    ) -> Result<(i64, Vec<Range<i64>>), String> {
+        Ok(until!(format!("the cluster reports that {topics:?} are archived"), {
+            // While other workloads write, the backup lag is never 0. It must then be less than the topics' idle time.
+            let allowed_lag = if self.is_alone() { Duration::ZERO } else { STEADILY };
+            let before = offsets_if_archived(session, topics, allowed_lag).await?;
+            sleep(STEADILY.saturating_sub(PRECISION) + allowed_lag / 2).await;
+            let at_ms = date_ms();
+            sleep(PRECISION).await;
+            (offsets_if_archived(session, topics, allowed_lag).await? == before).then_some((at_ms, before))
+        }))
     }
 
-    /// Makes `standby` follow `primary`.
-    pub(super) async fn follow(
-        &mut self,
-        primary: &mut Session,
-        standby: &mut Session,
-    ) -> Result<(), String> {
+    /// Notes the id under which the cluster archives.
+    pub(super) async fn find_cluster(&mut self, primary: &mut Session) -> Result<(), String> {
         self.cluster = until!("the cluster is in the store", {
             let all = primary.call_any(async |node| node.archived_clusters().await).await?.ok()?.clusters;
             all.into_iter()
                 .find(|cluster| cluster.own && cluster.first_ms.is_some())
                 .map(|cluster| cluster.cluster)
         });
+        Ok(())
+    }
+
+    /// Makes `standby` follow the cluster.
+    pub(super) async fn follow(&self, standby: &mut Session) -> Result<(), String> {
         let request =
             RestoreRequest { cluster: Some(self.cluster.clone()), follow: true, ..RestoreRequest::default() };
         until!("the standby follows", {
@@ -139,7 +148,8 @@ impl Workload {
     async fn delete_stopped_topics(&self, standby: &mut Session, first: &str, troubles: &[String]) {
         for &name in self.topics.keys().filter(|name| **name >= first) {
             let requests_deletion = |trouble: &str| {
-                let gave_up = trouble.contains("were undeleted") && self.standby_was_full.load(Relaxed);
+                let gave_up =
+                    trouble.contains("were undeleted") && self.signals.standby_was_full.load(Relaxed);
                 trouble.contains(&format!("{name}-0: "))
                     && (gave_up && name != TABLE || trouble.contains("were compacted"))
             };
@@ -153,7 +163,7 @@ impl Workload {
     }
 
     /// Promotes the standby of a cluster that was lost after the last checkpoint.
-    pub(super) async fn promote(&mut self, session: &mut Session) -> Result<(), String> {
+    pub async fn promote(&mut self, session: &mut Session) -> Result<(), String> {
         // The lost cluster has deleted what only earlier checkpoints need, and deletes no more.
         self.checkpoints.retain(|one| one.cluster != self.cluster || date_ms() - one.at_ms < KEPT_MS);
         until!("the standby is promoted", {
@@ -185,26 +195,32 @@ impl Workload {
                 .check(offsets, &found)
                 .map_err(|wrong| format!("In {name} of the promoted cluster, {wrong}."))?;
         }
-        (self.transactional, self.promotions) = (None, self.promotions + 1);
-        Ok(())
+        self.transactional = None;
+        self.counts.promotions += 1;
+        self.drain_queues(session).await
     }
 
-    /// Checks the objects in the store, and some restores.
-    pub(super) async fn check_archive(&mut self, session: &mut Session) -> Result<(), String> {
+    /// Checks the objects in the store, and some restores: at least one if it `must_restore`.
+    pub(super) async fn check_archive(
+        &mut self,
+        session: &mut Session,
+        mut must_restore: bool,
+    ) -> Result<(), String> {
         self.check_old_objects().await?;
         if self.random.random_ratio(1, 3) {
             self.check_lost_object(session).await?;
         }
+        let has_true_clocks = self.has_true_clocks();
         // The topics that are restored now are in no checkpoint, so they are not restored from.
         for target in ["copy", "second"] {
             let is_kept = |one: &&Checkpoint| date_ms() - one.at_ms < KEPT_MS || one.cluster != self.cluster;
             let earlier =
-                self.checkpoints.iter().enumerate().filter(|(_, one)| self.has_true_clocks && is_kept(one));
+                self.checkpoints.iter().enumerate().filter(|(_, one)| has_true_clocks && is_kept(one));
             let earlier = earlier
                 .map(|(number, _)| number)
                 .choose(&mut self.random)
                 .filter(|_| self.random.random_ratio(2, 3));
-            if self.random.random_ratio(2, 3) {
+            if std::mem::take(&mut must_restore) || self.random.random_ratio(2, 3) {
                 self.check_restore(session, earlier, target).await?;
             }
         }
@@ -271,7 +287,8 @@ impl Workload {
         inherit(self.shares.as_ref(), Some(&from.queues), source.id, id);
         source.id = id;
         self.topics.insert(target, source);
-        self.restores += 1;
+        self.counts.restores += 1;
+        activity::note(Part::Restores);
         Ok(())
     }
 
@@ -286,7 +303,6 @@ impl Workload {
         let bytes = self.store.read_all(&lost).await.map_err(failed)?;
         self.store.delete(vec![lost.clone()]).await.map_err(failed)?;
         session.trace(format_args!("loses {lost}"));
-        self.lost_objects += 1;
         let plan = RestoreRequest {
             topic: Some(name.into()),
             new_name: Some("plan".into()),
@@ -321,7 +337,7 @@ impl Workload {
         let old_ms = date_ms() - REMOVED_WITHIN_MS;
         let then = self.checkpoints.iter().rfind(|one| one.at_ms <= old_ms && one.cluster == self.cluster);
         // A node whose date is behind removes objects later.
-        let Some(then) = then.filter(|_| self.has_true_clocks) else { return Ok(()) };
+        let Some(then) = then.filter(|_| self.has_true_clocks()) else { return Ok(()) };
         let later =
             || self.checkpoints.iter().filter(|one| one.at_ms >= then.at_ms).flat_map(|one| &one.topics);
         let all = self.store.list(&self.cluster).await.map_err(|error| error.to_string())?;
@@ -354,6 +370,20 @@ impl Workload {
         }
         Ok(())
     }
+}
+
+async fn offsets_if_archived(
+    session: &mut Session,
+    topics: &[(&str, Option<Uuid>)],
+    allowed_lag: Duration,
+) -> Option<Vec<Range<i64>>> {
+    let mut all = Vec::new();
+    for (name, id) in topics {
+        all.push(session.offsets(name, *id).await?.1);
+    }
+    let backup = session.backup().await?;
+    let is_archived = backup.behind_ms? <= allowed_lag.as_millis() as i64;
+    (is_archived && backup.nodes.iter().all(|node| node.trouble.is_none())).then_some(all)
 }
 
 /// Asks for the restore of one topic until there is an answer.

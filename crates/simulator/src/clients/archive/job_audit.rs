@@ -103,6 +103,7 @@ impl Jobs {
         Ok(until!(format!("the operator's views agree with the ledger: {wrong}"), {
             let (_, table) = session.read_all(TABLE, topics[TABLE].id).await?;
             let group = describe(session).await?;
+            wrong = format!("the group has unfinished work, or no backlog: {group:?}");
             let mut shares = group.share.iter().flat_map(|share| &share.partitions);
             shares.all(|it| it.acquired + it.archiving == 0).then_some(())?;
             let listed = listed(session, topics).await?;

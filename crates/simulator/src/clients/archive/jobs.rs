@@ -21,6 +21,7 @@ use super::job_audit::{Audit, GROUP, Jobs, LETTERS, Place};
 use super::queues::Consumers;
 use super::requests::{batch, until};
 use super::{TABLE, Workload};
+use crate::parts::Part;
 
 /// The topic that gets further partitions, and their greatest number.
 const GROWING: &str = "two";
@@ -47,13 +48,13 @@ impl fmt::Display for JobCounts {
 
 impl Workload {
     /// Works until the run is over, and then lets the group finish every job.
-    pub async fn run_jobs(
+    pub(super) async fn run_jobs(
         &mut self,
         session: &mut Session,
         notes: &SharedNotes,
-    ) -> Result<JobCounts, String> {
+    ) -> Result<(), String> {
         self.set_up_jobs(session).await?;
-        let (mut jobs, mut counts) = (Jobs::default(), JobCounts::default());
+        let mut jobs = Jobs::default();
         loop {
             let is_last = session.now() >= self.ends_at;
             let consumers = Consumers::start_in(&[GROUP], session, notes);
@@ -64,21 +65,21 @@ impl Workload {
             jobs.wait_for_group(session, &self.topics, notes, is_last).await?;
             consumers.stop().await?;
             let audit = jobs.audit(session, &self.topics, notes).await?;
+            let counts = &mut self.counts.jobs;
             counts.audits += 1;
             counts.letters = audit.letters.values().map(BTreeMap::len).sum();
             let causes = audit.listed.values().flat_map(BTreeMap::values);
             counts.skipped = counts.skipped.max(causes.filter(|it| **it == DiscardCause::Skipped).count());
             if is_last && audit.backlog == 0 {
-                return Ok(counts);
+                return Ok(());
             } else if !is_last {
-                counts.redelivered += self.redeliver_jobs(session, &mut jobs, &audit, notes).await?;
+                let redelivered = self.redeliver_jobs(session, &mut jobs, &audit, notes).await?;
+                self.counts.jobs.redelivered += redelivered;
             }
         }
     }
 
     async fn set_up_jobs(&mut self, session: &mut Session) -> Result<(), String> {
-        self.add_producer(session).await?;
-        self.create_topics(session).await?;
         until!("the dead-letter topic is created", {
             table::create(
                 session,
@@ -107,8 +108,8 @@ impl Workload {
                 }
             }
             3..11 => self.transact(session).await?,
-            11..14 => operator::transfer_leader(session, any).await,
-            14 => operator::move_replicas(session, any).await,
+            11..14 if self.has(Part::Transfers) => operator::transfer_leader(session, any).await,
+            14 if self.has(Part::Moves) => operator::move_replicas(session, any).await,
             15..18 => self.change_job_setting(session).await,
             18 => {
                 let rate =
@@ -122,6 +123,7 @@ impl Workload {
             }
             19..22 => self.skip_jobs(session, jobs, any).await,
             22..26 => self.write_to_added(session, jobs).await?,
+            26..30 if self.has(Part::ReplicaReads) => self.check_replica(session, any).await?,
             _ => {
                 let count = self.random.random_range(1..12);
                 self.write(session, any, count).await?;

@@ -27,18 +27,28 @@ use super::queues::inherit;
 use super::requests::{batch, until};
 use super::{TABLE, Workload};
 use crate::dns::Dns;
+use crate::parts::Part;
 
 const LINK: &str = "old";
-const GROUP: &str = "readers";
+const GROUP: &str = "migrating";
 
 /// Both clusters, and the host names of the source.
-struct Clusters<'c> {
-    source: &'c mut Session,
-    target: &'c mut Session,
-    dns: &'c Dns,
+pub(super) struct Clusters<'c> {
+    pub source: &'c mut Session,
+    pub target: &'c mut Session,
+    pub dns: &'c Dns,
 }
 
 impl Clusters<'_> {
+    pub async fn create_link(&mut self) -> Result<(), String> {
+        until!("the link is created", {
+            let request = build!(NewLinkRequest { name: LINK.into(), connection: self.connection() });
+            let created = self.target.call_any(move |node: Node| node.create_link(request)).await?;
+            created.err().is_none_or(|problem| problem.code == "link_exists").then_some(())
+        });
+        Ok(())
+    }
+
     fn connection(&self) -> LinkConnection {
         let address = |id: &i32| self.dns.address(*id, 9092).to_string();
         LinkConnection {
@@ -94,11 +104,11 @@ impl Clusters<'_> {
     }
 
     /// Deletes a copy, so that the link makes it again.
-    async fn delete_copy(&mut self, name: &'static str, why: &str) -> Option<()> {
+    async fn delete_copy(&mut self, name: &str, why: &str) -> Option<()> {
         self.target.trace(format_args!("deletes {name}: {why}"));
         let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
-        let deleted =
-            self.target.call_any(move |node: Node| node.delete_topic(name.to_owned(), request)).await;
+        let name = name.to_owned();
+        let deleted = self.target.call_any(move |node: Node| node.delete_topic(name, request)).await;
         // Nodes that have not heard of the deletion would report the same problem again.
         sleep(Duration::from_secs(10)).await;
         deleted?.ok().map(drop)
@@ -106,66 +116,42 @@ impl Clusters<'_> {
 }
 
 impl Workload {
-    /// Works on the source for a while, then promotes the copies. The workload continues with them.
-    pub async fn run_with_link(
-        &mut self,
-        source: &mut Session,
-        target: &mut Session,
-        dns: &Dns,
-    ) -> Result<(), String> {
-        let mut both = Clusters { source, target, dns };
-        // A link does not follow an undeletion of records, which needs true clocks.
-        let has_true_clocks = std::mem::replace(&mut self.has_true_clocks, false);
-        self.add_producer(both.source).await?;
-        self.create_topics(both.source).await?;
-        until!("the link is created", {
-            let request = build!(NewLinkRequest { name: LINK.into(), connection: both.connection() });
-            let created = both.target.call_any(move |node: Node| node.create_link(request)).await?;
-            created.err().is_none_or(|problem| problem.code == "link_exists").then_some(())
-        });
-        loop {
-            let pauses = self.random.random_ratio(1, 4);
-            if pauses {
-                both.pause(true).await?;
-            }
-            self.round(both.source).await?;
-            if pauses {
-                both.pause(false).await?;
-            }
-            self.check_copies(&mut both, has_true_clocks).await?;
-            if self.restores_copies {
-                self.use_archive(&mut both, has_true_clocks).await?;
-            }
-            if both.source.now() >= self.ends_at || self.random.random_ratio(1, 6) {
-                break;
-            }
+    /// Works on the source for a while, sometimes with the link paused, and checks the copies.
+    pub(super) async fn round_with_link(&mut self, both: &mut Clusters<'_>) -> Result<(), String> {
+        let pauses = self.random.random_ratio(1, 4);
+        if pauses {
+            both.pause(true).await?;
         }
-        self.promote_copies(&mut both, has_true_clocks).await?;
-        if self.restores_copies {
-            both.target.delete(RESTORED, true).await?;
+        self.round(both.source).await?;
+        if pauses {
+            both.pause(false).await?;
         }
-        self.has_true_clocks = has_true_clocks;
+        self.check_copies(both).await?;
+        if self.has(Part::CopyRestores) {
+            self.use_archive(both).await?;
+        }
         Ok(())
     }
 
     /// Tiers and restores copies that have caught up. The source then continues, and so must the link.
-    async fn use_archive(&mut self, both: &mut Clusters<'_>, has_true_clocks: bool) -> Result<(), String> {
+    async fn use_archive(&mut self, both: &mut Clusters<'_>) -> Result<(), String> {
         both.commit().await?;
         self.tier_copies(both.target).await;
         self.check_restored_as(both.target).await?;
         // A deleted topic can only be restored to a time.
-        if has_true_clocks && self.random.random_ratio(2, 3) {
+        if self.has_true_clocks() && self.random.random_ratio(2, 3) {
             both.pause(true).await?;
             self.replace_copy(both.target).await?;
             both.pause(false).await?;
         }
         self.write(both.source, TABLE, 1).await?;
         self.transact(both.source).await?;
-        self.check_copies(both, has_true_clocks).await
+        self.check_copies(both).await
     }
 
     /// Waits until each copy has caught up, and checks it. As an operator would, it deletes those that the link has given up.
-    async fn check_copies(&mut self, both: &mut Clusters<'_>, has_true_clocks: bool) -> Result<(), String> {
+    async fn check_copies(&mut self, both: &mut Clusters<'_>) -> Result<(), String> {
+        let has_true_clocks = self.has_true_clocks();
         for (&name, topic) in &self.topics {
             let mut seen = None;
             until!(format!("the copy of {name} catches up: {seen:?}"), {
@@ -182,7 +168,7 @@ impl Workload {
                     if problem.contains("truncated") && !topic.was_compacted {
                         return Some(Err(format!("The link has stopped {name}: {problem}.")));
                     }
-                    self.copied_again += u64::from(both.delete_copy(name, &problem).await.is_some());
+                    both.delete_copy(name, &problem).await;
                     return None;
                 }
                 let (_, theirs) = both.source.offsets(name, Some(topic.id)).await?;
@@ -190,7 +176,7 @@ impl Workload {
                 (own.end == theirs.end && own.start >= theirs.start).then_some(())?;
                 // Retention here applies while the link is paused or cut off.
                 if own.start > both.source.offsets(name, Some(topic.id)).await?.1.start {
-                    self.copied_again += u64::from(both.delete_copy(name, "it starts later").await.is_some());
+                    both.delete_copy(name, "it starts later").await;
                     return None;
                 }
                 // This comes after the offsets, because the link reports a fault before it appends.
@@ -206,7 +192,7 @@ impl Workload {
                 let verified = both.verify(name).await?;
                 let (offsets, found) = both.target.read_all(name, id).await?;
                 (offsets.start >= verified.from_offset).then_some(())?;
-                self.comparisons += 1;
+                self.counts.comparisons += 1;
                 let is_equal = verified.differing_records == 0;
                 match topic.check(offsets.clone(), &found) {
                     Ok(()) if is_equal => return Some(Ok(())),
@@ -220,14 +206,15 @@ impl Workload {
                     }
                     _ => {}
                 }
-                self.copied_again += u64::from(both.delete_copy(name, "it differs").await.is_some());
+                both.delete_copy(name, "it differs").await;
                 None
             })?;
         }
         Ok(())
     }
 
-    async fn promote_copies(&mut self, both: &mut Clusters<'_>, has_true_clocks: bool) -> Result<(), String> {
+    /// Promotes all copies. The workload continues with them.
+    pub(super) async fn promote_copies(&mut self, both: &mut Clusters<'_>) -> Result<(), String> {
         let (record, producer) = (self.record(), self.producers[0].identity);
         let id = until!("the target has the table", both.target.agreed_id(TABLE).await?);
         let early = until!(
@@ -244,8 +231,16 @@ impl Workload {
             let promotion =
                 both.target.call_any(move |node: Node| node.promote_linked(request)).await?.ok()?;
             seen = Some(promotion.clone());
-            let is_promoting = both.describe().await?.link.promoted_topics > 0;
-            if !is_promoting && let Err(wrong) = self.check_copies(both, has_true_clocks).await {
+            let link = both.describe().await?;
+            // The other workloads do not check their copies.
+            for copy in link.topics.iter().filter(|it| !self.topics.contains_key(&*it.topic)) {
+                let mut problems = copy.partitions.iter().filter_map(|it| it.problem.as_ref());
+                if copy.state == LinkedTopicState::Stopped || problems.any(|it| it.contains("compacted")) {
+                    both.delete_copy(&copy.topic, "it blocks the promotion").await;
+                }
+            }
+            let is_promoting = link.link.promoted_topics > 0;
+            if !is_promoting && let Err(wrong) = self.check_copies(both).await {
                 return Some(Err(wrong));
             }
             (promotion.promoted && promotion.waiting.is_empty()).then_some(Ok(()))
@@ -281,11 +276,16 @@ impl Workload {
                 .await?;
             deleted.err().is_none_or(|problem| problem.status == 404).then_some(())
         });
-        (self.transactional, self.promotions) = (None, self.promotions + 1);
+        self.transactional = None;
+        self.checkpoints.clear();
+        self.counts.promotions += 1;
         if let Some(notes) = &self.shares {
             notes.lock().queues.values_mut().for_each(|queue| queue.ledger.forget_window());
         }
         self.write(both.target, TABLE, 1).await?;
+        if self.has(Part::CopyRestores) {
+            both.target.delete(RESTORED, true).await?;
+        }
         self.drain_queues(both.target).await
     }
 }

@@ -11,13 +11,13 @@ use chronik_broker::Node;
 use kafka_protocol::error::ResponseError;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
-use tokio::time::sleep;
 
 use super::super::session::Session;
-use super::checks::{STEADILY, restore};
+use super::checks::restore;
 use super::requests::{batch, until};
 use super::{TABLE, TOPICS, Workload};
-use crate::system::date_ms;
+use crate::activity;
+use crate::parts::Part;
 
 /// The name under which copies are restored.
 pub(super) const RESTORED: &str = "restored";
@@ -35,7 +35,6 @@ impl Workload {
             let altered = target.call_any(move |node: Node| node.alter_topic(name.to_owned(), request)).await;
             let is_tiered = altered.is_some_and(|altered| altered.is_ok());
             target.trace(format_args!("tiers {name}: {is_tiered}"));
-            self.tiered_copies += u64::from(is_tiered);
         }
     }
 
@@ -43,8 +42,8 @@ impl Workload {
     pub(super) async fn check_restored_as(&mut self, target: &mut Session) -> Result<(), String> {
         let name = *[TABLE, self.any_topic()].choose(&mut self.random).unwrap_or(&TABLE);
         target.delete(RESTORED, true).await?;
-        let (_, offsets) = archived(target, name).await?;
-        let written = self.restore_copy(target, name, RESTORED, None, offsets).await?;
+        let (_, mut offsets) = self.wait_until_archived(target, &[(name, None)]).await?;
+        let written = self.restore_copy(target, name, RESTORED, None, offsets.remove(0)).await?;
         written
             .map(drop)
             .map_err(|error| format!("{name}, restored as {RESTORED}, rejects a batch: {error}."))
@@ -53,10 +52,10 @@ impl Workload {
     /// Deletes a copy, and checks rule 2. The link must be paused.
     pub(super) async fn replace_copy(&mut self, target: &mut Session) -> Result<(), String> {
         let name = self.any_topic();
-        let (at_ms, offsets) = archived(target, name).await?;
+        let (at_ms, mut offsets) = self.wait_until_archived(target, &[(name, None)]).await?;
         target.delete(name, true).await?;
-        self.resumed_copies += 1;
-        match self.restore_copy(target, name, name, Some(at_ms), offsets).await? {
+        self.counts.resumed_copies += 1;
+        match self.restore_copy(target, name, name, Some(at_ms), offsets.remove(0)).await? {
             Err(ResponseError::PolicyViolation) => Ok(()),
             other => Err(format!("A producer got {other:?} from the restored copy of {name}.")),
         }
@@ -98,27 +97,12 @@ impl Workload {
             return Err(format!("After {what} there is {offsets:?}, and there was {expected:?}: {plan:?}."));
         }
         self.topics[name].check(offsets, &found).map_err(|wrong| format!("After {what}, {wrong}."))?;
-        self.restores += 1;
+        self.counts.restores += 1;
+        activity::note(Part::CopyRestores);
         let batch = batch(&[self.record()], self.producers[0].identity, 0, false);
         Ok(until!(
             format!("{new_name} responds to a producer"),
             target.append(new_name, id, batch.clone(), None).await
         ))
     }
-}
-
-/// Waits until all is archived and a topic has not changed for a while. Returns a time within that while, and the offsets.
-async fn archived(target: &mut Session, name: &str) -> Result<(i64, Range<i64>), String> {
-    Ok(until!(format!("the copy of {name} is archived"), {
-        let before = offsets_if_archived(target, name).await?;
-        sleep(STEADILY / 2).await;
-        let at_ms = date_ms();
-        sleep(STEADILY / 2).await;
-        (offsets_if_archived(target, name).await? == before).then_some((at_ms, before))
-    }))
-}
-
-async fn offsets_if_archived(target: &mut Session, name: &str) -> Option<Range<i64>> {
-    let ((_, offsets), backup) = (target.offsets(name, None).await?, target.backup().await?);
-    (backup.behind_ms == Some(0) && backup.nodes.iter().all(|node| node.trouble.is_none())).then_some(offsets)
 }

@@ -1,4 +1,4 @@
-//! The workload of the archive: one client that uses all features on the same few topics, in an order that follows from the seed.
+//! One client that uses many features on the same few topics, in an order that follows from the seed.
 //!
 //! It waits for the outcome of each request, so it knows exactly what each topic has ([`model`]). From time to time it pauses until the
 //! cluster reports that everything is archived. What the topics have at such a *checkpoint* is what a restore to that time, the standby,
@@ -19,7 +19,7 @@ mod sweep;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use chronik_admin::TopicAdmin;
@@ -29,15 +29,20 @@ use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{InTransaction, ProducerIdentity, TransactionApi};
 use rand::rngs::StdRng;
-use rand::seq::IteratorRandom;
-use rand::{Rng, RngExt, SeedableRng};
+use rand::seq::{IndexedRandom, IteratorRandom};
+use rand::{RngExt, SeedableRng};
 use uuid::Uuid;
 
 use super::session::Session;
 use super::shares::SharedNotes;
 use super::{operator, table};
+use crate::activity;
+use crate::dns::Dns;
 use crate::judge::PERMANENT_KEY;
+use crate::parts::{Part, Parts};
 use checks::Checkpoint;
+use jobs::JobCounts;
+use link::Clusters;
 use model::Topic;
 pub use model::{Record, Records};
 use requests::{TRANSACTIONAL_ID, batch, until};
@@ -73,13 +78,21 @@ struct Producer {
     sequences: BTreeMap<Uuid, i32>,
 }
 
+/// What the run reports to the workload.
+#[derive(Default)]
+pub struct Signals {
+    /// Whether no other workload writes to the cluster. Only then may the cluster be given up.
+    pub is_alone: AtomicBool,
+    /// Whether a disk of the standby has been full, so that it may have given up records that can be undeleted.
+    pub standby_was_full: AtomicBool,
+}
+
 /// The workload, which outlives clusters.
 pub struct Workload {
     random: StdRng,
     store: Store,
-    has_true_clocks: bool,
-    /// Whether a disk of the standby has been full, so that it may have given up records that can be undeleted.
-    pub standby_was_full: Arc<AtomicBool>,
+    parts: Parts,
+    pub signals: Arc<Signals>,
     /// When the run ends, in microseconds since its start.
     ends_at: u64,
     /// The id of the cluster that takes records.
@@ -89,26 +102,27 @@ pub struct Workload {
     last_value: u64,
     producers: Vec<Producer>,
     transactional: Option<ProducerIdentity>,
-    pub restores: u64,
-    pub promotions: u64,
-    pub lost_objects: u64,
-    pub comparisons: u64,
-    pub copied_again: u64,
-    /// Whether the copies of a link are tiered and restored too.
-    pub restores_copies: bool,
-    pub tiered_copies: u64,
-    pub resumed_copies: u64,
+    counts: Counts,
     /// The notes of the share consumers, if the run has any.
-    pub shares: Option<SharedNotes>,
+    shares: Option<SharedNotes>,
+}
+
+/// How much the workload has checked.
+#[derive(Default)]
+struct Counts {
+    restores: u64,
+    promotions: u64,
+    comparisons: u64,
+    resumed_copies: u64,
+    jobs: JobCounts,
 }
 
 impl Workload {
-    pub fn new(seed: u64, store: Store, has_true_clocks: bool, time: Duration) -> Self {
+    pub fn new(seed: u64, store: Store, parts: Parts, time: Duration) -> Self {
         Self {
             random: StdRng::seed_from_u64(seed),
             store,
-            has_true_clocks,
-            standby_was_full: Arc::default(),
+            signals: Arc::default(),
             ends_at: time.as_micros() as u64,
             cluster: String::new(),
             topics: BTreeMap::new(),
@@ -116,43 +130,119 @@ impl Workload {
             last_value: 0,
             producers: Vec::new(),
             transactional: None,
-            restores: 0,
-            promotions: 0,
-            lost_objects: 0,
-            comparisons: 0,
-            copied_again: 0,
-            restores_copies: false,
-            tiered_copies: 0,
-            resumed_copies: 0,
-            shares: None,
+            counts: Counts::default(),
+            shares: parts.has_any(&[Part::Shares, Part::Jobs]).then(SharedNotes::default),
+            parts,
         }
     }
 
-    /// A seed for a session.
-    pub fn seed(&mut self) -> u64 {
-        self.random.next_u64()
-    }
-
-    /// Works until the cluster is to be lost or the run is over, and ends at a checkpoint. If there was a cluster before, `primary` is
-    /// its standby.
-    pub async fn run(&mut self, primary: &mut Session, standby: &mut Session) -> Result<(), String> {
-        if !self.cluster.is_empty() {
-            self.promote(primary).await?;
-        }
+    /// Works until the cluster is to be given up or the run is over. With a standby it ends at a checkpoint, and with a link
+    /// after the promotion of the copies. `dns` has the host names of the `primary` cluster.
+    pub async fn run(
+        &mut self,
+        primary: &mut Session,
+        secondary: Option<Session>,
+        dns: &Dns,
+    ) -> Result<(), String> {
         self.add_producer(primary).await?;
         self.create_topics(primary).await?;
-        self.follow(primary, standby).await?;
-        loop {
-            self.round(primary).await?;
-            self.checkpoint(primary).await?;
-            self.check_standby(primary, standby).await?;
-            // Rounds with share consumers are longer.
-            let rounds = if self.shares.is_some() { 3 } else { 25 };
-            if primary.now() >= self.ends_at || self.random.random_ratio(1, rounds) {
-                return self.checkpoint(primary).await;
-            }
-            self.check_archive(primary).await?;
+        if let Some(notes) = self.shares.clone().filter(|_| self.has(Part::Jobs)) {
+            return self.run_jobs(primary, &notes).await;
         }
+        let (mut target, mut standby) =
+            if self.has(Part::Link) { (secondary, None) } else { (None, secondary) };
+        let has_checkpoints = self.parts.has_any(&[Part::Restores, Part::Standby]);
+        if has_checkpoints {
+            self.find_cluster(primary).await?;
+        }
+        if let Some(standby) = &mut standby {
+            self.follow(standby).await?;
+        }
+        if let Some(target) = &mut target {
+            Clusters { source: primary, target, dns }.create_link().await?;
+        }
+        let mut needs_restore = self.has(Part::Restores);
+        loop {
+            match &mut target {
+                Some(target) => self.round_with_link(&mut Clusters { source: primary, target, dns }).await?,
+                None => self.round(primary).await?,
+            }
+            if has_checkpoints {
+                self.checkpoint(primary).await?;
+            }
+            if let Some(standby) = &mut standby {
+                self.check_standby(primary, standby).await?;
+            }
+            if !needs_restore && (primary.now() >= self.ends_at || self.gives_up_cluster()) {
+                break;
+            }
+            if self.has(Part::Restores) {
+                self.check_archive(primary, std::mem::take(&mut needs_restore)).await?;
+            }
+        }
+        until!("the other workloads end", self.is_alone().then_some(()));
+        match &mut target {
+            Some(target) => self.promote_copies(&mut Clusters { source: primary, target, dns }).await,
+            None if standby.is_some() => self.checkpoint(primary).await,
+            None => self.drain_queues(primary).await,
+        }
+    }
+
+    /// How much the workload has done, in a few words.
+    pub fn summary(&self) -> String {
+        let Counts { restores, promotions, comparisons, resumed_copies, jobs } = &self.counts;
+        let shares = self.shares.as_ref().map(|notes| notes.lock().counts.to_string());
+        let of_parts = [
+            (&[Part::Jobs][..], jobs.to_string()),
+            (&[Part::Link], format!("{comparisons} comparisons")),
+            (&[Part::CopyRestores], format!("{resumed_copies} resumed copies")),
+            (&[Part::Restores, Part::CopyRestores], format!("{restores} restores")),
+            (&[Part::Standby, Part::Link], format!("{promotions} promotions")),
+        ];
+        let of_parts =
+            of_parts.into_iter().filter(|(parts, _)| self.parts.has_any(parts)).map(|(_, text)| text);
+        let all = [format!("{} known records", self.last_value)].into_iter().chain(shares).chain(of_parts);
+        all.collect::<Vec<_>>().join(", ")
+    }
+
+    /// A finding, if the run has left a rule unused.
+    pub fn missing_check(&self) -> Option<String> {
+        if self.parts.has_any(&[Part::Restores, Part::CopyRestores]) && self.counts.restores == 0 {
+            return Some("The run has completed no restore.".into());
+        }
+        // The operator of the job queue may skip all jobs that would reach the delivery limit.
+        self.shares.as_ref().filter(|_| self.has(Part::Shares))?.lock().counts.missing()
+    }
+
+    fn has(&self, part: Part) -> bool {
+        self.parts.has(part)
+    }
+
+    fn is_alone(&self) -> bool {
+        self.signals.is_alone.load(Relaxed)
+    }
+
+    /// A restore to a time goes by the clocks of the nodes. So runs with wrong dates restore only the latest state.
+    fn has_true_clocks(&self) -> bool {
+        !self.parts.has_any(&[Part::DateJumps, Part::WrongClocks])
+    }
+
+    /// A link does not follow an undeletion, and a standby whose date is ahead has forgotten the records already.
+    fn undeletes(&self) -> bool {
+        !self.has(Part::Link)
+            && (self.has_true_clocks() || !self.parts.has_any(&[Part::Standby, Part::Restores]))
+    }
+
+    /// Decides after a round whether the second cluster takes over. Rounds with share consumers or a link are longer.
+    fn gives_up_cluster(&mut self) -> bool {
+        let rounds = match (self.has(Part::Link), self.has(Part::Shares)) {
+            (true, _) => 6,
+            (false, true) => 3,
+            (false, false) => 25,
+        };
+        self.parts.has_any(&[Part::Standby, Part::Link])
+            && self.is_alone()
+            && self.random.random_ratio(1, rounds)
     }
 
     async fn round(&mut self, session: &mut Session) -> Result<(), String> {
@@ -162,8 +252,12 @@ impl Workload {
         }
     }
 
+    /// Takes a random number of steps, and the fewest once the run is over.
     async fn steps(&mut self, session: &mut Session, count: Range<i32>) -> Result<(), String> {
-        for _ in 0..self.random.random_range(count) {
+        for taken in 0..self.random.random_range(count.clone()) {
+            if taken >= count.start && session.now() >= self.ends_at {
+                break;
+            }
             self.step(session).await?;
             session.rest().await;
         }
@@ -179,18 +273,33 @@ impl Workload {
                 }
             }
             (3..11, _) => self.transact(session).await?,
-            (11, _) => operator::move_replicas(session, any).await,
-            (12..15, name) if name != TABLE => self.change_policy(session, name).await?,
-            (15..18, name) if name != TABLE => self.delete_records(session, name).await,
-            (18, name) if name != TABLE && self.random.random_ratio(1, 3) => {
+            (11, _) if self.has(Part::Moves) => operator::move_replicas(session, any).await,
+            (12..15, name) if name != TABLE && self.has(Part::Policies) => {
+                self.change_policy(session, name).await?;
+            }
+            (15..18, name) if name != TABLE && self.has(Part::Deletions) => {
+                self.delete_records(session, name).await;
+            }
+            (18, name) if name != TABLE && self.has(Part::Deletions) && self.random.random_ratio(1, 3) => {
                 self.delete_topic(session, name).await?;
             }
+            (19..25, name) if self.has(Part::ReplicaReads) => self.check_replica(session, name).await?,
             (_, name) => {
                 let count = self.random.random_range(1..12);
                 self.write(session, name, count).await?;
             }
         }
         Ok(())
+    }
+
+    /// Reads a topic from any replica. One that lags, or has a fault, is not asked again.
+    async fn check_replica(&mut self, session: &mut Session, name: &'static str) -> Result<(), String> {
+        let Some(known) = session.topic(name).await else { return Ok(()) };
+        let (topic, node) =
+            (&self.topics[name], known.partitions[0].replicas.choose(&mut self.random).copied());
+        let Some((offsets, found)) = session.read_replica(node, name, topic.id).await else { return Ok(()) };
+        activity::note(Part::ReplicaReads);
+        topic.check(offsets, &found).map_err(|wrong| format!("In {name} on node {node:?}, {wrong}."))
     }
 
     async fn create_topics(&mut self, session: &mut Session) -> Result<(), String> {
@@ -253,6 +362,7 @@ impl Workload {
         *sequence += records.len() as i32;
         let base = appended.map_err(|error| format!("{name} has rejected a batch: {error}."))?;
         session.trace(format_args!("wrote {records:?} at {name}@{base}"));
+        activity::note(Part::Topics);
         (base..).zip(records).try_for_each(|(offset, record)| self.note(name, offset, record))
     }
 
@@ -307,7 +417,11 @@ impl Workload {
     }
 
     async fn change_policy(&mut self, session: &mut Session, name: &'static str) -> Result<(), String> {
-        let (policy, is_tiered, retention) = POLICIES[self.random.random_range(0..POLICIES.len())];
+        let possible = POLICIES
+            .into_iter()
+            .filter(|(_, is_tiered, _)| *is_tiered == "false" || self.parts.has(Part::Archive));
+        let (policy, is_tiered, retention) = possible.choose(&mut self.random).expect("some need no store");
+        activity::note(Part::Policies);
         session.trace(format_args!("sets {name} to {policy}, tiered {is_tiered}, retention {retention}"));
         self.topics.entry(name).and_modify(|topic| topic.was_compacted |= policy != "delete");
         session
@@ -331,8 +445,9 @@ impl Workload {
         };
         let deleted = session.call_leader(name, Some(id), delete).await;
         session.trace(format_args!("deletes the records of {name} below {below}: {deleted:?}"));
-        // A standby whose date is ahead has forgotten the records already.
-        if self.has_true_clocks && deleted.is_some_and(|deleted| deleted.is_ok()) && self.random.random() {
+        let is_deleted = deleted.is_some_and(|deleted| deleted.is_ok());
+        activity::note_if(is_deleted, Part::Deletions);
+        if self.undeletes() && is_deleted && self.random.random() {
             tokio::time::sleep(Duration::from_secs(self.random.random_range(0..30))).await;
             // Retention may have deleted further records, which come back too.
             self.topics.entry(name).and_modify(|topic| topic.undeleted_below = offsets.end);
@@ -351,7 +466,7 @@ impl Workload {
         session.trace(format_args!("deletes {name}"));
         session.delete(name, false).await?;
         let mut is_back = false;
-        if self.has_true_clocks && self.random.random() {
+        if self.undeletes() && self.random.random() {
             tokio::time::sleep(Duration::from_secs(self.random.random_range(0..30))).await;
             is_back = until!(format!("{name} is undeleted, or is gone"), {
                 let undelete = async move |node: Node| {

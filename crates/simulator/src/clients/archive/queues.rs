@@ -16,6 +16,7 @@ use super::super::session::Session;
 use super::super::shares::{Group, Queues, SharedNotes, admin, consume};
 use super::requests::{PATIENCE, until};
 use super::{TABLE, Workload};
+use crate::parts::Part;
 
 /// The number of members of each group.
 const MEMBERS: usize = 4;
@@ -54,16 +55,6 @@ pub(super) fn inherit(notes: Option<&SharedNotes>, earlier: Option<&Queues>, fro
 }
 
 impl Workload {
-    /// Works on one cluster until the run is over.
-    pub async fn run_alone(&mut self, session: &mut Session) -> Result<(), String> {
-        self.add_producer(session).await?;
-        self.create_topics(session).await?;
-        while session.now() < self.ends_at {
-            self.round(session).await?;
-        }
-        self.drain_queues(session).await
-    }
-
     pub(super) async fn round_with_consumers(
         &mut self,
         session: &mut Session,
@@ -76,8 +67,10 @@ impl Workload {
         let consumers = Consumers::start(session, notes);
         for _ in 0..self.random.random_range(2..8) {
             self.steps(session, 5..30).await?;
-            let name = self.topics.keys().copied().choose(&mut self.random).unwrap_or(TABLE);
-            operator::transfer_leader(session, name).await;
+            if self.has(Part::Transfers) {
+                let name = self.topics.keys().copied().choose(&mut self.random).unwrap_or(TABLE);
+                operator::transfer_leader(session, name).await;
+            }
         }
         self.drain(session, consumers).await?;
         if self.random.random_ratio(1, 3) {
@@ -107,7 +100,8 @@ impl Workload {
         let endpoints: Vec<_> = session.endpoints.lock().values().cloned().collect();
         for endpoint in &endpoints {
             let snapshot = session.call(endpoint, async |node| node.cluster_snapshot().await).await?.ok()?;
-            let has_all = snapshot.image.group_configs().len() == Group::ALL.len();
+            let has_all =
+                Group::ALL.iter().all(|group| snapshot.image.group_configs().contains_key(group.id()));
             (has_all && snapshot.image.level() >= SHARE_GROUPS_LEVEL).then_some(())?;
         }
         (endpoints.len() >= 3).then_some(())

@@ -10,6 +10,7 @@ use super::super::session::Session;
 use super::super::shares::{Notes, Queues, SharedNotes};
 use super::requests::until;
 use super::{KEYS, Record, TABLE, Workload};
+use crate::parts::{Part, Parts};
 
 const PLAIN: &str = "one";
 /// The number of batches of 20 records that fill a WAL file.
@@ -51,10 +52,7 @@ impl SweepData {
 
 impl Workload {
     pub fn for_sweep(seed: u64) -> Self {
-        Self {
-            shares: Some(SharedNotes::default()),
-            ..Self::new(seed, Store::in_memory(), true, Duration::ZERO)
-        }
+        Self::new(seed, Store::in_memory(), Parts::of([Part::Shares]), Duration::ZERO)
     }
 
     /// Leaves each node with segments of plain and of compacted records, and with WAL files that still have the records

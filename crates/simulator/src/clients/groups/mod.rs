@@ -26,7 +26,7 @@ use self::model::{Model, Reader};
 use super::offsets::text;
 use super::session::Session;
 
-const TOPIC: &str = "input";
+const TOPIC: &str = "events";
 const PARTITIONS: i32 = 6;
 /// The number of records in each partition, and the step by which members advance. They fetch no records.
 const STRIDE: i64 = 10_000;

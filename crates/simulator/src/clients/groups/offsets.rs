@@ -10,9 +10,11 @@ use kafka_protocol::messages::{GroupId, OffsetFetchRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
 use super::{Group, Member, TOPIC};
+use crate::activity;
 use crate::clients::offsets::{call_coordinator, commit_request, coordinator_of, text};
 use crate::clients::session::Session;
 use crate::clients::transactions::producer::offset_request;
+use crate::parts::Part;
 
 const TRANSACTION_TIMEOUT_MS: i32 = 10_000;
 
@@ -65,6 +67,7 @@ pub(super) async fn commit(
     for ((&(index, offset), write), code) in batch.iter().zip(writes).zip(codes.unwrap_or_default()) {
         let outcome = match ResponseError::try_from_code(code) {
             None => {
+                activity::note(Part::ConsumerGroups);
                 model.check_commit(index, offset, sent);
                 if let Some(reader) = model.partition(index).readers.get_mut(&member.name) {
                     reader.committed_at = sent;

@@ -16,12 +16,13 @@ use super::{BACKOFF, Group, PARTITIONS, STRIDE, TOPIC, offsets};
 use crate::clients::producer::{SendOutcome, send};
 use crate::clients::session::Session;
 use crate::clients::table::create;
+use crate::system::date_ms;
 
 /// Creates and fills the topic, and returns its id.
 pub async fn create_topic(mut session: Session) -> Uuid {
     let mut builder = BatchBuilder::new();
     for _ in 0..STRIDE {
-        builder.push(chronik_util::now_ms(), None, None);
+        builder.push(date_ms(), None, None);
     }
     let (batch, mut filled) = (builder.finish().unwrap_or_default(), 0);
     loop {

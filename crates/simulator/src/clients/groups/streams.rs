@@ -22,9 +22,11 @@ use rand::seq::IteratorRandom;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{BACKOFF, PARTITIONS, Phase, TOPIC};
+use crate::activity;
 use crate::clients::offsets::{call_coordinator, commit_request, text};
 use crate::clients::session::{PATIENCE, Session};
 use crate::clients::shares::wire::Wire;
+use crate::parts::Part;
 
 /// The id of the group.
 pub const GROUP: &str = "streams";
@@ -261,6 +263,7 @@ impl Member {
             return;
         }
         let mut model = self.model.lock();
+        activity::note(Part::Streams);
         model.commits.insert(self.session.name.clone(), sent);
         if model
             .receipts

@@ -27,8 +27,10 @@ use super::super::session::Session;
 use super::ledger::{Acknowledgement, Delivery, Holder, LOCK_MS, Outcome};
 use super::wire::Wire;
 use super::{Group, Partition, SharedNotes, TOPICS};
+use crate::activity;
 use crate::machine::Endpoint;
 use crate::network::MachineId;
+use crate::parts::Part;
 
 const CLOSE_EPOCH: i32 = -1;
 const MAX_WAIT_MS: i32 = 2_000;
@@ -303,6 +305,8 @@ impl Fetcher {
             self.session.trace(format_args!(
                 "acquires {offsets:?} of {partition:?} at {node} in epoch {leader_epoch:?}, delivery {count}"
             ));
+            // A run has only one of these parts.
+            [Part::Shares, Part::Jobs].into_iter().for_each(activity::note);
             let delivery = Delivery { holder: self.holder.clone(), leader_epoch, count, sent };
             for offset in offsets {
                 let record = records.get(&offset).copied();

@@ -25,7 +25,10 @@ use super::super::offsets::{client, coordinator_of, text};
 use super::super::session::{Connection, Session};
 use super::super::table::create;
 use super::{Involved, PARTITIONS, SharedNotes, Step, TOPIC, Trap, id_of, is_version_2, name_of};
+use crate::activity;
 use crate::network::MachineId;
+use crate::parts::Part;
+use crate::system::date_ms;
 
 /// `transaction.timeout.ms`.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -137,6 +140,7 @@ impl Producer {
         if commits {
             self.note_outcome(entry, Outcome::Committed);
             self.notes.lock().commits[self.number] += 1;
+            activity::note(Part::Transactions);
             self.spring(trap);
         }
         Some(())
@@ -184,7 +188,7 @@ impl Producer {
         value: u64,
     ) -> Option<()> {
         let mut batch = BatchBuilder::transactional(ProducerEpoch { id: by.id, epoch: by.epoch }, sequence);
-        batch.push(chronik_util::now_ms(), None, Some(&value.to_be_bytes()));
+        batch.push(date_ms(), None, Some(&value.to_be_bytes()));
         let batch = batch.finish()?;
         let options = ProduceOptions {
             acks: -1,

@@ -128,10 +128,15 @@ impl Pipeline {
             let nodes: Vec<MachineId> =
                 topic.partition(0).map(|partition| partition.replicas.clone()).unwrap_or_default();
             for node in nodes {
-                let (_, records) = until!(
-                    format!("node {node} serves {name}"),
-                    session.read_replica(Some(node), name, topic.id).await
-                );
+                let read = until!(format!("node {node} serves {name}"), {
+                    let has_moved = !session.topic(name).await?.partition(0)?.replicas.contains(&node);
+                    if has_moved {
+                        Some(None)
+                    } else {
+                        session.read_replica(Some(node), name, topic.id).await.map(Some)
+                    }
+                });
+                let Some((_, records)) = read else { continue };
                 let result = if name == INPUT {
                     ledger.check_input(0..ledger.inputs.len(), &values(0, &records))
                 } else {

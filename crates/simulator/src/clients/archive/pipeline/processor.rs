@@ -9,11 +9,13 @@ use tokio::time::Instant;
 
 use super::super::requests::{PATIENCE, batch, until};
 use super::{INPUT, OUTPUTS, Pipeline, records, values};
+use crate::activity;
 use crate::clients::Session;
 use crate::clients::offsets::call_coordinator;
 use crate::clients::transactions::is_version_2;
 use crate::clients::transactions::producer::offset_request;
 use crate::clients::transactions::reader::offset_of;
+use crate::parts::Part;
 
 const TRANSACTION_TIMEOUT_MS: i32 = 20_000;
 
@@ -74,6 +76,7 @@ impl Processor {
             if commits && next.is_some() {
                 pipeline.ledger.lock().durable.offsets[number] = end;
                 last_success = Instant::now();
+                activity::note(Part::Pipeline);
             }
         }
         Err(format!("Processor {number} commits no transaction."))

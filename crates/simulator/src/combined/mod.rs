@@ -1,0 +1,125 @@
+//! The run that combines [parts](crate::parts): workloads, operator commands, faults and settings.
+//!
+//! A [`scenario`] names the parts, either by presets or from the seed. The [`workloads`] share one [`world`], and go
+//! through its rounds with and without faults. Then each checks its results, and the replicas are compared.
+//! [`observer`] and the clients note which parts had an effect, and [`coverage`] reports that for many runs.
+
+pub mod coverage;
+mod observer;
+pub mod scenario;
+mod workloads;
+mod world;
+
+use std::time::Duration;
+
+use crate::parts::Part;
+use crate::run::processor_time;
+use crate::trace::Trace;
+use scenario::{Round, Scenario};
+use workloads::{Topics, Workload};
+use world::World;
+
+/// The least length of a round with faults.
+const SHORTEST_ROUND: Duration = Duration::from_secs(30);
+
+struct Run {
+    world: World,
+    /// The workloads that take part in the rounds.
+    workloads: Vec<Box<dyn Workload>>,
+    /// It has its own pace, and ends last, because it may give up the cluster.
+    topics: Option<Topics>,
+}
+
+/// Runs the scenario. Returns a summary in one line, and what was wrong, in whole sentences.
+pub fn run(scenario: Scenario, trace: &Trace) -> (String, Vec<String>) {
+    let (began, seed) = (processor_time(), scenario.plan.seed);
+    let mut run = Run { world: World::new(scenario, trace), workloads: Vec::new(), topics: None };
+    let result = run.start().and_then(|()| run.play_rounds()).and_then(|()| run.finish());
+    let Run { mut world, workloads, topics } = run;
+    world.judge();
+    let findings: Vec<String> = result.err().into_iter().chain(world.findings.drain(..)).collect();
+    let results =
+        workloads.iter().map(|it| it.summary(&world)).chain(topics.iter().filter_map(Topics::summary));
+    let (virtually, really) =
+        (world.now().as_secs_f64(), processor_time().saturating_sub(began).as_secs_f64());
+    let line = format!(
+        "seed {seed}: {}, {}, {} faults and {} in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
+        if findings.is_empty() { "good" } else { "BAD" },
+        results.collect::<Vec<_>>().join(", "),
+        world.faults(),
+        world.liveness,
+        virtually / 60.0,
+        virtually / really,
+        trace.checksum()
+    );
+    (line, findings)
+}
+
+impl Run {
+    fn start(&mut self) -> Result<(), String> {
+        let world = &mut self.world;
+        self.workloads = workloads::start(world)?;
+        self.topics = world.has(Part::Topics).then(|| Topics::start(world, self.workloads.is_empty()));
+        world.start_operator();
+        if world.scenario.ambush {
+            world.ambush()?;
+        }
+        Ok(())
+    }
+
+    fn play_rounds(&mut self) -> Result<(), String> {
+        let (rounds, time) = (self.world.scenario.rounds.clone(), self.world.scenario.plan.time);
+        if self.workloads.is_empty() || time.is_zero() {
+            return Ok(());
+        }
+        for (number, round) in rounds.iter().cycle().enumerate() {
+            let left = time.saturating_sub(self.world.now());
+            if left.is_zero() && number >= rounds.len() {
+                break;
+            }
+            let length =
+                if round.has_faults { round.length.min(left.max(SHORTEST_ROUND)) } else { round.length };
+            self.play(Round { length, ..*round })?;
+        }
+        Ok(())
+    }
+
+    fn play(&mut self, round: Round) -> Result<(), String> {
+        let world = &mut self.world;
+        world.trace.line(world.now(), format_args!("{round:?}"));
+        world.set_clock_wrong();
+        self.workloads.iter_mut().try_for_each(|workload| workload.begin_round(world, round))?;
+        if round.has_faults {
+            world.start_faults();
+            world.pass(round.length);
+            world.end_faults();
+            world.wait_for_health()?;
+        } else {
+            world.pass_calmly(round.length);
+        }
+        self.workloads.iter_mut().try_for_each(|workload| workload.end_round(world, round))?;
+        self.topics.as_mut().map_or(Ok(()), |topics| topics.check(world))
+    }
+
+    fn finish(&mut self) -> Result<(), String> {
+        let world = &mut self.world;
+        self.workloads.iter_mut().try_for_each(|workload| workload.stop(world))?;
+        // The clients of `records` also work during these rounds.
+        if self.topics.is_none() {
+            world.check_liveness()?;
+        }
+        if world.scenario.beyond {
+            world.lose_two_disks();
+            world.clients.stop();
+            return self.workloads.iter_mut().try_for_each(|workload| workload.finish(world));
+        }
+        if !self.workloads.is_empty() {
+            world.clients.stop();
+        }
+        self.workloads.iter_mut().try_for_each(|workload| workload.finish(world))?;
+        let Some(topics) = &mut self.topics else { return world.wait_for_health() };
+        topics.finish(world)?;
+        world.wait_for_health()?;
+        world.check_liveness()
+    }
+}
