@@ -138,6 +138,9 @@ pub struct Args {
     /// Roll back and clone clusters that share an object store, and check that each reads its own records
     #[arg(long, group = "other", help_heading = OTHERS)]
     pub histories: bool,
+    /// Create and delete topics, groups, producers and connections for as many days as --minutes, and check the heap
+    #[arg(long, group = "other", help_heading = OTHERS)]
+    pub memory: bool,
 }
 
 impl Args {

@@ -18,6 +18,7 @@
 //! - [`verdicts`]: a run that checks a link's verdicts against [`kafka_model`], a source with Kafka's faults.
 //! - [`sweep`]: each kind of [`damage`] to each kind of file.
 //! - [`admin`]: each operation of the admin API during changes of leader, and with a node down.
+//! - [`memory`]: a run that checks the growth of the nodes' heap over days of churn.
 //! - [`errors`]: the errors that a node may log.
 //! - [`system`]: the clock and the random numbers of everything else in this process.
 
@@ -42,6 +43,7 @@ mod kafka_model;
 mod link;
 mod liveness;
 mod machine;
+mod memory;
 mod nemesis;
 mod network;
 mod parts;
@@ -77,7 +79,7 @@ use run::processor_time;
 use trace::Trace;
 
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: memory::CountingAllocator = memory::CountingAllocator;
 
 /// The most CPU time that one step of a simulation, or its judgement, may take.
 const STEP_CPU_LIMIT: Duration = Duration::from_mins(1);
@@ -131,6 +133,8 @@ fn simulate(args: &Args) -> ExitCode {
         admin::run(plan, &trace)
     } else if args.histories {
         histories::run(plan, &trace)
+    } else if args.memory {
+        memory::run(plan, &trace)
     } else if args.verdicts {
         verdicts::run(plan, &trace)
     } else {

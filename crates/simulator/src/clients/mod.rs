@@ -5,6 +5,7 @@
 
 pub mod admin;
 pub mod archive;
+pub mod churn;
 pub mod clocks;
 mod consumer;
 mod coverage;
