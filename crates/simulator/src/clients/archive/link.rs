@@ -234,8 +234,11 @@ impl Workload {
             let link = both.describe().await?;
             // The other workloads do not check their copies.
             for copy in link.topics.iter().filter(|it| !self.topics.contains_key(&*it.topic)) {
-                let mut problems = copy.partitions.iter().filter_map(|it| it.problem.as_ref());
-                if copy.state == LinkedTopicState::Stopped || problems.any(|it| it.contains("compacted")) {
+                let is_lasting = |blocker: &String| {
+                    blocker.starts_with(&format!("{}-", copy.topic))
+                        && (blocker.contains("compacted") || blocker.contains("has deleted the topic"))
+                };
+                if copy.state == LinkedTopicState::Stopped || promotion.blockers.iter().any(is_lasting) {
                     both.delete_copy(&copy.topic, "it blocks the promotion").await;
                 }
             }
