@@ -8,7 +8,7 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 
-#[expect(clippy::enum_glob_use, reason = "the tables below name every part")]
+#[allow(clippy::enum_glob_use, reason = "the tables below name every part")]
 use Part::*;
 
 /// A workload, a feature, a kind of command, a kind of fault or a setting.

@@ -11,7 +11,7 @@ use crate::clocks::OFFSETS_RETENTION;
 use crate::damage::SECOND_VOLUME;
 use crate::nemesis::Fault;
 use crate::network::MachineId;
-#[expect(clippy::enum_glob_use, reason = "the presets name most parts")]
+#[allow(clippy::enum_glob_use, reason = "the presets name most parts")]
 use crate::parts::Part::*;
 use crate::parts::{Part, Parts};
 use crate::run::Plan;
