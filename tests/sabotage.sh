@@ -107,6 +107,8 @@ simulator_options() { # NAME
     liveness-*) echo --minutes 0 ;;
     demotion-*) echo --slow-nodes --minutes 0 ;;
     groups-*) echo --groups --minutes 10 --faults-every 8 ;;
+    jobs-*) echo --shares --jobs --minutes 2 --faults-every 8 ;;
+    memory-*) echo --memory --minutes 14 ;;
     shares-archive-*) echo --shares --archive --minutes 25 --liveness-rounds 0 ;;
     shares-link-*) echo --shares --link --minutes 1 --liveness-rounds 0 ;;
     shares-*) echo --shares --minutes 15 --faults-every 8 ;;
@@ -122,7 +124,7 @@ find_by_simulator() { # NAME
     for seed in $(seq "$most_runs"); do
         arguments=(--seed "$seed" "${options[@]}")
         if SABOTAGE=$1 "$simulator" "${arguments[@]}" >"$output" 2>&1; then continue; fi
-        echo "  run $seed failed after $SECONDS s: $(grep -m1 -v -e '^seed' -e 'Kill [0-9]' -e '^$' -e '^  ' "$output")"
+        echo "  run $seed failed after $SECONDS s: $(grep -m1 -v -e '^seed' -e '^$' -e '^  ' "$output")"
         # Faults share their control runs. This file exists once the run has passed.
         control="$work/control ${arguments[*]}"
         if ! (flock 9 && { [[ -e $control ]] || "$simulator" "${arguments[@]}"; } && touch "$control") 9>"$control.lock" >"$output" 2>&1; then
