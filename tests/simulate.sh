@@ -7,14 +7,14 @@
 #   tests/simulate.sh --fresh 50000    # the same kinds of runs, with the seeds from 50000 on
 #   tests/simulate.sh 1000 9999        # a night
 #   tests/simulate.sh 1 20 600         # ten hours each
-#   tests/simulate.sh 1 40 0 --link    # further options go to the simulator
+#   tests/simulate.sh 1 40 2 --swarm   # further options go to the simulator
 set -euo pipefail
 cd "$(dirname "$0")/.."
 simulator=${CHRONIK_SIMULATOR:-target/release/chronik-simulator}
 
 if [[ $# -eq 0 || $1 == --quick ]]; then
     # The same seed is the same run, to the last line of its trace.
-    short_run=("$simulator" --quiet --seed 1 --minutes 1 --faults-every 8 --liveness-rounds 1)
+    short_run=("$simulator" --quiet --swarm --seed 3 --minutes 1 --faults-every 4)
     one=$("${short_run[@]}") again=$("${short_run[@]}")
     if [[ ${one##* } != "${again##* }" ]]; then
         printf 'the same seed gave two runs:\n%s\n%s\n' "$one" "$again"
