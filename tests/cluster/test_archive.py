@@ -107,6 +107,7 @@ def test_nobody_notices_a_store_that_fails_and_nothing_is_deleted_that_is_not_th
         print(f"{checker.verify(load)} records")
 
 
+@pytest.mark.slow
 @session("backup status", "backup list", "backup verify", "restore")
 def test_a_topic_comes_back_beside_the_living_one_as_it_was_at_a_time(store, tmp_path):
     with archived_in(store, 1) as cluster:
@@ -149,6 +150,7 @@ def ends(cluster, topic, partitions):
         consumer.close()
 
 
+@pytest.mark.slow
 @session("promote")
 def test_a_standby_goes_on_when_the_other_region_is_lost(store, topic, tmp_path):
     with archived_in(store) as lost, archived_in(store) as standby:

@@ -205,7 +205,8 @@ def pauses_during(name, cluster, topic):
     return pauses
 
 
-@pytest.mark.parametrize("fault", ["stalled-disk", pytest.param("wal-both", marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", ["stalled-disk", "wal-both"])
 def test_clients_continue_while_a_node_has_a_fault(fault, topic):
     with faults.cluster(SETTINGS) as cluster:
         pauses_during(fault, cluster, topic)

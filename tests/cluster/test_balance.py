@@ -125,6 +125,7 @@ def test_a_rebalance_stops_waiting_for_a_node_that_stays_down(topic):
         assert any("the rebalance waits" in node.log.read_text() for node in cluster.nodes)
 
 
+@pytest.mark.slow
 def test_leaders_are_spread_by_load_without_being_asked(topic):
     running, hot, idle = lopsided(topic, leader_load_check_interval_ms=1000)
     with running as cluster:

@@ -72,6 +72,7 @@ def wait_clean(cluster, table):
     until(lambda: is_clean(cluster, table), lambda: f"{len(table.values)} values are left everywhere; there are {counts()} records", 120)
 
 
+@pytest.mark.slow
 def test_every_replica_keeps_the_last_values_through_kills_and_moves(topic):
     with clusters.Cluster(4, settings=SETTINGS) as cluster:
         checker.create(cluster, topic, 1, config=COMPACTED)

@@ -99,7 +99,7 @@ def test_health_reports_a_leader_whose_batches_wait_although_all_nodes_are_alive
 
 
 @pytest.mark.parametrize("reset", [False, pytest.param(True, marks=pytest.mark.slow)], ids=["silent", "reset"])
-@pytest.mark.parametrize("shape", slow_except(SHAPES, "link", "island"))
+@pytest.mark.parametrize("shape", slow_except(SHAPES, "link"))
 def test_clients_go_on_while_nodes_cannot_talk(network, scattered, consumer, topic, shape, reset):
     quiet = checker.create(scattered, f"{topic}-quiet", PARTITIONS)
     checker.create(scattered, topic, PARTITIONS)

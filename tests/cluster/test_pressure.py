@@ -133,13 +133,14 @@ def little_cpu(*nodes):
             group.rmdir()
 
 
+@pytest.mark.slow
 @pytest.mark.kills
 @pytest.mark.parametrize(
     "overload",
     [
         pytest.param(lambda *nodes: faults.slow_disks(*nodes, millis=600), id="flushes-of-600-ms"),
-        pytest.param(lambda *nodes: faults.slow_disks(*nodes, millis=2000), id="flushes-of-2-s", marks=pytest.mark.slow),
-        pytest.param(little_cpu, id="little-cpu", marks=pytest.mark.slow),
+        pytest.param(lambda *nodes: faults.slow_disks(*nodes, millis=2000), id="flushes-of-2-s"),
+        pytest.param(little_cpu, id="little-cpu"),
     ],
 )
 def test_every_partition_gets_a_leader_and_accepts_a_write(overload):

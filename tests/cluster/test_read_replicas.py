@@ -44,6 +44,7 @@ def assert_nothing_missed(*members):
         assert {offset for _, offset in member.read} == set(range(member.read[-1][1] + 1))
 
 
+@pytest.mark.slow
 @pytest.mark.kills
 def test_a_read_replica_serves_its_rack_and_writes_continue_without_it(topic, tmp_path):
     settings = clusters.UNHURRIED | {"broker": QUICK | {"replica_lag_time_max_ms": 2000}}

@@ -173,6 +173,7 @@ def test_topics_replicas_and_offsets_may_change_between_the_snapshots():
             assert consumer.committed([TopicPartition("short", 0)], 60)[0].offset == end
 
 
+@pytest.mark.slow
 def test_a_log_of_another_history_is_copied_again_without_the_throttle(topic):
     """Two histories begin at the same snapshots, so they use the same terms. Node 1 is restored from the first."""
     size, first, other = 4 << 20, ["a1", "a2", "a3"], ["b1", "b2", "b3"]

@@ -133,6 +133,7 @@ def test_a_rollback_continues_in_a_new_timeline_and_the_earlier_one_stays_until_
         assert not list(store.glob(f"*/log/{erasure['topic_id']}/*/*"))
 
 
+@pytest.mark.slow
 @session("backup resume")
 def test_a_clone_serves_without_touching_the_archive_until_it_gets_its_own_timeline(store, tmp_path):
     with single_node(store) as original, contextlib.closing(single_node(store)) as clone:
@@ -172,6 +173,7 @@ def test_a_clone_serves_without_touching_the_archive_until_it_gets_its_own_timel
         assert verified["differing"] and verified["compared"] == 20
 
 
+@pytest.mark.slow
 def test_a_rollback_of_a_cluster_without_claims_is_found_by_its_logs(store, tmp_path):
     with single_node(store, NodeWithoutClaims) as cluster:
         snapshot_between_writes(cluster, tmp_path / "snapshot")
