@@ -10,7 +10,7 @@ cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# The bounds apply to the release build; the profile "checked" leaves parts of the server unoptimised. Selecting the packages of
+# The bounds apply to the release build; the profile "checked" optimises for size. Selecting the packages of
 # all programs lets this build share its libraries with theirs. It replaces the release server with one that has the features of tests.
 cargo build --release --locked --package=chronik-{broker,checker,ctl,simulator} --test cost \
     --message-format json-render-diagnostics >"$work/built"

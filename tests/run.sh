@@ -8,7 +8,7 @@
 #
 # .ci/run lies between the first two. CHRONIK_KILL_ROUNDS=N changes how often the checker kills a leader (15),
 # CHRONIK_SHAPE_ROUNDS=N how often the cluster changes its shape (1), CHRONIK_TRANSACTIONS=N how many transactions are made at
-# least under faults (100).
+# least under faults (100). CHRONIK_PROFILE=NAME selects the Cargo profile of the first command (trial).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -35,15 +35,16 @@ usage() {
 }
 
 first_tier() {
-    local unit_tests=(cargo test --profile trial --workspace --locked --lib --bins)
-    export CHRONIK_SERVER=${CHRONIK_SERVER:-$target/trial/chronik-server}
+    local profile=${CHRONIK_PROFILE:-trial}
+    local unit_tests=(cargo test --profile "$profile" --workspace --locked --lib --bins)
+    export CHRONIK_SERVER=${CHRONIK_SERVER:-$target/$profile/chronik-server}
     omitted+=(
         "lints, Rust's integration and documentation tests, and the simulator: .ci/run"
         "most cluster tests, among them all with Java, Go, Node.js or root, and compatibility with releases: .ci/run"
         "slow tests, containers, other projects' suites, the full Raft model and the sabotage patches: tests/run.sh --all"
     )
     start install 0 tests/install.sh python
-    step build cargo build --profile trial --workspace --locked --bin chronik-server --bin chronikctl --bin chronik-check
+    step build cargo build --profile "$profile" --workspace --locked --bin chronik-server --bin chronikctl --bin chronik-check
     step "build of the unit tests" "${unit_tests[@]}" --no-run
     step "unit tests" "${unit_tests[@]}" -- --format terse
     step "wait for the installation" join install
