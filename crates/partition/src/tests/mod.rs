@@ -55,8 +55,19 @@ const LARGE_FILES: u64 = 8 << 20;
 /// The smallest file size that the WAL accepts.
 const SMALL_FILES: u64 = 64 << 10;
 
+/// Closes a WAL when it is dropped. A WAL whose directory is removed while it runs ends the process.
+struct CloseOnDrop(Wal);
+
+impl Drop for CloseOnDrop {
+    fn drop(&mut self) {
+        drop(self.0.close());
+    }
+}
+
 /// A node with one partition, which it leads.
 struct Node {
+    /// Dropped before the directory.
+    _closer: CloseOnDrop,
     dir: TempDir,
     file_size: u64,
     wal: Wal,
@@ -105,7 +116,17 @@ impl Node {
         let stop = CancellationToken::new();
         tokio::spawn(liveness.run(peers, stop.clone().cancelled_owned()));
         until("it leads", || partition.ready_term().is_some()).await;
-        Self { dir, file_size, wal, groups, partition, had_checkpoint, stop, _runtimes: runtimes }
+        Self {
+            _closer: CloseOnDrop(wal.clone()),
+            dir,
+            file_size,
+            wal,
+            groups,
+            partition,
+            had_checkpoint,
+            stop,
+            _runtimes: runtimes,
+        }
     }
 
     /// Stops the node, and starts it again from the content of its disk.

@@ -252,6 +252,8 @@ impl Node {
 impl Drop for Node {
     fn drop(&mut self) {
         self.end_runtime();
+        // A WAL whose directory is removed while it runs ends the process.
+        drop(self.wal.close());
     }
 }
 
@@ -307,9 +309,10 @@ pub(crate) type Addresses = HashMap<i32, SocketAddr>;
 
 /// The initial voters 1, 2 and 3 and the nodes that have joined, without those that are down.
 pub(crate) struct Cluster {
-    pub(crate) dir: TempDir,
     pub(crate) addresses: Addresses,
     pub(crate) nodes: Vec<Node>,
+    /// Dropped after the nodes.
+    pub(crate) dir: TempDir,
     timing: Timing,
 }
 
