@@ -38,7 +38,7 @@ use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use tokio::runtime::{Builder, Runtime};
-use tokio::task::JoinHandle;
+use tokio::task::{AbortHandle, JoinHandle};
 use tokio::time::Instant;
 
 use crate::cluster::{Cluster, Endpoints};
@@ -132,7 +132,15 @@ impl Clients {
 
     /// Starts a client that runs until [`Self::stop`] at most.
     pub fn keep(&self, client: impl Future<Output = ()> + Send + 'static) {
-        self.tasks.lock().push(self.spawn(client));
+        self.keep_abortable(client);
+    }
+
+    /// Like [`Self::keep`], for a client that may be ended on its own.
+    pub fn keep_abortable(&self, client: impl Future<Output = ()> + Send + 'static) -> AbortHandle {
+        let task = self.spawn(client);
+        let handle = task.abort_handle();
+        self.tasks.lock().push(task);
+        handle
     }
 
     /// Ends all clients. What they have asked for may still happen.

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::{Rng, RngExt, SeedableRng};
+use tokio::task::AbortHandle;
 
 use super::observer;
 use super::scenario::Scenario;
@@ -51,6 +52,7 @@ pub struct World {
     pub liveness: Summary,
     /// The number of operations that the checker has verified.
     pub operations: usize,
+    operator: Option<AbortHandle>,
     link_cuts: Cuts,
     /// When the current period with faults began.
     faulty_since: Option<Duration>,
@@ -93,6 +95,7 @@ impl World {
             findings: Vec::new(),
             liveness: Summary::default(),
             operations: 0,
+            operator: None,
             link_cuts: Cuts::new(StdRng::from_rng(&mut random)),
             faulty_since: None,
             earlier_faults: 0,
@@ -124,11 +127,14 @@ impl World {
     pub fn start_operator(&mut self) {
         if self.scenario.parts.iter().any(Part::is_command) {
             let session = self.session("operator");
-            self.clients.keep(operator::run(
-                session,
-                self.scenario.parts.clone(),
-                self.scenario.commands_every,
-            ));
+            let commands = operator::run(session, self.scenario.parts.clone(), self.scenario.commands_every);
+            self.operator = Some(self.clients.keep_abortable(commands));
+        }
+    }
+
+    pub fn stop_operator(&mut self) {
+        if let Some(operator) = self.operator.take() {
+            operator.abort();
         }
     }
 

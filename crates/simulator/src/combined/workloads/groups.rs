@@ -129,7 +129,14 @@ impl Workload for Groups {
 
     fn end_round(&mut self, world: &mut World, round: Round) -> Result<(), String> {
         self.enter(Phase { has_changes: false, has_failures: round.has_faults });
-        self.settle(world, if round.has_faults { SESSION + SETTLES_WITHIN } else { SETTLES_WITHIN })
+        if !round.has_faults {
+            return self.settle(world, SETTLES_WITHIN);
+        }
+        // As in Kafka, a new coordinator restarts the session timeouts, so each move would keep the crashed members.
+        world.stop_operator();
+        self.settle(world, SESSION + SETTLES_WITHIN)?;
+        world.start_operator();
+        Ok(())
     }
 
     fn stop(&mut self, world: &mut World) -> Result<(), String> {
