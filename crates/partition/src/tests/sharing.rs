@@ -78,12 +78,7 @@ async fn an_inherited_lock_expires_without_a_request_of_any_member() {
         node.partition.share_view("g", 100).unwrap().in_flight.iter().any(|records| records.member.is_some())
     };
     assert!(is_locked());
-    soon(async {
-        while is_locked() {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    })
-    .await;
+    until("the lock has expired", || !is_locked()).await;
 }
 
 #[tokio::test]
