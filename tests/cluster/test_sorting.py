@@ -203,7 +203,7 @@ def test_a_small_wal_volume_passes_its_records_to_the_segment_volume(topic):
         checker.create(cluster, topic, replication=1)
         append(cluster, topic, 0, [wire.record_batch([bytes(900_000)])] * 250)
         assert sum(path.stat().st_size for path in records.glob("*.seg")) > 80 * MIB
-        assert metric(node, "chronik_disk_total_bytes") == 128 * MIB + shutil.disk_usage(records).total
+        assert metric(node, "chronik_disk_total_bytes") in (128 * MIB, shutil.disk_usage(records).total), "the fuller volume"
 
         node.kill()
         records.rename(elsewhere)

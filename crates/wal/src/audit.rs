@@ -8,9 +8,9 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::Shared;
 use super::disk::Disk;
-use super::file::WalFile;
+use super::file::{FIRST_SEGMENT, WalFile};
+use super::{Shared, VolumeKind};
 
 const INTERVAL: Duration = Duration::from_secs(2);
 /// How many files are checked per interval, beside the one that is being written.
@@ -36,15 +36,21 @@ pub fn fault_of(disk: &dyn Disk, file: &WalFile) -> Option<Fault> {
     }
 }
 
-/// Goes through all files, again and again.
-#[derive(Debug, Default)]
+/// Goes through all files of a volume, again and again.
+#[derive(Debug)]
 pub struct Audit {
+    volume: VolumeKind,
     checked_at: Option<Instant>,
     /// The number of the file with which the next check begins.
     next: u64,
 }
 
 impl Audit {
+    /// Begins with the volume's oldest file.
+    pub fn new(volume: VolumeKind) -> Self {
+        Self { volume, checked_at: None, next: 0 }
+    }
+
     /// Checks the next files if that is due, and passes those with a fault to the reclaimer.
     pub fn step(&mut self, shared: &Shared) {
         let now = shared.options.clock.now();
@@ -52,18 +58,24 @@ impl Audit {
             return;
         }
         self.checked_at = Some(now);
+        let has_wal_files = self.volume == VolumeKind::Wal;
         let mut due: Vec<Arc<WalFile>> = shared
             .files
             .read()
             .range(self.next..)
             .map(|(_, file)| file.clone())
-            .take(FILES_AT_ONCE)
+            .take(if has_wal_files { FILES_AT_ONCE } else { 0 })
             .collect();
-        let left = FILES_AT_ONCE - due.len();
+        let left = if shared.volume_of(FIRST_SEGMENT) == self.volume { FILES_AT_ONCE - due.len() } else { 0 };
         due.extend(shared.segments.read().range(self.next..).map(|(_, it)| it.file.clone()).take(left));
         self.next = due.get(FILES_AT_ONCE - 1).map_or(0, |last| last.seq + 1);
-        due.extend(shared.files.read().last_key_value().map(|(_, tail)| tail.clone()));
+        due.extend(
+            shared.files.read().last_key_value().filter(|_| has_wal_files).map(|(_, tail)| tail.clone()),
+        );
         for file in due.iter().filter(|file| fault_of(&*shared.options.disk, file).is_some()) {
+            if has_wal_files && shared.fail_if_unmounted() {
+                return;
+            }
             shared.faulty_files.lock().insert(file.seq);
             shared.reclaim.want();
         }

@@ -42,27 +42,41 @@ pub enum DiskSpaceLevel {
 
 /// The numbers of free bytes below which the level is [`DiskSpaceLevel::Low`] and [`DiskSpaceLevel::Full`].
 #[derive(Clone, Copy, Debug)]
-struct Limits {
+pub struct Limits {
     low: u64,
     full: u64,
 }
 
 impl Limits {
-    fn for_files_of(size: u64) -> Self {
+    /// Returns the limits for files of `size` bytes.
+    pub fn for_files_of(size: u64) -> Self {
         let full = RESERVED_FILES * size;
         Self { low: full + IN_FLIGHT_BYTES.max(size / 2), full }
     }
 
     /// Returns the level for `free` bytes. The level improves only when `free` exceeds the limit by a margin,
     /// so that it does not flap.
-    fn judge(self, before: DiskSpaceLevel, free: u64) -> DiskSpaceLevel {
-        let margin = (self.low - self.full) / 2;
-        let within = |limit, level| free < limit + if before >= level { margin } else { 0 };
+    pub fn judge(self, before: DiskSpaceLevel, free: u64) -> DiskSpaceLevel {
+        let within = |limit, level| free < limit + if before >= level { self.margin() } else { 0 };
         match () {
             () if within(self.full, DiskSpaceLevel::Full) => DiskSpaceLevel::Full,
             () if within(self.low, DiskSpaceLevel::Low) => DiskSpaceLevel::Low,
             () => DiskSpaceLevel::Ample,
         }
+    }
+
+    fn margin(self) -> u64 {
+        (self.low - self.full) / 2
+    }
+
+    /// Returns how many more bytes must be free for the level to be ample.
+    pub fn shortfall(self, level: DiskSpaceLevel, free: u64) -> u64 {
+        if level == DiskSpaceLevel::Ample { 0 } else { (self.low + self.margin()).saturating_sub(free) }
+    }
+
+    /// Returns the bytes in use, and those at which the level is about to be low.
+    pub fn usage(self, space: DiskSpace) -> (u64, u64) {
+        (space.total.saturating_sub(space.free), space.total.saturating_sub(self.low))
     }
 }
 
@@ -75,6 +89,12 @@ struct Free {
     next: u64,
     /// In the file that is being written.
     tail: u64,
+}
+
+impl Free {
+    fn total(&self) -> Option<u64> {
+        Some(self.disk?.saturating_add(self.next).saturating_add(self.tail))
+    }
 }
 
 /// The current level. The writer and the preallocator update it, and any thread may read it.
@@ -109,7 +129,12 @@ impl Gauge {
 
     /// Returns the bytes in use, and those at which the level is about to be low.
     pub fn usage(&self, space: DiskSpace) -> (u64, u64) {
-        (space.total.saturating_sub(space.free), space.total.saturating_sub(self.limits.low))
+        self.limits.usage(space)
+    }
+
+    /// See [`Limits::shortfall`].
+    pub fn shortfall(&self) -> u64 {
+        self.free.lock().total().map_or(0, |free| self.limits.shortfall(self.room(), free))
     }
 
     /// Sets the usage above which the disk [is filling](Self::is_filling).
@@ -150,8 +175,8 @@ impl Gauge {
     fn update(&self, change: impl FnOnce(&mut Free)) {
         let mut free = self.free.lock();
         change(&mut free);
-        let Some(disk) = free.disk else { return };
-        let (before, left) = (self.room(), disk.saturating_add(free.next).saturating_add(free.tail));
+        let Some(left) = free.total() else { return };
+        let before = self.room();
         let level = self.limits.judge(before, left);
         self.level.store(level as u8, Relaxed);
         drop(free);

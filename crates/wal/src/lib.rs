@@ -122,6 +122,7 @@ pub use recover::{Corruption, TornTail};
 pub use space::{FileKind, FileSpace, Space};
 pub use stats::{FSYNC_BUCKETS_US, Stats};
 pub use types::{Body, CheckpointSource, Entry, EntryHeader, GroupId, GroupState, LogId, Vote};
+pub use volumes::{Volume, VolumeHealth, VolumeKind, VolumeState};
 
 use budget::Budget;
 use corrupt_entries::CorruptEntries;
@@ -158,8 +159,10 @@ struct Shared {
     options: Options,
     dir: PathBuf,
     segment_dir: PathBuf,
-    /// Whether that directory is on another volume.
-    has_segment_volume: bool,
+    /// The volume of that directory, if it is another one.
+    segment_volume: Option<Arc<volumes::SegmentVolume>>,
+    /// The number of the volume of `dir`.
+    device: Option<u64>,
     queue: Queue,
     counters: Counters,
     gauge: Gauge,
@@ -438,12 +441,6 @@ impl Wal {
     /// WAL rejects none.
     pub fn room(&self) -> DiskSpaceLevel {
         self.inner.shared.gauge.room()
-    }
-
-    /// Returns the bytes in use on the WAL's [volumes](Self::disk_space), and their capacity: their size without the
-    /// space that must be free for [`DiskSpaceLevel::Ample`].
-    pub fn disk_usage(&self) -> io::Result<(u64, u64)> {
-        self.disk_space().map(|space| self.inner.shared.gauge.usage(space))
     }
 
     /// Frees dead bytes as on a low disk while more than this percentage of the capacity is in use; 100 for never.

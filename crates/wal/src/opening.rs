@@ -23,7 +23,7 @@ use super::slots::SlotCache;
 use super::stats::Counters;
 use super::threads::Inner;
 use super::trigger::Trigger;
-use super::volumes::{self, SegmentDir};
+use super::volumes::{self, GuardedDisk, SegmentDir, SegmentVolume};
 use super::writer::Writer;
 use super::{Options, Recovered, Shared, Wal, WalError, full_disk, lock, manifest, preallocator, sealing};
 
@@ -58,6 +58,11 @@ impl Wal {
         let lock = lock(&*disk, dir)?;
         let SegmentDir { path: segment_dir, is_separate, lock: segment_lock, is_unclaimed } =
             SegmentDir::open(&options, dir)?;
+        let segment_volume = is_separate.then(|| Arc::new(SegmentVolume::new(&options, &segment_dir)));
+        if let Some(volume) = &segment_volume {
+            options.disk = Arc::new(GuardedDisk::new(volume.clone(), dir));
+        }
+        let disk = options.disk.clone();
         let image = recover(&disk, dir, &segment_dir)?;
         if image.is_end_unverified {
             tracing::warn!(
@@ -94,7 +99,8 @@ impl Wal {
             options,
             dir: dir.to_path_buf(),
             segment_dir,
-            has_segment_volume: is_separate,
+            segment_volume,
+            device: disk.space(dir).ok().map(|space| space.volume),
             first_file: image.first_file,
             damaged_segments: image.damaged_segments,
             next_segment: image.next_segment.into(),

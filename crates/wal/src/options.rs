@@ -35,6 +35,8 @@ pub struct Options {
     pub open_segments: usize,
     /// The directory of the segments, if it is not `segments` in the WAL's directory. It may be on another disk.
     pub segment_dir: Option<PathBuf>,
+    /// How long reads of that other disk may make no progress before they fail.
+    pub stall_timeout: Duration,
     /// How long the log must be without a request before the writer marks it as durable up to its end. The next request
     /// then begins on a fresh page.
     pub quiet: Duration,
@@ -102,6 +104,7 @@ impl Default for Options {
             relocation_bytes: 32 * MIB,
             open_segments: 128,
             segment_dir: None,
+            stall_timeout: Duration::from_secs(2),
             quiet: Duration::from_secs(1),
             on_fatal: Arc::new(end_process),
             disk: Arc::new(LocalDisk),

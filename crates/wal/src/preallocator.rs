@@ -1,5 +1,6 @@
 //! Background work for the writer: preallocates the next file, so that a rotation finds it ready,
-//! monitors free disk space, and runs the [audit](super::audit).
+//! monitors free disk space, and runs the [audit](super::audit) of the WAL's volume. It also starts the
+//! [probes](super::volumes::probe) of the segment volume.
 //!
 //! The next file is the main part of the reserve ([`disk_pressure`](super::disk_pressure)): its blocks are
 //! allocated, so that no other process can take them. It stays on disk when the WAL is closed, and the next
@@ -21,7 +22,8 @@ use super::audit::Audit;
 use super::disk::Disk;
 use super::disk_pressure::{free, is_out_of_space};
 use super::file::{WalFile, file_name, parse_name};
-use super::{DiskSpaceLevel, Options, Shared, Threads};
+use super::volumes::probe::Probes;
+use super::{DiskSpaceLevel, Options, Shared, Threads, VolumeKind};
 
 /// How often the free space of the disk is checked, and how often the next file is tried again if there was
 /// no space for it.
@@ -46,7 +48,7 @@ enum Work {
     /// A thread.
     Thread(Option<JoinHandle<()>>),
     /// The thread that does the writer's work.
-    Manual(Worker),
+    Manual(Box<Worker>),
 }
 
 /// Name of a file that is not in use yet.
@@ -109,6 +111,7 @@ impl Preallocator {
         let manual_steps = shared.options.threads == Threads::None;
         let (dir, allocation_failed) = (dir.to_path_buf(), lacks_space.clone());
         let mut worker = Worker {
+            probes: Probes::start(&shared)?,
             dir,
             shared,
             orders,
@@ -117,10 +120,10 @@ impl Preallocator {
             wanted: None,
             next: 0,
             looks: 0,
-            audit: Audit::default(),
+            audit: Audit::new(VolumeKind::Wal),
         };
         let work = if manual_steps {
-            Work::Manual(worker)
+            Work::Manual(Box::new(worker))
         } else {
             let work = move || while worker.step(CHECK_INTERVAL) {};
             Work::Thread(Some(thread::Builder::new().name("wal-janitor".into()).spawn(work)?))
@@ -183,6 +186,7 @@ struct Worker {
     /// The number of checks since the reclaimer was last asked to run.
     looks: u32,
     audit: Audit,
+    probes: Option<Probes>,
 }
 
 impl Worker {
@@ -207,6 +211,9 @@ impl Worker {
             self.shared.reclaim.want();
         }
         self.audit.step(&self.shared);
+        if let Some(probes) = &mut self.probes {
+            probes.step();
+        }
         true
     }
 

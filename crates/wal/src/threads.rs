@@ -17,6 +17,9 @@ use super::relocate::Rewrite;
 use super::writer::Writer;
 use super::{GroupId, Shared, Threads, WalError};
 
+/// The name of the writer's thread.
+const WRITER: &str = "wal-writer";
+
 /// An open WAL.
 pub struct Inner {
     /// What the handles, the writer and the readers share.
@@ -27,8 +30,8 @@ pub struct Inner {
     pub preparation: Mutex<Option<Preparation>>,
     reclaimer: OnceLock<Arc<Mutex<Reclaimer>>>,
     threads: Mutex<Vec<JoinHandle<()>>>,
-    /// The lock of the directory.
-    _lock: DiskLock,
+    /// The lock of the directory. A thread that outlives the WAL keeps it.
+    lock: Arc<DiskLock>,
 }
 
 impl Inner {
@@ -36,7 +39,7 @@ impl Inner {
     pub fn new(shared: Shared, preparation: Preparation, lock: DiskLock) -> Self {
         let (writer, reclaimer, threads) = Default::default();
         let (shared, preparation) = (Arc::new(shared), Mutex::new(Some(preparation)));
-        Self { shared, writer, preparation, reclaimer, threads, _lock: lock }
+        Self { shared, writer, preparation, reclaimer, threads, lock: Arc::new(lock) }
     }
 
     /// Starts the threads that the options ask for.
@@ -47,7 +50,7 @@ impl Inner {
         if threads == Threads::None {
             *self.writer.lock() = Some(writer);
         } else {
-            self.spawn("wal-writer", move || write(&shared, writer))?;
+            self.spawn(WRITER, move || write(&shared, writer))?;
         }
         if threads == Threads::All {
             let shared = self.shared.clone();
@@ -61,6 +64,11 @@ impl Inner {
     }
 
     fn spawn(&self, name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
+        let lock = self.lock.clone();
+        let work = move || {
+            work();
+            drop(lock);
+        };
         let thread = thread::Builder::new().name(name.into()).spawn(work)?;
         self.threads.lock().push(thread);
         Ok(())
@@ -101,6 +109,12 @@ impl Inner {
         self.reclaimer()?.rewrite(group, range, rewrite)
     }
 
+    /// Waits for a thread that uses the segment volume, and returns true if a fault there may keep it from ending.
+    fn is_held_by_volume(&self, thread: &JoinHandle<()>) -> bool {
+        let volume = self.shared.segment_volume.as_ref().filter(|_| thread.thread().name() != Some(WRITER));
+        volume.is_some_and(|volume| !volume.wait_unless_stalled(|| thread.is_finished()))
+    }
+
     /// Ends all work. The writer first writes what is queued.
     pub fn close(&self) {
         self.shared.queue.close();
@@ -111,7 +125,7 @@ impl Inner {
         }
         for thread in std::mem::take(&mut *self.threads.lock()) {
             // The last handle may be dropped by a callback, on the writer's own thread.
-            if thread.thread().id() != thread::current().id() {
+            if thread.thread().id() != thread::current().id() && !self.is_held_by_volume(&thread) {
                 let _ = thread.join();
             }
         }

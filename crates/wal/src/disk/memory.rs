@@ -10,6 +10,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 
 use super::content::Content;
+use super::mounts::{Mounts, VolumeFault};
 use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata, ThreadReads, unreadable};
 use crate::file::PAGE;
 
@@ -27,6 +28,7 @@ pub struct MemoryDisk {
     /// Whether the next sync fails.
     fails_to_sync: Arc<AtomicBool>,
     direct_alignment: Arc<Mutex<DirectAlignment>>,
+    mounts: Arc<Mutex<Mounts>>,
 }
 
 /// See [`MemoryDisk::set_direct_alignment`].
@@ -59,6 +61,8 @@ struct Names {
 #[derive(Debug)]
 struct MemoryFile {
     disk: MemoryDisk,
+    /// Where it was opened.
+    path: PathBuf,
     content: Inode,
     /// The alignment of writes, if the file is open for direct I/O.
     alignment: Option<u64>,
@@ -147,6 +151,17 @@ impl MemoryDisk {
         names.capacity.map(|capacity| capacity.saturating_sub(names.used()))
     }
 
+    /// Makes `dir` a volume of its own with this fault, until the next crash or kill. All volumes share the free space.
+    pub fn set_volume(&self, dir: &Path, fault: Option<VolumeFault>) {
+        self.mounts.lock().0.insert(dir.to_path_buf(), fault);
+    }
+
+    fn space_at(&self, path: &Path) -> DiskSpace {
+        let (volume, fault) = self.mounts.lock().volume_of(path);
+        let free = if fault == Some(VolumeFault::Full) { 0 } else { self.free_space().unwrap_or(u64::MAX) };
+        DiskSpace { free, total: u64::MAX, volume }
+    }
+
     /// Lets the next sync of a file fail, and nothing else.
     pub fn fail_next_sync(&self) {
         self.fails_to_sync.store(true, Ordering::Relaxed);
@@ -225,6 +240,7 @@ impl Names {
 
 impl Disk for MemoryDisk {
     fn open(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>> {
+        self.mounts.lock().check_name(path, access > Access::Read)?;
         let mut names = self.names.lock();
         let content = match names.file(path) {
             Err(_) if access >= Access::Create => {
@@ -240,15 +256,22 @@ impl Disk for MemoryDisk {
             self.take_change()?;
             content.lock().set_size(0);
         }
-        Ok(Box::new(MemoryFile { disk: self.clone(), content, alignment: None }))
+        Ok(Box::new(MemoryFile { disk: self.clone(), path: path.into(), content, alignment: None }))
     }
 
     fn open_direct(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
+        self.mounts.lock().check_name(path, true)?;
         let alignment = Some(self.direct_alignment.lock().0.ok_or(io::ErrorKind::InvalidInput)?);
-        Ok(Box::new(MemoryFile { disk: self.clone(), content: self.names.lock().file(path)?, alignment }))
+        Ok(Box::new(MemoryFile {
+            disk: self.clone(),
+            path: path.into(),
+            content: self.names.lock().file(path)?,
+            alignment,
+        }))
     }
 
     fn metadata(&self, path: &Path) -> io::Result<Metadata> {
+        self.mounts.lock().check_name(path, false)?;
         let names = self.names.lock();
         if names.is_dir(path) {
             return Ok(Metadata { is_dir: true, size: 0 });
@@ -258,6 +281,7 @@ impl Disk for MemoryDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        self.mounts.lock().check_name(from, true)?;
         let mut names = self.names.lock();
         let file = names.file(from)?;
         names.check_dir(to.parent())?;
@@ -267,6 +291,7 @@ impl Disk for MemoryDisk {
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
+        self.mounts.lock().check_name(path, true)?;
         let mut names = self.names.lock();
         names.file(path)?;
         self.take_change()?;
@@ -275,6 +300,7 @@ impl Disk for MemoryDisk {
     }
 
     fn list(&self, dir: &Path) -> io::Result<Vec<String>> {
+        self.mounts.lock().check_name(dir, false)?;
         let names = self.names.lock();
         names.check_dir(Some(dir))?;
         let within =
@@ -283,12 +309,14 @@ impl Disk for MemoryDisk {
     }
 
     fn create_dir(&self, dir: &Path) -> io::Result<()> {
+        self.mounts.lock().check_name(dir, true)?;
         self.take_change()?;
         self.names.lock().directories.extend(dir.ancestors().map(Path::to_path_buf));
         Ok(())
     }
 
     fn remove_dir(&self, dir: &Path) -> io::Result<()> {
+        self.mounts.lock().check_name(dir, true)?;
         let mut names = self.names.lock();
         names.check_dir(Some(dir))?;
         self.take_change()?;
@@ -300,6 +328,7 @@ impl Disk for MemoryDisk {
     }
 
     fn sync_dir(&self, dir: &Path) -> io::Result<()> {
+        self.mounts.lock().check_name(dir, true)?;
         let mut names = self.names.lock();
         names.check_dir(Some(dir))?;
         self.take_change()?;
@@ -314,6 +343,7 @@ impl Disk for MemoryDisk {
     }
 
     fn lock(&self, path: &Path) -> io::Result<DiskLock> {
+        self.mounts.lock().check_name(path, true)?;
         let mut names = self.names.lock();
         if names.locks.get(path).is_some_and(|lock| lock.strong_count() > 0) {
             return Err(io::ErrorKind::WouldBlock.into());
@@ -323,8 +353,9 @@ impl Disk for MemoryDisk {
         Ok(Box::new(lock))
     }
 
-    fn space(&self, _: &Path) -> io::Result<DiskSpace> {
-        Ok(DiskSpace { free: self.free_space().unwrap_or(u64::MAX), total: u64::MAX, volume: 0 })
+    fn space(&self, dir: &Path) -> io::Result<DiskSpace> {
+        self.mounts.lock().check_name(dir, false)?;
+        Ok(self.space_at(dir))
     }
 
     /// There is no cache, so every read counts.
@@ -345,7 +376,7 @@ impl MemoryFile {
     /// Checks that the disk has the space for the file to grow to `size` bytes.
     fn check_space(&self, size: u64) -> io::Result<()> {
         let growth = size.saturating_sub(self.size()?);
-        let fits = self.disk.free_space().is_none_or(|free| growth <= free);
+        let fits = growth <= self.disk.space_at(&self.path).free;
         if fits { Ok(()) } else { Err(io::ErrorKind::StorageFull.into()) }
     }
 }
@@ -360,6 +391,7 @@ impl DiskFile for MemoryFile {
     }
 
     fn read_at(&self, buf: &mut [u8], offset: u64) -> io::Result<usize> {
+        self.disk.mounts.lock().check_file(&self.path, false)?;
         self.content
             .lock()
             .read(buf, offset)
@@ -368,6 +400,7 @@ impl DiskFile for MemoryFile {
     }
 
     fn write_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<usize> {
+        self.disk.mounts.lock().check_file(&self.path, true)?;
         slices.iter().try_for_each(|slice| self.check_alignment(slice, offset))?;
         self.disk.take_change()?;
         let bytes = slices.iter().fold(Vec::new(), |mut bytes, slice| {
@@ -385,12 +418,14 @@ impl DiskFile for MemoryFile {
     }
 
     fn set_size(&self, size: u64) -> io::Result<()> {
+        self.disk.mounts.lock().check_file(&self.path, true)?;
         self.disk.take_change()?;
         self.content.lock().set_size(size);
         Ok(())
     }
 
     fn sync_data(&self) -> io::Result<()> {
+        self.disk.mounts.lock().check_file(&self.path, true)?;
         let mut content = self.content.lock();
         self.disk.take_sync().inspect_err(|_| content.fail_to_sync())?;
         content.sync();

@@ -6,6 +6,7 @@
 mod content;
 mod local;
 mod memory;
+mod mounts;
 pub(crate) mod system;
 mod traffic;
 
@@ -17,6 +18,7 @@ use rustix::io::Errno;
 
 pub use local::LocalDisk;
 pub use memory::MemoryDisk;
+pub use mounts::VolumeFault;
 pub use system::disable_huge_pages;
 pub use traffic::{ThreadReads, Traffic};
 

@@ -24,7 +24,7 @@ impl Traffic {
 }
 
 /// The reads of one thread since it began.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct ThreadReads {
     /// The bytes that came from the disk.
     pub(super) bytes: u64,
@@ -50,6 +50,16 @@ impl ThreadReads {
     pub(super) fn count_prefetch() {
         let before = COUNTED.get();
         COUNTED.set(Self { prefetches: before.prefetches + 1, ..before });
+    }
+
+    /// Adds the reads that another thread has made between two of its counts.
+    #[must_use]
+    pub fn plus(self, from: Self, to: Self) -> Self {
+        Self {
+            bytes: self.bytes + to.bytes.saturating_sub(from.bytes),
+            reads: self.reads + (to.reads - from.reads),
+            prefetches: self.prefetches + (to.prefetches - from.prefetches),
+        }
     }
 
     /// The traffic since `earlier`. The bytes are exact. The requests are an estimate, because the kernel does not

@@ -99,7 +99,7 @@ impl Reclaimer {
         self.shared.slots.forget(file.seq);
         if file.is_unreadable_in_part() {
             let why = "the disk could not read all of it; delete it if you do not intend to recover its data";
-            let is_elsewhere = self.shared.has_segment_volume && is_segment(file.seq);
+            let is_elsewhere = self.shared.segment_volume.is_some() && is_segment(file.seq);
             let volume = if is_elsewhere { &self.directory } else { &self.dir };
             self.set_aside(&file.path, &volume.join(UNREADABLE), why)
         } else if is_suspect {

@@ -22,4 +22,5 @@ mod segments;
 mod sorting;
 mod summaries;
 mod support;
+mod volume_faults;
 mod volumes;

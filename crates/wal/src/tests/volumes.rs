@@ -44,7 +44,8 @@ fn segments_move_to_another_directory_and_back_and_a_wrong_directory_changes_not
     assert_eq!((recovered.corruptions, entries.len(), files_in(&default).len()), (vec![], 2, 0));
     assert!(rejection(other_wal.path(), Some(volume)).contains("in use by another process"));
     drop(wal);
-    assert!(rejection(other_wal.path(), Some(volume)).contains("segments of another WAL"));
+    let advice = rejection(other_wal.path(), Some(volume));
+    assert!(advice.contains("Mount the WAL's volume") && !advice.contains("empty"), "{advice}");
     for wrong in [None, Some(empty.path()), Some(&empty.path().join("unmounted"))] {
         assert!(rejection(dir, wrong).contains("Mount its volume"));
     }

@@ -1,18 +1,18 @@
-//! The segments may be on another volume than the WAL files, so that replays and sorting do not delay flushes.
+//! Pairs a configured directory of the segments with its WAL.
 //!
-//! Both directories then have a file `WAL_ID` with the same random content. The WAL does not open without that match:
+//! Both directories have a file `WAL_ID` with the same random content. The WAL does not open without that match:
 //! it would take a volume that is not mounted for the loss of all segments, and delete another node's segments as dead.
 //!
-//! Must never: move or delete segments to resolve a mismatch.
+//! Must never: move or delete segments to resolve a mismatch, or advise their deletion.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::disk::{Disk, DiskLock, DiskSpace};
-use super::segment::{self, Name};
-use super::{DiskSpaceLevel, Options, Shared, Wal, WalError, lock};
+use crate::disk::{Disk, DiskLock};
+use crate::segment::{self, Name};
+use crate::{Options, WalError, lock};
 
-const ID_FILE: &str = "WAL_ID";
+pub(super) const ID_FILE: &str = "WAL_ID";
 
 /// Where the segments are.
 pub struct SegmentDir {
@@ -57,7 +57,9 @@ impl SegmentDir {
             held = Some(lock(disk, &path)?);
             if own.is_none() && read(&found_file)?.is_some() && has_segments(disk, &path)? {
                 return Err(mismatch(format!(
-                    "it has the segments of another WAL than {}. Correct either path, complete the copy if {ID_FILE} is missing there, or empty the directory",
+                    "it has segments, but their WAL is not in {}. Delete nothing: they may be the only copy. Mount the \
+                     WAL's volume, or complete the copy if {ID_FILE} is missing there. If they are the segments of \
+                     another WAL, correct either path. If the WAL is permanently lost, name a new directory",
                     dir.display()
                 )));
             }
@@ -81,37 +83,5 @@ fn has_segments(disk: &dyn Disk, dir: &Path) -> Result<bool, WalError> {
     match disk.list(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
         names => Ok(names.map_err(WalError::io("list", dir))?.iter().any(|name| Name::parse(name).is_some())),
-    }
-}
-
-impl Shared {
-    /// See [`Wal::disk_space`].
-    pub(super) fn disk_space(&self) -> io::Result<DiskSpace> {
-        let mut space = self.options.disk.space(&self.dir)?;
-        if self.has_segment_volume {
-            let DiskSpace { free, total, .. } = self.options.disk.space(&self.segment_dir)?;
-            (space.free, space.total) = (space.free.saturating_add(free), space.total.saturating_add(total));
-        }
-        Ok(space)
-    }
-
-    /// The free bytes on the volume of the segments; 0 if that is unknown.
-    pub(super) fn free_for_segments(&self) -> u64 {
-        let dir = if self.has_segment_volume { &self.segment_dir } else { &self.dir };
-        self.options.disk.space(dir).map_or(0, |space| space.free)
-    }
-
-    /// Whether the WAL files must give way to segments, because they have a volume of their own that is half full.
-    pub(super) fn needs_offloading(&self) -> bool {
-        let is_half_full =
-            |space: DiskSpace| space.free < space.total / 2 || self.gauge.room() != DiskSpaceLevel::Ample;
-        self.has_segment_volume && self.options.disk.space(&self.dir).is_ok_and(is_half_full)
-    }
-}
-
-impl Wal {
-    /// Returns the size and the free space of the volumes of the WAL files and the segments together.
-    pub fn disk_space(&self) -> io::Result<DiskSpace> {
-        self.inner.shared.disk_space()
     }
 }
