@@ -19,6 +19,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use parking_lot::RwLock;
+
 use super::disk::{Access, Disk, DiskFile};
 use super::pages::{read_up_to, settle};
 
@@ -27,6 +29,8 @@ pub const PAGE: u64 = 4096;
 /// Numbers from here on are those of segments, below are the sequence numbers of WAL files. (JSON
 /// readers that know only doubles can tell them apart, too.)
 pub const FIRST_SEGMENT: u64 = 1 << 52;
+/// How many of the newest WAL files stay open. Older ones are opened for each read, like segments.
+pub const OPEN_FILES: usize = 32;
 const MAGIC: &[u8; 8] = b"CHRONWAL";
 /// The version of files in which all frames have full headers.
 pub const VERSION: u32 = 4;
@@ -37,7 +41,7 @@ const OLDEST_VERSION: u32 = 3;
 const COPY_AT: usize = 2048;
 const RECORD: usize = 64;
 
-/// An open file of the WAL.
+/// A file of the WAL.
 #[derive(Debug)]
 pub struct WalFile {
     /// Its number in the sequence.
@@ -51,7 +55,7 @@ pub struct WalFile {
     /// The end of the last page that the disk could not read; 0 if it could read everything requested.
     unreadable_end: AtomicU64,
     disk: Arc<dyn Disk>,
-    handle: Handle,
+    handle: RwLock<Handle>,
 }
 
 /// How the bytes are reached.
@@ -61,6 +65,10 @@ enum Handle {
     Open(Box<dyn DiskFile>),
     /// Through a new descriptor for each read, so that there may be very many such files.
     OnDemand,
+    /// The same, at this path until the file has returned to its own.
+    Aside(PathBuf),
+    /// Through a descriptor that [`WalFile::close`] leaves open, because the file is being deleted.
+    Retained(Box<dyn DiskFile>),
 }
 
 /// The condition of a file's header page.
@@ -133,7 +141,7 @@ impl WalFile {
     fn new(disk: &Arc<dyn Disk>, path: &Path, seq: u64, seed: u32, len: u64, handle: Handle) -> Self {
         let (disk, path) = (disk.clone(), path.to_path_buf());
         let (len, unreadable_end) = (AtomicU64::new(len), AtomicU64::new(0));
-        Self { seq, path, seed, len, unreadable_end, disk, handle }
+        Self { seq, path, seed, len, unreadable_end, disk, handle: handle.into() }
     }
 
     /// A file whose seed and length are known without reading it.
@@ -149,7 +157,36 @@ impl WalFile {
     /// Returns the same file, which is at `path`, without a descriptor that stays open.
     #[must_use]
     pub fn on_demand(self, path: PathBuf) -> Self {
-        Self { path, handle: Handle::OnDemand, ..self }
+        Self { path, handle: Handle::OnDemand.into(), ..self }
+    }
+
+    /// Like [`Self::on_demand`], for a file that has yet to be moved to `path`.
+    #[must_use]
+    pub fn returning_to(self, path: PathBuf) -> Self {
+        Self { path, handle: Handle::Aside(self.path).into(), ..self }
+    }
+
+    /// Closes the descriptor of a sealed file, unless a read is using it or the file has lost its name.
+    pub fn close(&self) {
+        if let Some(mut handle) = self.handle.try_write()
+            && matches!(&*handle, Handle::Open(file) if file.has_name().unwrap_or(true))
+        {
+            *handle = Handle::OnDemand;
+        }
+    }
+
+    /// Opens the file for the rest of its life, if possible, so that planned reads survive its deletion.
+    pub fn retain(&self) {
+        let mut handle = self.handle.write();
+        *handle = match std::mem::replace(&mut *handle, Handle::OnDemand) {
+            Handle::Open(file) | Handle::Retained(file) => Handle::Retained(file),
+            closed => self.disk.open(&self.path, Access::Write).map_or(closed, Handle::Retained),
+        };
+    }
+
+    /// Whether the file has a descriptor that stays open.
+    pub fn is_open(&self) -> bool {
+        matches!(*self.handle.read(), Handle::Open(_) | Handle::Retained(_))
     }
 
     /// Returns the same file with the descriptor of a copy.
@@ -160,21 +197,23 @@ impl WalFile {
 
     /// Whether the file exists only because its descriptor is open.
     pub fn is_unlinked(&self) -> bool {
-        matches!(&self.handle, Handle::Open(file) if file.has_name().is_ok_and(|has_name| !has_name))
+        matches!(&*self.handle.read(), Handle::Open(file) if file.has_name().is_ok_and(|has_name| !has_name))
     }
 
     /// Returns the descriptor that stays open, if the file has one.
     pub fn into_descriptor(self) -> Option<Box<dyn DiskFile>> {
-        match self.handle {
-            Handle::Open(file) => Some(file),
-            Handle::OnDemand => None,
+        match self.handle.into_inner() {
+            Handle::Open(file) | Handle::Retained(file) => Some(file),
+            Handle::OnDemand | Handle::Aside(_) => None,
         }
     }
 
     fn with<T>(&self, act: impl FnOnce(&dyn DiskFile) -> io::Result<T>) -> io::Result<T> {
-        match &self.handle {
-            Handle::Open(file) => act(&**file),
-            Handle::OnDemand => act(&*self.disk.open(&self.path, Access::Read)?),
+        let open = |path: &Path| self.disk.open(path, Access::Read);
+        match &*self.handle.read() {
+            Handle::Open(file) | Handle::Retained(file) => act(&**file),
+            Handle::OnDemand => act(&*open(&self.path)?),
+            Handle::Aside(aside) => act(&*open(aside).or_else(|_| open(&self.path))?),
         }
     }
 
@@ -248,7 +287,7 @@ impl WalFile {
 
     /// Begins to write these bytes to the disk: see [`DiskFile::start_writeback`].
     pub fn start_writeback(&self, bytes: Range<u64>) {
-        if let Handle::Open(file) = &self.handle {
+        if let Handle::Open(file) = &*self.handle.read() {
             file.start_writeback(bytes.start, bytes.end - bytes.start);
         }
     }

@@ -260,14 +260,14 @@ impl Shared {
         }
     }
 
-    /// Notes that the file of a segment is gone. Returns the error for its first live entry, if it has one.
-    fn note_missing(&self, number: u64) -> Option<WalError> {
-        let segment = self.segments.read().get(&number).cloned()?;
-        segment.is_missing.store(true, Relaxed);
-        let group = self.live.read().get(&segment.name.group).cloned()?;
-        let index = group.lock().entries_in(number)?.start;
-        let error = WalError::Corrupt { group: group.id, index, file: segment.file.path.clone(), offset: 0 };
-        if GroupLog::damaged_entry_of(self, &group).is_none() {
+    /// Notes that a file is gone. Returns the error for the group's first live entry in it, if there is one.
+    fn note_missing(&self, file: &WalFile, group: &Group) -> Option<WalError> {
+        if let Some(segment) = self.segments.read().get(&file.seq) {
+            segment.is_missing.store(true, Relaxed);
+        }
+        let index = group.lock().entries_in(file.seq)?.start;
+        let error = WalError::Corrupt { group: group.id, index, file: file.path.clone(), offset: 0 };
+        if GroupLog::damaged_entry_of(self, group).is_none() {
             self.note_corruption(&error);
         }
         Some(error)

@@ -316,17 +316,20 @@ impl GroupLog {
         }
     }
 
-    /// The error of a read that is not outdated. The entries of a missing segment are corrupt.
+    /// The error of a read that is not outdated. The entries of a missing file are corrupt.
     fn error_of(&self, failed: Failed) -> WalError {
-        let missing =
-            if let Failed::NotFound(file) = &failed { self.shared.note_missing(file.seq) } else { None };
+        let missing = if let Failed::NotFound(file) = &failed {
+            self.shared.note_missing(file, &self.group)
+        } else {
+            None
+        };
         missing.unwrap_or_else(|| failed.into_error())
     }
 
     /// Whether a read has failed because entries were moved or purged after it had been planned.
     pub(super) fn is_outdated(&self, failed: &Failed) -> bool {
         match failed {
-            Failed::NotFound(file) => !self.shared.segments.read().contains_key(&file.seq),
+            Failed::NotFound(file) => self.shared.file(file.seq).is_none(),
             Failed::Error(_) => false,
         }
     }

@@ -35,7 +35,7 @@ use super::appender::Appender;
 use super::batch::Batch;
 use super::cache::{Cache, ENTRY_OVERHEAD};
 use super::disk_pressure::is_out_of_space;
-use super::file::{PAGE, WalFile};
+use super::file::{OPEN_FILES, PAGE, WalFile};
 use super::frame::{FrameType, Header};
 use super::full_disk::{borrowing, retry_until_space};
 use super::group::Group;
@@ -385,6 +385,7 @@ impl Writer {
         self.shared.gauge.next_taken(self.capacity - self.end);
         self.batch = Batch::new(self.flush_start, self.end);
         self.shared.files.write().insert(self.file.seq, self.file.clone());
+        self.shared.files.read().values().rev().skip(OPEN_FILES).for_each(|older| older.close());
         let before = std::mem::replace(&mut *self.shared.position.lock(), self.position());
         if before != Position::default() {
             self.shared.sealed.lock().insert(before.file, before);

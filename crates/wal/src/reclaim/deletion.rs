@@ -62,6 +62,7 @@ impl Reclaimer {
         let is_over = |file: &&Arc<WalFile>| usage.holders_of(file.seq).movable_groups == 0;
         let over = usage.files.iter().take_while(is_over).count();
         for file in usage.files.drain(..over).collect::<Vec<_>>() {
+            file.retain();
             self.release_file(&file, !usage.quarantined.is_empty() && file.seq < self.begun)?;
             self.sync(&self.dir)?;
             self.shared.files.write().remove(&file.seq);

@@ -2,7 +2,8 @@
 //!
 //! | File | Action |
 //! |---|---|
-//! | A WAL file without its name | It is still open, so it is copied to that name. The newest file is sealed first |
+//! | An open WAL file without its name | It is copied to that name. The newest file is sealed first |
+//! | A missing older WAL file | The groups with live entries in it are corrupt |
 //! | A missing segment | Its group is corrupt. The segment is not merged or rewritten, since it may be put back |
 //! | A shortened file | Its live entries are read, which finds the corrupt groups |
 
@@ -17,7 +18,7 @@ use crate::audit::{Fault, fault_of};
 use crate::disk::Access;
 use crate::file::WalFile;
 use crate::handle::GroupLog;
-use crate::segment::is_segment;
+use crate::segment::Name;
 
 /// The name of a copy until it is complete.
 pub const UNFINISHED_COPY: &str = "COPY.new";
@@ -44,7 +45,7 @@ impl Reclaimer {
                 }
             }
             match fault {
-                Fault::Unnamed if is_segment(file.seq) => drop(self.shared.note_missing(file.seq)),
+                Fault::Unnamed if !file.is_open() => self.note_missing(&file),
                 Fault::Unnamed => match self.restore(&file) {
                     Ok(()) => tracing::warn!("WAL: {path} was written again from the open file"),
                     Err(error) => {
@@ -55,6 +56,16 @@ impl Reclaimer {
                 Fault::Shortened if is_new => self.examine(file.seq),
                 Fault::Shortened => {}
             }
+        }
+    }
+
+    fn note_missing(&self, file: &WalFile) {
+        let groups = match Name::of(&file.path) {
+            Some(segment) => Vec::from_iter(self.shared.live.read().get(&segment.group).cloned()),
+            None => self.shared.live_groups(),
+        };
+        for group in groups {
+            self.shared.note_missing(file, &group);
         }
     }
 

@@ -73,10 +73,7 @@ impl<'a> Inventory<'a> {
         let path =
             if self.files.contains(&seq) { self.dir.join(&name) } else { self.dir.join(ASIDE).join(&name) };
         Ok(match WalFile::open(self.disk, &path, seq).map_err(WalError::io("open", &path))? {
-            Opened::Intact(mut file) | Opened::Corrupt(mut file) => {
-                file.path = self.dir.join(name);
-                Some(file)
-            }
+            Opened::Intact(file) | Opened::Corrupt(file) => Some(file.returning_to(self.dir.join(name))),
             Opened::Unreadable | Opened::OtherVersion(_) => None,
         })
     }

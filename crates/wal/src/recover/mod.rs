@@ -32,7 +32,7 @@ use std::sync::Arc;
 use crate::contents::{Contents, in_footer};
 use crate::disk::Disk;
 use crate::extent::Extent;
-use crate::file::{Opened, PAGE, WalFile, file_name, is_blank};
+use crate::file::{OPEN_FILES, Opened, PAGE, WalFile, file_name, is_blank};
 use crate::footer::{self, Form};
 use crate::group::Durable;
 use crate::head::{self, Head, head_of};
@@ -281,6 +281,9 @@ impl Recovery<'_> {
                     self.lost.insert(seq);
                     self.image.unreadable.push(path);
                 }
+            }
+            if let Some(older) = self.image.files.values().nth_back(OPEN_FILES) {
+                older.close();
             }
             if let Some(previous) = previous
                 && previous + 1 != seq

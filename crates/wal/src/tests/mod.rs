@@ -6,6 +6,7 @@ mod copies;
 mod corruption;
 mod crashes;
 mod deletion;
+mod descriptors;
 mod erasure;
 mod footers;
 mod holes;
