@@ -69,9 +69,12 @@ pub const FIRST_LEVEL: Level = 1;
 /// A share partition can list more discarded records, and leaders report the records that wait for a member.
 /// `__consumer_offsets` can have Streams groups.
 ///
-/// Level 19: the archive has timelines, and the metadata records rollbacks and clones.
+/// Level 19: the archive has timelines, and the metadata records rollbacks and clones. A WAL checkpoint can refer to
+/// states in earlier files.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 19 };
 
+/// The level from which a WAL checkpoint can refer to states in earlier files.
+pub const STATE_REFERENCE_LEVEL: Level = 19;
 /// The level from which the archive has timelines, and the metadata records rollbacks and clones.
 pub const TIMELINE_LEVEL: Level = 19;
 /// The level from which every node records the last uses of topics, users and keys.

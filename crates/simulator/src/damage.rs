@@ -25,6 +25,8 @@ pub enum Region {
     End,
     /// The last frame.
     Trailer,
+    /// The byte at this offset.
+    At(u64),
 }
 
 impl Region {
@@ -40,6 +42,7 @@ impl Region {
             Self::Middle => used / 2,
             Self::End => used.saturating_sub(120),
             Self::Trailer => used.saturating_sub(3),
+            Self::At(offset) => offset,
         };
         offset.min(used.saturating_sub(1))
     }
@@ -63,6 +66,16 @@ impl Damage {
     pub fn all(regions: &[Region]) -> Vec<Self> {
         let of_region = |it: &Region| [Self::Shortened(*it), Self::Zeroed(*it), Self::BitFlipped(*it)];
         [Self::Removed, Self::OlderCopy].into_iter().chain(regions.iter().flat_map(of_region)).collect()
+    }
+
+    /// The same damage at this offset.
+    pub fn at(self, offset: u64) -> Self {
+        match self {
+            Self::Removed | Self::OlderCopy => self,
+            Self::Shortened(_) => Self::Shortened(Region::At(offset)),
+            Self::Zeroed(_) => Self::Zeroed(Region::At(offset)),
+            Self::BitFlipped(_) => Self::BitFlipped(Region::At(offset)),
+        }
     }
 
     /// Damages a file durably. `earlier` are copies of the disk. `None` if that changes nothing, or the disk fails.

@@ -63,6 +63,8 @@ pub struct Machine {
     pub drive: Drive,
     /// Whether the caches, the index and the buffers of the WAL hold only a few entries.
     pub has_small_buffers: bool,
+    /// Whether its checkpoints refer to the states of all partitions in every life, and not only in some.
+    pub refers_to_states: bool,
     /// The cluster does not want this node any more.
     pub is_retired: bool,
     /// The object store, if the node has one.
@@ -180,6 +182,7 @@ impl Machine {
             node_clock: Arc::default(),
             drive: Drive::default(),
             has_small_buffers: false,
+            refers_to_states: false,
             is_retired: false,
             store: None,
             uplink: Uplink::default(),
@@ -283,6 +286,7 @@ impl Machine {
         let resolver = self.network.dns().resolver(self.id);
         let (uplink, dialer) = (self.uplink.clone(), self.uplink.dialer(self.id, self.life));
         let has_small_buffers = self.has_small_buffers;
+        let refers_to_states = self.refers_to_states;
         let ran_until = runtime.block_on(async move {
             let mut host = Host::simulated(disk.clone(), seed);
             if has_small_buffers {
@@ -292,6 +296,10 @@ impl Machine {
             if has_small_buffers || seed.is_multiple_of(3) {
                 // Simulated clients write too little to fill the usual caches.
                 (host.wal.cache_bytes, host.wal.lag_cache_bytes) = (16 << 10, 64 << 10);
+            }
+            if refers_to_states || seed % 5 < 2 {
+                // Simulated states are small enough for every checkpoint.
+                host.wal.checkpoint_state_bytes = Some(if refers_to_states { 0 } else { seed % 5 * 500 });
             }
             disk.set_direct_alignment(MemoryDisk::DIRECT_ALIGNMENTS[seed as usize % 4]);
             drive.attach(&mut host, disk);

@@ -25,7 +25,7 @@ use tracing_subscriber::layer::SubscriberExt;
 use crate::clients::archive::{SweepData, Workload};
 use crate::clients::{Clients, Session, patient};
 use crate::cluster::{Cluster, STEP};
-use crate::damage::{DATA_DIR, Damage, Region, WAL_DIR, files, segments, wal_files};
+use crate::damage::{DATA_DIR, Damage, Region, WAL_DIR, files, read_wal, segments, wal_files};
 use crate::machine::Machine;
 use crate::network::MachineId;
 use crate::run::Plan;
@@ -37,12 +37,16 @@ const LAGGING: MachineId = 3;
 /// How long a running node has to notice the damage, and how long two nodes have to elect leaders.
 const PAUSE: Duration = Duration::from_secs(6);
 const HEALS_WITHIN: Duration = Duration::from_mins(5);
+/// The number of writes within which a node begins a new WAL file.
+const MAX_WRITES_PER_FILE: usize = 500;
 
 /// A kind of file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Target {
     /// The largest sealed WAL file. It has live records, and compacted ones.
     SealedFile,
+    /// A replica's state in a sealed WAL file, to which the newest checkpoint refers.
+    State,
     NewestFile,
     PreparedFile,
     PlainSegment,
@@ -75,8 +79,11 @@ fn cases() -> Vec<Case> {
         "scrub.json",
         "admin.key",
     ];
-    let others =
-        names.map(Named).into_iter().chain([PreparedFile]).map(|it| (it, Damage::all(&[Region::Middle])));
+    let others = names
+        .map(Named)
+        .into_iter()
+        .chain([PreparedFile, Target::State])
+        .map(|it| (it, Damage::all(&[Region::Middle])));
     let mut cases = Vec::new();
     for (target, damages) in logs.into_iter().chain(others).chain([(Snapshot, vec![Damage::OlderCopy])]) {
         for damage in damages {
@@ -97,6 +104,8 @@ impl Case {
                 is_cut && !(self.target == Target::NewestFile && is_last_frame)
             }
             Target::Named("identity.json") => self.damage != Damage::OlderCopy,
+            // A running node may store the state again before it needs the damaged one.
+            Target::State => !self.is_running && self.damage != Damage::OlderCopy,
             Target::Named(_) | Target::PreparedFile => false,
         }
     }
@@ -212,12 +221,20 @@ impl Sweep {
         for (id, disk) in [WITNESS, VICTIM, LAGGING].into_iter().zip(&base.disks) {
             self.machine(id).insert_disk(disk.kill());
         }
+        self.machine(VICTIM).refers_to_states = case.target == Target::State;
         self.machine(WITNESS).start();
         self.machine(VICTIM).start();
         let data = self.with_client(base.data.workload(), Workload::write_each_kind)?;
         let earlier = [self.machine(VICTIM).disk(), base.snapshot.kill()];
         let mut data = self.with_client(data, Workload::write_each_kind)?;
-        let is_graceful = self.random.random();
+        for _ in 0..MAX_WRITES_PER_FILE {
+            if case.target != Target::State || referenced_state(&self.machine(VICTIM).disk()).is_some() {
+                break;
+            }
+            data = self.with_client(data, Workload::write_plain)?;
+        }
+        // A graceful stop stores the outdated states in the newest file.
+        let is_graceful = self.random.random::<bool>() && case.target != Target::State;
         if !case.is_running {
             self.stop(VICTIM, is_graceful);
         }
@@ -264,7 +281,9 @@ impl Sweep {
         let disk = victim.disk_to_damage();
         let path = locate(&disk, case.target, &base.data).ok_or("The node has no such file.")?;
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        Ok(case.damage.apply(&disk, &path, earlier).map(|()| name))
+        let state = (case.target == Target::State).then(|| referenced_state(&disk)).flatten();
+        let damage = state.map_or(case.damage, |(_, offset)| case.damage.at(offset));
+        Ok(damage.apply(&disk, &path, earlier).map(|()| name))
     }
 
     fn machine(&mut self, id: MachineId) -> &mut Machine {
@@ -318,6 +337,13 @@ impl Sweep {
     }
 }
 
+/// The file and the offset of the newest state that a start would read from a sealed file.
+fn referenced_state(disk: &MemoryDisk) -> Option<(PathBuf, u64)> {
+    let (wal, newest) = (read_wal(disk).ok()?.0, wal_files(disk).pop()?);
+    let states = wal.groups().into_iter().filter_map(|id| wal.group(id).state_location());
+    states.filter(|(file, _)| *file != newest).max()
+}
+
 fn locate(disk: &MemoryDisk, target: Target, data: &SweepData) -> Option<PathBuf> {
     let size = |path: &PathBuf| disk.metadata(path).map_or(0, |file| file.size);
     let segment = |group: u64| {
@@ -327,6 +353,7 @@ fn locate(disk: &MemoryDisk, target: Target, data: &SweepData) -> Option<PathBuf
     let mut wal = wal_files(disk);
     match target {
         Target::SealedFile => wal.pop().and_then(|_| wal.into_iter().max_by_key(size)),
+        Target::State => referenced_state(disk).map(|(file, _)| file),
         Target::NewestFile => wal.pop(),
         Target::PreparedFile => files(disk, Path::new(WAL_DIR), ".wal.new").pop(),
         Target::PlainSegment => segment(data.plain_group),

@@ -156,8 +156,10 @@ mod tests {
     use crate::disk::{Access, Disk, LocalDisk, MemoryDisk};
 
     fn begin(disk: Arc<dyn Disk>, path: &Path, size: u64) -> (Appender, WalFile) {
-        let (mut appender, file) =
-            (Appender::default(), WalFile::create(&disk, path, 1, size, [7; 16]).unwrap());
+        let (mut appender, file) = (
+            Appender::default(),
+            WalFile::create(&disk, path, 1, crate::file::VERSION, size, [7; 16]).unwrap(),
+        );
         appender.begin(&file);
         (appender, file)
     }

@@ -2,11 +2,13 @@
 //!
 //! A checkpoint is one flush of its own: a head frame that lists the groups, one frame a group, and a tail
 //! frame that lists them again (so that one corrupt list does not hide which groups existed).
-//! The head frame's `index`, `term` and `base` are the number, seed and end of the file before, or zero.
+//! The head frame's `index`, `term` and `base` are the number, seed and end of the file before, or zero. Its `leader`
+//! is the oldest file to which the checkpoint [refers](crate::states), or zero.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
 use super::codec::Cursor;
+use super::states::StateRef;
 use super::{Body, GroupId, GroupState, LogId, Vote};
 
 /// What a checkpoint says of one group.
@@ -20,6 +22,8 @@ pub struct GroupCheckpoint {
     pub lacks_entries: bool,
     /// The application's state.
     pub app: Option<Bytes>,
+    /// Where that state is instead.
+    pub reference: Option<StateRef>,
 }
 
 const VOTE: u32 = 1;
@@ -30,13 +34,14 @@ const LAST: u32 = 16;
 const QUARANTINED: u32 = 32;
 const APP: u32 = 64;
 const LACKS_ENTRIES: u32 = 128;
+const REFERENCE: u32 = 256;
 
 impl GroupCheckpoint {
     /// The body of the group's frame.
     pub fn encode(&self) -> Body {
         let state = &self.state;
         let flag = |bit: u32, set: bool| if set { bit } else { 0 };
-        let mut out = BytesMut::with_capacity(112);
+        let mut out = BytesMut::with_capacity(132);
         out.put_u32_le(
             flag(VOTE, state.vote.is_some())
                 | flag(VOTE_COMMITTED, state.vote.is_some_and(|vote| vote.committed))
@@ -45,6 +50,7 @@ impl GroupCheckpoint {
                 | flag(LAST, state.last.is_some())
                 | flag(QUARANTINED, self.quarantined)
                 | flag(LACKS_ENTRIES, self.lacks_entries)
+                | flag(REFERENCE, self.reference.is_some())
                 | flag(APP, self.app.is_some()),
         );
         let (term, leader) = state.vote.map_or((0, 0), |vote| (vote.term, vote.leader));
@@ -58,6 +64,12 @@ impl GroupCheckpoint {
         }
         out.put_u64_le(state.purged_base);
         out.put_u64_le(state.end);
+        if let Some(StateRef { file, offset, len, body_crc }) = self.reference {
+            out.put_u64_le(file);
+            out.put_u64_le(offset);
+            out.put_u32_le(len);
+            out.put_u32_le(body_crc);
+        }
         let fixed = out.freeze();
         match &self.app {
             None => fixed.into(),
@@ -81,12 +93,22 @@ impl GroupCheckpoint {
             purged_base: cursor.u64()?,
             end: cursor.u64()?,
         };
+        let mut reference = || {
+            Some(StateRef {
+                file: cursor.u64()?,
+                offset: cursor.u64()?,
+                len: cursor.u32()?,
+                body_crc: cursor.u32()?,
+            })
+        };
+        let reference = if has(REFERENCE) { Some(reference()?) } else { None };
         let app = body.slice_ref(cursor.rest());
         Some(Self {
             state,
             quarantined: has(QUARANTINED),
             lacks_entries: has(LACKS_ENTRIES),
             app: has(APP).then_some(app),
+            reference,
         })
     }
 }
@@ -123,6 +145,7 @@ mod tests {
             quarantined: true,
             lacks_entries: true,
             app: Some(Bytes::from_static(b"state")),
+            reference: Some(StateRef { file: 1, offset: 2, len: 3, body_crc: 4 }),
         };
         for group in [full, GroupCheckpoint::default()] {
             assert_eq!(GroupCheckpoint::decode(&group.encode().to_bytes()), Some(group));

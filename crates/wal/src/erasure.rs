@@ -26,6 +26,11 @@ pub struct Erasure {
 }
 
 impl Erasure {
+    /// The newest WAL file that is to be deleted.
+    pub(super) fn last_file(self) -> u64 {
+        self.last_file
+    }
+
     /// The next relocation that this erasure needs.
     pub(super) fn plan(self, shared: &Shared, usage: &Usage) -> Option<Reclamation> {
         let oldest = usage.files.first().filter(|file| file.seq <= self.last_file);

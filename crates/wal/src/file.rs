@@ -5,7 +5,8 @@
 //!
 //! ```text
 //!  0  magic     8 bytes "CHRONWAL"
-//!  8  version   u32     4, or 5 in a segment that may have short headers (3 is read as well)
+//!  8  version   u32     4; 5 in a segment that may have short headers; 6 in a WAL file whose checkpoint may
+//!                       refer to earlier states (3 is read as well)
 //! 12  reserved  u32     zero
 //! 16  sequence  u64     the number in the file's name (of a segment: the last one)
 //! 24  salt      16 bytes, random: seeds the checksums of all frames of the file
@@ -36,6 +37,8 @@ const MAGIC: &[u8; 8] = b"CHRONWAL";
 pub const VERSION: u32 = 4;
 /// The version of segments in which frames may have short headers.
 pub const SHORT_HEADERS_VERSION: u32 = 5;
+/// The version of WAL files whose checkpoint may [refer to states](crate::states) in earlier files.
+pub const STATE_REFERENCES_VERSION: u32 = 6;
 /// The oldest version that is read. It has no gaps before marks.
 const OLDEST_VERSION: u32 = 3;
 const COPY_AT: usize = 2048;
@@ -50,6 +53,8 @@ pub struct WalFile {
     pub path: PathBuf,
     /// Seeds the checksums of its frames.
     pub seed: u32,
+    /// The format version that was created or found; 0 if it is not known.
+    version: u32,
     /// Its length on disk in bytes.
     len: AtomicU64,
     /// The end of the last page that the disk could not read; 0 if it could read everything requested.
@@ -104,14 +109,15 @@ impl WalFile {
         disk: &Arc<dyn Disk>,
         path: &Path,
         seq: u64,
+        version: u32,
         size: u64,
         salt: [u8; 16],
     ) -> io::Result<Self> {
         let file = disk.open(path, Access::Create)?;
         let blocks = file.size()?;
-        let file = Self::new(disk, path, seq, seed_of(&salt), blocks, Handle::Open(file));
+        let file = Self { version, ..Self::new(disk, path, seq, seed_of(&salt), blocks, Handle::Open(file)) };
         let created =
-            file.prepare(VERSION, size.max(PAGE), &salt).and_then(|()| file.with(|file| file.sync_all()));
+            file.prepare(version, size.max(PAGE), &salt).and_then(|()| file.with(|file| file.sync_all()));
         if created.is_err() && blocks == 0 {
             disk.remove_file(path)?;
         }
@@ -141,7 +147,7 @@ impl WalFile {
     fn new(disk: &Arc<dyn Disk>, path: &Path, seq: u64, seed: u32, len: u64, handle: Handle) -> Self {
         let (disk, path) = (disk.clone(), path.to_path_buf());
         let (len, unreadable_end) = (AtomicU64::new(len), AtomicU64::new(0));
-        Self { seq, path, seed, len, unreadable_end, disk, handle: handle.into() }
+        Self { seq, path, seed, version: 0, len, unreadable_end, disk, handle: handle.into() }
     }
 
     /// A file whose seed and length are known without reading it.
@@ -192,7 +198,8 @@ impl WalFile {
     /// Returns the same file with the descriptor of a copy.
     #[must_use]
     pub fn with_descriptor(&self, copy: Box<dyn DiskFile>) -> Self {
-        Self::new(&self.disk, &self.path, self.seq, self.seed, self.len(), Handle::Open(copy))
+        let file = Self::new(&self.disk, &self.path, self.seq, self.seed, self.len(), Handle::Open(copy));
+        Self { version: self.version, ..file }
     }
 
     /// Whether the file exists only because its descriptor is open.
@@ -227,17 +234,22 @@ impl WalFile {
         let Some((version, salt)) = first.or(second) else {
             return Ok(Opened::Unreadable);
         };
-        if !(OLDEST_VERSION..=SHORT_HEADERS_VERSION).contains(&version) {
+        if !(OLDEST_VERSION..=STATE_REFERENCES_VERSION).contains(&version) {
             return Ok(Opened::OtherVersion(version));
         }
         let intact = got == page.len() && page == header_page(version, seq, &salt);
-        let file = Self::new(disk, path, seq, seed_of(&salt), len, Handle::Open(file));
+        let file = Self { version, ..Self::new(disk, path, seq, seed_of(&salt), len, Handle::Open(file)) };
         Ok(if intact { Opened::Intact(file) } else { Opened::Corrupt(file) })
     }
 
     /// Opens the file again: see [`Disk::open_direct`].
     pub fn open_direct(&self) -> io::Result<Box<dyn DiskFile>> {
         self.disk.open_direct(&self.path)
+    }
+
+    /// Whether its checkpoint may refer to states in earlier files.
+    pub fn allows_references(&self) -> bool {
+        self.version >= STATE_REFERENCES_VERSION
     }
 
     /// Length on disk in bytes.
@@ -426,7 +438,7 @@ mod tests {
 
     fn create(path: &Path, seq: u64, size: u64) -> io::Result<WalFile> {
         let disk: Arc<dyn Disk> = Arc::new(LocalDisk);
-        WalFile::create(&disk, path, seq, size, [7; 16])
+        WalFile::create(&disk, path, seq, VERSION, size, [7; 16])
     }
 
     fn open(path: &Path, seq: u64) -> Opened {
@@ -457,7 +469,7 @@ mod tests {
             |version| file.write_all(&mut [IoSlice::new(&header_page(version, 1, &[7; 16]))], 0).unwrap();
         write(OLDEST_VERSION);
         assert!(matches!(open(&path, 1), Opened::Intact(_)));
-        write(SHORT_HEADERS_VERSION + 1);
+        write(STATE_REFERENCES_VERSION + 1);
         assert!(matches!(open(&path, 1), Opened::OtherVersion(_)));
     }
 

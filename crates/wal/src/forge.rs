@@ -10,7 +10,7 @@ use bytes::Bytes;
 use super::Body;
 use super::batch::Batch;
 use super::disk::Disk;
-use super::file::{FIRST_SEGMENT, PAGE, WalFile, file_name};
+use super::file::{FIRST_SEGMENT, PAGE, VERSION, WalFile, file_name};
 use super::frame::{FrameType, Header, body_crc};
 use super::segment;
 
@@ -74,7 +74,7 @@ fn forge_file(
     frames: Vec<Forged>,
     trailing: &[u8],
 ) -> io::Result<()> {
-    let file = WalFile::create(disk, path, number, PAGE, rand::random())?;
+    let file = WalFile::create(disk, path, number, VERSION, PAGE, rand::random())?;
     let mut batch = Batch::new(PAGE, PAGE);
     for forged in frames {
         if forged.new_flush {

@@ -16,6 +16,7 @@ use super::cache::{ENTRY_OVERHEAD, release_spare};
 use super::extent::{Extent, Located};
 use super::frame::{FrameType, Header};
 use super::index::LogIndex;
+use super::states::{PurgeTime, StateRef};
 use super::{Entry, EntryHeader, GroupId, GroupState, LogId, Vote, WalError};
 
 impl GroupState {
@@ -43,13 +44,32 @@ pub struct Durable {
     pub index: LogIndex,
     /// Whether corruption has been found.
     pub quarantined: bool,
-    /// Whether it is quarantined only for entries that older files should have. Every start looks for them again.
+    /// Whether it is quarantined only for entries or a state that older files should have. Every start looks for them again.
     pub lacks_entries: bool,
     /// The application's state.
     pub app: Option<Bytes>,
+    /// Where that state was stored. Without `app`, start-up has not found it there.
+    pub app_ref: Option<StateRef>,
+    /// The length of the entries that were written since.
+    pub bytes_after_app: u64,
 }
 
 impl Durable {
+    /// Notes that a frame with the application's state is durable.
+    pub fn set_app(&mut self, state: Bytes, at: StateRef) {
+        (self.app, self.app_ref, self.bytes_after_app) = (Some(state), Some(at), 0);
+    }
+
+    /// The length of the application's state.
+    pub fn app_len(&self) -> u64 {
+        self.app.as_ref().map_or(0, |state| state.len() as u64)
+    }
+
+    /// Where the application's state is, unless it is lost.
+    pub fn app_place(&self) -> Option<StateRef> {
+        self.app_ref.filter(|_| self.app.is_some())
+    }
+
     /// Replays a frame that lies at `offset` of `file`. Returns false and changes nothing if the frame does not
     /// continue the log, because an earlier frame is missing. Frames that are not about one group's log change nothing.
     #[must_use]
@@ -85,6 +105,7 @@ impl Durable {
             return false;
         };
         self.index.push(&entry);
+        self.bytes_after_app += header.frame_len();
         self.state.append(id, header.base, header.count);
         true
     }
@@ -159,6 +180,8 @@ pub struct Log {
     pub lagged_at: Option<Instant>,
     /// When this node last proposed an entry as the leader.
     pub led_at: Option<Instant>,
+    /// When this process last purged the log.
+    pub last_purge: Option<PurgeTime>,
     /// Whether the entries stay in memory regardless of readers and of their age.
     pub is_pinned: bool,
     /// The number of truncations. Entries that were written for an older version may have been truncated
@@ -188,6 +211,7 @@ impl Group {
             lag_cache_next: 0,
             lagged_at: None,
             led_at: None,
+            last_purge: None,
             is_pinned: false,
             version: 0,
             removed: false,

@@ -10,6 +10,7 @@ use parking_lot::MutexGuard;
 use super::frame::{FrameType, Header, body_crc, frame_len};
 use super::group::{Group, Log};
 use super::queue::{Done, Op, id_frame};
+use super::states::PurgeTime;
 use super::{Body, DiskSpaceLevel, Entry, GroupId, GroupState, LogId, Shared, Vote, WalError};
 
 /// The longest body of an entry, in bytes.
@@ -144,6 +145,9 @@ impl GroupLog {
         let (log, known) = self.lock_with_base(|_| upto.index.saturating_add(1))?;
         self.change_locked(log, done, |log| {
             let purged = log.purge(self.group.id, upto, base_after, known)?;
+            if purged {
+                log.last_purge = Some(PurgeTime::now(&self.shared));
+            }
             let (header, body) = id_frame(FrameType::Purge, self.group.id, upto);
             Ok(purged.then_some((Header { base: base_after, ..header }, body)))
         })

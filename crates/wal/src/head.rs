@@ -1,17 +1,21 @@
 //! The checkpoint at the head of a WAL file: how it is written, how it is checked, and how states are read
 //! from it. The state at the head of a segment is read here as well.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::io;
+use std::sync::Arc;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 
 use super::batch::Batch;
 use super::checkpoint::{self, GroupCheckpoint};
-use super::file::WalFile;
-use super::frame::{FrameType, Header};
+use super::file::{PAGE, WalFile};
+use super::frame::{FrameType, HEADER_LEN, Header};
+use super::group::{Durable, Group};
 use super::manifest::tail;
 use super::scan::{Rest, ScanItem, Scanner, read_body};
+use super::states::{StateRef, schedule};
 use super::{GroupId, GroupState, Position, Shared, WalError};
 
 /// A flag in the first frame: the file `TAIL` existed. Releases up to 2.5 neither set nor read it.
@@ -28,32 +32,43 @@ pub enum Head {
     Corrupt,
 }
 
-/// Adds a checkpoint of all groups that are live.
-pub fn add_checkpoint(shared: &Shared, batch: &mut Batch) {
-    let source = shared.source.read().clone();
+/// Adds the checkpoint of `file`, with all groups that are live. Returns the states that it contains, and their places.
+pub fn add_checkpoint(
+    shared: &Shared,
+    batch: &mut Batch,
+    file: u64,
+    may_refer: bool,
+) -> Vec<(Arc<Group>, Bytes, StateRef)> {
     let live = shared.live_groups();
-    let list = || checkpoint::encode_list(live.iter().map(|group| group.id));
+    let mut states = schedule::for_checkpoint(shared, &live, may_refer);
+    let referring = live.iter().filter(|group| !states.contains_key(&group.id));
+    let leader =
+        referring.filter_map(|group| Some(group.lock().durable.app_place()?.file)).min().unwrap_or(0);
+    let (list, count) = (checkpoint::encode_list(live.iter().map(|group| group.id)), live.len() as u32);
     let Position { file: index, seed, end: base } = *shared.position.lock();
-    let head = Header::with_body(FrameType::CheckpointHead, 0, &list());
+    let head = Header { count, ..Header::with_body(FrameType::CheckpointHead, 0, &list) };
     let has_tail_file = shared.options.disk.exists(&shared.dir.join(tail::FILE)).unwrap_or(false);
     let kind = if has_tail_file { HAS_TAIL_FILE } else { 0 };
-    batch.add(Header { kind, count: live.len() as u32, index, term: seed.into(), base, ..head }, list());
-    let mut add = |frame, group, count, body| {
-        batch.add(Header { count, ..Header::with_body(frame, group, &body) }, body);
-    };
-    for group in &live {
-        // The source must be called without the group's lock.
-        let app = source.as_ref().and_then(|source| source.app_state(group.id));
-        let mut log = group.lock();
-        if app.is_some() {
-            log.durable.app = app;
-        }
-        let durable = &log.durable;
-        let (state, quarantined, app) = (durable.state, durable.quarantined, durable.app.clone());
-        let body = GroupCheckpoint { state, quarantined, lacks_entries: durable.lacks_entries, app }.encode();
-        add(FrameType::CheckpointGroup, group.id, 0, body);
+    batch.add(Header { kind, index, term: seed.into(), leader, base, ..head }, list.clone());
+    let mut stored = Vec::with_capacity(states.len());
+    for group in live {
+        let Durable { state, quarantined, lacks_entries, app_ref, .. } = group.lock().durable;
+        let app = states.remove(&group.id);
+        let reference = app_ref.filter(|_| app.is_none());
+        let body =
+            GroupCheckpoint { state, quarantined, lacks_entries, app: app.clone(), reference }.encode();
+        let header = Header::with_body(FrameType::CheckpointGroup, group.id, &body);
+        stored.extend(app.map(|app| (group, app, StateRef::to(&header, file, batch.end()))));
+        batch.add(header, body);
     }
-    add(FrameType::CheckpointTail, 0, live.len() as u32, list());
+    batch.add(Header { frame: FrameType::CheckpointTail, ..head }, list);
+    stored
+}
+
+/// The oldest file to which the checkpoint of `file` refers; `None` if there is none, or if that cannot be read.
+pub fn oldest_referenced(file: &WalFile) -> Option<u64> {
+    let bytes = file.allows_references().then(|| file.read_vec(HEADER_LEN, PAGE))?.ok()?;
+    Some(Header::decode(bytes.first_chunk()?, file.seed, PAGE)?.leader).filter(|oldest| *oldest > 0)
 }
 
 /// Checks whether the checkpoint of a file is complete.
@@ -91,27 +106,74 @@ pub fn logs(file: &WalFile) -> Result<Vec<(GroupId, GroupState)>, WalError> {
     Ok(logs)
 }
 
-/// The application states that the checkpoint of `file` holds of `groups`. Groups without one, and
-/// quarantined ones, are left out.
-pub fn states(file: &WalFile, groups: &HashSet<GroupId>) -> Result<HashMap<GroupId, Bytes>, WalError> {
-    let mut states = HashMap::new();
-    let mut senseless = false;
-    let collect = |offset, header: &Header| {
-        if groups.contains(&header.group) {
-            match GroupCheckpoint::decode(&read_body(file, offset, header)?) {
-                Some(said) if said.quarantined => {}
-                Some(said) => states.extend(said.app.map(|app| (header.group, app))),
-                None => senseless = true,
-            }
+/// The places of the groups' frames in a checkpoint.
+type Directory = Arc<HashMap<GroupId, StateRef>>;
+
+/// The directories of the large checkpoints that were verified last, by file.
+#[derive(Debug, Default)]
+pub struct Directories(Mutex<VecDeque<(u64, Directory)>>);
+
+impl Directories {
+    const CAPACITY: usize = 8;
+    const MIN_GROUPS: usize = 32;
+
+    fn of(&self, file: &WalFile) -> Result<Directory, WalError> {
+        if let Some((_, known)) = self.0.lock().iter().find(|(seq, _)| *seq == file.seq) {
+            return Ok(known.clone());
         }
-        Ok(())
-    };
-    let head = walk(file, collect).map_err(WalError::io("read", &file.path))?;
-    if head == Head::Entire && !senseless {
-        Ok(states)
-    } else {
-        Err(WalError::CorruptCheckpoint { file: file.path.clone() })
+        let mut places = HashMap::new();
+        let collect = |offset, header: &Header| {
+            places.insert(header.group, StateRef::to(header, file.seq, offset));
+            Ok(())
+        };
+        if walk(file, collect).map_err(WalError::io("read", &file.path))? != Head::Entire {
+            return Err(WalError::CorruptCheckpoint { file: file.path.clone() });
+        }
+        let directory = Arc::new(places);
+        if directory.len() >= Self::MIN_GROUPS {
+            let mut known = self.0.lock();
+            known.push_front((file.seq, directory.clone()));
+            known.truncate(Self::CAPACITY);
+        }
+        Ok(directory)
     }
+}
+
+/// The application states of `groups` that the checkpoint of `file` contains or refers to. Groups without one,
+/// quarantined ones, and those whose reference leads to no intact state are left out.
+pub fn states(
+    shared: &Shared,
+    file: &WalFile,
+    groups: &HashSet<GroupId>,
+) -> Result<HashMap<GroupId, Bytes>, WalError> {
+    let (directory, source) = (shared.directories.of(file)?, shared.source.read().clone());
+    let (mut states, mut references) = (HashMap::new(), BTreeSet::new());
+    let mut add = |group, state: Option<Bytes>| {
+        let reduce = |state| match &source {
+            Some(source) => source.for_purge(state),
+            None => state,
+        };
+        states.extend(state.map(|state| (group, reduce(state))));
+    };
+    let places: BTreeSet<_> =
+        groups.iter().filter_map(|group| Some((*directory.get(group)?, *group))).collect();
+    for (at, group) in places {
+        let frame = at.read_frame(file, group).map_err(WalError::io("read", &file.path))?;
+        let said = frame.and_then(|(_, body)| GroupCheckpoint::decode(&body));
+        let said = said.ok_or_else(|| WalError::CorruptCheckpoint { file: file.path.clone() })?;
+        if !said.quarantined {
+            add(group, said.app);
+            references.extend(said.reference.map(|at| (at, group)));
+        }
+    }
+    for (at, group) in references {
+        let Some(earlier) = shared.file(at.file) else { continue };
+        match at.read(&earlier, group) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            read => add(group, read.map_err(WalError::io("read", &earlier.path))?),
+        }
+    }
+    Ok(states)
 }
 
 /// Returns the application state at the head of a segment of `group`: the state from before the segment's entries, or

@@ -6,7 +6,7 @@
 //! never skip corruption silently, and never make a caller wait for the disk, except for a read of old
 //! entries. It does not interpret votes, leadership or bodies.
 //!
-//! # On disk (format versions 4 and 5)
+//! # On disk (format versions 4 to 6)
 //!
 //! The WAL files are `0000000000000001.wal`, `0000000000000002.wal`, … Each has a header page (`file.rs`), a checkpoint
 //! of all groups (`checkpoint.rs`), frames in the order of the requests (`frame.rs`), and, once the file is sealed, a
@@ -29,7 +29,7 @@
 //! - *a new file*: part of the WAL once its checkpoint is durable; until then the file before it is the tail.
 //! - *a segment*: valid from the moment it has its final name. Until that name is durable, its entries are also still
 //!   in the WAL files and segments from which they were copied.
-//! - *a WAL file is deleted* only if it is the oldest, nothing in it is live, and whatever discarded its
+//! - *a WAL file is deleted* only if it is the oldest, no entry or state (`states/`) in it is live, and whatever discarded its
 //!   entries (a purge, a truncation, a tombstone, a newer checkpoint, a copy in a segment) is durable. *A
 //!   segment* need not be the oldest; otherwise the same holds.
 //!
@@ -86,6 +86,7 @@ mod sealing;
 mod segment;
 mod slots;
 mod space;
+mod states;
 mod stats;
 mod suspect_ranges;
 #[cfg(test)]
@@ -130,12 +131,14 @@ use disk::{Disk, DiskLock};
 use disk_pressure::Gauge;
 use file::WalFile;
 use group::{Durable, Group};
+use head::Directories;
 use manifest::SegmentRecord;
 use queue::Queue;
 use read_ahead::ReadAhead;
 use reclaim::sorting::SortState;
 use segment::Segment;
 use slots::SlotCache;
+use states::States;
 use stats::Counters;
 use threads::Inner;
 use trigger::Trigger;
@@ -201,6 +204,8 @@ struct Shared {
     erasure: Mutex<Erasure>,
     /// Held while a segment is deleted.
     deleting: Mutex<()>,
+    states: States,
+    directories: Directories,
     source: RwLock<Option<Arc<dyn CheckpointSource>>>,
     /// The corrupt entries that were found since the start.
     corrupt_entries: CorruptEntries,
@@ -237,7 +242,7 @@ impl Shared {
     ) -> Result<HashMap<GroupId, Bytes>, WalError> {
         if !segment::is_segment(file) {
             let file = self.file(file).ok_or(WalError::NoSuchFile { file })?;
-            return head::states(&file, groups);
+            return head::states(self, &file, groups);
         }
         let segment = self.segments.read().get(&file).cloned().ok_or(WalError::NoSuchFile { file })?;
         let group = segment.name.group;
@@ -287,7 +292,7 @@ impl fmt::Debug for Wal {
 }
 
 impl Wal {
-    /// Sets the source of the application states that are written to each checkpoint.
+    /// Sets the source of the application states that the WAL stores.
     pub fn set_checkpoint_source(&self, source: Arc<dyn CheckpointSource>) {
         *self.inner.shared.source.write() = Some(source);
     }
@@ -350,10 +355,10 @@ impl Wal {
 
     /// Returns the application states of `groups` that are stored at the head of `file`: the states that the groups had
     /// when the file was begun, or earlier ones. The head of a segment has only the state of its own group. Reads the
-    /// disk and verifies every frame of the checkpoint.
+    /// disk, and reduces the states by [`CheckpointSource::for_purge`].
     ///
-    /// The result leaves out groups that are not in the checkpoint, have no state in it, or are quarantined in it. The
-    /// error is [`WalError::CorruptCheckpoint`] if any part of the checkpoint is corrupt, and
+    /// The result leaves out groups that are not in the checkpoint, are quarantined in it, or whose state is unknown or
+    /// was in a deleted file. The error is [`WalError::CorruptCheckpoint`] if the checkpoint is corrupt, and
     /// [`WalError::NoSuchFile`] if the file was deleted, perhaps because its entries were moved: look up the
     /// file of the entry again.
     pub fn checkpointed_states(

@@ -13,6 +13,7 @@ use super::corrupt_entries::CorruptEntries;
 use super::disk_pressure::{self, Gauge, is_out_of_space};
 use super::file::WalFile;
 use super::group::Group;
+use super::head::Directories;
 use super::manifest::loss::{self, Loss};
 use super::manifest::summaries::Summaries;
 use super::queue::Queue;
@@ -20,6 +21,7 @@ use super::read_ahead::ReadAhead;
 use super::reclaim::Reclaimer;
 use super::recover::{Leftovers, recover};
 use super::slots::SlotCache;
+use super::states::States;
 use super::stats::Counters;
 use super::threads::Inner;
 use super::trigger::Trigger;
@@ -114,6 +116,8 @@ impl Wal {
             gauge: Gauge::new(size),
             groups: RwLock::new(groups.iter().map(|(id, group)| (*id, group.clone())).collect()),
             live: RwLock::new(groups),
+            states: States::after(image.files.values().next_back()),
+            directories: Directories::default(),
             files: RwLock::new(image.files),
             segments: RwLock::new(image.segments),
             reclaim: Trigger::default(),
@@ -155,7 +159,8 @@ impl Wal {
 impl Preparation {
     /// Returns the file that is to follow the tail.
     fn seal_tail(&self, shared: &Shared) -> Result<WalFile, WalError> {
-        let make = || preallocator::make(&shared.options, &shared.dir, self.next_seq);
+        let make =
+            || preallocator::make(&shared.options, &shared.dir, self.next_seq, shared.states.file_version());
         let mut next = make();
         if let Some((seq, end)) = self.tail
             && let Some(tail) = shared.file(seq)

@@ -33,6 +33,9 @@ pub struct Options {
     pub relocation_bytes: u64,
     /// How many segments that are being written may be open at once.
     pub open_segments: usize,
+    /// The bytes of application states above which a checkpoint refers to earlier files, if it may. By default a 128th
+    /// of a file, within 128 KiB and 2 MiB.
+    pub checkpoint_state_bytes: Option<u64>,
     /// The directory of the segments, if it is not `segments` in the WAL's directory. It may be on another disk.
     pub segment_dir: Option<PathBuf>,
     /// How long reads of that other disk may make no progress before they fail.
@@ -103,6 +106,7 @@ impl Default for Options {
             queue_bytes: 256 * MIB,
             relocation_bytes: 32 * MIB,
             open_segments: 128,
+            checkpoint_state_bytes: None,
             segment_dir: None,
             stall_timeout: Duration::from_secs(2),
             quiet: Duration::from_secs(1),
@@ -128,6 +132,11 @@ impl Options {
         self.file_size.clamp(64 << 10, 4 << 30).next_multiple_of(4096)
     }
 
+    /// `checkpoint_state_bytes`, or its default.
+    pub(super) fn checkpoint_state_limit(&self) -> u64 {
+        self.checkpoint_state_bytes.unwrap_or((self.clamped_file_size() / 128).clamp(128 << 10, 2 << 20))
+    }
+
     /// The size up to which a segment takes the entries of further files.
     pub(super) fn segment_size(&self) -> u64 {
         self.clamped_file_size() / 8
@@ -150,6 +159,7 @@ impl fmt::Debug for Options {
             .field("queue_bytes", &self.queue_bytes)
             .field("relocation_bytes", &self.relocation_bytes)
             .field("open_segments", &self.open_segments)
+            .field("checkpoint_state_bytes", &self.checkpoint_state_bytes)
             .field("segment_dir", &self.segment_dir)
             .field("quiet", &self.quiet)
             .field("disk", &self.disk)

@@ -80,7 +80,7 @@ fn unused(disk: &dyn Disk, dir: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// Creates file `seq` in the configured size, or smaller if the disk has little free space. Reuses the blocks
 /// of a file that was prepared and never used.
-pub fn make(options: &Options, dir: &Path, seq: u64) -> io::Result<WalFile> {
+pub fn make(options: &Options, dir: &Path, seq: u64, version: u32) -> io::Result<WalFile> {
     let (disk, size) = (&options.disk, options.clamped_file_size());
     let path = prepared_path(dir, seq);
     let mut unused = unused(&**disk, dir)?.into_iter();
@@ -93,7 +93,7 @@ pub fn make(options: &Options, dir: &Path, seq: u64) -> io::Result<WalFile> {
     loop {
         // Check first: some file systems allocate all that they have before they report that it is too little.
         let free = free(&**disk, dir).unwrap_or(u64::MAX).saturating_add(spare);
-        let create = || WalFile::create(disk, &path, seq, wanted, (options.salt)());
+        let create = || WalFile::create(disk, &path, seq, version, wanted, (options.salt)());
         match if wanted <= free { create() } else { Err(io::ErrorKind::StorageFull.into()) } {
             Err(error) if is_out_of_space(&error) && wanted > size / SMALLEST => wanted /= 2,
             made => return made,
@@ -219,7 +219,7 @@ impl Worker {
 
     /// Creates file `seq`; `None` if there is no space for it.
     fn make(&mut self, seq: u64) -> Option<io::Result<WalFile>> {
-        let made = make(&self.shared.options, &self.dir, seq);
+        let made = make(&self.shared.options, &self.dir, seq, self.shared.states.file_version());
         let lacks_space = made.as_ref().is_err_and(is_out_of_space);
         self.lacks_space.store(lacks_space, Relaxed);
         self.next = made.as_ref().map_or(0, WalFile::len);

@@ -16,6 +16,7 @@ use super::frame::{FrameType, Header, frame_len};
 use super::mark::{self, Marked, MarkedState};
 use super::recover::{Corruption, EARLIER, Recovery, TornTail};
 use super::scan::{Rest, ScanItem, Scanner, read_body};
+use super::states::StateRef;
 use super::{GroupId, WalError};
 
 /// The replay of one file, frame by frame.
@@ -90,10 +91,14 @@ impl<'a, 'b> Replay<'a, 'b> {
                 }
             }
             FrameType::CheckpointGroup if self.in_head => match GroupCheckpoint::decode(&body()?) {
-                Some(checkpoint) => self.checkpoint(offset, header.group, checkpoint),
+                Some(checkpoint) => self.checkpoint(offset, header, checkpoint),
                 None => self.quarantine(offset, "malformed checkpoint", header.group),
             },
-            FrameType::AppState => self.recovery.group(header.group).app = Some(body()?),
+            FrameType::AppState => {
+                self.recovery
+                    .group(header.group)
+                    .set_app(body()?, StateRef::to(header, self.file.seq, offset));
+            }
             FrameType::Tombstone => drop(self.recovery.image.groups.remove(&header.group)),
             FrameType::Footer => self.sealed = true,
             FrameType::Synced => self.mark(header, &body()?),
@@ -111,13 +116,18 @@ impl<'a, 'b> Replay<'a, 'b> {
     }
 
     /// Sets a group to what the checkpoint says of it.
-    fn checkpoint(&mut self, offset: u64, id: GroupId, said: GroupCheckpoint) {
+    fn checkpoint(&mut self, offset: u64, header: &Header, said: GroupCheckpoint) {
+        let id = header.group;
         self.seen.insert(id);
         let group = self.recovery.group(id);
         group.index.truncate(said.state.next_index());
         group.index.purge(said.state.first_index());
         group.state = said.state;
-        group.app = said.app.or(group.app.take());
+        if let Some(state) = said.app {
+            group.set_app(state, StateRef::to(header, self.file.seq, offset));
+        } else if said.reference.is_some() {
+            (group.app, group.app_ref) = (None, said.reference);
+        }
         if said.lacks_entries {
             self.recovery.image.rechecked.insert(id);
         } else if said.quarantined {

@@ -187,11 +187,21 @@ impl GroupState {
     }
 }
 
-/// Opaque application state of the groups, put into the checkpoint at the head of each new file.
+/// Opaque application state of the groups, which the WAL stores in checkpoints and between other frames.
 ///
 /// The writer calls it without holding a lock, and waits for the result: return it from memory, at once. The
 /// state may already include entries that are appended but not yet durable here.
 pub trait CheckpointSource: Send + Sync {
-    /// Returns the state of `group`, or `None` to keep the one of the last checkpoint.
+    /// Returns the state of `group`, or `None` to keep the last stored one.
     fn app_state(&self, group: GroupId) -> Option<Bytes>;
+
+    /// Whether every checkpoint must contain the present state of `group`, however large it is.
+    fn is_essential(&self, _group: GroupId) -> bool {
+        false
+    }
+
+    /// Returns the part of a stored state that is needed to purge the log up to that state.
+    fn for_purge(&self, state: Bytes) -> Bytes {
+        state
+    }
 }

@@ -29,6 +29,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
+use bytes::Bytes;
 use chronik_util::invariant;
 
 use super::appender::Appender;
@@ -45,7 +46,9 @@ use super::manifest::tail::{self, TailFile};
 use super::mark::{Changes, MarkedState};
 use super::preallocator::{Preallocator, adopt};
 use super::queue::{Done, Op, Taken, id_frame};
-use super::{Body, GroupId, Shared, failed_flush, sealing};
+use super::states::StateRef;
+use super::states::schedule::{Schedule, present_state};
+use super::{Body, DiskSpaceLevel, GroupId, Shared, failed_flush, sealing};
 
 /// The approximate number of marks in a file of a busy node.
 const MARKS: u64 = 64;
@@ -76,6 +79,7 @@ pub struct Writer {
     ops: VecDeque<Op>,
     /// The groups that the next mark must list.
     changes: Changes,
+    schedule: Schedule,
     pieces: Vec<Piece>,
     cache: Cache,
     /// When the last flush ended.
@@ -85,7 +89,7 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Begins `first`, a prepared file, with a checkpoint of all groups.
+    /// Begins `first`, a prepared file, with a checkpoint of all groups that contains their states.
     pub fn start(shared: Arc<Shared>, first: WalFile) -> io::Result<Self> {
         let preallocator = Preallocator::start(&shared.dir, shared.clone())?;
         // `adopt` syncs the directory, so the name is durable before the checkpoint states that it exists.
@@ -104,12 +108,13 @@ impl Writer {
             batch: Batch::new(0, 0),
             ops: VecDeque::new(),
             changes: Changes::default(),
+            schedule: Schedule::default(),
             pieces: Vec::new(),
             cache: Cache::default(),
             flushed,
             requested: flushed,
         };
-        writer.begin_file()?;
+        writer.begin_file(false)?;
         writer.mark_synced()?;
         Ok(writer)
     }
@@ -121,7 +126,7 @@ impl Writer {
                 return self.fail(&error);
             }
         }
-        match self.mark_synced().and_then(|()| self.seal()) {
+        match self.store_outdated_states().and_then(|()| self.mark_synced()).and_then(|()| self.seal()) {
             Ok(()) => self.tail_file.store(self.position(), true),
             Err(error) if is_out_of_space(&error) => {
                 tracing::info!("WAL: the disk is full: the file will be sealed at the next start");
@@ -157,6 +162,10 @@ impl Writer {
                 self.changes.mark(self.end, |group, app| state_at_mark(&self.shared, group, app));
             self.batch.add(header, body);
         }
+        let was_evicting = self.schedule.is_evicting(&self.shared);
+        for (group, state) in self.schedule.take_due(&self.shared) {
+            self.add_state(group, state)?;
+        }
         while let Some(op) = self.ops.pop_front() {
             self.add(op.group, op.frames, Some(op.version), Some(op.done))?;
         }
@@ -171,8 +180,32 @@ impl Writer {
         if taken.ended == Some(self.file.seq) {
             self.rotate(0)?;
         }
+        if was_evicting {
+            self.shared.reclaim.want();
+        }
+        if self.schedule.is_evicting(&self.shared) {
+            self.shared.queue.probe();
+        }
         self.shared.queue.note_written();
         Ok(())
+    }
+
+    fn add_state(&mut self, group: Arc<Group>, state: Bytes) -> io::Result<()> {
+        let body = Body::One(state);
+        let header = Header::with_body(FrameType::AppState, group.id, &body);
+        self.add(group, vec![(header, body)], None, None)
+    }
+
+    /// Spares the next start from applying entries of earlier files again, if the disk has space for that.
+    fn store_outdated_states(&mut self) -> io::Result<()> {
+        for group in self.schedule.take_outdated(&self.shared) {
+            if self.shared.gauge.room() == DiskSpaceLevel::Ample
+                && let Some(state) = present_state(&self.shared, &group)
+            {
+                self.add_state(group, state)?;
+            }
+        }
+        self.flush()
     }
 
     /// Writes zeros over the first unused page of the file, and syncs it. The file's content does not change.
@@ -308,7 +341,9 @@ impl Writer {
                 log.durable.quarantined = true;
             }
             match header.frame {
-                FrameType::AppState => log.durable.app = Some(body.to_bytes()),
+                FrameType::AppState => {
+                    log.durable.set_app(body.to_bytes(), StateRef::to(header, self.file.seq, *offset));
+                }
                 FrameType::Entry => {
                     entry_bytes += u64::from(header.len) + ENTRY_OVERHEAD;
                     records += u64::from(header.count);
@@ -341,13 +376,21 @@ impl Writer {
 
     /// Seals the file and begins the next one, with space for a frame of `frame_len` bytes.
     fn rotate(&mut self, frame_len: u64) -> io::Result<()> {
+        let began = self.shared.options.clock.now();
         let next = self.preallocator.take(&self.shared)?.ok_or(io::ErrorKind::StorageFull)?;
         invariant!(next.seq == self.file.seq + 1, "WAL file {} follows file {}", next.seq, self.file.seq);
         let size = self.shared.options.clamped_file_size();
         let shared = self.shared.clone();
         retry_until_space(&shared, || borrowing(Some(&next), size, || self.seal()))?;
         self.file = adopt(&*self.shared.options.disk, &self.shared.dir, next)?;
-        self.begin_file()?;
+        self.begin_file(self.file.allows_references())?;
+        let pause_us = self.shared.options.clock.now().duration_since(began).as_micros() as u64;
+        tracing::debug!(
+            file = self.file.seq,
+            checkpoint_bytes = self.end - PAGE,
+            pause_us,
+            "WAL: began a file"
+        );
         self.shared.reclaim.want();
         if self.end + frame_len > self.capacity {
             self.capacity = self.end + frame_len;
@@ -364,11 +407,11 @@ impl Writer {
     }
 
     /// Writes the checkpoint to the new file and syncs it. From then on the file is part of the WAL.
-    fn begin_file(&mut self) -> io::Result<()> {
+    fn begin_file(&mut self, may_refer: bool) -> io::Result<()> {
         self.appender.begin(&self.file);
         (self.flush_start, self.end) = (PAGE, PAGE);
         self.batch = Batch::new(PAGE, PAGE);
-        add_checkpoint(&self.shared, &mut self.batch);
+        let states = add_checkpoint(&self.shared, &mut self.batch, self.file.seq, may_refer);
         let size = self.shared.options.clamped_file_size();
         self.capacity = size.max(self.batch.end() + size / 2);
         match self.file.reserve(self.capacity) {
@@ -381,6 +424,10 @@ impl Writer {
         }
         self.write_batch()?;
         self.tail_file.store(self.position(), false);
+        for (group, state, at) in states {
+            group.lock().durable.set_app(state, at);
+        }
+        self.schedule.begin(&self.shared, self.file.seq, may_refer);
         self.changes = Changes::begin(self.end);
         self.shared.gauge.next_taken(self.capacity - self.end);
         self.batch = Batch::new(self.flush_start, self.end);

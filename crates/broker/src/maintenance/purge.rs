@@ -4,6 +4,9 @@
 //! is each node's own affair. A log is purged up to the state that the WAL has recorded at the head of the file that holds that offset. That state becomes the snapshot: a replica that lacks purged entries gets the snapshot, and then the rest of the log.
 //! Everything in older files is then dead. Purging further, within that one file, would free no space.
 //!
+//! On a node with large states, the state at the head of a file may be older than the file, or gone. If it is gone, or the disk
+//! is low, the state at the log start is computed from the entries instead.
+//!
 //! The metadata log has no records. It is purged up to the head of the last file but one, so that a node that is away for a
 //! moment still finds the entries that it lacks. A corrupt entry in it is purged at once, which is its repair.
 //!
@@ -23,15 +26,21 @@ use parking_lot::Mutex;
 use tracing::debug;
 
 use super::Maintenance;
+use chronik_metadata::STATE_REFERENCE_LEVEL;
 use chronik_partition::LivePartition;
 use chronik_raft::{Group, GroupId, METADATA_GROUP};
-use chronik_wal::WalError;
+use chronik_wal::{DiskSpaceLevel, WalError};
 
 /// How often the logs are checked. A check costs no I/O.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// How many logs are purged at the same time. Each purge waits for the disk, and after a start there may be thousands: concurrent
 /// ones share the writes.
 const AT_ONCE: usize = 64;
+/// How many logs are read at the same time, to compute the states at their starts.
+const EXACT_AT_ONCE: usize = 8;
+
+/// The logs for which the state at the head of a file does not suffice, each with that file.
+type ExactPurges = Mutex<Vec<(GroupId, u64)>>;
 
 /// A log that could be purged up to the head of a file.
 struct Due {
@@ -89,18 +98,25 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
     let mut corrupt = None;
     loop {
         let wal = maintenance.context.groups.wal();
+        if maintenance.context.metadata.image().level() >= STATE_REFERENCE_LEVEL {
+            wal.use_state_references();
+        }
         let found = wal.group(METADATA_GROUP).damaged_entry();
         if std::mem::replace(&mut corrupt, found) != found && found.is_some() {
             // The head of the next file has a state that includes the entry.
             wal.end_file(wal.tail_file());
         }
-        let due = maintenance.due_for_purge(&worklist, &mut tried);
+        let exact = Mutex::new(Vec::new());
+        let due = maintenance.due_for_purge(&worklist, &mut tried, &exact);
         let failures = Mutex::new(Vec::new());
         // A log that begins in a segment has that file to itself, so the purges of different files are concurrent too.
         stream::iter(due)
-            .then(|(file, logs)| maintenance.with_states_at_head(file, logs))
+            .then(|(file, logs)| maintenance.with_states_at_head(file, logs, &exact))
             .flat_map(stream::iter)
             .for_each_concurrent(AT_ONCE, |(due, state)| due.purge(state, &failures))
+            .await;
+        stream::iter(exact.into_inner())
+            .for_each_concurrent(EXACT_AT_ONCE, |(group, file)| maintenance.purge_exactly(group, file))
             .await;
         task.record(conclude(&failures.into_inner(), &mut tried));
         tokio::time::sleep(maintenance.context.partitions.pace(CHECK_INTERVAL)).await;
@@ -113,6 +129,7 @@ impl Maintenance {
         &self,
         worklist: &Worklist,
         tried: &mut HashMap<GroupId, u64>,
+        exact: &ExactPurges,
     ) -> HashMap<u64, Vec<Due>> {
         let tail = self.context.groups.wal().tail_file();
         let mut due: HashMap<u64, Vec<Due>> = HashMap::new();
@@ -128,11 +145,31 @@ impl Maintenance {
                 id => self.beginning(id, &group, tail),
             };
             let Some((file, log_start)) = beginning else { continue };
-            if tried.insert(group.id(), file) != Some(file) {
+            if tried.get(&group.id()) == Some(&file) {
+                if group.log().room() != DiskSpaceLevel::Ample {
+                    exact.lock().push((group.id(), file));
+                }
+            } else if log_start.is_none() || group.log().is_worth_purging(file) {
+                tried.insert(group.id(), file);
                 due.entry(file).or_default().push(Due { group, log_start });
             }
         }
         due
+    }
+
+    /// Purges a partition right up to its start, if it has entries before `file`. After a failure they wait for the next
+    /// state at the head of a file.
+    async fn purge_exactly(&self, id: GroupId, file: u64) {
+        let begins_earlier = |group: Arc<Group>| {
+            group.log().file_of(group.log().state().first_index()).is_some_and(|first| first != file)
+        };
+        if self.context.groups.wal().has_state_references()
+            && let Some(partition) = self.context.partitions.get(id)
+            && partition.group().is_some_and(begins_earlier)
+            && let Err(error) = partition.purge_deleted().await
+        {
+            debug!(group = id, %error, "cannot purge up to the log start");
+        }
     }
 
     /// The file that holds the local log start offset, and that offset.
@@ -144,8 +181,13 @@ impl Maintenance {
     }
 
     /// Pairs the logs with their states at the head of the file, or with the error of the read. A log
-    /// without a state is left out.
-    async fn with_states_at_head(&self, file: u64, logs: Vec<Due>) -> Vec<(Due, Result<Bytes, String>)> {
+    /// without a state is added to `exact` instead.
+    async fn with_states_at_head(
+        &self,
+        file: u64,
+        logs: Vec<Due>,
+        exact: &ExactPurges,
+    ) -> Vec<(Due, Result<Bytes, String>)> {
         let wal = self.context.groups.wal().clone();
         let ids: HashSet<GroupId> = logs.iter().map(|due| due.group.id()).collect();
         let mut states = match blocking::run(move || wal.checkpointed_states(file, &ids)).await {
@@ -157,6 +199,8 @@ impl Maintenance {
                 return logs.into_iter().map(|due| (due, Err(cause.clone()))).collect();
             }
         };
+        let stateless = logs.iter().map(|due| due.group.id()).filter(|id| !states.contains_key(id));
+        exact.lock().extend(stateless.map(|id| (id, file)));
         logs.into_iter()
             .filter_map(|due| states.remove(&due.group.id()).map(|state| (due, Ok(state))))
             .collect()

@@ -32,7 +32,7 @@ use crate::storage::machine::{Machine, StateMachine};
 use crate::storage::restored;
 use crate::timing::Timing;
 use crate::transport::{Peers, wire};
-use crate::types::{GroupId, RaftNodeId};
+use crate::types::{GroupId, METADATA_GROUP, RaftNodeId};
 use chronik_util::limits::{self, Usage};
 use chronik_wal::{CheckpointSource, GroupLog, Wal, WalError};
 
@@ -452,7 +452,7 @@ impl Inner {
     }
 }
 
-/// Provides the WAL with each group's state, for the beginning of a new file.
+/// Provides the WAL with each group's present state.
 struct Checkpoints(Weak<Inner>);
 
 impl CheckpointSource for Checkpoints {
@@ -463,6 +463,21 @@ impl CheckpointSource for Checkpoints {
             Some(group) => Some(group.checkpoint()),
             // The group does not run: its last known state is still valid.
             None => inner.checkpoints.lock().get(&group).cloned(),
+        }
+    }
+
+    /// A node needs its metadata to repair anything else, and a new checkpoint repairs a corrupt metadata entry.
+    fn is_essential(&self, group: GroupId) -> bool {
+        group == METADATA_GROUP
+    }
+
+    /// Drops the earlier base, which the state is to replace.
+    fn for_purge(&self, state: Bytes) -> Bytes {
+        match decode_checkpoint(&state) {
+            Ok(whole) if whole.base.is_some() => {
+                wire::Snapshot { base: None, ..whole }.encode_to_vec().into()
+            }
+            _ => state,
         }
     }
 }

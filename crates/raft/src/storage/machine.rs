@@ -4,7 +4,7 @@
 //! lock, so that a WAL checkpoint taken at any moment is a state that the group really had.
 //!
 //! A snapshot is the state at the purge point, called the *base*. A follower whose log ends before the purge point receives the
-//! base and then the log, so that it has every record that is retained. The base is part of each WAL checkpoint. It is made
+//! base and then the log, so that it has every record that is retained. The base is part of each stored state. It is made
 //! durable before the log is purged up to it ([`Machine::rebase`]), and before an installed snapshot counts as applied.
 //!
 //! Must never: apply an entry twice or out of order, or drop the response to a proposal.

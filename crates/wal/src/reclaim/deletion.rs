@@ -61,7 +61,10 @@ impl Reclaimer {
         }
         let is_over = |file: &&Arc<WalFile>| usage.holders_of(file.seq).movable_groups == 0;
         let over = usage.files.iter().take_while(is_over).count();
-        for file in usage.files.drain(..over).collect::<Vec<_>>() {
+        // Files that stay only for their states have nothing to relocate, so they leave the usage too.
+        let mut dead: Vec<_> = usage.files.drain(..over).collect();
+        dead.truncate(self.shared.deletable_files(&dead));
+        for file in dead {
             file.retain();
             self.release_file(&file, !usage.quarantined.is_empty() && file.seq < self.begun)?;
             self.sync(&self.dir)?;

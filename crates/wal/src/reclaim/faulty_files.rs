@@ -6,6 +6,8 @@
 //! | A missing older WAL file | The groups with live entries in it are corrupt |
 //! | A missing segment | Its group is corrupt. The segment is not merged or rewritten, since it may be put back |
 //! | A shortened file | Its live entries are read, which finds the corrupt groups |
+//!
+//! The application states in a faulty WAL file are stored again from memory.
 
 use std::io::IoSlice;
 use std::ops::Range;
@@ -18,7 +20,7 @@ use crate::audit::{Fault, fault_of};
 use crate::disk::Access;
 use crate::file::WalFile;
 use crate::handle::GroupLog;
-use crate::segment::Name;
+use crate::segment::{Name, is_segment};
 
 /// The name of a copy until it is complete.
 pub const UNFINISHED_COPY: &str = "COPY.new";
@@ -36,6 +38,9 @@ impl Reclaimer {
             if is_new {
                 let what = if fault == Fault::Unnamed { "deleted or replaced" } else { "shortened" };
                 tracing::error!("WAL corruption: {path} was {what} while the node was running");
+            }
+            if is_new && !is_segment(file.seq) {
+                self.shared.evict_states(file.seq);
             }
             if file.seq == self.shared.position.lock().file {
                 self.shared.queue.end_file(file.seq);

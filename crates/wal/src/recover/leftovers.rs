@@ -97,7 +97,8 @@ impl Image {
     fn release_earlier_files(&mut self) {
         if self.files.range(..self.first_file).next().is_some() {
             let extents = self.groups.values().filter(|it| !it.quarantined).flat_map(|it| it.index.extents());
-            let oldest = extents.map(|extent| extent.file).fold(self.first_file, u64::min);
+            let states = self.groups.values().filter_map(|it| Some(it.app_place()?.file));
+            let oldest = extents.map(|extent| extent.file).chain(states).fold(self.first_file, u64::min);
             self.files = self.files.split_off(&oldest);
         }
     }

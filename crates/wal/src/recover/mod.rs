@@ -12,7 +12,7 @@
 //!    quarantined. So is a group whose entries may have been replaced in a part of an older file that is lost
 //!    ([`suspect_ranges`](crate::suspect_ranges)).
 //! 4. The start and all files after it (normally there are none) are replayed frame by frame. Bad bytes are
-//!    classified by `scan`: a torn tail is cut, corruption is reported.
+//!    classified by `scan`: a torn tail is cut, corruption is reported. Then the [`states`] that are in older files are read.
 //! 5. A newest file whose checkpoint never became durable holds nothing that was acknowledged: it is
 //!    a leftover, and the file before it is the tail.
 //! 6. The result is compared with the manifest ([`comparison`]). A group is quarantined if the loss of a segment has
@@ -24,6 +24,7 @@
 mod comparison;
 mod inventory;
 mod leftovers;
+mod states;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -415,6 +416,7 @@ impl Recovery<'_> {
         suspected.extend(self.reverted_groups());
         self.report_replaceable_segments();
         self.find_missing_entries(start, older_corruptions, &suspected)?;
+        self.load_states()?;
         self.quarantine_all(start);
         self.forget_removed_groups();
         Ok(())

@@ -3,12 +3,13 @@
 //! the WAL goes on if it can. Everything that was acknowledged must still be there, and nothing that was never
 //! requested.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use bytes::Bytes;
 use proptest::prelude::*;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -20,7 +21,7 @@ use crate::{Done, GroupId, GroupState, Options, Threads, Vote, Wal};
 
 const DIR: &str = "/wal";
 
-type State = BTreeMap<GroupId, Content>;
+type State = (BTreeMap<GroupId, Content>, HashMap<GroupId, Bytes>);
 
 struct Machine {
     random: StdRng,
@@ -73,14 +74,14 @@ fn state(wal: &Wal) -> State {
         state.committed = None;
     }
     state.retain(|_, (state, _)| *state != GroupState::default());
-    state
+    (state, app_states(wal))
 }
 
 impl Machine {
     fn new(seed: u64) -> Self {
         let mut random = StdRng::seed_from_u64(seed);
         let (disk, wal) = start(&mut random, MemoryDisk::default());
-        let (model, states) = (Model::default(), vec![State::new()]);
+        let (model, states) = (Model::default(), vec![State::default()]);
         Self { random, disk, wal, model, states, acknowledged: Arc::default(), replaces: false }
     }
 
@@ -92,13 +93,13 @@ impl Machine {
         let found = state(&self.wal);
         let kept = self.states.iter().rposition(|state| *state == found);
         assert!(kept >= Some(least), "{kept:?} is kept, {least} was acknowledged: {found:#?}");
-        self.model.groups.clone_from(&found);
+        (self.model.groups, self.model.apps) = found.clone();
         (self.states, self.acknowledged, self.replaces) = (vec![found], Arc::default(), true);
     }
 
     /// Must be called after each frame that changes the model.
     fn changed(&mut self) {
-        self.states.push(self.model.content());
+        self.states.push((self.model.content(), self.model.apps.clone()));
     }
 
     /// Returns a callback that notes that all changes up to now are durable.
@@ -159,7 +160,7 @@ impl Machine {
                 log.state().last.into_iter().for_each(|last| log.save_committed(last).unwrap());
             }
             Op::Remove { group } => {
-                self.model.groups.remove(&group);
+                self.model.remove(group);
                 self.changed();
                 self.wal.group(group).remove(self.done()).unwrap();
             }
@@ -171,6 +172,13 @@ impl Machine {
                 let (_, entries) = &self.model.groups[&group];
                 self.purge(group, (entries.len() - 1 - kept) as u64, false);
             }
+            Op::Save { group, size } => {
+                let state = self.model.save(group, size);
+                self.changed();
+                self.wal.use_state_references();
+                self.wal.group(group).save_app_state(state, self.done()).unwrap();
+            }
+            Op::Erase => drop(self.wal.erase(self.wal.erasure(u64::MAX))),
             Op::Reclaim => while self.step() {},
             Op::Sort => {
                 self.wal.end_file(self.wal.tail_file());

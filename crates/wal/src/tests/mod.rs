@@ -21,6 +21,7 @@ mod revived;
 mod rewriting;
 mod segments;
 mod sorting;
+mod states;
 mod summaries;
 mod support;
 mod volume_faults;

@@ -1,6 +1,6 @@
 //! Random requests in any order, with restarts and kills in between: the WAL always equals a simple model.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
@@ -50,6 +50,13 @@ pub enum Op {
     Shrink {
         group: GroupId,
     },
+    /// Saves an application state, and lets later checkpoints refer to such states.
+    Save {
+        group: GroupId,
+        size: usize,
+    },
+    /// Requests the erasure of all WAL files.
+    Erase,
     Reclaim,
     /// Begins a new file and requests sorting, which happens when space is next freed.
     Sort,
@@ -83,6 +90,8 @@ pub fn any_op() -> impl Strategy<Value = Op> {
         1 => (0..3u64).prop_map(|group| Op::Remove { group }),
         3 => (0..4u64, 0..4usize).prop_map(|(group, kept)| Op::Churn { group, kept }),
         3 => (0..4u64).prop_map(|group| Op::Shrink { group }),
+        5 => (0..4u64, 0..6000usize).prop_map(|(group, size)| Op::Save { group, size }),
+        1 => Just(Op::Erase),
         3 => Just(Op::Reclaim),
         4 => Just(Op::Sort),
         3 => (0..12usize).prop_map(|steps| Op::KillInReclaim { steps }),
@@ -95,10 +104,23 @@ pub fn any_op() -> impl Strategy<Value = Op> {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Model {
     pub groups: BTreeMap<GroupId, Content>,
+    pub apps: HashMap<GroupId, Bytes>,
     term: u64,
 }
 
 impl Model {
+    /// Returns the state that a `Save` means.
+    pub fn save(&mut self, group: GroupId, size: usize) -> Bytes {
+        let state = Bytes::from(vec![size as u8; size]);
+        self.apps.insert(group, state.clone());
+        state
+    }
+
+    pub fn remove(&mut self, group: GroupId) {
+        self.groups.remove(&group);
+        self.apps.remove(&group);
+    }
+
     /// The entries that an `Append` means.
     pub fn entries(&mut self, op: &Op) -> Vec<Entry> {
         let Op::Append { group, entries, count, size, new_term } = *op else { return vec![] };
@@ -211,10 +233,19 @@ fn assert_little_space(wal: &Wal, model: &Model) {
         }
     }
     wal.reclaim().unwrap();
+    // The files to which the oldest needed checkpoint refers stay. The tests of `states` limit their number.
+    let shared = &wal.inner.shared;
+    let first_live = shared
+        .live_groups()
+        .iter()
+        .filter_map(|it| it.lock().durable.index.extents().map(|it| it.file).min())
+        .fold(wal.tail_file(), u64::min);
+    let referenced = crate::head::oldest_referenced(&shared.file(first_live).unwrap()).unwrap_or(first_live);
+    let for_states: u64 = shared.files.read().range(referenced..first_live).map(|(_, it)| it.len()).sum();
     let space = wal.space();
     let file = tiny().file_size;
     let segments = space.files.iter().filter(|file| file.kind == FileKind::Segment).count() as u64;
-    assert!(space.disk_bytes <= 2 * space.live_bytes + segments * 8192 + 4 * file, "{space:#?}");
+    assert!(space.disk_bytes <= 2 * space.live_bytes + segments * 8192 + 4 * file + for_states, "{space:#?}");
     let kept = || model.groups.values().flat_map(|(_, entries)| entries).map(|entry| entry.body.len() as u32);
     let [short, full] = [true, false].map(|is_short| kept().map(|len| entry_len(len, is_short)).sum::<u64>());
     assert!((short..=full).contains(&space.live_bytes) && (segments > 0 || space.live_bytes == full));
@@ -260,7 +291,7 @@ fn run(ops: Vec<Op>, in_background: bool) {
                 }
             }
             Op::Remove { group } => {
-                model.groups.remove(&group);
+                model.remove(group);
                 commits.retain(|(of, _)| *of != group);
                 durably(|done| wal.group(group).remove(done));
             }
@@ -292,6 +323,11 @@ fn run(ops: Vec<Op>, in_background: bool) {
                     next = reached;
                 }
             }
+            Op::Save { group, size } => {
+                wal.use_state_references();
+                durably(|done| wal.group(group).save_app_state(model.save(group, size), done));
+            }
+            Op::Erase => erase(&wal),
             Op::Reclaim => wal.reclaim().unwrap(),
             Op::Sort => {
                 seal(&wal);
@@ -322,6 +358,7 @@ fn run(ops: Vec<Op>, in_background: bool) {
             }
         }
         assert_eq!(everything(&wal), model.content());
+        assert_eq!(app_states(&wal), model.apps);
         assert_sizes(&wal, &model);
     }
     assert_little_space(&wal, &model);

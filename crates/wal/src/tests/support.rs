@@ -1,6 +1,6 @@
 //! Helpers of the tests.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::path::Path;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
@@ -48,6 +48,7 @@ pub fn tiny() -> Options {
         index_bytes: 100,
         relocation_bytes: 16 << 10,
         open_segments: 2,
+        checkpoint_state_bytes: Some(500),
         quiet: Duration::MAX,
         ..Options::default()
     }
@@ -117,6 +118,21 @@ pub fn seal(wal: &Wal) {
 pub fn request_sorting(wal: &Wal) {
     wal.use_short_headers();
     wal.sort(Some(Sorting { after: Duration::ZERO, expires_soon: Arc::new(|_| false) }));
+}
+
+/// Begins a new file, and erases all earlier ones.
+pub fn erase(wal: &Wal) {
+    let erasure = wal.erasure(wal.tail_file());
+    seal(wal);
+    while !wal.erase(erasure) {
+        wal.reclaim().unwrap();
+    }
+}
+
+/// The durable application states.
+pub fn app_states(wal: &Wal) -> HashMap<GroupId, Bytes> {
+    let groups = wal.inner.shared.live_groups();
+    groups.iter().filter_map(|group| Some((group.id, group.lock().durable.app.clone()?))).collect()
 }
 
 /// Everything that a group holds.
