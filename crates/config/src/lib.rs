@@ -250,6 +250,11 @@ impl NodeConfig {
         self.origins.declared.get(key)
     }
 
+    /// Whether one of the [`settings`] is set, even to its default.
+    pub fn is_set<T>(&self, key: &Key<T>) -> bool {
+        self.origins.declared.origin(key).is_some()
+    }
+
     /// Returns the port of a node's admin API, unless that node has an admin address of its own.
     pub fn admin_port_of(&self, node_id: i32) -> u16 {
         addresses::admin_port_of(&self.origins.declared, node_id)

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use chronik_util::blocking;
 use chronik_util::invariant;
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 
 use super::LivePartition;
 use chronik_log::batch::PREFIX_LEN;
@@ -32,7 +33,10 @@ pub enum Isolation {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Reader {
     /// A Kafka client. If it lags, the partition's next records stay in memory longer.
-    Consumer,
+    Consumer {
+        /// When the disk budget stops pausing its request, over all its partitions.
+        deadline: Instant,
+    },
     /// The node, for its own tasks or for the admin API. This does not affect what stays in memory.
     Node,
 }
@@ -204,15 +208,23 @@ impl LivePartition {
         self.records_for(Reader::Node, offset, max_bytes, at_least_one, isolation).await
     }
 
-    /// Like [`read_records`](Self::read_records), for a Kafka client: see [`GroupLog::consume`].
+    /// Like [`read_records`](Self::read_records), for a Kafka client: see [`GroupLog::consume`]. No pause of the disk
+    /// budget lasts beyond the `deadline`. After it, a response that has records gets no more that would need a pause.
     pub async fn consume(
         &self,
         offset: i64,
         max_bytes: usize,
         at_least_one: bool,
         isolation: Isolation,
+        deadline: Instant,
     ) -> Result<Slice, ReadError> {
-        self.records_for(Reader::Consumer, offset, max_bytes, at_least_one, isolation).await
+        let needs_pause =
+            |log: &GroupLog| log.locate_hot(offset as u64).is_none() && log.is_budget_overdrawn();
+        let is_late = !at_least_one
+            && Instant::now() >= deadline
+            && self.group().is_some_and(|it| needs_pause(it.log()));
+        let max_bytes = if is_late { 0 } else { max_bytes };
+        self.records_for(Reader::Consumer { deadline }, offset, max_bytes, at_least_one, isolation).await
     }
 
     async fn records_for(
@@ -315,7 +327,7 @@ async fn read_entries(
 ) -> Result<Vec<Entry>, WalError> {
     let max_bytes = max_bytes.clamp(1, MAX_READ);
     let (read_log, activity): (fn(&GroupLog, Range<u64>, usize) -> _, _) = match reader {
-        Reader::Consumer => (GroupLog::consume, Activity::Replay),
+        Reader::Consumer { .. } => (GroupLog::consume, Activity::Replay),
         Reader::Node => (GroupLog::read, Activity::Internal),
     };
     let indexes = |first: u64, last: u64| first..(last + 1).min(first + MAX_ENTRIES);
@@ -346,7 +358,11 @@ async fn read_entries(
         read = &mut receiver => read.ok(),
     };
     let Some((entries, cost)) = read else { return Ok(Vec::new()) };
-    blocking::pause(cost.pause).await;
+    let pause = match reader {
+        Reader::Consumer { deadline } => cost.pause.min(deadline.saturating_duration_since(Instant::now())),
+        Reader::Node => cost.pause,
+    };
+    blocking::pause(pause).await;
     entries
 }
 

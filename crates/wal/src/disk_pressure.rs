@@ -148,6 +148,11 @@ impl Gauge {
         percent < 100 && used > capacity / 100 * percent
     }
 
+    /// The free bytes below which the level is low.
+    pub fn reserve(&self) -> u64 {
+        self.limits.low
+    }
+
     /// Whether the next file is allocated.
     pub fn has_next_file(&self) -> bool {
         self.free.lock().next > 0

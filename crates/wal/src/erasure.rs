@@ -6,16 +6,16 @@
 //!
 //! Must never: report an erasure as complete while one of its files exists.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::policy::{FileUse, Limits, Reclamation};
 use super::reclaim::{ASIDE, UNREADABLE};
+use super::relocate::Rank;
 use super::segment::Segment;
 use super::usage::Usage;
 use super::{Shared, Wal};
 
-/// The most WAL files in one relocation, during which compaction waits.
+/// The most WAL files in one relocation, during which no other space is freed.
 const FILES_AT_ONCE: usize = 8;
 
 /// The files from which dead bytes are to be removed.
@@ -35,10 +35,13 @@ impl Erasure {
     pub(super) fn plan(self, shared: &Shared, usage: &Usage) -> Option<Reclamation> {
         let oldest = usage.files.first().filter(|file| file.seq <= self.last_file);
         oldest.map(|file| Reclamation::Empty(file.seq)).or_else(|| {
-            let is_movable =
-                |it: &&Arc<Segment>| it.is_readable() && !usage.quarantined.contains(&it.name.group);
-            let mut movable = usage.segments.iter().filter(is_movable);
-            movable.find(|it| self.includes(shared, it)).map(|it| Reclamation::Rewrite(it.name.number))
+            let is_included = |number: &u64| {
+                let segment = shared.segments.read().get(number).cloned();
+                segment.is_some_and(|segment| self.includes(shared, &segment))
+            };
+            let movable =
+                usage.partial_segments.iter().filter(|it| it.movable && it.number <= self.last_segment);
+            movable.map(|it| it.number).find(is_included).map(Reclamation::Rewrite)
         })
     }
 
@@ -79,8 +82,13 @@ impl Wal {
             let segments: Vec<_> = shared.segments.read().values().cloned().collect();
             segments.iter().any(|segment| erasure.includes(shared, segment))
         };
+        // A copy becomes a segment before its claim ends, so the claims are checked first.
+        let outdated_copies = shared.claims.outdated_up_to(erasure.last_segment);
+        if outdated_copies == Some(Rank::Optional) {
+            shared.claims.revoke_optional();
+        }
         let mut wanted = shared.erasure.lock();
-        if !has_files && !has_segments() {
+        if !has_files && outdated_copies.is_none() && !has_segments() {
             if *wanted == erasure {
                 *wanted = Erasure::default();
             }

@@ -1,14 +1,18 @@
 //! The extents of a log, in little memory. Pure.
 //!
 //! A busy group has an extent in every WAL file, so a terabyte of a thousand groups has millions. All but the
-//! newest are therefore encoded in *packs*, at about 20 bytes each, and decoded when they are needed.
+//! newest are therefore encoded in *packs*, at about 20 bytes each, and decoded when they are needed. A pack has either
+//! extents in WAL files or extents in segments, so that work on one kind skips the other. The [totals](super::usage) share
+//! the packs.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::ops::Range;
+use std::sync::Arc;
 
 use super::codec::Cursor;
 use super::extent::{DeltaCodec, Extent, Size};
+use super::segment::is_segment;
 
 /// The most extents in a pack.
 const PACK: usize = if cfg!(test) { 2 } else { 64 };
@@ -16,17 +20,19 @@ const PACK: usize = if cfg!(test) { 2 } else { 64 };
 /// Extents in the order of their entries.
 #[derive(Clone, Debug, Default)]
 pub struct ExtentList {
-    packs: VecDeque<Pack>,
+    packs: VecDeque<Arc<Pack>>,
     /// The extents after those in the packs: the last one, and all from the first whose slots are in memory.
     tail: VecDeque<Extent>,
 }
 
+/// Consecutive extents, encoded.
 #[derive(Clone, Debug)]
-struct Pack {
+pub struct Pack {
     /// Index and base of the first entry.
     first: u64,
     base: u64,
     len: usize,
+    has_segments: bool,
     /// The size of all entries; `None` if only the disk knows it.
     size: Option<Size>,
     encoder: DeltaCodec,
@@ -34,22 +40,29 @@ struct Pack {
 }
 
 impl Pack {
-    fn starting_at(&Extent { first, base, .. }: &Extent) -> Self {
+    fn starting_at(&Extent { file, first, base, .. }: &Extent) -> Self {
         Self {
             first,
             base,
             len: 0,
+            has_segments: is_segment(file),
             size: Some(Size::default()),
             encoder: DeltaCodec::default(),
             bytes: Vec::new(),
         }
     }
 
+    /// The index of the first entry.
+    pub fn first(&self) -> u64 {
+        self.first
+    }
+
     fn next(&self) -> u64 {
         self.encoder.next()
     }
 
-    fn extents(&self) -> impl Iterator<Item = Extent> {
+    /// Decodes the extents.
+    pub fn extents(&self) -> impl Iterator<Item = Extent> {
         let (mut decoder, mut cursor) = (DeltaCodec::default(), Cursor::new(&self.bytes));
         std::iter::from_fn(move || decoder.decode(&mut cursor))
     }
@@ -58,13 +71,42 @@ impl Pack {
 impl ExtentList {
     /// The extents, in order.
     pub fn iter(&self) -> impl Iterator<Item = Cow<'_, Extent>> {
-        self.packs.iter().flat_map(Pack::extents).map(Cow::Owned).chain(self.tail.iter().map(Cow::Borrowed))
+        self.packs
+            .iter()
+            .flat_map(|pack| pack.extents())
+            .map(Cow::Owned)
+            .chain(self.tail.iter().map(Cow::Borrowed))
     }
 
     /// The extents, the last one first.
     pub fn newest_first(&self) -> impl Iterator<Item = Cow<'_, Extent>> {
         let packed = self.packs.iter().flat_map(|pack| pack.extents().collect::<Vec<_>>());
         packed.map(Cow::Owned).chain(self.tail.iter().map(Cow::Borrowed)).rev()
+    }
+
+    /// The extents in WAL files that have entries from index `from` on, in order.
+    pub fn in_wal_files(&self, from: u64) -> impl Iterator<Item = Cow<'_, Extent>> {
+        self.of_kind(false, from)
+    }
+
+    /// The extents in segments, in order.
+    pub fn in_segments(&self) -> impl Iterator<Item = Cow<'_, Extent>> {
+        self.of_kind(true, 0)
+    }
+
+    fn of_kind(&self, segments: bool, from: u64) -> impl Iterator<Item = Cow<'_, Extent>> {
+        let packs = self
+            .packs
+            .range(self.packs_with(&(from..u64::MAX)))
+            .filter(move |pack| pack.has_segments == segments);
+        let all =
+            packs.flat_map(|pack| pack.extents()).map(Cow::Owned).chain(self.tail.iter().map(Cow::Borrowed));
+        all.filter(move |extent| is_segment(extent.file) == segments && extent.next() > from)
+    }
+
+    /// The packs, in order. One that is shared never changes.
+    pub fn packs(&self) -> impl Iterator<Item = &Arc<Pack>> {
+        self.packs.iter()
     }
 
     /// The extents that are not packed. They include all whose slots are in memory.
@@ -150,8 +192,12 @@ impl ExtentList {
 
     fn unpack_from(&mut self, position: usize) {
         if position < self.packs.len() {
-            self.tail =
-                self.packs.range(position..).flat_map(Pack::extents).chain(self.tail.drain(..)).collect();
+            self.tail = self
+                .packs
+                .range(position..)
+                .flat_map(|pack| pack.extents())
+                .chain(self.tail.drain(..))
+                .collect();
             self.packs.truncate(position);
         }
     }
@@ -162,8 +208,11 @@ impl ExtentList {
             && let Some(extent) = self.tail.front()
             && let Some(digest) = extent.digest()
         {
-            let open = self.packs.pop_back_if(|pack| pack.len < PACK);
-            let mut pack = open.unwrap_or_else(|| Pack::starting_at(extent));
+            let open = self
+                .packs
+                .pop_back_if(|pack| pack.len < PACK && pack.has_segments == is_segment(extent.file));
+            let mut open = open.unwrap_or_else(|| Arc::new(Pack::starting_at(extent)));
+            let pack = Arc::make_mut(&mut open);
             pack.encoder.encode(extent, digest, &mut pack.bytes);
             pack.size = pack.size.zip(extent.size_of(&(0..u64::MAX))).map(|(sum, size)| sum.plus(size));
             pack.len += 1;
@@ -172,7 +221,7 @@ impl ExtentList {
                 pack.bytes = Vec::from(&pack.bytes[..]);
             }
             self.packs.reserve_exact(1);
-            self.packs.push_back(pack);
+            self.packs.push_back(open);
             self.tail.pop_front();
         }
     }

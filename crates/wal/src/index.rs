@@ -111,6 +111,11 @@ impl LogIndex {
         self.extents.iter()
     }
 
+    /// The list of the extents.
+    pub fn list(&self) -> &ExtentList {
+        &self.extents
+    }
+
     /// The extents, the last one first.
     pub fn newest_first(&self) -> impl Iterator<Item = Cow<'_, Extent>> {
         self.extents.newest_first()

@@ -84,6 +84,7 @@ mod replay;
 mod scan;
 mod sealing;
 mod segment;
+mod segments;
 mod slots;
 mod space;
 mod states;
@@ -136,7 +137,8 @@ use manifest::SegmentRecord;
 use queue::Queue;
 use read_ahead::ReadAhead;
 use reclaim::sorting::SortState;
-use segment::Segment;
+use relocate::Claims;
+use segments::Segments;
 use slots::SlotCache;
 use states::States;
 use stats::Counters;
@@ -177,7 +179,9 @@ struct Shared {
     /// The WAL files by sequence number; the last one is being written. An index refers only to files in this map and
     /// in `segments`.
     files: RwLock<BTreeMap<u64, Arc<WalFile>>>,
-    segments: RwLock<BTreeMap<u64, Arc<Segment>>>,
+    segments: RwLock<Segments>,
+    /// The entries that are being copied to segments.
+    claims: Claims,
     /// WAL files below this number serve only groups that had lacked their entries. The manifest lists them as deleted.
     first_file: u64,
     /// The segments that were missing or damaged at the start. They stay listed while their groups lack entries.
@@ -200,6 +204,9 @@ struct Shared {
     reclaim: Trigger,
     /// Why the reclaimer's last step has failed.
     reclaim_error: Mutex<Option<String>>,
+    /// The same two for the sorter.
+    sort: Trigger,
+    sort_error: Mutex<Option<String>>,
     /// The erasure that the reclaimer works on.
     erasure: Mutex<Erasure>,
     /// Held while a segment is deleted.
@@ -336,10 +343,12 @@ impl Wal {
         shared.corrupt_entries.groups().into_iter().filter(is_corrupt).collect()
     }
 
-    /// Returns the error of the reclaimer's last step, and then has the reclaimer try again.
+    /// Returns the error of the reclaimer's or the sorter's last step, and then has both try again.
     pub fn retry_failed_reclaim(&self) -> Result<(), String> {
-        let Some(error) = self.inner.shared.reclaim_error.lock().clone() else { return Ok(()) };
-        self.inner.shared.reclaim.want();
+        let shared = &self.inner.shared;
+        let mut errors = [&shared.reclaim_error, &shared.sort_error].into_iter();
+        let Some(error) = errors.find_map(|error| error.lock().clone()) else { return Ok(()) };
+        shared.reclaim.want();
         Err(error)
     }
 
@@ -374,8 +383,8 @@ impl Wal {
         let shared = &self.inner.shared;
         let count = |sizes: Vec<u64>| (sizes.len() as u64, sizes.iter().sum());
         let (files, disk_bytes) = count(shared.files.read().values().map(|file| file.len()).collect());
-        let segments = shared.segments.read().values().map(|segment| segment.file.len()).collect();
-        let (segments, segment_bytes) = count(segments);
+        let segments = shared.segments.read();
+        let (segments, segment_bytes) = (segments.len() as u64, segments.bytes());
         Stats { files, disk_bytes, segments, segment_bytes, ..shared.counters.snapshot() }
     }
 

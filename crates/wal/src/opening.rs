@@ -20,6 +20,7 @@ use super::queue::Queue;
 use super::read_ahead::ReadAhead;
 use super::reclaim::Reclaimer;
 use super::recover::{Leftovers, recover};
+use super::relocate::Claims;
 use super::slots::SlotCache;
 use super::states::States;
 use super::stats::Counters;
@@ -119,7 +120,10 @@ impl Wal {
             states: States::after(image.files.values().next_back()),
             directories: Directories::default(),
             files: RwLock::new(image.files),
-            segments: RwLock::new(image.segments),
+            segments: RwLock::new(image.segments.into_values().collect()),
+            claims: Claims::default(),
+            sort: Trigger::default(),
+            sort_error: Mutex::default(),
             reclaim: Trigger::default(),
             erasure: Mutex::default(),
             deleting: Mutex::default(),

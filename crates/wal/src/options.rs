@@ -31,7 +31,7 @@ pub struct Options {
     /// The memory for the buffers of segments that are being written, in bytes. The positions of their entries take
     /// about as much again.
     pub relocation_bytes: u64,
-    /// How many segments that are being written may be open at once.
+    /// How many segments one relocation may have open at once. The sorter and the reclaimer each run one.
     pub open_segments: usize,
     /// The bytes of application states above which a checkpoint refers to earlier files, if it may. By default a 128th
     /// of a file, within 128 KiB and 2 MiB.

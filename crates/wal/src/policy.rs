@@ -15,7 +15,8 @@
 //! deleted to free space shared its files with other topics.
 //!
 //! As a result, WAL files take at most twice the space of their live entries, plus the oldest file. A byte is moved out
-//! of a WAL file at most once, and only if it outlives the other bytes of the file.
+//! of a WAL file at most once, and only if it outlives the other bytes of the file. While sorting has a backlog, its
+//! [duplicates](super::reclaim::sorting) come on top.
 //!
 //! Each segment costs a sync, and a file may have entries of thousands of groups. If several files are due, one
 //! relocation therefore takes entries from all of them. The more files are due, the less each costs.
@@ -103,7 +104,8 @@ impl FileUse {
         self.live + self.groups * SEGMENT_COST
     }
 
-    fn dead(&self) -> u64 {
+    /// The space that emptying the file would free.
+    pub fn dead(&self) -> u64 {
         self.bytes.saturating_sub(self.cost())
     }
 }
@@ -114,10 +116,10 @@ impl SegmentUse {
     }
 }
 
-/// Returns the next step for these sealed files, oldest first, and these segments. Segments may have `slack` more dead
-/// bytes than live ones.
-pub fn plan(files: &[FileUse], segments: &[SegmentUse], slack: u64) -> Option<Reclamation> {
-    let oldest = due(files).next().map(|file| Reclamation::Empty(file.seq));
+/// Returns the next step for these sealed files, oldest first, and these segments. The later files may have `tolerated`
+/// more dead bytes than there are live ones, and the segments `slack` more.
+pub fn plan(files: &[FileUse], tolerated: u64, segments: &[SegmentUse], slack: u64) -> Option<Reclamation> {
+    let oldest = due(files, tolerated).next().map(|file| Reclamation::Empty(file.seq));
     oldest.or_else(|| rewrite(segments, slack).map(Reclamation::Rewrite))
 }
 
@@ -135,8 +137,8 @@ pub fn plan_when_low(files: &[FileUse], segments: &[SegmentUse]) -> Option<Recla
 
 /// Returns the newest file whose entries may move together with those of the oldest. The files up to it are due and
 /// within the limits, and all their entries are committed.
-pub fn horizon(files: &[FileUse], limits: Limits) -> Option<u64> {
-    limits.last_of(due(files).take_while(|file| file.settled))
+pub fn horizon(files: &[FileUse], tolerated: u64, limits: Limits) -> Option<u64> {
+    limits.last_of(due(files, tolerated).take_while(|file| file.settled))
 }
 
 /// Whether so many `entries`, which take `bytes` of a WAL file, lie in short runs. If the groups write in random
@@ -150,20 +152,42 @@ pub fn is_scattered(entries: u64, bytes: u64, file_bytes: u64) -> bool {
 /// Whether the WAL files are worth emptying because sorting has left `duplicated` bytes in them that segments have
 /// too. They are not if `expiring` bytes of the oldest file, which will soon be dead anyway, would have to move.
 pub fn has_many_duplicates(files: &[FileUse], duplicated: u64, expiring: u64) -> bool {
-    let (dead, bytes): (u64, u64) =
-        (files.iter().map(FileUse::dead).sum(), files.iter().map(|it| it.bytes).sum());
-    duplicated.min(dead) > bytes / 4 && files.first().is_some_and(|oldest| expiring <= oldest.live / 4)
+    duplicated.min(files.iter().map(FileUse::dead).sum())
+        > files.iter().map(|file| file.bytes).sum::<u64>() / 4
+        && is_worth_emptying(files, duplicated, expiring)
+}
+
+/// Whether the WAL files must be emptied because their `duplicated` bytes are more than the `spare` space that is left.
+/// A few do not justify moving everything.
+pub fn duplicates_fill_disk(files: &[FileUse], duplicated: u64, spare: u64) -> bool {
+    duplicated > spare.max(files.iter().map(|file| file.bytes).sum::<u64>() / 64)
+}
+
+/// Whether all entries of the WAL files are worth moving, if their `scattered` bytes cannot be sorted otherwise.
+pub fn is_worth_emptying(files: &[FileUse], scattered: u64, expiring: u64) -> bool {
+    scattered > files.iter().map(|file| file.bytes).sum::<u64>() / 16
+        && files.first().is_some_and(|oldest| expiring <= oldest.live / 4)
+}
+
+/// The use of the files once the live entries of `moved`, which lists the same files, have left them.
+pub fn without(files: &[FileUse], moved: &[FileUse]) -> Vec<FileUse> {
+    let rest = |(file, moved): (&FileUse, &FileUse)| FileUse {
+        live: file.live.saturating_sub(moved.live),
+        groups: file.groups.saturating_sub(moved.groups),
+        ..*file
+    };
+    files.iter().zip(moved).map(rest).collect()
 }
 
 /// The oldest files that are to be emptied, one after the other.
-fn due(files: &[FileUse]) -> impl Iterator<Item = &FileUse> {
+fn due(files: &[FileUse], tolerated: u64) -> impl Iterator<Item = &FileUse> {
     let mut alive: u64 = files.iter().map(FileUse::cost).sum();
     let mut held_back: u64 = files.iter().map(FileUse::dead).sum();
     files.iter().take_while(move |oldest| {
         held_back -= oldest.dead();
         let sparse = oldest.cost() < oldest.bytes / 2;
         let waits = !oldest.settled && held_back <= oldest.bytes;
-        let is_due = !waits && (sparse || held_back > alive);
+        let is_due = !waits && (sparse || held_back > alive + tolerated);
         alive -= oldest.cost();
         is_due
     })
@@ -222,31 +246,31 @@ mod tests {
 
     #[test]
     fn the_oldest_file_is_emptied_when_less_than_half_of_it_is_alive() {
-        assert_eq!(plan(&[file(1, MIB / 4), file(2, MIB)], &[], 0), Some(Reclamation::Empty(1)));
-        assert_eq!(plan(&[file(1, MIB / 2), file(2, MIB / 4)], &[], 0), None);
-        assert_eq!(plan(&[], &[], 0), None);
+        assert_eq!(plan(&[file(1, MIB / 4), file(2, MIB)], 0, &[], 0), Some(Reclamation::Empty(1)));
+        assert_eq!(plan(&[file(1, MIB / 2), file(2, MIB / 4)], 0, &[], 0), None);
+        assert_eq!(plan(&[], 0, &[], 0), None);
     }
 
     #[test]
     fn a_file_whose_survivors_would_take_more_space_in_segments_stays() {
         let many_groups = FileUse { bytes: 100 << 10, groups: 20, ..file(1, 5 << 10) };
-        assert_eq!(plan(&[many_groups], &[], 0), None);
+        assert_eq!(plan(&[many_groups], 0, &[], 0), None);
     }
 
     #[test]
     fn a_full_oldest_file_is_emptied_when_it_holds_back_more_than_is_alive() {
         let mut files = vec![file(1, MIB)];
-        assert_eq!(plan(&files, &[], 0), None);
+        assert_eq!(plan(&files, 0, &[], 0), None);
         files.push(file(2, 0));
-        assert_eq!(plan(&files, &[], 0), None);
+        assert_eq!(plan(&files, 0, &[], 0), None);
         files.push(file(3, 0));
-        assert_eq!(plan(&files, &[], 0), Some(Reclamation::Empty(1)));
+        assert_eq!(plan(&files, 0, &[], 0), Some(Reclamation::Empty(1)));
     }
 
     #[test]
     fn the_horizon_ends_before_a_file_that_is_not_due_not_committed_or_over_the_budget() {
         let mut files = [file(1, 10), file(2, 10), file(3, 10), file(4, MIB), file(5, 10)];
-        let up_to = |files: &[FileUse], bytes, entries| horizon(files, Limits { bytes, entries });
+        let up_to = |files: &[FileUse], bytes, entries| horizon(files, 0, Limits { bytes, entries });
         let cost = files[0].cost();
         assert_eq!(
             [cost - 1, cost, 3 * cost - 1, u64::MAX].map(|bytes| up_to(&files, bytes, u64::MAX)),
@@ -280,7 +304,7 @@ mod tests {
         let files = |dead| [file(1, MIB), file(2, MIB - 2 * dead)];
         assert_eq!(plan_when_low(&files(MIB / 16), &[]), None);
         assert_eq!(plan_when_low(&files(MIB / 4), &[]), Some(Reclamation::Empty(1)));
-        assert_eq!(plan(&files(MIB / 4), &[], 0), None);
+        assert_eq!(plan(&files(MIB / 4), 0, &[], 0), None);
         let segment = |live| SegmentUse { number: 9, bytes: MIB, live, movable: true };
         assert_eq!(plan_when_low(&[], &[segment(MIB - MIB / 16)]), None);
         assert_eq!(plan_when_low(&[], &[segment(MIB / 2)]), Some(Reclamation::Rewrite(9)));
@@ -289,23 +313,23 @@ mod tests {
     #[test]
     fn what_is_not_committed_moves_once_it_holds_back_more_than_its_file() {
         let stuck = FileUse { settled: false, ..file(1, 10) };
-        assert_eq!(plan(&[stuck, file(2, 0)], &[], 0), None);
-        assert_eq!(plan(&[stuck, file(2, 0), file(3, 0)], &[], 0), Some(Reclamation::Empty(1)));
+        assert_eq!(plan(&[stuck, file(2, 0)], 0, &[], 0), None);
+        assert_eq!(plan(&[stuck, file(2, 0), file(3, 0)], 0, &[], 0), Some(Reclamation::Empty(1)));
     }
 
     #[test]
     fn a_segment_that_may_not_be_moved_stays() {
         let stuck = SegmentUse { number: 9, bytes: MIB, live: 10, movable: false };
-        assert_eq!(plan(&[], &[stuck], 0), None);
+        assert_eq!(plan(&[], 0, &[stuck], 0), None);
     }
 
     #[test]
     fn the_segment_with_most_dead_bytes_is_rewritten_when_most_of_all_is_dead() {
         let segment = |number, live| SegmentUse { number, bytes: MIB, live, movable: true };
         let segments = [segment(1, MIB / 4), segment(2, MIB / 8), segment(3, MIB / 2)];
-        assert_eq!(plan(&[], &segments, 0), Some(Reclamation::Rewrite(2)));
-        assert_eq!(plan(&[], &segments, 4 * MIB), None);
-        assert_eq!(plan(&[], &[segment(1, MIB / 4), segment(2, MIB), segment(3, MIB)], 0), None);
+        assert_eq!(plan(&[], 0, &segments, 0), Some(Reclamation::Rewrite(2)));
+        assert_eq!(plan(&[], 0, &segments, 4 * MIB), None);
+        assert_eq!(plan(&[], 0, &[segment(1, MIB / 4), segment(2, MIB), segment(3, MIB)], 0), None);
     }
 
     #[test]
@@ -338,7 +362,7 @@ mod tests {
             for (share, seq) in shares.into_iter().zip(1..) {
                 files.push(file(seq, MIB * share / 100));
                 while files.first().is_some_and(|oldest| oldest.live == 0)
-                    || plan(&files, &[], 0).is_some_and(|plan| plan == Reclamation::Empty(files[0].seq))
+                    || plan(&files, 0, &[], 0).is_some_and(|plan| plan == Reclamation::Empty(files[0].seq))
                 {
                     let oldest = files.remove(0);
                     moved += oldest.live;

@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::file::WalFile;
-use super::slots::SlotReader;
 use super::{GroupId, Shared};
 
 /// How many groups [`FileSpace::pinned_by`] names.
@@ -52,34 +51,17 @@ pub enum FileKind {
     Segment,
 }
 
-/// The groups with live entries in a file, according to what is durable. Its size does not depend on their number.
-#[derive(Clone, Debug, Default)]
-pub struct Holders {
-    /// The number of groups that are not quarantined.
-    pub movable_groups: u64,
-    /// Length of their live frames.
-    pub movable_bytes: u64,
-    /// Whether some of their entries are not committed.
-    pub has_uncommitted: bool,
-    /// Length of the live frames of all groups.
-    pub live: u64,
-    /// Length of the frames in the same extents that are not live any more.
-    pub dead: u64,
-    /// The number of live entries.
-    pub entries: u64,
-    /// Offset of the first entry; `None` if no group has one.
-    pub begin: Option<u64>,
+/// The groups with live entries in a file. Its size does not depend on their number.
+#[derive(Default)]
+struct Holders {
+    live: u64,
     /// See [`FileSpace::pinned_by`].
     largest: Vec<(GroupId, u64)>,
 }
 
 impl Holders {
-    fn add_group(&mut self, group: GroupId, live: u64, is_movable: bool) {
+    fn add_group(&mut self, group: GroupId, live: u64) {
         self.live += live;
-        if is_movable {
-            self.movable_groups += 1;
-            self.movable_bytes += live;
-        }
         let rank =
             self.largest.partition_point(|&(other, bytes)| (Reverse(bytes), other) < (Reverse(live), group));
         if rank < NAMED {
@@ -89,45 +71,17 @@ impl Holders {
     }
 }
 
-/// Updates the size of the live entries in the groups' indexes. If a part of an extent has been purged, the
-/// size of the rest must be read from the disk. Must be called without any lock. An extent that cannot be
-/// read keeps the size that was counted last.
-pub fn count_live(shared: &Shared) {
-    for group in shared.live_groups() {
-        let (live, unknown) = {
-            let log = group.lock();
-            let live = log.durable.state.first_index()..u64::MAX;
-            let unknown = log.durable.index.size_of(&live).1;
-            (live, unknown)
-        };
-        for extent in unknown {
-            let Some(file) = shared.file(extent.file) else { continue };
-            match SlotReader::new(group.id, &file, &extent, None).size_of(&live) {
-                Ok(size) => group.lock().durable.index.count(&extent, extent.clamp(&live), size),
-                Err(failed) => tracing::debug!("WAL: live bytes not counted: {}", failed.into_error()),
-            }
-        }
-    }
-}
-
 /// Returns the holders of each file that has any, by the file's number. Does not read the disk.
-pub fn holders(shared: &Shared) -> HashMap<u64, Holders> {
+fn holders(shared: &Shared) -> HashMap<u64, Holders> {
     let mut holders = HashMap::<_, Holders>::new();
     for group in shared.live_groups() {
         let log = group.lock();
-        let (entries, is_movable) = (log.durable.state.first_index()..u64::MAX, !log.durable.quarantined);
-        let committed = log.state.committed.map_or(0, |id| id.index.saturating_add(1));
+        let entries = log.durable.state.first_index()..u64::MAX;
         let (mut extents, mut live) = (log.durable.index.extents().peekable(), 0);
         while let Some(extent) = extents.next() {
-            let of_file = holders.entry(extent.file).or_default();
-            of_file.begin = Some(of_file.begin.unwrap_or(u64::MAX).min(extent.begin()));
-            of_file.has_uncommitted |= is_movable && extent.next() > committed;
-            let size = extent.live_size(&entries).frames;
-            of_file.dead += extent.written_size().frames.saturating_sub(size);
-            of_file.entries += extent.next() - extent.clamp(&entries).start;
-            live += size;
+            live += extent.live_size(&entries).frames;
             if extents.peek().is_none_or(|next| next.file != extent.file) {
-                of_file.add_group(group.id, std::mem::take(&mut live), is_movable);
+                holders.entry(extent.file).or_default().add_group(group.id, std::mem::take(&mut live));
             }
         }
     }
@@ -152,7 +106,7 @@ impl Space {
     }
 
     fn add(&mut self, kind: FileKind, group: Option<GroupId>, file: &Arc<WalFile>, holders: Option<Holders>) {
-        let Holders { live: live_bytes, largest: pinned_by, .. } = holders.unwrap_or_default();
+        let Holders { live: live_bytes, largest: pinned_by } = holders.unwrap_or_default();
         let (seq, path, bytes_on_disk) = (file.seq, file.path.clone(), file.len());
         self.disk_bytes += bytes_on_disk;
         self.live_bytes += live_bytes;

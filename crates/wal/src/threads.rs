@@ -1,4 +1,4 @@
-//! Runs the writer and the reclaimer: on threads of the WAL, or in calls to [`Wal::step`](super::Wal::step).
+//! Runs the writer, the reclaimer and the sorter: on threads of the WAL, or in calls to [`Wal::step`](super::Wal::step).
 //!
 //! Must never: ignore a panic of the writer. No request would ever complete again.
 
@@ -7,18 +7,35 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
 use super::disk::DiskLock;
 use super::opening::Preparation;
-use super::reclaim::Reclaimer;
+use super::reclaim::sorting::Sorter;
+use super::reclaim::{self, Catalog, Reclaimer, Worker};
 use super::relocate::Rewrite;
+use super::trigger::Trigger;
 use super::writer::Writer;
 use super::{GroupId, Shared, Threads, WalError};
 
 /// The name of the writer's thread.
 const WRITER: &str = "wal-writer";
+/// How long a worker pauses after a run, as a multiple of its last search for work. Every purge triggers a run, and each
+/// run goes through all groups.
+const PAUSE_FACTOR: u32 = 20;
+const MAX_PAUSE: Duration = Duration::from_secs(1);
+
+/// The work that moves entries. In a server, each worker is locked only by its own thread.
+pub struct Workers {
+    /// The state that they share.
+    pub catalog: Arc<Mutex<Catalog>>,
+    /// The reclaimer.
+    pub reclaimer: Mutex<Reclaimer>,
+    /// The sorter.
+    pub sorter: Mutex<Sorter>,
+}
 
 /// An open WAL.
 pub struct Inner {
@@ -28,7 +45,7 @@ pub struct Inner {
     writer: Mutex<Option<Writer>>,
     /// What is to be done before the first write.
     pub preparation: Mutex<Option<Preparation>>,
-    reclaimer: OnceLock<Arc<Mutex<Reclaimer>>>,
+    workers: OnceLock<Arc<Workers>>,
     threads: Mutex<Vec<JoinHandle<()>>>,
     /// The lock of the directory. A thread that outlives the WAL keeps it.
     lock: Arc<DiskLock>,
@@ -37,14 +54,16 @@ pub struct Inner {
 impl Inner {
     /// Returns a WAL that does no work yet.
     pub fn new(shared: Shared, preparation: Preparation, lock: DiskLock) -> Self {
-        let (writer, reclaimer, threads) = Default::default();
+        let (writer, workers, threads) = Default::default();
         let (shared, preparation) = (Arc::new(shared), Mutex::new(Some(preparation)));
-        Self { shared, writer, preparation, reclaimer, threads, lock: Arc::new(lock) }
+        Self { shared, writer, preparation, workers, threads, lock: Arc::new(lock) }
     }
 
     /// Starts the threads that the options ask for.
     pub fn start(&self, writer: Writer, reclaimer: Reclaimer) -> io::Result<()> {
-        let reclaimer = self.reclaimer.get_or_init(|| Arc::new(Mutex::new(reclaimer))).clone();
+        let (catalog, sorter) = (reclaimer.catalog(), Sorter::new(&reclaimer).into());
+        let workers =
+            self.workers.get_or_init(|| Arc::new(Workers { catalog, reclaimer: reclaimer.into(), sorter }));
         let (threads, shared) = (self.shared.options.threads, self.shared.clone());
         shared.reclaim.want();
         if threads == Threads::None {
@@ -53,14 +72,17 @@ impl Inner {
             self.spawn(WRITER, move || write(&shared, writer))?;
         }
         if threads == Threads::All {
-            let shared = self.shared.clone();
-            self.spawn("wal-reclaim", move || reclaim(&shared, &reclaimer))?;
+            let (shared, own) = (self.shared.clone(), workers.clone());
+            self.spawn("wal-reclaim", move || work(&shared, &shared.reclaim, &own.reclaimer))?;
+            let (shared, own) = (self.shared.clone(), workers.clone());
+            self.spawn("wal-sort", move || work(&shared, &shared.sort, &own.sorter))?;
         }
         Ok(())
     }
 
-    fn reclaimer(&self) -> Result<MutexGuard<'_, Reclaimer>, WalError> {
-        Ok(self.reclaimer.get().ok_or(WalError::Closed)?.lock())
+    /// The workers, once the WAL has begun.
+    pub fn workers(&self) -> Result<&Workers, WalError> {
+        self.workers.get().map(Arc::as_ref).ok_or(WalError::Closed)
     }
 
     fn spawn(&self, name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
@@ -77,11 +99,18 @@ impl Inner {
     /// [`Wal::step`](super::Wal::step).
     pub fn step(&self) -> bool {
         let writes = self.step_of_writer();
-        let reclaims = self.shared.options.threads != Threads::All && self.shared.reclaim.take();
-        if reclaims && self.reclaimer().and_then(|mut reclaimer| reclaimer.step()).unwrap_or(false) {
-            self.shared.reclaim.want();
-        }
-        writes || reclaims
+        let Some(workers) = self.workers.get().filter(|_| self.shared.options.threads != Threads::All) else {
+            return writes;
+        };
+        let step = |trigger: &Trigger, worker: &Mutex<dyn Worker>| {
+            let is_wanted = trigger.take();
+            if is_wanted && worker.lock().step().unwrap_or(false) {
+                trigger.want();
+            }
+            is_wanted
+        };
+        let reclaims = step(&self.shared.reclaim, &workers.reclaimer);
+        step(&self.shared.sort, &workers.sorter) || reclaims || writes
     }
 
     fn step_of_writer(&self) -> bool {
@@ -96,7 +125,10 @@ impl Inner {
 
     /// [`Wal::reclaim`](super::Wal::reclaim).
     pub fn reclaim(&self) -> Result<(), WalError> {
-        self.reclaimer()?.run()
+        let workers = self.workers()?;
+        let (mut sorter, mut reclaimer) = (workers.sorter.lock(), workers.reclaimer.lock());
+        while reclaimer.step()? || sorter.step()? {}
+        Ok(())
     }
 
     /// [`Wal::rewrite`](super::Wal::rewrite).
@@ -106,7 +138,7 @@ impl Inner {
         range: Range<u64>,
         rewrite: &mut Rewrite<'_>,
     ) -> Result<Option<u64>, WalError> {
-        self.reclaimer()?.rewrite(group, range, rewrite)
+        reclaim::rewrite(&self.shared, &self.workers()?.catalog, group, range, rewrite)
     }
 
     /// Waits for a thread that uses the segment volume, and returns true if a fault there may keep it from ending.
@@ -119,6 +151,7 @@ impl Inner {
     pub fn close(&self) {
         self.shared.queue.close();
         self.shared.reclaim.end();
+        self.shared.sort.end();
         let manual_steps = self.writer.lock().take();
         if let Some(writer) = manual_steps {
             write(&self.shared, writer);
@@ -152,20 +185,19 @@ fn fatal_if_it_panics<T>(shared: &Shared, work: impl FnOnce() -> T) -> Option<T>
     done
 }
 
-/// Runs the reclaimer whenever a run is wanted. If it panics, the WAL has failed, because the disk would fill up.
-fn reclaim(shared: &Shared, reclaimer: &Mutex<Reclaimer>) {
-    let work = || {
-        while shared.reclaim.next() {
+/// Runs a worker whenever a run is wanted. If it panics, the WAL has failed, because the disk would fill up.
+fn work(shared: &Shared, trigger: &Trigger, worker: &Mutex<dyn Worker>) {
+    let run = || {
+        while trigger.next() {
             // An error means that the WAL is closed or has failed; then there are no more runs.
-            // The lock is released between steps, so that a long erasure does not delay compaction.
-            while reclaimer.lock().step().unwrap_or(false) {}
-            let pause = reclaimer.lock().pause();
-            shared.reclaim.rest(pause);
+            while worker.lock().step().unwrap_or(false) {}
+            let pause = worker.lock().planning_took() * PAUSE_FACTOR;
+            trigger.rest(pause.min(MAX_PAUSE));
         }
     };
-    if catch_unwind(AssertUnwindSafe(work)).is_err() {
+    if catch_unwind(AssertUnwindSafe(run)).is_err() {
         drop(shared.queue.fail());
         (shared.options.on_fatal)("WAL: the reclaimer has panicked; nothing more is acknowledged");
     }
-    shared.reclaim.end();
+    trigger.end();
 }

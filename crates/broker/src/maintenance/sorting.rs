@@ -25,29 +25,27 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
     let (context, wal) = (&maintenance.context, maintenance.context.groups.wal());
     // The WAL may keep a request for a while, and the context owns the WAL.
     let weak = Arc::downgrade(context);
-    let expires_soon =
-        Arc::new(move |group| weak.upgrade().is_none_or(|context| expires_soon(&context, group)));
+    let retention = Arc::new(move |group| weak.upgrade().and_then(|context| retention(&context, group)));
     loop {
         let config = context.live_config.get();
         let (bytes, requests) = (config.get(&DISK_BYTES_PER_SECOND), config.get(&DISK_REQUESTS_PER_SECOND));
-        wal.set_disk_speed(DiskSpeed { bytes, requests });
+        let is_explicit = config.is_set(&DISK_BYTES_PER_SECOND) || config.is_set(&DISK_REQUESTS_PER_SECOND);
+        wal.set_disk_speed(DiskSpeed { bytes, requests, is_explicit });
         if context.metadata.image().level() >= SORTING_LEVEL {
             wal.use_short_headers();
-            wal.sort(
-                config.get(&SORT_AFTER).map(|after| Sorting { after, expires_soon: expires_soon.clone() }),
-            );
+            wal.sort(config.get(&SORT_AFTER).map(|after| Sorting { after, retention: retention.clone() }));
         }
         task.succeed();
         tokio::time::sleep(CHECK_INTERVAL).await;
     }
 }
 
-/// Whether the records that a group has now will soon leave this disk. That holds for the metadata log, and for a
-/// deleted topic.
-fn expires_soon(context: &Context, group: GroupId) -> bool {
+/// How long the records of a group stay on this disk at most; `None` if they will soon leave it. That holds for the
+/// metadata log, and for a deleted topic.
+fn retention(context: &Context, group: GroupId) -> Option<Duration> {
     let (image, defaults) = (context.metadata.image(), context.topic_defaults());
     let Some((topic, ..)) = image.partition(group) else {
-        return group == METADATA_GROUP || image.kept_groups().contains(&group);
+        return (group != METADATA_GROUP && !image.kept_groups().contains(&group)).then_some(Duration::ZERO);
     };
     let whole = || Retention { ms: retention_ms(topic, &defaults), bytes: retention_bytes(topic, &defaults) };
     let Retention { ms, bytes } = context.local_retention(topic).unwrap_or_else(whole);
@@ -57,5 +55,5 @@ fn expires_soon(context: &Context, group: GroupId) -> bool {
         start > 0
             && partition.expired_from(start, Retention { ms: Some(SOON_MS), bytes: None }, now_ms()) == start
     });
-    turns_over || ms.is_some_and(|ms| ms <= SOON_MS)
+    (!turns_over && ms.is_none_or(|ms| ms > SOON_MS)).then(|| ms.map_or(Duration::MAX, Duration::from_millis))
 }

@@ -76,7 +76,7 @@ impl Host {
                 cache_bytes: resources.wal_cache(),
                 lag_cache_bytes: resources.wal_lag_cache(),
                 relocation_bytes: resources.wal_relocation(),
-                open_segments: resources.descriptors / 4,
+                open_segments: resources.descriptors / 8,
                 ..Options::default()
             },
             rest,

@@ -73,7 +73,7 @@ pub struct ReadRequest {
     /// Read up to the last stable offset instead of the high watermark.
     pub read_committed: bool,
     /// How long the response may wait for records that must be fetched from the object store. A later retry
-    /// gets them.
+    /// gets them. The pauses of the disk budget end then too.
     pub older_until: Instant,
 }
 

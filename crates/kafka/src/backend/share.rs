@@ -93,7 +93,7 @@ pub struct AcquireRequest {
     pub max_bytes: usize,
     /// Whether the fetch has no records yet. It then gets the first batch even if that is larger than `max_bytes`.
     pub at_least_one_batch: bool,
-    /// How long the response may wait for records from the object store.
+    /// How long the response may wait for records from the object store, and for the disk budget.
     pub remote_deadline: Instant,
     /// When the request began, before its acknowledgements. Records need a proof of leadership that began later.
     pub received: Instant,

@@ -50,7 +50,7 @@ pub struct ShareFetch {
     pub at_least_one_batch: bool,
     /// When the request arrived.
     pub received: Instant,
-    /// How long to wait for records from the object store.
+    /// How long to wait for records from the object store, and for the disk budget.
     pub remote_deadline: Instant,
 }
 

@@ -137,7 +137,8 @@ impl LivePartition {
         let mut entries = Vec::from_iter(self.node.share_entries.take(log, offsets.start));
         let next = entries.last().map_or(offsets.start, |entry| entry.end);
         if next < offsets.end {
-            entries.extend(self.pieces_for(Reader::Consumer, next..offsets.end, limits.max_bytes).await?);
+            let reader = Reader::Consumer { deadline: limits.remote_deadline };
+            entries.extend(self.pieces_for(reader, next..offsets.end, limits.max_bytes).await?);
         }
         let large = entries.iter().filter(|entry| entry.body.len() > SMALL_READ);
         let large: Vec<_> = large.map(|entry| Piece { body: entry.body.clone(), ..*entry }).collect();

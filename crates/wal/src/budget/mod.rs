@@ -3,6 +3,7 @@
 //! Work pauses after its traffic, because only then is it known whether the page cache had the bytes.
 
 mod ledger;
+mod limit;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +11,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 pub use self::ledger::DiskSpeed;
-use self::ledger::{Ledger, Priority};
+use self::ledger::Ledger;
 use crate::disk::Traffic;
 use crate::{Clock, GroupLog, Wal};
 
@@ -57,10 +58,6 @@ impl Activity {
             Self::Scrub => "scrub",
         }
     }
-
-    fn priority(self) -> Priority {
-        if matches!(self, Self::Sorting | Self::Scrub) { Priority::Deferrable } else { Priority::Required }
-    }
 }
 
 /// What some work has taken from the disk.
@@ -99,7 +96,7 @@ impl Budget {
         if traffic == Traffic::default() {
             return Duration::ZERO;
         }
-        let pause = self.ledger.lock().charge(activity.priority(), traffic, self.clock.now());
+        let pause = self.ledger.lock().charge(activity, traffic, self.clock.now());
         let total = &mut self.totals.lock()[activity as usize];
         total.traffic.requests += traffic.requests;
         total.traffic.bytes += traffic.bytes;
@@ -119,6 +116,11 @@ impl Budget {
 }
 
 impl GroupLog {
+    /// Whether a consumer would have to pause after a read from the disk.
+    pub fn is_budget_overdrawn(&self) -> bool {
+        self.shared.budget.is_overdrawn()
+    }
+
     /// Runs `read`, and charges what it reads from the disk to the budget. The caller must observe the pause before it
     /// continues or responds.
     pub fn metered<T>(&self, activity: Activity, read: impl FnOnce(&Self) -> T) -> (T, Cost) {

@@ -94,7 +94,7 @@ fn read(disk: &dyn Disk, path: &Path) -> Result<Option<Vec<u8>>, WalError> {
 #[derive(Debug)]
 pub struct Manifest {
     path: PathBuf,
-    /// What the file says.
+    /// What the file says, apart from the intact segments.
     records: BTreeMap<u64, Record>,
     /// The number of records in the file; `None` if its content is not known.
     written: Option<usize>,
@@ -111,17 +111,32 @@ impl Manifest {
         let (disk, current) = (&*shared.options.disk, current_records(shared));
         let removed = self.records.keys().filter(|file| !current.contains_key(file)).copied();
         let changed = current.values().filter(|record| self.records.get(&record.file()) != Some(record));
-        let changes: Vec<Record> = removed.map(Record::Removed).chain(changed.cloned()).collect();
+        // A damaged segment may still be in use, and its record then replaces the ordinary one.
+        let mut numbers = shared.segments.write().take_changed();
+        numbers.retain(|number| !current.contains_key(number));
+        let segments = shared.segments.read();
+        let record =
+            |file| segments.get(&file).map_or(Record::Removed(file), |it| Record::Segment(it.record()));
+        let has_new_files = numbers.iter().any(|number| segments.contains_key(number))
+            || current.keys().any(|file| !self.records.contains_key(file));
+        let changes: Vec<Record> = removed.chain(numbers).map(record).chain(changed.cloned()).collect();
+        let listed = current.len() + segments.len();
+        drop(segments);
         let is_intact = |written: &usize| {
             disk.metadata(&self.path).is_ok_and(|file| file.size == (written * record::LEN) as u64)
         };
         let written = match self.written.take().filter(is_intact) {
             Some(written) if changes.is_empty() => Ok(written),
-            Some(written) if written + changes.len() <= 2 * current.len() + SLACK => {
-                let has_new_files = current.keys().any(|file| !self.records.contains_key(file));
+            Some(written) if written + changes.len() <= 2 * listed + SLACK => {
                 self.append(disk, written, &changes, has_new_files).map(|()| written + changes.len())
             }
-            _ => disk.replace_file(&self.path, &encode(current.values())).map(|()| current.len()),
+            _ => {
+                let mut all = current.clone();
+                for (number, segment) in shared.segments.read().iter() {
+                    all.entry(*number).or_insert_with(|| Record::Segment(segment.record()));
+                }
+                disk.replace_file(&self.path, &encode(all.values())).map(|()| all.len())
+            }
         };
         self.written = Some(written.map_err(WalError::io("write", &self.path))?);
         self.records = current;
@@ -139,6 +154,7 @@ fn encode<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<u8> {
     records.into_iter().flat_map(Record::encode).collect()
 }
 
+/// The records of the WAL files and of the damaged segments.
 fn current_records(shared: &Shared) -> BTreeMap<u64, Record> {
     let mut sealed = shared.sealed.lock();
     let files = shared.files.read();
@@ -150,7 +166,6 @@ fn current_records(shared: &Shared) -> BTreeMap<u64, Record> {
     };
     let mut records: Vec<Record> = sealed.values().map(of_file).collect();
     drop((sealed, files));
-    records.extend(shared.segments.read().values().map(|segment| Record::Segment(segment.record())));
     let is_awaited = |segment: &&SegmentRecord| {
         let group = shared.live.read().get(&segment.group).cloned();
         group.is_some_and(|group| group.lock().durable.lacks_entries)

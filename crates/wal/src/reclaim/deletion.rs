@@ -14,16 +14,11 @@ use crate::usage::Usage;
 const MAY_BE_NEEDED: &str = "it may contain entries of quarantined groups";
 
 impl Reclaimer {
-    /// Deletes the segments in which nothing is live, except those of a quarantined group, whose index may be
-    /// incomplete.
-    pub(super) fn delete_segments(&mut self, usage: &mut Usage) -> Result<(), WalError> {
-        let is_dead = |segment: &Arc<Segment>| {
-            usage.holders_of(segment.name.number).begin.is_none()
-                && !usage.quarantined.contains(&segment.name.group)
-        };
-        let (dead, kept) = usage.segments.iter().cloned().partition::<Vec<_>, _>(is_dead);
-        usage.segments = kept;
-        for segment in dead {
+    /// Deletes the segments in which nothing is live.
+    pub(super) fn delete_segments(&self, usage: &mut Usage) -> Result<(), WalError> {
+        let is_released =
+            |it: &Arc<Segment>| self.shared.claims.release_file(it.name.number, Some(it.name.group));
+        for segment in usage.dead_segments.drain(..).filter(is_released) {
             let began = self.shared.options.clock.now();
             let is_large = segment.file.len() > shrink::step_bytes(&self.shared.options);
             let descriptor = is_large.then(|| self.disk().open(&segment.file.path, Access::Write));
@@ -36,20 +31,21 @@ impl Reclaimer {
                 shrink::pause(&self.shared, began);
             }
         }
-        self.settle()
+        self.catalog.lock().settle()
     }
 
-    fn delete_segment(&mut self, segment: &Arc<Segment>) -> Result<(), WalError> {
-        self.unsettled = true;
+    fn delete_segment(&self, segment: &Arc<Segment>) -> Result<(), WalError> {
+        let mut catalog = self.catalog.lock();
+        catalog.unsettled = true;
         let _deleting = self.shared.deleting.lock();
         // Remove the segment from the map first: a read that does not find the file then knows that its entries
         // were moved.
-        self.shared.segments.write().remove(&segment.name.number);
+        self.shared.segments.write().remove(segment.name.number);
         if let Err(error) = self.release_file(&segment.file, false) {
-            self.shared.segments.write().insert(segment.name.number, segment.clone());
+            self.shared.segments.write().insert(segment.clone());
             return Err(error);
         }
-        self.passed(Step::SegmentDeleted);
+        self.shared.passed(Step::SegmentDeleted);
         Ok(())
     }
 
@@ -59,7 +55,9 @@ impl Reclaimer {
         if usage.quarantined.is_empty() && self.is_dir(&self.aside()) {
             self.disk().remove_dir(&self.aside()).map_err(WalError::io("delete", &self.aside()))?;
         }
-        let is_over = |file: &&Arc<WalFile>| usage.holders_of(file.seq).movable_groups == 0;
+        let is_over = |file: &&Arc<WalFile>| {
+            usage.holders_of(file.seq).movable_groups == 0 && self.shared.claims.release_file(file.seq, None)
+        };
         let over = usage.files.iter().take_while(is_over).count();
         // Files that stay only for their states have nothing to relocate, so they leave the usage too.
         let mut dead: Vec<_> = usage.files.drain(..over).collect();
@@ -69,7 +67,7 @@ impl Reclaimer {
             self.release_file(&file, !usage.quarantined.is_empty() && file.seq < self.begun)?;
             self.sync(&self.dir)?;
             self.shared.files.write().remove(&file.seq);
-            self.passed(Step::FileDeleted);
+            self.shared.passed(Step::FileDeleted);
             if let Some(descriptor) = Arc::into_inner(file).and_then(WalFile::into_descriptor) {
                 shrink::shrink(&self.shared, descriptor);
             }

@@ -1,5 +1,6 @@
 //! The reclaimer frees disk space: it deletes files in which nothing is live, and moves the live entries of
-//! old files to segments. It also [sorts](sorting) and [merges](merging) entries in the same way.
+//! old files to segments. The [sorter](sorting) and compaction move entries in the same way and at the same time, each
+//! on its own thread. [Claims](super::relocate::Claims) keep them apart.
 //!
 //! What is on disk at each step of a relocation (of what is live in the oldest WAL file F, or in a segment
 //! that is mostly dead):
@@ -13,8 +14,7 @@
 //!    for the entries that have not been discarded or purged meanwhile. Then nothing refers to F any more. Reads that
 //!    were planned before either still have the file open or are planned again.
 //! 5. The copies are added to the [manifest](super::manifest).
-//! 6. F is deleted, and the directory is synced. Only then does the next relocation begin: start-up must never find a
-//!    deleted file again beside a segment that was written later.
+//! 6. F is deleted, and the directory is synced.
 //!
 //! The entries of a quarantined group cannot be moved, since its index may be incomplete. Files from before
 //! the start that no other group needs are *set aside* for it: they move to a directory that start-up reads
@@ -28,9 +28,9 @@
 //! So at every moment each live entry is in a file that is durable under its name. If a step fails, the remaining ones
 //! are left to the next run.
 
+mod catalog;
 mod deletion;
 mod faulty_files;
-mod merging;
 mod relocation;
 mod shrink;
 pub mod sorting;
@@ -40,19 +40,18 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
+
+pub use self::catalog::Catalog;
+use self::relocation::Relocation;
+pub use self::relocation::rewrite;
 use super::disk::Disk;
-use super::extent::Extent;
-use super::manifest::Manifest;
 use super::manifest::summaries::Summaries;
-use super::policy::{self, Limits, Reclamation};
-use super::relocate::Selection;
-use super::usage::Usage;
+use super::policy::{self, FileUse, Limits, Reclamation};
+use super::relocate::{Rank, Selection};
+use super::usage::{Usage, duplicated_bytes};
 use super::{Activity, DiskSpaceLevel, Shared, WalError};
 
-/// How long the reclaimer pauses after a run, as a multiple of the time that its last usage scan took. Every
-/// purge triggers a run, and each run goes through all groups.
-const PAUSE_FACTOR: u32 = 20;
-const MAX_PAUSE: Duration = Duration::from_secs(1);
 /// How many WAL files leave their own volume at once.
 const OFFLOADED_FILES: usize = 2;
 /// On a full disk, several runs fail each second.
@@ -63,156 +62,150 @@ pub const UNREADABLE: &str = "unreadable";
 /// The directory for files that quarantined groups may need.
 pub const ASIDE: &str = "aside";
 
+/// The reclaimer or the sorter.
+pub trait Worker: Send {
+    /// Does one relocation. Returns false if no entry was moved. The error is [`WalError::Closed`] if the WAL is closed
+    /// or has failed.
+    fn step(&mut self) -> Result<bool, WalError>;
+
+    /// How long the last step has searched for work.
+    fn planning_took(&self) -> Duration;
+}
+
 /// Frees disk space, step by step.
 pub struct Reclaimer {
     shared: Arc<Shared>,
     dir: PathBuf,
     directory: PathBuf,
-    /// Whether the directory of the segments may have changes that are not durable, made by this process or by one that
-    /// has died.
-    unsettled: bool,
+    catalog: Arc<Mutex<Catalog>>,
     /// The first WAL file of this process. Groups that were quarantined at start-up have no entries in it or in later
     /// files.
     begun: u64,
     usage_took: Duration,
-    warned_at: Option<Instant>,
-    manifest: Manifest,
-    summaries: Summaries,
-    /// Whether a segment was added since the last search for segments to merge.
-    may_merge: bool,
+    warnings: Warnings,
+    /// The number of relocations so far.
+    turn: usize,
     /// The files whose fault has been logged.
     reported_files: HashSet<u64>,
 }
 
+impl Worker for Reclaimer {
+    fn step(&mut self) -> Result<bool, WalError> {
+        self.shared.check_open()?;
+        self.handle_faulty_files();
+        let moved = self.delete_and_move();
+        self.update_manifest();
+        // There may be new segments to merge, or the space for it.
+        self.shared.sort.want();
+        self.warnings.report(&self.shared, &self.shared.reclaim_error, moved)
+    }
+
+    fn planning_took(&self) -> Duration {
+        self.usage_took
+    }
+}
+
 impl Reclaimer {
     /// Returns the reclaimer of a WAL that has begun its first file, and replaces the manifest.
-    pub fn new(shared: Arc<Shared>, mut summaries: Summaries) -> Self {
+    pub fn new(shared: Arc<Shared>, summaries: Summaries) -> Self {
         let (dir, directory, begun) = (shared.dir.clone(), shared.segment_dir.clone(), shared.tail_file());
-        summaries.append(&shared, &[]);
         // The copy of an earlier process may have records that are to be erased.
         let _ = shared.options.disk.remove_file(&dir.join(faulty_files::UNFINISHED_COPY));
         let mut reclaimer = Self {
-            manifest: Manifest::new(&dir),
+            catalog: Arc::new(Mutex::new(Catalog::new(shared.clone(), summaries))),
             reported_files: HashSet::new(),
             shared,
             dir,
             directory,
-            summaries,
-            may_merge: true,
-            unsettled: true,
             begun,
             usage_took: Duration::ZERO,
-            warned_at: None,
+            warnings: Warnings::default(),
+            turn: 0,
         };
         reclaimer.update_manifest();
         reclaimer
     }
 
-    /// How long the next run should wait.
-    pub fn pause(&self) -> Duration {
-        (self.usage_took * PAUSE_FACTOR).min(MAX_PAUSE)
-    }
-
-    /// Frees all space that can be freed now. The error is [`WalError::Closed`] if the WAL is closed or has failed.
-    pub fn run(&mut self) -> Result<(), WalError> {
-        while self.step()? {}
-        Ok(())
-    }
-
-    /// Deletes dead files, then does one relocation. Returns false if no entry was moved.
-    pub fn step(&mut self) -> Result<bool, WalError> {
-        self.check_open()?;
-        self.handle_faulty_files();
-        let moved = self.delete_and_move();
-        self.update_manifest();
-        *self.shared.reclaim_error.lock() = moved.as_ref().err().map(ToString::to_string);
-        match moved {
-            Err(error) if !matches!(error, WalError::Closed) => {
-                self.warn(&error);
-                Ok(false)
-            }
-            done => done,
-        }
+    /// The catalog, for the other work that moves entries.
+    pub fn catalog(&self) -> Arc<Mutex<Catalog>> {
+        self.catalog.clone()
     }
 
     fn warn(&mut self, error: &WalError) {
-        let now = self.shared.options.clock.now();
-        if self.warned_at.is_none_or(|at| now.duration_since(at) >= WARNING_INTERVAL) {
-            self.warned_at = Some(now);
-            tracing::warn!(%error, "WAL: cannot maintain the files now; will retry");
-        }
+        self.warnings.warn(&self.shared, error);
     }
 
     /// A failure does not stop the reclaimer, which may have to free the space for the manifest.
     fn update_manifest(&mut self) {
-        // A killed process may have left segments whose names a power cut would still undo.
-        if let Err(error) = self.settle().and_then(|()| self.manifest.update(&self.shared)) {
-            self.warn(&error);
-        }
+        let updated = self.catalog.lock().update_manifest();
+        updated.unwrap_or_else(|error| self.warn(&error));
     }
 
     fn delete_and_move(&mut self) -> Result<bool, WalError> {
-        self.settle()?;
-        let began = self.shared.options.clock.now();
-        let mut usage = Usage::take(&self.shared);
-        self.usage_took = self.shared.options.clock.now().duration_since(began);
+        let (shared, mut catalog) = (&self.shared, self.catalog.lock());
+        catalog.settle()?;
+        let began = shared.options.clock.now();
+        let mut usage = catalog.usage.update(shared);
+        drop(catalog);
+        self.usage_took = shared.options.clock.now().duration_since(began);
         self.delete_segments(&mut usage)?;
         self.delete_files(&mut usage)?;
-        let slack = self.shared.options.clamped_file_size();
-        let (files, segments) = (usage.file_uses(), usage.segment_uses());
-        let plan = match self.shared.gauge.room() {
-            DiskSpaceLevel::Ample
-                if self.shared.disk_space().is_ok_and(|it| self.shared.gauge.is_filling(it)) =>
-            {
-                policy::plan(&files, &segments, slack).or_else(|| policy::plan_when_low(&files, &segments))
-            }
-            DiskSpaceLevel::Ample => policy::plan(&files, &segments, slack),
-            DiskSpaceLevel::Low | DiskSpaceLevel::Full => policy::plan_when_low(&files, &segments),
+        self.catalog.lock().delete_failed_copies()?;
+        let claim = |plan| Relocation::claim(shared, &self.catalog, Rank::Reclaim, |_| select(shared, plan));
+        // Compaction may have claimed the entries of a plan. It triggers another run when it ends.
+        let Some(relocation) = self.plans(&usage).into_iter().map(claim).find(|it| !it.is_empty()) else {
+            return Ok(false);
         };
-        let erasure = *self.shared.erasure.lock();
+        self.turn += 1;
+        relocation.run(Activity::Reclaim, &|| true, None)
+    }
+
+    /// The next relocation for each purpose that needs one. The purposes take turns, unless space is short.
+    fn plans(&self, usage: &Usage) -> Vec<Reclamation> {
+        let (shared, files, erasure) = (&self.shared, usage.file_uses(), *self.shared.erasure.lock());
+        let is_ample = shared.gauge.room() == DiskSpaceLevel::Ample;
         // No file is deleted before all copies exist.
-        let budget = self.shared.free_for_segments() / 4;
-        let limits = Limits { bytes: budget, entries: self.shared.options.relocated_entries() };
+        let space = if is_ample { shared.spare_for_segments() } else { shared.free_for_segments() };
+        let limits = Limits { bytes: space / 4, entries: shared.options.relocated_entries() };
+        // The sorter frees its own duplicates, within its budget.
+        let is_sorting = shared.sorting.lock().has_backlog();
+        let tolerated = if is_sorting { duplicated_bytes(shared, &files) } else { 0 };
         let offloaded =
-            limits.last_of(files.iter().take(OFFLOADED_FILES)).filter(|_| self.shared.needs_offloading());
-        let plan = plan.or(offloaded.map(Reclamation::Empty)).or_else(|| erasure.plan(&self.shared, &usage));
-        let selections = match plan {
-            Some(Reclamation::Empty(file)) => {
-                let horizon =
-                    policy::horizon(&files, limits).max(erasure.horizon(&files, limits)).max(offloaded);
-                self.select_up_to(horizon.unwrap_or(file))
-            }
-            Some(Reclamation::Rewrite(number)) => {
-                let owner = usage.segments.iter().find(|segment| segment.name.number == number);
-                let group = owner.and_then(|it| self.shared.live.read().get(&it.name.group).cloned());
-                group
-                    .map(|group| Selection::all(&group, u64::MAX, |it| it.file == number))
-                    .unwrap_or_default()
-            }
-            None => {
-                let budget = if self.shared.gauge.room() == DiskSpaceLevel::Ample { budget } else { 0 };
-                return Ok(self.merge(&usage, budget)? || self.sort(&usage, budget)?);
-            }
+            limits.last_of(files.iter().take(OFFLOADED_FILES)).filter(|_| shared.needs_offloading());
+        let horizon =
+            policy::horizon(&files, tolerated, limits).max(erasure.horizon(&files, limits)).max(offloaded);
+        let extend = |plan| match plan {
+            Reclamation::Empty(file) => Reclamation::Empty(horizon.unwrap_or(file)),
+            Reclamation::Rewrite(_) => plan,
         };
-        self.relocate(selections, Activity::Reclaim, None)
+        let mut plans = [
+            self.plan_for_space(usage, &files, tolerated),
+            offloaded.map(Reclamation::Empty),
+            erasure.plan(shared, usage),
+        ];
+        let first = if is_ample { self.turn % plans.len() } else { 0 };
+        plans.rotate_left(first);
+        plans.into_iter().flatten().map(extend).collect()
     }
 
-    /// Selects all live entries in the WAL files up to and including `last`.
-    fn select_up_to(&self, last: u64) -> Vec<Selection> {
-        let (limit, wanted) = (self.shared.options.segment_size(), |extent: &Extent| extent.file <= last);
-        self.shared.live_groups().iter().flat_map(|group| Selection::all(group, limit, wanted)).collect()
-    }
-
-    /// Syncs the directory of the segments, and the entry for it in the WAL directory, if that may be necessary.
-    fn settle(&mut self) -> Result<(), WalError> {
-        let exists =
-            || self.disk().exists(&self.directory).map_err(WalError::io("look for", &self.directory));
-        if self.unsettled && exists()? {
-            self.sync(&self.dir)?;
-            self.sync(&self.directory)?;
-        }
-        self.unsettled = false;
-        Ok(())
+    fn plan_for_space(&self, usage: &Usage, files: &[FileUse], tolerated: u64) -> Option<Reclamation> {
+        let (shared, segments) = (&self.shared, &usage.partial_segments);
+        let (file_size, is_ample) =
+            (shared.options.clamped_file_size(), shared.gauge.room() == DiskSpaceLevel::Ample);
+        let is_short = !is_ample || shared.disk_space().is_ok_and(|space| shared.gauge.is_filling(space));
+        // Compaction leaves duplicates too, and new records may have taken the space that was spare.
+        let frees_duplicates = shared.segment_volume.is_none()
+            && policy::duplicates_fill_disk(
+                files,
+                duplicated_bytes(shared, files),
+                shared.spare_for_segments().max(file_size),
+            );
+        policy::plan(files, tolerated, segments, file_size + usage.whole_segment_bytes)
+            .filter(|_| is_ample)
+            .or_else(|| policy::plan_when_low(files, segments).filter(|_| is_short))
+            .or_else(|| {
+                files.first().filter(|_| frees_duplicates).map(|oldest| Reclamation::Empty(oldest.seq))
+            })
     }
 
     fn disk(&self) -> &dyn Disk {
@@ -220,22 +213,85 @@ impl Reclaimer {
     }
 
     fn sync(&self, dir: &Path) -> Result<(), WalError> {
-        self.disk().sync_dir(dir).map_err(WalError::io("sync", dir))
+        self.shared.sync_dir(dir)
     }
 
     /// Whether there is a directory at `path`.
     fn is_dir(&self, path: &Path) -> bool {
         self.disk().metadata(path).is_ok_and(|found| found.is_dir)
     }
+}
+
+fn select(shared: &Shared, plan: Reclamation) -> Vec<Selection> {
+    match plan {
+        Reclamation::Empty(last) => select_up_to(shared, last),
+        Reclamation::Rewrite(number) => {
+            let owner = shared.segments.read().get(&number).map(|segment| segment.name.group);
+            let group = owner.and_then(|id| shared.live.read().get(&id).cloned());
+            group.iter().flat_map(Selection::segments).filter(|segment| segment.head() == number).collect()
+        }
+    }
+}
+
+/// Selects all live entries in the WAL files up to and including `last`.
+fn select_up_to(shared: &Shared, last: u64) -> Vec<Selection> {
+    let select = |group| Selection::in_wal_files(group, last, shared.options.segment_size(), |_| true);
+    let groups = shared.live_groups();
+    groups.iter().flat_map(select).collect()
+}
+
+/// Logs the failures of a worker, at most one per [`WARNING_INTERVAL`].
+#[derive(Default)]
+struct Warnings {
+    last_at: Option<Instant>,
+}
+
+impl Warnings {
+    fn warn(&mut self, shared: &Shared, error: &WalError) {
+        let now = shared.options.clock.now();
+        if self.last_at.is_none_or(|at| now.duration_since(at) >= WARNING_INTERVAL) {
+            self.last_at = Some(now);
+            tracing::warn!(%error, "WAL: cannot maintain the files now; will retry");
+        }
+    }
+
+    /// Stores the outcome of a step in `last_error`, and converts it to the result of [`Worker::step`].
+    fn report(
+        &mut self,
+        shared: &Shared,
+        last_error: &Mutex<Option<String>>,
+        moved: Result<bool, WalError>,
+    ) -> Result<bool, WalError> {
+        *last_error.lock() = moved.as_ref().err().map(ToString::to_string);
+        match moved {
+            Err(error) if !matches!(error, WalError::Closed) => {
+                self.warn(shared, &error);
+                Ok(false)
+            }
+            done => done,
+        }
+    }
+}
+
+impl Shared {
+    /// The bytes that new segments can take before the node would reject records.
+    fn spare_for_segments(&self) -> u64 {
+        let spare = self.free_for_segments().saturating_sub(self.gauge.reserve());
+        if self.gauge.room() == DiskSpaceLevel::Ample { spare } else { 0 }
+    }
+
+    fn sync_dir(&self, dir: &Path) -> Result<(), WalError> {
+        self.options.disk.sync_dir(dir).map_err(WalError::io("sync", dir))
+    }
 
     fn check_open(&self) -> Result<(), WalError> {
-        let over = self.shared.reclaim.is_over() || self.shared.queue.has_failed();
+        let over = self.reclaim.is_over() || self.queue.has_failed();
         if over { Err(WalError::Closed) } else { Ok(()) }
     }
 
     #[cfg(test)]
     fn passed(&self, step: Step) {
-        if let Some(watch) = &self.shared.options.watch_reclaim {
+        if let Some(watch) = &self.options.watch_reclaim {
             watch(step);
         }
     }

@@ -12,18 +12,21 @@
 //! Must never: hold more in memory than these buffers, the positions of the entries, and one entry that gets another
 //! body.
 
+mod claims;
 mod output;
 mod queue;
 mod selection;
 pub mod source;
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
 
+pub use self::claims::{Claim, Claims, Rank};
 use self::output::Output;
 use self::queue::{Cursor, Queue};
 pub use self::selection::Selection;
@@ -31,7 +34,6 @@ use self::source::Source;
 use super::disk::Traffic;
 use super::extent::Extent;
 use super::file::WalFile;
-use super::group::Group;
 use super::index::LogIndex;
 use super::segment::{Name, Segment};
 use super::{EntryHeader, Options, Shared, WalError};
@@ -49,19 +51,40 @@ pub type Pace<'a> = dyn Fn(Traffic) -> Result<(), WalError> + Sync + 'a;
 
 /// A segment that is to be written.
 pub struct Job {
-    /// Its entries.
-    pub selection: Selection,
+    /// Its entries and its number.
+    pub claim: Arc<Claim>,
     /// The state at the head of the file in which they begin.
     pub state: Option<Bytes>,
-    /// Its number.
-    pub number: u64,
 }
 
 impl Job {
     /// The length of its frames, at most.
     fn bytes(&self) -> u64 {
-        self.selection.bytes() + self.state.as_ref().map_or(0, Bytes::len) as u64
+        self.claim.selection.bytes() + self.state.as_ref().map_or(0, Bytes::len) as u64
     }
+}
+
+/// The name of the segment of a claim.
+fn name_of(Claim { selection, number, .. }: &Claim) -> Name {
+    Name { group: selection.group.id, first: selection.first, number: *number }
+}
+
+/// Where the segment of a claim is until it gets its name.
+fn temporary_path(shared: &Shared, claim: &Claim) -> PathBuf {
+    shared.segment_dir.join(name_of(claim).file_name() + ".new")
+}
+
+/// Deletes a copy that was not installed, and then ends its claim.
+pub fn discard(shared: &Shared, claim: &Claim) -> Result<(), WalError> {
+    claim.revoke();
+    for path in [temporary_path(shared, claim), shared.segment_dir.join(name_of(claim).file_name())] {
+        match shared.options.disk.remove_file(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            deleted => deleted.map_err(WalError::io("delete", &path))?,
+        }
+    }
+    shared.claims.remove(claim);
+    Ok(())
 }
 
 /// Divides the jobs into passes. Those of one pass either fit into the buffers together, or can all have an open file
@@ -86,7 +109,8 @@ pub fn passes(mut jobs: Vec<Job>, options: &Options) -> Vec<Vec<Job>> {
 }
 
 /// Copies the entries of one pass, and returns the segments, which are yet to be [finished](Output::finish). Before
-/// each file but the first, `continues` can end the pass. `rewrite` sees each entry that is sound.
+/// each file but the first, `continues` can end the pass. `rewrite` sees each entry that is sound. The copy of a
+/// revoked claim stops, and is left to the caller to delete.
 pub fn copy<'a>(
     shared: &'a Shared,
     jobs: &[Job],
@@ -96,30 +120,34 @@ pub fn copy<'a>(
 ) -> Result<Vec<Output<'a>>, WalError> {
     let file = |number| shared.file(number).ok_or(WalError::NoSuchFile { file: number });
     let with_file = |extent: &Extent| Ok((file(extent.file)?, extent.clone()));
-    let extents = jobs.iter().map(|job| job.selection.extents.iter().map(with_file).collect());
+    let extents =
+        jobs.iter().map(|job| job.claim.excuse(job.claim.selection.extents.iter().map(with_file).collect()));
     let extents: Vec<Vec<_>> = extents.collect::<Result<_, WalError>>()?;
-    let cursors = jobs
-        .iter()
-        .zip(&extents)
-        .map(|(Job { selection, .. }, extents)| Cursor::new(selection.group.id, extents, selection.first));
+    let cursors = jobs.iter().zip(&extents).map(|(job, extents)| Cursor::new(&job.claim, extents));
     let disk = &shared.options.disk;
     let mut reads = disk.thread_reads();
     let mut queue = Queue::new(shared, cursors)?;
     let mut outputs: Vec<_> = jobs.iter().map(|job| Output::new(shared, job, pace)).collect();
     let mut buffered: usize = outputs.iter().map(Output::buffered).sum();
+    let files: BTreeMap<u64, &WalFile> =
+        extents.iter().flatten().map(|(file, it)| (it.file, &**file)).collect();
     while let Some(number) = queue.file() {
-        let file = file(number)?;
-        let mut source = Source::new(&file);
+        let mut source = Source::new(files.get(&number).ok_or(WalError::NoSuchFile { file: number })?);
         while queue.file() == Some(number) {
             let spans = queue.take(number)?;
             for span in &spans {
                 source.prefetch(span.bytes.clone());
             }
             for span in spans {
-                source.load(span.bytes)?;
-                for (job, entry) in span.entries {
+                let loaded = source.load(span.bytes);
+                let mut entries =
+                    span.entries.into_iter().filter(|(job, _)| !jobs[*job].claim.is_revoked()).peekable();
+                if entries.peek().is_some() {
+                    loaded?;
+                }
+                for (job, entry) in entries {
                     buffered -= outputs[job].buffered();
-                    outputs[job].copy(&mut source, &entry, rewrite.as_deref_mut())?;
+                    jobs[job].claim.excuse(outputs[job].copy(&mut source, &entry, rewrite.as_deref_mut()))?;
                     buffered += outputs[job].buffered();
                 }
             }
@@ -133,7 +161,7 @@ pub fn copy<'a>(
             break;
         }
     }
-    outputs.retain(|output| !output.is_empty());
+    outputs.retain(|output| !output.is_empty() && !output.claim.is_revoked());
     Ok(outputs)
 }
 
@@ -147,7 +175,8 @@ fn spill_larger(outputs: &mut [Output<'_>]) -> Result<usize, WalError> {
 
 /// A finished segment that does not have its final name yet.
 pub struct Copied {
-    group: Arc<Group>,
+    /// Its claim.
+    pub claim: Arc<Claim>,
     /// Its final name.
     pub name: Name,
     /// The file, under its temporary name.
@@ -176,8 +205,8 @@ impl Copied {
             is_rewritten: self.has_new_bodies || self.from.iter().any(was_rewritten),
             is_missing: false.into(),
         };
-        shared.segments.write().insert(self.name.number, Arc::new(segment));
-        let mut log = self.group.lock();
+        shared.segments.write().insert(Arc::new(segment));
+        let mut log = self.claim.selection.group.lock();
         if log.durable.quarantined {
             return false;
         }

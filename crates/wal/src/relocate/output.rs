@@ -12,13 +12,12 @@ use std::sync::atomic::Ordering::Relaxed;
 use bytes::Bytes;
 
 use super::source::{Checked, Source};
-use super::{BUFFER, Copied, Job, Pace, Rewrite};
+use super::{BUFFER, Claim, Copied, Job, Pace, Rewrite, name_of, temporary_path};
 use crate::digest::SLOT;
 use crate::disk::Traffic;
 use crate::extent::Located;
 use crate::file::{PAGE, SHORT_HEADERS_VERSION, VERSION, WalFile, seed_of};
 use crate::frame::{FrameType, Header, body_crc, frame_len, padding};
-use crate::group::Group;
 use crate::index::LogIndex;
 use crate::segment::{Name, is_segment};
 use crate::{Body, DiskSpaceLevel, EntryHeader, Shared, WalError, sealing};
@@ -35,7 +34,8 @@ const SYNC_REQUESTS: u64 = 2;
 pub struct Output<'a> {
     shared: &'a Shared,
     pace: &'a Pace<'a>,
-    group: Arc<Group>,
+    /// Its claim.
+    pub claim: Arc<Claim>,
     name: Name,
     path: PathBuf,
     salt: [u8; 16],
@@ -63,15 +63,15 @@ pub struct Output<'a> {
 impl<'a> Output<'a> {
     /// Begins the segment of a job, in memory.
     pub fn new(shared: &'a Shared, job: &Job, pace: &'a Pace<'a>) -> Self {
-        let Job { selection, state, number } = job;
-        let name = Name { group: selection.group.id, first: selection.first, number: *number };
+        let Job { claim, state } = job;
+        let (selection, name) = (&claim.selection, name_of(claim));
         let salt = (shared.options.salt)();
         let mut output = Self {
             shared,
             pace,
-            group: selection.group.clone(),
+            claim: claim.clone(),
             name,
-            path: shared.segment_dir.join(name.file_name() + ".new"),
+            path: temporary_path(shared, claim),
             salt,
             seed: seed_of(&salt),
             uses_short_headers: shared.uses_short_headers.load(Relaxed),
@@ -210,13 +210,13 @@ impl<'a> Output<'a> {
     pub fn finish(mut self) -> Result<Copied, WalError> {
         let file = self.file.take().map_or_else(|| self.create(), Ok)?;
         self.write(&file)?;
-        let Self { shared, group, name, path, mut index, from, has_new_bodies, .. } = self;
+        let Self { shared, claim, name, path, mut index, from, has_new_bodies, .. } = self;
         let origin = from.iter().map(|file| origin_of(shared, *file)).max().unwrap_or(0);
         sealing::seal_segment(&file, self.at, name.group, &mut index, origin)
             .map_err(WalError::io("write", &path))?;
         let rest = Traffic::in_pieces(file.len().next_multiple_of(PAGE) - self.submitted, 1);
         (self.pace)(Traffic { requests: rest.requests + SYNC_REQUESTS, ..rest })?;
-        Ok(Copied { group, name, file: file.on_demand(path), index, from, origin, has_new_bodies })
+        Ok(Copied { claim, name, file: file.on_demand(path), index, from, origin, has_new_bodies })
     }
 }
 

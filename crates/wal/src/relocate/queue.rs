@@ -5,12 +5,12 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::BUFFER;
+use super::{BUFFER, Claim};
 use crate::extent::{Extent, Located};
 use crate::file::WalFile;
 use crate::read::Failed;
 use crate::slots::SlotReader;
-use crate::{GroupId, Shared, WalError};
+use crate::{Shared, WalError};
 
 /// Two entries are read at once if at most this many bytes lie between them, which cost less than a request.
 const MAX_GAP: u64 = 32 << 10;
@@ -20,7 +20,7 @@ const BATCH_REQUESTS: usize = 32;
 
 /// The entries of one selection that are not taken yet.
 pub struct Cursor<'a> {
-    group: GroupId,
+    claim: &'a Claim,
     extents: std::slice::Iter<'a, (Arc<WalFile>, Extent)>,
     /// The reader of the current extent, and the index after that extent.
     slots: Option<(SlotReader<'a>, u64)>,
@@ -28,19 +28,24 @@ pub struct Cursor<'a> {
 }
 
 impl<'a> Cursor<'a> {
-    /// Begins with the entry at index `first` in these consecutive extents.
-    pub fn new(group: GroupId, extents: &'a [(Arc<WalFile>, Extent)], first: u64) -> Self {
-        Self { group, extents: extents.iter(), slots: None, index: first }
+    /// Begins with the first entry of the claim, which has these extents.
+    pub fn new(claim: &'a Claim, extents: &'a [(Arc<WalFile>, Extent)]) -> Self {
+        Self { claim, extents: extents.iter(), slots: None, index: claim.selection.first }
     }
 
     fn next(&mut self) -> Result<Option<Located>, Failed> {
+        if self.claim.is_revoked() {
+            return Ok(None);
+        }
         loop {
             if let Some((slots, _)) = self.slots.as_mut().filter(|(_, next)| self.index < *next) {
                 self.index += 1;
                 return slots.get(self.index - 1).map(Some);
             }
             let extent = self.extents.next();
-            self.slots = extent.map(|(file, it)| (SlotReader::new(self.group, file, it, None), it.next()));
+            self.slots = extent.map(|(file, it)| {
+                (SlotReader::new(self.claim.selection.group.id, file, it, None), it.next())
+            });
             if self.slots.is_none() {
                 return Ok(None);
             }
@@ -108,8 +113,8 @@ impl<'a> Queue<'a> {
     fn advance(&mut self, number: usize) -> Result<(), WalError> {
         let (cursor, next) = &mut self.cursors[number];
         *next = cursor
-            .next()
-            .map_err(Failed::into_error)
+            .claim
+            .excuse(cursor.next().map_err(Failed::into_error))
             .inspect_err(|error| self.shared.note_corruption(error))?;
         self.order.extend(next.map(|entry| Reverse((entry.file, entry.offset, number))));
         Ok(())

@@ -2,11 +2,12 @@
 //!
 //! Must never: select a part of a segment. Start-up drops what is left of a segment within which a newer one begins.
 
+use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
 use crate::extent::Extent;
-use crate::group::Group;
+use crate::group::{Durable, Group};
 use crate::segment;
 
 /// Consecutive entries of a group.
@@ -20,14 +21,42 @@ pub struct Selection {
 }
 
 impl Selection {
-    /// Selects the extents of `group` that are `wanted`. A new selection begins after each gap, and with a file that
-    /// would make it larger than `limit` bytes. A quarantined group has none.
-    pub fn all(group: &Arc<Group>, limit: u64, wanted: impl Fn(&Extent) -> bool) -> Vec<Self> {
-        let log = group.lock();
-        let first = log.durable.state.first_index();
-        let extents = log.durable.index.extents().filter(|extent| !log.durable.quarantined && wanted(extent));
+    /// Selects the extents of `group` in the WAL files up to `last` that are `wanted`. A new selection begins after each
+    /// gap, and with a file that would make it larger than `limit` bytes.
+    pub fn in_wal_files(
+        group: &Arc<Group>,
+        last: u64,
+        limit: u64,
+        wanted: impl Fn(&Extent) -> bool,
+    ) -> Vec<Self> {
+        let log = &group.lock().durable;
+        let extents = log.index.list().in_wal_files(0).take_while(|extent| extent.file <= last);
+        Self::divide(group, log, extents.filter(|extent| wanted(extent)), limit)
+    }
+
+    /// Selects each segment of `group` on its own.
+    pub fn segments(group: &Arc<Group>) -> Vec<Self> {
+        let log = &group.lock().durable;
+        Self::divide(group, log, log.index.list().in_segments(), 0)
+    }
+
+    /// Joins consecutive selections, if there are several.
+    pub fn join(parts: &[Self]) -> Option<Self> {
+        let [Self { group, first, .. }, _, ..] = parts else { return None };
+        let extents = parts.iter().flat_map(|part| part.extents.iter().cloned()).collect();
+        Some(Self { group: group.clone(), extents, first: *first })
+    }
+
+    /// A quarantined group has no selections.
+    fn divide<'a>(
+        group: &Arc<Group>,
+        log: &Durable,
+        extents: impl Iterator<Item = Cow<'a, Extent>>,
+        limit: u64,
+    ) -> Vec<Self> {
+        let first = log.state.first_index();
         let (mut selections, mut bytes): (Vec<Self>, u64) = (Vec::new(), 0);
-        for extent in extents {
+        for extent in extents.filter(|_| !log.quarantined) {
             let size = extent.live_size(&(first..u64::MAX)).frames;
             let continues = |last: &Extent| {
                 last.next() == extent.first && (last.file == extent.file || bytes + size <= limit)
@@ -80,6 +109,22 @@ impl Selection {
         is_live.then_some(self)
     }
 
+    /// Whether some of the entries were purged since, or their group was removed.
+    pub fn has_purged(&self) -> bool {
+        let log = &self.group.lock().durable;
+        self.first < log.state.first_index() || log.index.range().is_none()
+    }
+
+    /// Whether both have an entry at the same index.
+    pub fn overlaps(&self, other: &Self) -> bool {
+        self.first < other.next() && other.first < self.next()
+    }
+
+    /// Index of the first of the entries.
+    pub fn first(&self) -> u64 {
+        self.first
+    }
+
     /// Index after the last of the entries.
     pub fn next(&self) -> u64 {
         self.extents.last().map_or(self.first, Extent::next)
@@ -88,11 +133,6 @@ impl Selection {
     /// The file that holds the first of the entries.
     pub fn head(&self) -> u64 {
         self.extents.first().map_or(0, |extent| extent.file)
-    }
-
-    /// Whether the entries lie in more than one file.
-    pub fn spans_files(&self) -> bool {
-        self.extents.iter().any(|extent| extent.file != self.head())
     }
 
     /// The length of their frames.

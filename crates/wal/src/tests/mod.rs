@@ -2,6 +2,7 @@
 
 mod basics;
 mod caching;
+mod concurrency;
 mod copies;
 mod corruption;
 mod crashes;

@@ -431,7 +431,7 @@ fn a_slow_relocation_does_not_hold_up_the_end() {
     }
     seal(&wal);
     // Each segment takes the longest pause.
-    wal.set_disk_speed(DiskSpeed { bytes: u64::MAX, requests: 1 });
+    wal.set_disk_speed(DiskSpeed { bytes: u64::MAX, requests: 1, is_explicit: true });
     request_sorting(&wal);
     assert_eq!(receiver.recv().unwrap(), Step::Copied);
     let before = everything(&wal);

@@ -9,7 +9,8 @@ use super::manual_steps::Stopped;
 use super::support::*;
 use crate::disk::{Disk, MemoryDisk, Traffic};
 use crate::manifest::summaries;
-use crate::reclaim::Step;
+use crate::reclaim::{Step, Worker};
+use crate::relocate::{Job, Rank, Selection};
 use crate::{Activity, Clock, DiskSpeed, GroupId, Options, Sorting, Threads, Wal};
 
 const DIR: &str = "/wal";
@@ -60,7 +61,10 @@ impl Node {
     }
 
     fn sort(&self, after: Duration, expires_soon: fn(GroupId) -> bool) {
-        self.wal.sort(Some(Sorting { after, expires_soon: Arc::new(expires_soon) }));
+        self.wal.sort(Some(Sorting {
+            after,
+            retention: Arc::new(move |group| (!expires_soon(group)).then_some(Duration::MAX)),
+        }));
         self.wal.reclaim().unwrap();
     }
 
@@ -152,7 +156,7 @@ fn new_entries_wait_for_the_delay_and_those_from_before_the_start_do_not() {
 #[test]
 fn sorting_lags_while_the_flushes_need_the_disk_and_then_keeps_to_the_budget() {
     let node = Node::new(|_| {});
-    node.wal.set_disk_speed(DiskSpeed { bytes: 100_000, requests: 1000 });
+    node.wal.set_disk_speed(DiskSpeed { bytes: 100_000, requests: 1000, is_explicit: true });
     for _ in 0..3 {
         node.clock.sleep(Duration::from_secs(2));
         node.trickle(20, 100, |_| BATCH);
@@ -175,10 +179,10 @@ fn a_round_that_meets_an_overload_ends_after_a_file_and_the_next_one_continues()
     (0..3).for_each(|_| node.trickle(3, 20, |_| BATCH));
     let (before, shared) = (everything(&node.wal), &node.wal.inner.shared);
     let selections =
-        |group| crate::relocate::Selection::all(&node.wal.group(group).group, u64::MAX, |_| true);
-    let jobs = (0..3).flat_map(selections).zip(crate::file::FIRST_SEGMENT..);
-    let jobs: Vec<_> =
-        jobs.map(|(selection, number)| crate::relocate::Job { selection, state: None, number }).collect();
+        |group| Selection::in_wal_files(&node.wal.group(group).group, u64::MAX, u64::MAX, |_| true);
+    let claims =
+        (0..3).flat_map(selections).map(|it| shared.claims.add(it, Rank::Optional, &shared.next_segment));
+    let jobs: Vec<_> = claims.map(|claim| Job { claim: claim.unwrap(), state: None }).collect();
     node.disk.create_dir(&shared.segment_dir).unwrap();
     for output in crate::relocate::copy(shared, &jobs, &|_| Ok(()), &|| false, None).unwrap() {
         let copied = output.finish().unwrap();
@@ -256,4 +260,82 @@ fn the_summaries_of_deleted_segments_do_not_accumulate() {
     }
     let size = node.disk.metadata(&Path::new(DIR).join(summaries::FILE)).unwrap().size;
     assert!(size < 1500 * 120, "{size}");
+}
+
+#[test]
+fn a_long_backlog_is_sorted_from_the_newest_entries_with_the_longest_retention() {
+    let node = Node::new(|options| options.file_size = 128 << 10);
+    (0..12).for_each(|_| node.trickle(4, 25, |_| 1000));
+    let retention = Arc::new(|group| Some(Duration::from_hours(if group < 2 { 2 } else { 200 })));
+    node.wal.sort(Some(Sorting { after: Duration::ZERO, retention }));
+    assert!(node.wal.inner.workers().unwrap().sorter.lock().step().unwrap());
+    let sorted = |index| [0, 1, 2, 3].map(|group| node.wal.group(group).is_sorted(index));
+    assert_eq!((sorted(0), sorted(299)), ([false; 4], [false, false, true, true]));
+    node.wal.reclaim().unwrap();
+    assert_eq!((sorted(0), sorted(299)), ([true; 4], [true; 4]));
+    let before = everything(&node.wal);
+    assert_eq!(everything(&node.restart().wal), before);
+}
+
+/// Lets `work` run on 8 MiB of WAL files, of which large entries of group 0 are a little over half, with 2 MiB of
+/// spare space. Returns the most space that it has taken.
+fn temporary_space(work: impl FnOnce(&Node)) -> u64 {
+    let (watched, least) = (Arc::new(Mutex::new(MemoryDisk::default())), Arc::new(Mutex::new(u64::MAX)));
+    let (disk, seen) = (watched.clone(), least.clone());
+    let watch = move |_| {
+        let mut least = seen.lock().unwrap();
+        *least = disk.lock().unwrap().free_space().unwrap().min(*least);
+    };
+    let node = Node::new(|options| {
+        options.file_size = 256 << 10;
+        options.watch_reclaim = Some(Arc::new(watch));
+    });
+    *watched.lock().unwrap() = node.disk.clone();
+    (0..36).for_each(|_| node.trickle(5, 4, |group| if group == 0 { 33_000 } else { 6500 }));
+    while !node.wal.inner.shared.gauge.has_next_file() {
+        std::thread::yield_now();
+    }
+    let free = node.wal.inner.shared.gauge.reserve() + (2 << 20);
+    node.disk.set_free_space(Some(free));
+    work(&node);
+    free - *least.lock().unwrap()
+}
+
+#[test]
+fn sorting_takes_less_than_half_of_the_spare_space() {
+    let taken = temporary_space(|node| {
+        node.sort(Duration::ZERO, |_| false);
+        assert!((0..144).all(|index| node.wal.group(1).is_sorted(index)));
+    });
+    assert!((1..1 << 20).contains(&taken), "{taken}");
+}
+
+#[test]
+fn the_duplicates_of_compaction_do_not_use_up_the_spare_space() {
+    let taken = temporary_space(|node| {
+        for (group, index) in (1..5).flat_map(|group| (0..144).step_by(16).map(move |index| (group, index))) {
+            node.wal.rewrite(group, index..index + 16, &mut |_, _| None).unwrap();
+            node.wal.reclaim().unwrap();
+        }
+    });
+    assert!((1..2 << 20).contains(&taken), "{taken}");
+}
+
+#[test]
+fn a_step_of_the_reclaimer_visits_only_the_extents_that_have_changed() {
+    let visited = [4, 40].map(|rounds| {
+        let node = Node::new(|options| options.file_size = 64 << 10);
+        for _ in 0..rounds {
+            node.trickle(4, 10, |_| 500);
+            node.sort(Duration::ZERO, |_| false);
+        }
+        let visited = || node.wal.inner.workers().unwrap().catalog.lock().usage.totals.visited;
+        let before = visited();
+        node.trickle(4, 10, |_| 1000);
+        durably(|done| node.wal.group(0).purge(id(1, 14), 15, done));
+        node.wal.reclaim().unwrap();
+        assert_eq!(node.wal.stats().segments, 4 * rounds - 1);
+        visited() - before
+    });
+    assert_eq!(visited[0], visited[1]);
 }

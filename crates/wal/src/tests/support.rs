@@ -117,7 +117,7 @@ pub fn seal(wal: &Wal) {
 /// Requests that all scattered entries are sorted at once, into segments with short headers.
 pub fn request_sorting(wal: &Wal) {
     wal.use_short_headers();
-    wal.sort(Some(Sorting { after: Duration::ZERO, expires_soon: Arc::new(|_| false) }));
+    wal.sort(Some(Sorting { after: Duration::ZERO, retention: Arc::new(|_| Some(Duration::MAX)) }));
 }
 
 /// Begins a new file, and erases all earlier ones.

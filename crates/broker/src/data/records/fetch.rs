@@ -326,7 +326,13 @@ fn is_ahead(request: &ReadRequest, outcome: &ReadOutcome) -> bool {
 async fn read_in_time(partition: &Arc<LivePartition>, request: &ReadRequest) -> Result<Slice, ReadError> {
     let isolation =
         if request.read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-    let read = partition.consume(request.offset, request.max_bytes, request.at_least_one_batch, isolation);
+    let read = partition.consume(
+        request.offset,
+        request.max_bytes,
+        request.at_least_one_batch,
+        isolation,
+        request.older_until,
+    );
     if request.offset >= partition.local_log_start_offset() {
         return read.await;
     }
