@@ -6,12 +6,13 @@
 use std::error::Error;
 use std::fs;
 use std::path::Path;
-use std::sync::mpsc;
-use std::time::Instant;
+use std::sync::{Arc, mpsc};
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use chronik_util::blocking::processor_time;
 use chronik_wal::disk::{Access, Disk, LocalDisk};
-use chronik_wal::{Entry, LogId, Options, Threads, Wal};
+use chronik_wal::{Entry, LogId, Options, Sorting, Threads, Wal};
 use rustix::time::{ClockId, clock_gettime};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
@@ -20,6 +21,8 @@ const USAGE: &str = "usage: wal_cost DIR COMMAND
   write GROUPS ENTRY_BYTES ENTRIES_PER_FLUSH MB   append to the groups in turn
   read STEP                                       read every STEPth group, from the disk and then again
   index GROUPS ENTRIES_PER_FILE FILES             write files of empty entries, as large an index as full files have
+  sort MEMORY_MB                                  sort all entries, with an empty page cache and buffers of this size
+  reclaim GROUPS SEGMENTS                         write segments, and measure a step of the reclaimer among them
   open                                            start with an empty page cache";
 const FETCH_BYTES: usize = 1 << 20;
 
@@ -64,6 +67,8 @@ fn main() -> Result<()> {
                 Ok(())
             })
         }
+        ("sort", &[megabytes]) => sort(dir, megabytes),
+        ("reclaim", &[groups, segments]) => reclaim(dir, groups, segments),
         ("open", []) => {
             drop_cache(dir)?;
             let before = Usage::now()?;
@@ -91,6 +96,7 @@ fn flush(wal: &Wal, groups: impl Iterator<Item = u64>, body: &Bytes) -> Result<(
         let id = LogId { term: 1, leader: 1, index: log.state().next_index() };
         let entry = Entry { id, kind: 0, count: 16, base: 0, body: body.clone().into() };
         log.append_quietly(vec![entry], Box::new(drop))?;
+        log.save_committed(id)?;
     }
     let (sender, receiver) = mpsc::channel();
     wal.group(0).settle(Box::new(move |result| drop(sender.send(result))))?;
@@ -111,6 +117,49 @@ fn read(wal: &Wal, step: usize) -> Result<u64> {
         positions.retain(|(log, next)| *next < log.state().next_index());
     }
     Ok(bytes)
+}
+
+fn sort(dir: &Path, megabytes: u64) -> Result<()> {
+    let options = Options {
+        threads: Threads::Writer,
+        relocation_bytes: megabytes << 20,
+        open_segments: 8192,
+        ..Options::default()
+    };
+    let wal = Wal::open(dir, options)?.0;
+    drop_cache(dir)?;
+    wal.use_short_headers();
+    wal.sort(Some(Sorting { after: Duration::ZERO, retention: Arc::new(|_| Some(Duration::MAX)) }));
+    measure("sort", || {
+        Ok(wal.reclaim().map(|()| wal.groups().iter().map(|id| wal.group(*id).bytes(0..u64::MAX)).sum())?)
+    })?;
+    let requests: u64 = wal.disk_costs().map(|(_, cost)| cost.traffic.requests).sum();
+    println!("{} segments, about {requests} requests", wal.stats().segments);
+    Ok(())
+}
+
+/// Each step follows a purge that ends one segment. With these sizes, no segments are merged.
+fn reclaim(dir: &Path, groups: u64, segments: u64) -> Result<()> {
+    const STEPS: u64 = 100;
+    let wal = Wal::open(dir, Options { threads: Threads::Writer, ..Options::with_file_size(0) })?.0;
+    for _ in 0..segments / groups {
+        flush(&wal, 0..groups, &Bytes::from(vec![7; 2048]))?;
+        let erasure = wal.erasure(wal.tail_file());
+        while !wal.erase(erasure) {
+            wal.reclaim()?;
+        }
+    }
+    let (count, mut took) = (wal.stats().segments, Vec::new());
+    for group in 0..STEPS.min(groups) {
+        wal.group(group).purge(LogId { term: 1, leader: 1, index: 0 }, 16, Box::new(drop))?;
+        flush(&wal, 0..0, &Bytes::new())?;
+        let before = processor_time();
+        wal.reclaim()?;
+        took.push(processor_time().saturating_sub(before));
+    }
+    took.sort();
+    println!("{count} segments: {:.2?} of CPU time for the median step", took[took.len() / 2]);
+    Ok(())
 }
 
 fn drop_cache(dir: &Path) -> Result<()> {

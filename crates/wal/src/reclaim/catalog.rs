@@ -38,7 +38,15 @@ impl Catalog {
             usage.add_segment(segment.name.number);
             unmerged.insert(segment.name.group);
         }
-        Self { manifest: Manifest::new(&shared.dir), shared, usage, unsettled: true, unmerged, undeleted: Vec::new(), summaries }
+        Self {
+            manifest: Manifest::new(&shared.dir),
+            shared,
+            usage,
+            unsettled: true,
+            unmerged,
+            undeleted: Vec::new(),
+            summaries,
+        }
     }
 
     /// Tries again to delete the failed copies.

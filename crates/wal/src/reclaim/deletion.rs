@@ -55,14 +55,8 @@ impl Reclaimer {
         if usage.quarantined.is_empty() && self.is_dir(&self.aside()) {
             self.disk().remove_dir(&self.aside()).map_err(WalError::io("delete", &self.aside()))?;
         }
-        let is_over = |file: &&Arc<WalFile>| {
-            usage.holders_of(file.seq).movable_groups == 0 && self.shared.claims.release_file(file.seq, None)
-        };
-        let over = usage.files.iter().take_while(is_over).count();
-        // Files that stay only for their states have nothing to relocate, so they leave the usage too.
-        let mut dead: Vec<_> = usage.files.drain(..over).collect();
-        dead.truncate(self.shared.deletable_files(&dead));
-        for file in dead {
+        let is_released = |file: &Arc<WalFile>| self.shared.claims.release_file(file.seq, None);
+        for file in usage.take_dead_files(&self.shared).into_iter().take_while(is_released) {
             file.retain();
             self.release_file(&file, !usage.quarantined.is_empty() && file.seq < self.begun)?;
             self.sync(&self.dir)?;

@@ -88,14 +88,16 @@ impl<'a> Relocation<'a> {
             copied.retain(|segment| !segment.claim.is_revoked());
             let numbers = copied.iter().map(|segment| segment.name.number).collect();
             let has_moved = catalog.install(copied)?;
- installed = numbers;
+            installed = numbers;
             // The reclaimer repeats and reports a failed update, for which it may first have to free space.
             let _ = catalog.update_manifest();
             Ok(has_moved)
         });
         let (shared, was_revoked) = (self.shared, self.is_empty());
         self.catalog.lock().unmerged.extend(self.claims.iter().map(|claim| claim.selection.group.id));
-        let failed = self.claims.extract_if(.., |claim| !installed.contains(&claim.number) && (moved.is_err() || claim.is_revoked()));
+        let failed = self.claims.extract_if(.., |claim| {
+            !installed.contains(&claim.number) && (moved.is_err() || claim.is_revoked())
+        });
         let undeleted: Vec<_> = failed.filter(|claim| relocate::discard(shared, claim).is_err()).collect();
         self.catalog.lock().undeleted.extend(undeleted);
         moved.or_else(|error| if was_revoked { Ok(false) } else { Err(error) })

@@ -277,7 +277,7 @@ fn a_long_backlog_is_sorted_from_the_newest_entries_with_the_longest_retention()
     assert_eq!(everything(&node.restart().wal), before);
 }
 
-/// Lets `work` run on 8 MiB of WAL files, of which large entries of group 0 are a little over half, with 2 MiB of
+/// Lets `work` run on 23 MiB of WAL files, of which large entries of group 0 are a little over half, with 8 MiB of
 /// spare space. Returns the most space that it has taken.
 fn temporary_space(work: impl FnOnce(&Node)) -> u64 {
     let (watched, least) = (Arc::new(Mutex::new(MemoryDisk::default())), Arc::new(Mutex::new(u64::MAX)));
@@ -287,15 +287,15 @@ fn temporary_space(work: impl FnOnce(&Node)) -> u64 {
         *least = disk.lock().unwrap().free_space().unwrap().min(*least);
     };
     let node = Node::new(|options| {
-        options.file_size = 256 << 10;
+        options.file_size = 1 << 20;
         options.watch_reclaim = Some(Arc::new(watch));
     });
     *watched.lock().unwrap() = node.disk.clone();
-    (0..36).for_each(|_| node.trickle(5, 4, |group| if group == 0 { 33_000 } else { 6500 }));
+    (0..24).for_each(|_| node.trickle(5, 6, |group| if group == 0 { 92_000 } else { 19_000 }));
     while !node.wal.inner.shared.gauge.has_next_file() {
         std::thread::yield_now();
     }
-    let free = node.wal.inner.shared.gauge.reserve() + (2 << 20);
+    let free = node.wal.inner.shared.gauge.reserve() + (8 << 20);
     node.disk.set_free_space(Some(free));
     work(&node);
     free - *least.lock().unwrap()
@@ -307,18 +307,18 @@ fn sorting_takes_less_than_half_of_the_spare_space() {
         node.sort(Duration::ZERO, |_| false);
         assert!((0..144).all(|index| node.wal.group(1).is_sorted(index)));
     });
-    assert!((1..1 << 20).contains(&taken), "{taken}");
+    assert!((1..4 << 20).contains(&taken), "{taken}");
 }
 
 #[test]
 fn the_duplicates_of_compaction_do_not_use_up_the_spare_space() {
     let taken = temporary_space(|node| {
-        for (group, index) in (1..5).flat_map(|group| (0..144).step_by(16).map(move |index| (group, index))) {
-            node.wal.rewrite(group, index..index + 16, &mut |_, _| None).unwrap();
+        for (group, index) in (1..5).flat_map(|group| (0..144).step_by(24).map(move |index| (group, index))) {
+            node.wal.rewrite(group, index..index + 24, &mut |_, _| None).unwrap();
             node.wal.reclaim().unwrap();
         }
     });
-    assert!((1..2 << 20).contains(&taken), "{taken}");
+    assert!((1..8 << 20).contains(&taken), "{taken}");
 }
 
 #[test]

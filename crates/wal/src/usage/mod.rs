@@ -131,22 +131,25 @@ impl Usage {
         self.files.iter().map(describe).collect()
     }
 
-    /// The length of the files that wait for their deletion.
-    pub fn deletable_bytes(&self) -> u64 {
-        let empty = self.files.iter().take_while(|file| self.holders_of(file.seq).movable_groups == 0);
-        empty.chain(self.dead_segments.iter().map(|segment| &segment.file)).map(|file| file.len()).sum()
+    /// Removes the oldest WAL files as long as nothing in them is live, and returns those that can be deleted. The others
+    /// stay for their states.
+    pub fn take_dead_files(&mut self, shared: &Shared) -> Vec<Arc<WalFile>> {
+        let count =
+            self.files.iter().take_while(|file| self.holders_of(file.seq).movable_groups == 0).count();
+        let mut dead: Vec<_> = self.files.drain(..count).collect();
+        dead.truncate(shared.deletable_files(&dead));
+        dead
     }
 
     /// The live entries in a sealed WAL file.
-    pub fn holders_of(&self, file: u64) -> Holders {
+    fn holders_of(&self, file: u64) -> Holders {
         self.holders.get(&file).copied().unwrap_or_default()
     }
 }
 
-/// The bytes of segments whose entries also lie in those of the WAL `files` that cannot be deleted yet. An estimate,
-/// since a merged segment has older entries too.
+/// The bytes of segments whose entries also lie in these WAL files. An estimate, since a merged segment has
+/// older entries too.
 pub fn duplicated_bytes(shared: &Shared, files: &[FileUse]) -> u64 {
-    let Some(oldest) = files.iter().position(|file| file.groups > 0) else { return 0 };
-    let dead = files[oldest..].iter().map(FileUse::dead).sum();
-    shared.segments.read().bytes_since(files[oldest].seq).min(dead)
+    let copied = files.first().map_or(0, |oldest| shared.segments.read().bytes_since(oldest.seq));
+    copied.min(files.iter().map(FileUse::dead).sum())
 }

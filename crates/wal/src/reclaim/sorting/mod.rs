@@ -165,8 +165,11 @@ impl Sorter {
         if !is_requested && self.catalog.lock().unmerged.is_empty() {
             return Ok(false);
         }
-        let usage = self.catalog.lock().usage.update(&shared);
-        let (files, tail, deletable) = (usage.file_uses(), usage.tail, usage.deletable_bytes());
+        let mut usage = self.catalog.lock().usage.update(&shared);
+        let dead_segments: u64 = usage.dead_segments.iter().map(|segment| segment.file.len()).sum();
+        let deletable =
+            dead_segments + usage.take_dead_files(&shared).iter().map(|file| file.len()).sum::<u64>();
+        let (files, tail) = (usage.file_uses(), usage.tail);
         // It would keep the space of the files that are deleted during the round.
         drop(usage);
         let budget = (shared.spare_for_segments() / SPACE_PARTS).saturating_sub(deletable);
@@ -262,7 +265,7 @@ impl Sorter {
             return Some(Round::Scattered(survey, 0, last));
         }
         let pays = policy::is_worth_emptying(files, backlog + duplicated, survey.expiring);
-        limits.last_of(files.iter().filter(|file| pays && file.groups > 0)).map(Round::Whole)
+        limits.last_of(files.iter()).filter(|_| pays).map(Round::Whole)
     }
 
     /// How much of the `budget` may become duplicates, beside those that exist.
