@@ -89,7 +89,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk free"
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its fullest volume free"
           next: "shorten the retention of topics, move partitions away, or add disk space"
 
       - alert: ChronikDiskLow
@@ -98,8 +98,26 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk free"
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its fullest volume free"
           next: "chronikctl node list -o wide; chronikctl topic list"
+
+      - alert: ChronikVolumeFaulty
+        expr: chronik_volume_state{state!="healthy"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The volume {{ $labels.volume }} of {{ $labels.instance }} has the state {{ $labels.state }}"
+          next: "chronikctl health; check the mount, the disk and the kernel log"
+
+      - alert: ChronikSegmentVolumeFull
+        expr: chronik_volume_space_level{volume="segments"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The segment volume of {{ $labels.instance }} is nearly full, so its WAL volume fills up"
+          next: "shorten the retention of topics, move partitions away, or enlarge the volume"
 
       - alert: ChronikCertificateExpiring
         expr: chronik_admin_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -179,7 +197,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has a stalled or slow disk or a blocked thread, or cannot reach a port of another node"
+          summary: "{{ $labels.instance }} has a stalled, slow or unreadable disk or a blocked thread, or cannot reach a port of another node"
           next: "chronikctl health"
 
       - alert: ChronikLoginsFail

@@ -110,8 +110,9 @@ def test_the_advertised_address_can_be_given_after_the_start(tmp_path):
         cluster.close()
 
 
-def test_a_removed_node_rejoins_only_as_another_instance_and_keeps_its_files(topic):
-    settings = {"auto_join": True, "rejoin_after_removal": True, "instance_id": "first"}
+@pytest.mark.parametrize("storage", [{"segment_dir": "records"}, pytest.param({}, marks=pytest.mark.slow)])
+def test_a_removed_node_rejoins_only_as_another_instance_and_keeps_its_files(topic, storage):
+    settings = {"auto_join": True, "rejoin_after_removal": True, "instance_id": "first", "cluster.storage": storage}
     with clusters.Cluster(4, node_class=ProbedNode, settings=settings) as cluster:
         load = checker.filled(cluster, checker.create(cluster, topic, 4), 4, 1 << 16)
         fourth = cluster.node(4)
@@ -131,6 +132,7 @@ def test_a_removed_node_rejoins_only_as_another_instance_and_keeps_its_files(top
         cluster.wait_settled()
         assert (fourth.data / "removed-1/identity.json").read_text() == identity
         assert any((fourth.data / "removed-1/wal").iterdir())
+        assert (fourth.directory / "records/removed-1/WAL_ID").exists() == bool(storage)
         assert checker.verify(load) == sum(load.sent)
 
 

@@ -26,6 +26,8 @@ FAULTS = [
     ("RecordsRefused", "chronik_records_refused", ZERO, ONE),
     ("DiskFull", "chronik_disk_free_bytes", "16x30", "16x25 4x5"),
     ("DiskLow", "chronik_disk_free_bytes", "16x30", "14x30"),
+    ("VolumeFaulty", 'chronik_volume_state state="failed"', GONE, ONE),
+    ("SegmentVolumeFull", 'chronik_volume_space_level volume="segments"', ZERO, ONE),
     ("CertificateExpiring", "chronik_admin_certificate_expiry_timestamp_seconds", f"{15 * 86400}x30", f"{13 * 86400}x30"),
     ("FollowerBehind", "chronik_raft_follower_lag_ms", "59000x30", "61000x30"),
     ("LeadershipUnsteady", "chronik_raft_current_term", "1x25 2x5", RISING),

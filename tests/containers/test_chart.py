@@ -33,7 +33,7 @@ ALL_OPTIONS = {
     "prometheusRule": {"enabled": True, "labels": {"release": "prometheus"}},
     "serviceAccount": {"create": True, "annotations": {"example.com/role": "backups"}},
     "existingSecret": "keys",
-    "persistence": {"size": "1.5Ti", "storageClass": "fast", "whenScaled": "Delete"},
+    "persistence": {"size": "1.5Ti", "storageClass": "fast", "whenScaled": "Delete", "segments": {"enabled": True}},
     "rack": {"podLabel": "example.com/rack"},
     "tls": {"secretName": "tls"},
     "nodeTls": {"secretName": "node-tls", "required": False},
@@ -180,7 +180,18 @@ def test_all_options_are_accepted(api):
 
 
 def with_data_volume(pod):
-    return pod | {"volumes": [*pod["volumes"], {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
+    claims = [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in ("data", "segments")]
+    return pod | {"volumes": [*pod["volumes"], *claims]}
+
+
+def test_the_segments_get_a_volume_only_on_request():
+    def render(values):
+        return run(TOOLS / "helm", "template", CHART, "--show-only", "templates/statefulset.yaml", "--set", values)
+
+    assert "segments" not in render("replicas=3") + render("persistence.segments=null")
+    text = render("persistence.segments.enabled=true,persistence.segments.size=2Ti")
+    assert re.findall(r"storage: (\w+)", text) == ["20Gi", "2Ti"]
+    assert re.search(r"(?s)CHRONIK_SEGMENT_DIR\s+value: (\S+)\n.*name: segments, mountPath: \1}", text)
 
 
 @pytest.mark.parametrize(

@@ -50,8 +50,8 @@ use super::voters::VoterSelector;
 use super::{MetadataLog, ProposalError, expiry_ms, now_ms};
 use chronik_config::settings;
 use chronik_metadata::{
-    Broker, BrokerId, Command, DeletedTopic, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest,
-    Operation, OperationKind, OperationResult, OperationState, Partition, Replica, TopicDefaults,
+    Broker, BrokerId, Command, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest, Operation,
+    OperationKind, OperationResult, OperationState, Partition, Replica, TopicDefaults,
 };
 use chronik_planner::{Goal, Plan};
 use chronik_raft::liveness::Liveness;
@@ -222,16 +222,10 @@ impl Controller {
         Ok(())
     }
 
-    /// Permanently deletes soft-deleted topics whose undelete window has expired or whose disk space is
-    /// needed.
+    /// Permanently deletes soft-deleted topics whose undelete window has expired.
     async fn purge_deleted_topics(&mut self, image: &MetadataImage) -> Result<(), ProposalError> {
         let oldest_ms = expiry_ms().saturating_sub_unsigned(self.undelete_within.as_millis() as u64);
-        let is_short = |replica: Replica| self.liveness.room(replica.broker) != DiskSpaceLevel::Ample;
-        let is_due = |deleted: &DeletedTopic| {
-            deleted.at_ms <= oldest_ms
-                || deleted.topic.partitions.iter().flat_map(Partition::members).any(is_short)
-        };
-        let due = image.deleted_topics().iter().filter(|(_, deleted)| is_due(deleted));
+        let due = image.deleted_topics().iter().filter(|(_, deleted)| deleted.at_ms <= oldest_ms);
         let topics: BTreeMap<Uuid, i64> = due.map(|(id, deleted)| (*id, deleted.at_ms)).collect();
         if topics.is_empty() {
             return Ok(());

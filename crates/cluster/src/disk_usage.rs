@@ -22,7 +22,7 @@ impl JsonCall for DiskUsageRequest {
     type Reply = DiskUsage;
 }
 
-/// The disk of a node's WAL, in bytes.
+/// The volume that keeps a node's old records, in bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskUsage {
     /// The usage at which the node rejects records.
@@ -54,7 +54,8 @@ pub async fn local(groups: &Groups, image: &MetadataImage) -> Option<DiskUsage> 
         let mut immovable = if deleted.is_empty() { vec![METADATA_GROUP] } else { wal.groups() };
         immovable.retain(|group| *group == METADATA_GROUP || deleted.contains(group));
         let logs: u64 = immovable.into_iter().map(|group| wal.group(group).bytes(0..u64::MAX)).sum();
-        let fixed = used.saturating_sub(stats.disk_bytes + stats.segment_bytes).saturating_add(logs);
+        let files = if wal.segment_volume().is_some() { 0 } else { stats.disk_bytes };
+        let fixed = used.saturating_sub(files + stats.segment_bytes).saturating_add(logs);
         Some(DiskUsage { capacity, used, fixed })
     };
     tokio::time::timeout(TIMEOUT, blocking::run(measure)).await.ok()?.flatten()

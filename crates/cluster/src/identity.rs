@@ -153,7 +153,7 @@ pub enum IdentityError {
     },
     /// The WAL that belongs to this identity is gone.
     #[error(
-        "{path} says that node {node} is a member of its cluster, but the WAL in {wal} is empty: restore the WAL, or start with an empty data directory, so that the node rejoins and copies its data from the other nodes"
+        "{path} says that node {node} is a member of its cluster, but the WAL in {wal} is empty: mount its volume, or restore the WAL. Only if it is permanently lost, start with an empty data directory, so that the node rejoins and copies its data from the other nodes"
     )]
     WalLost {
         /// The identity file.
@@ -165,7 +165,7 @@ pub enum IdentityError {
     },
     /// The identity that belongs to the WAL is gone.
     #[error(
-        "the WAL in {wal} belongs to a member of a cluster, but {path} is missing: restore it from a copy, or empty the WAL's directory too, so that the node rejoins and copies its data from the other nodes"
+        "the WAL in {wal} belongs to a member of a cluster, but {path} is missing: mount its volume, or restore it from a copy. Only if it is permanently lost and other nodes have the data, empty the WAL's directory too, so that the node rejoins and copies its data from the other nodes"
     )]
     IdentityLost {
         /// The identity file.

@@ -1,6 +1,7 @@
 //! Leadership transfers. Where this node is a non-preferred leader, it transfers leadership back once the
 //! preferred leader has been up for a while. While this node is drained or [demoted](crate::demotion), its disk
-//! is nearly full, or its `wal` port is cut off, it transfers all its leaderships, the metadata group last.
+//! is nearly full, its segment volume is unreadable, or its `wal` port is cut off, it transfers all its leaderships,
+//! the metadata group last.
 //!
 //! Must never: touch a partition that is being moved, or leave one without a leader (see [`Group::hand_over`]).
 //!

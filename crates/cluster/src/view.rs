@@ -12,7 +12,6 @@ use chronik_metadata::{
 use chronik_planner::{Goal, Move, Plan};
 use chronik_raft::RaftNodeId;
 use chronik_raft::liveness::Liveness;
-use chronik_wal::DiskSpaceLevel;
 
 /// The replication factor of internal topics, once there are as many brokers.
 const INTERNAL_REPLICATION: usize = 3;
@@ -35,16 +34,13 @@ pub fn replica(id: RaftNodeId) -> Replica {
 pub struct Condition {
     /// Whether the broker is believed to be up.
     pub alive: bool,
-    /// Whether its disk is low on space.
+    /// Whether one of its volumes is low on space or cannot be written.
     pub full: bool,
 }
 
 /// Returns the condition of each broker, as this node knows it.
 pub fn condition(liveness: &Liveness) -> impl Fn(BrokerId) -> Condition {
-    |broker| Condition {
-        alive: liveness.is_alive(broker),
-        full: liveness.room(broker) != DiskSpaceLevel::Ample,
-    }
+    |broker| Condition { alive: liveness.is_alive(broker), full: !liveness.accepts_replicas(broker) }
 }
 
 /// Returns the registered brokers, for the planner.

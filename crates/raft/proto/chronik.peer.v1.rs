@@ -467,6 +467,16 @@ pub struct Condition {
     pub bulk_suspects: ::prost::alloc::vec::Vec<i32>,
     #[prost(message, optional, tag = "10")]
     pub performance: ::core::option::Option<Performance>,
+    /// Absent if the segments are on the WAL's volume, and up to 2.5.
+    #[prost(message, optional, tag = "11")]
+    pub segment_volume: ::core::option::Option<VolumeHealth>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct VolumeHealth {
+    #[prost(enumeration = "VolumeState", tag = "1")]
+    pub state: i32,
+    #[prost(enumeration = "DiskSpaceLevel", tag = "2")]
+    pub level: i32,
 }
 /// How well a node does as a leader. A higher layer measures and judges this.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -537,6 +547,41 @@ pub struct Header {
     pub key: ::prost::alloc::string::String,
     #[prost(string, tag = "2")]
     pub value: ::prost::alloc::string::String,
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum VolumeState {
+    Healthy = 0,
+    ReadOnly = 1,
+    Stalled = 2,
+    Failed = 3,
+    Unmounted = 4,
+}
+impl VolumeState {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Healthy => "VOLUME_STATE_HEALTHY",
+            Self::ReadOnly => "VOLUME_STATE_READ_ONLY",
+            Self::Stalled => "VOLUME_STATE_STALLED",
+            Self::Failed => "VOLUME_STATE_FAILED",
+            Self::Unmounted => "VOLUME_STATE_UNMOUNTED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "VOLUME_STATE_HEALTHY" => Some(Self::Healthy),
+            "VOLUME_STATE_READ_ONLY" => Some(Self::ReadOnly),
+            "VOLUME_STATE_STALLED" => Some(Self::Stalled),
+            "VOLUME_STATE_FAILED" => Some(Self::Failed),
+            "VOLUME_STATE_UNMOUNTED" => Some(Self::Unmounted),
+            _ => None,
+        }
+    }
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

@@ -33,7 +33,7 @@ pub(crate) const LATENCIES_PER_ELECTION: u32 = 6;
 impl Timing {
     /// How long a disk, a stream or a group may complete nothing before that counts as a fault. Healthy disks pause
     /// too, so a short election timeout does not shorten it.
-    pub(crate) fn progress_timeout(self) -> Duration {
+    pub fn progress_timeout(self) -> Duration {
         (self.election * 4).max(Duration::from_secs(2))
     }
 

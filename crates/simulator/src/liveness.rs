@@ -19,6 +19,8 @@ use crate::clients::{Clients, patient};
 use crate::cluster::{Cluster, STEP};
 use crate::drive::STALLED;
 use crate::nemesis::{Fault, Nemesis};
+use crate::network::MachineId;
+use crate::volumes;
 
 /// The faults of a round, with their weights.
 const FAULTS: [(Fault, u32); 11] = [
@@ -34,6 +36,10 @@ const FAULTS: [(Fault, u32); 11] = [
     (Fault::PowerCut, 1),
     (Fault::Freeze, 1),
 ];
+
+/// The faults of most rounds on machines with two volumes.
+const VOLUME_FAULTS: [(Fault, u32); 3] =
+    [(Fault::VolumeFails, 8), (Fault::DiskStalls, 1), (Fault::DiskIsFull, 1)];
 
 /// How long a fault lasts, with weights. In the longer time, leaderships would return to a preferred leader.
 const DURATIONS: [(Duration, u32); 2] = [(Duration::from_secs(12), 7), (LONG, 1)];
@@ -168,7 +174,9 @@ impl<'a> Check<'a> {
         let mut others = self.clusters[which].members();
         others.retain(|id| *id != faulty);
         let other = others[self.random.random_range(0..others.len())];
-        let fault = self.choose(&FAULTS);
+        let hits_volume =
+            self.clusters[which].machines[&faulty].has_second_volume() && self.random.random_ratio(3, 4);
+        let fault = self.choose(if hits_volume { &VOLUME_FAULTS[..] } else { &FAULTS });
         let is_source_silent =
             which + 1 < self.clusters.len() && matches!(fault, Fault::Freeze | Fault::PowerCut);
         let time = if is_source_silent { LONG } else { self.choose(&DURATIONS) };
@@ -179,7 +187,17 @@ impl<'a> Check<'a> {
         self.clients.keep(operator::intervene(client, faulty));
         self.clients.progress.reset();
         self.pass(time)?;
+        self.check_volume(which, faulty, topic)?;
         self.clients.progress.idle().pop().map_or(Ok(()), |idle| Err(self.finding(&idle)))
+    }
+
+    fn check_volume(&mut self, which: usize, node: MachineId, topic: &Topic) -> Result<(), String> {
+        let Some(volume) = self.clusters[which].machines[&node].faulty_volume() else { return Ok(()) };
+        let mut session = self.clients.session_in(self.clusters[which], "operator".into());
+        let health = self.wait_for(async move { patient::query_health(&mut session).await })?;
+        let (health, leaders) =
+            (health.ok_or_else(|| self.finding("health is unknown"))?, self.leaders(which)?);
+        volumes::judge((node, volume), &health, &leaders, topic.name).map_err(|what| self.finding(&what))
     }
 
     fn choose<T: Copy>(&mut self, weighted: &[(T, u32)]) -> T {

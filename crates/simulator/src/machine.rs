@@ -12,7 +12,7 @@ use std::time::Duration;
 use chronik_broker::last_lines::LastLines;
 use chronik_broker::{Host, Node, StartError, start};
 use chronik_cluster::identity::IdentityError;
-use chronik_config::{Advertised, Formation, NodeConfig, Peer};
+use chronik_config::{Advertised, Formation, NodeConfig, Peer, settings};
 use chronik_kafka::{Limits, Server};
 use chronik_util::clock::NodeClock;
 use chronik_util::{DEFAULT_LISTENER, HostPort, clock};
@@ -25,12 +25,13 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use crate::damage::read_wal;
+use crate::damage::{SECOND_VOLUME, WAL_DIR, read_wal};
 use crate::dns::{RAFT_PORT, WAL_PORT};
 use crate::drive::Drive;
 use crate::link::{self, Uplink};
 use crate::network::{MachineId, Network};
 use crate::store::SharedStore;
+use crate::volumes::FaultyVolume;
 use crate::{errors, system};
 
 /// How long the service manager waits before it starts a process again.
@@ -47,6 +48,8 @@ pub struct Machine {
     has_rotted: bool,
     /// Whether the disk has been full, has rejected writes, or comes from a snapshot.
     has_had_disk_fault: Cell<bool>,
+    /// This fault outlasts a restart.
+    faulty_volume: Option<FaultyVolume>,
     process: Option<Process>,
     /// How often the machine was started.
     life: u64,
@@ -173,6 +176,7 @@ impl Machine {
             disk: MemoryDisk::default(),
             has_rotted: false,
             has_had_disk_fault: Cell::new(false),
+            faulty_volume: None,
             process: None,
             life: 0,
             starts_at: None,
@@ -271,6 +275,7 @@ impl Machine {
         }
         self.starts_at = None;
         self.life += 1;
+        self.set_faulty_volume(self.faulty_volume);
         let starts_with_loss = read_wal(&self.disk).is_ok_and(|(_, recovered)| recovered.has_lost_writes);
         self.network.power_on(self.id, self.life);
         self.node_clock = Arc::default();
@@ -398,6 +403,27 @@ impl Machine {
         self.disk.fail_after(changes);
     }
 
+    /// Whether the segments have a volume of their own.
+    pub fn has_second_volume(&self) -> bool {
+        self.config.get(&settings::SEGMENT_DIR).is_some()
+    }
+
+    pub fn faulty_volume(&self) -> Option<FaultyVolume> {
+        self.faulty_volume
+    }
+
+    /// Mounts both volumes, if the machine has two, and gives at most one of them a fault.
+    pub fn set_faulty_volume(&mut self, faulty: Option<FaultyVolume>) {
+        if !self.has_second_volume() {
+            return;
+        }
+        self.faulty_volume = faulty;
+        self.has_had_disk_fault.update(|before| before || faulty.is_some());
+        for dir in [WAL_DIR, SECOND_VOLUME] {
+            self.disk.set_volume(dir.as_ref(), faulty.filter(|it| it.0 == dir).map(|it| it.1));
+        }
+    }
+
     /// Fills the disk until `free` bytes are left. `None` frees it again.
     pub fn set_free_space(&self, free: Option<u64>) {
         self.has_had_disk_fault.update(|before| before || free.is_some());
@@ -477,6 +503,9 @@ impl Machine {
 /// so whatever they have open stays open in this process.
 fn discard(disk: &MemoryDisk) {
     disk.fail_after(u64::MAX);
+    for dir in [WAL_DIR, SECOND_VOLUME] {
+        disk.set_volume(dir.as_ref(), None);
+    }
     let mut directories = vec![PathBuf::from("/")];
     while let Some(directory) = directories.pop() {
         for path in disk.list(&directory).unwrap_or_default().iter().map(|name| directory.join(name)) {

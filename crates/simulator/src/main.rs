@@ -59,6 +59,7 @@ mod sweep;
 mod system;
 mod trace;
 mod verdicts;
+mod volumes;
 
 use std::fs::File;
 use std::panic;

@@ -15,7 +15,6 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
-use crate::activity;
 use crate::cluster::Cluster;
 use crate::damage::{DATA_DIR, Damage, Region, WAL_DIR, add_leftovers, read_wal, segments, wal_files};
 use crate::dns::{Dns, RAFT_PORT, WAL_PORT};
@@ -23,6 +22,7 @@ use crate::drive::STALLED;
 use crate::machine::Machine;
 use crate::network::{Delays, Direction, Flow, MachineId, Network};
 use crate::parts::{Part, Parts};
+use crate::{activity, volumes};
 
 /// The kinds of faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
@@ -69,6 +69,8 @@ pub enum Fault {
     DiskStalls,
     /// Another process fills a disk, or nearly.
     DiskIsFull,
+    /// One of two volumes is dead, hung, full, read-only or unmounted.
+    VolumeFails,
     /// A sector of a disk is corrupt, or holds what belongs elsewhere.
     DiskRots,
     /// A WAL file or segment is removed, shortened, zeroed or corrupted, while the node runs or after it is killed.
@@ -113,7 +115,7 @@ impl Fault {
             Self::SlowNetwork => Part::SlowNetwork,
             Self::DateJumps => Part::DateJumps,
             Self::ClockDrifts => Part::ClockDrift,
-            Self::DiskFails => Part::FailingDisks,
+            Self::DiskFails | Self::VolumeFails => Part::FailingDisks,
             Self::SlowDisk | Self::DiskStalls => Part::SlowDisks,
             Self::DiskIsFull => Part::FullDisks,
             Self::DiskRots | Self::FileIsDamaged | Self::DiskIsRestored => Part::DamagedDisks,
@@ -218,6 +220,7 @@ enum End {
     SpeedUpNetwork,
     SpeedUpDisk(MachineId),
     FreeDisk(MachineId),
+    RepairVolume(MachineId),
     /// All machines lose their power, for this long.
     CutPower(Duration),
 }
@@ -245,6 +248,7 @@ impl Nemesis {
 
     /// Draws only the faults of these parts. The `favoured` one replaces three of four.
     pub fn limit_to(&mut self, parts: &Parts, favoured: Option<Fault>, most_nodes: usize) {
+        self.faults.extend(parts.has(Part::SecondVolume).then_some((Fault::VolumeFails, 10)));
         self.faults.retain(|(fault, _)| parts.has(fault.part()));
         (self.favoured, self.most_nodes) = (favoured, most_nodes);
     }
@@ -478,6 +482,12 @@ impl Nemesis {
                 on(&[one], &mut |machine| machine.set_free_space(Some(free)));
                 self.ends.push((back, End::FreeDisk(one)));
             }
+            Fault::VolumeFails => {
+                let (dir, fault) = volumes::FAULTS[self.random.random_range(0..volumes::FAULTS.len())];
+                details = format!(" [{dir} {fault:?}]");
+                on(&[one], &mut |machine| machine.set_faulty_volume(Some((dir, fault))));
+                self.ends.push((back, End::RepairVolume(one)));
+            }
             Fault::DiskRots => on(&[one], &mut |machine| drop(machine.rot())),
             Fault::FileIsDamaged => details = self.damage_file(cluster, one, back).unwrap_or_default(),
             Fault::DiskIsRestored => {
@@ -643,6 +653,11 @@ fn repair(cluster: &mut Cluster, end: End) {
             }
         }
         End::FreeDisk(id) => cluster.machines[&id].set_free_space(None),
+        End::RepairVolume(id) => {
+            if let Some(machine) = cluster.machines.get_mut(&id) {
+                machine.set_faulty_volume(None);
+            }
+        }
         End::CutPower(time) => {
             for machine in cluster.machines.values_mut() {
                 machine.cut_power();

@@ -122,7 +122,7 @@ pub enum Part {
     SmallBuffers,
     /// The disk budget is the smallest possible
     DiskBudget,
-    /// The segments have their own directory
+    /// The segments have their own volume. Either volume fails in liveness rounds, and with `failing-disks`
     SecondVolume,
     /// Replicas are compared every few seconds
     Scrub,

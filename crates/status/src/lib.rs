@@ -41,7 +41,7 @@ pub use merged::{MergedReport, NodeReports};
 pub use messages::{
     ArchiveReport, ClocksBehindReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport,
     LimitReport, LinkReadiness, LinkReport, NodeReport, NodeReportRequest, NoticeReport, RaftGroupReport,
-    ShareGroupReport, StuckGroupReport, TokenKeysReport,
+    ShareGroupReport, StuckGroupReport, TokenKeysReport, VolumeReport,
 };
 pub use rates::Rates;
 pub use since::Since;

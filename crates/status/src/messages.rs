@@ -39,6 +39,23 @@ pub struct LimitReport {
     pub is_reached: bool,
 }
 
+/// One of a node's volumes.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct VolumeReport {
+    /// Whether it holds the WAL files, rather than the segments.
+    #[prost(bool, tag = "1")]
+    pub has_wal: bool,
+    /// The node's directory on it.
+    #[prost(string, tag = "2")]
+    pub path: String,
+    /// Its free bytes.
+    #[prost(uint64, optional, tag = "3")]
+    pub free: Option<u64>,
+    /// Its size in bytes.
+    #[prost(uint64, optional, tag = "4")]
+    pub total: Option<u64>,
+}
+
 /// The report of one node.
 #[derive(Clone, PartialEq, Message)]
 pub struct NodeReport {
@@ -72,12 +89,15 @@ pub struct NodeReport {
     /// The average rates of the partitions that this node leads and that are written repeatedly.
     #[prost(message, repeated, tag = "151")]
     pub flows: Vec<FlowReport>,
-    /// Free bytes of the file system that the WAL is on.
+    /// Free bytes of the fullest file system of the WAL and its segments.
     #[prost(uint64, optional, tag = "7")]
     pub disk_free: Option<u64>,
     /// Size of that file system, in bytes.
     #[prost(uint64, optional, tag = "8")]
     pub disk_total: Option<u64>,
+    /// The volumes, if there are several.
+    #[prost(message, repeated, tag = "170")]
+    pub volumes: Vec<VolumeReport>,
     /// Bytes of record batches sent to consumers since its process started.
     #[prost(uint64, optional, tag = "22")]
     pub bytes_out: Option<u64>,

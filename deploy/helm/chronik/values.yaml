@@ -37,6 +37,12 @@ persistence:
   storageClass: ""
   # What happens to a pod's volume after a scale-down: Retain or Delete. With Delete, `kubectl scale` destroys data.
   whenScaled: Retain
+  # A second volume for older records. The first then holds only the WAL files, and can be small and fast.
+  # docs/setup/kubernetes.md describes how to add it to an existing release.
+  segments:
+    enabled: false
+    size: 100Gi
+    storageClass: ""
 
 rack:
   # The pod label whose value is the node's rack; empty for none. Kubernetes 1.35 and later copy this one from the pod's node.

@@ -137,7 +137,7 @@ pub struct NodeView {
         deserialize_with = "decimal::option::deserialize"
     )]
     pub wal_bytes: Option<u64>,
-    /// Free bytes of the file system that the WAL is on.
+    /// Free bytes of the fullest file system of the WAL and its segments.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",

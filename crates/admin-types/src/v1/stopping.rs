@@ -36,7 +36,7 @@ pub struct CanStop {
     pub alive: bool,
     /// What would happen, or what is not known; worst first, and empty if it may be stopped. The codes are
     /// `no_metadata_leader`, `leaderless_partitions`, `under_min_isr_partitions`, `records_refused`, `moving_partitions`,
-    /// `coordinators_unavailable`, `operation_running`, `node_down`, `node_impaired` and `node_silent`.
+    /// `coordinators_unavailable`, `operation_running`, `node_down`, `node_impaired`, `volume_impaired` and `node_silent`.
     pub reasons: Vec<Finding>,
     /// The other nodes that must stay up while it is stopped: without any one of them, the metadata or a
     /// partition would have no leader. Any one node outside this list may also fail.

@@ -140,7 +140,7 @@ families! {
     WAL_RELOCATED: Counter "chronik_wal_relocated_bytes_total" [], "Bytes written to segments by sorting, reclaiming, compaction and erasure";
     WAL_CACHE: Gauge "chronik_wal_cache_bytes" [], "Bytes that count towards the limits of the cache of recent records";
     WAL_FSYNC: Histogram "chronik_wal_fsync_seconds" [], "Duration of WAL flushes to disk, in seconds";
-    DISK_FREE: Gauge "chronik_disk_free_bytes" [], "Bytes available to this node on the file systems of the WAL and its segments";
+    DISK_FREE: Gauge "chronik_disk_free_bytes" [], "Bytes available to this node on the fullest file system of the WAL and its segments";
     DISK_BYTES: Counter "chronik_disk_background_bytes_total" ["activity"],
         "Bytes that work other than the WAL's flushes has read from the disk or written to it";
     DISK_REQUESTS: Counter "chronik_disk_background_requests_total" ["activity"],
@@ -149,7 +149,15 @@ families! {
         "Milliseconds of pauses that the disk budget has demanded of an activity";
     RECORDS_REFUSED: Gauge "chronik_records_refused" [],
         "1 while this node rejects records because its disk is nearly full, otherwise 0";
-    DISK_TOTAL: Gauge "chronik_disk_total_bytes" [], "Size of the file systems of the WAL and its segments in bytes";
+    DISK_TOTAL: Gauge "chronik_disk_total_bytes" [], "Size of the fullest file system of the WAL and its segments in bytes";
+    VOLUME_FREE: Gauge "chronik_volume_free_bytes" ["volume"],
+        "Bytes available to this node on the volume wal, and on segments if that is another one";
+    VOLUME_TOTAL: Gauge "chronik_volume_total_bytes" ["volume"],
+        "Size of a volume in bytes";
+    VOLUME_LEVEL: Gauge "chronik_volume_space_level" ["volume"],
+        "0 if a volume has ample space, 1 if it is nearly full, 2 if only its reserve is left";
+    VOLUME_STATE: Gauge "chronik_volume_state" ["volume", "state"],
+        "1 for the state of a volume: healthy, read_only, stalled, failed or unmounted";
     CERTIFICATE_EXPIRES: Gauge "chronik_admin_certificate_expiry_timestamp_seconds" [],
         "Earliest expiry time of this node's TLS certificates, in seconds since the Unix epoch; absent without TLS";
     ADMIN_REFUSED: Counter "chronik_admin_requests_refused_total" ["status"],
@@ -181,7 +189,7 @@ families! {
         "Bytes of record batches that were appended to partitions led by this node";
     CONSUMED: Counter "chronik_records_consumed_bytes_total" [], "Bytes of record batches that this node sent to consumers";
     IMPAIRED: Gauge "chronik_node_impaired" [],
-        "1 if this node has a stalled or slow disk or a blocked thread, or cannot reach a port of a running node";
+        "1 if this node has a stalled, slow or unreadable disk or a blocked thread, or cannot reach a port of a running node";
     FINDING: Gauge "chronik_health_finding" ["code", "severity"],
         "1 for each current finding of chronikctl health, as this node sees the cluster; other nodes are polled once a minute";
     LIMIT_USED: Gauge "chronik_limit_used" ["limit"], "The amount in use of a limit of this node or of the cluster";

@@ -18,5 +18,5 @@ pub use rendering::{metrics_text, render_metrics};
 pub use snapshot::{
     ArchiveMetrics, DiskActivity, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, LinkMetrics,
     MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, TaskMetrics,
-    WalMetrics,
+    VolumeMetrics, WalMetrics,
 };

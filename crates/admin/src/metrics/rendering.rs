@@ -126,6 +126,12 @@ impl MetricsSnapshot {
         sheet.each(&table::DISK_PAUSE, activities().map(|(name, it)| (name, it.pause.as_millis() as u64)))?;
         sheet.one(&table::RECORDS_REFUSED, self.records_refused.map(u64::from))?;
         sheet.one(&table::DISK_TOTAL, self.disk_total_bytes)?;
+        let volumes = || self.volumes.iter().map(|it| ([it.name.to_owned()], it));
+        sheet.each(&table::VOLUME_FREE, volumes().filter_map(|(name, it)| Some((name, it.free_bytes?))))?;
+        sheet.each(&table::VOLUME_TOTAL, volumes().filter_map(|(name, it)| Some((name, it.total_bytes?))))?;
+        sheet.each(&table::VOLUME_LEVEL, volumes().map(|(name, it)| (name, it.space_level)))?;
+        sheet
+            .each(&table::VOLUME_STATE, volumes().map(|([name], it)| ([name, it.state.to_owned()], 1_u64)))?;
         let expires = self.certificate_expires.and_then(|at| u64::try_from(at).ok());
         sheet.one(&table::CERTIFICATE_EXPIRES, expires)?;
         let refused = self.admin_refused.iter().map(|(status, count)| ([status.to_string()], *count));

@@ -63,12 +63,14 @@ pub struct MetricsSnapshot {
     pub archive: Option<ArchiveMetrics>,
     /// The cluster links.
     pub links: Vec<LinkMetrics>,
-    /// Bytes that are free for this node on the file system of the WAL.
+    /// Bytes that are free for this node on its fullest volume.
     pub disk_free_bytes: Option<u64>,
     /// Whether this node takes no records because its disk is nearly full.
     pub records_refused: Option<bool>,
-    /// Size of the file system of the WAL, in bytes.
+    /// Size of the fullest volume, in bytes.
     pub disk_total_bytes: Option<u64>,
+    /// Each volume.
+    pub volumes: Vec<VolumeMetrics>,
     /// Bytes of record batches that were committed while this node led their partitions, since it started.
     pub appended_bytes: Option<u64>,
     /// Whether this node has found a fault in its disk, its threads or its streams.
@@ -302,4 +304,19 @@ pub struct TaskMetrics {
     pub success_age: Option<Duration>,
     /// Its failed passes and panics.
     pub failures: u64,
+}
+
+/// One volume of a node.
+#[derive(Debug, Clone, Copy)]
+pub struct VolumeMetrics {
+    /// Its label.
+    pub name: &'static str,
+    /// The label of its state.
+    pub state: &'static str,
+    /// From 0 for ample space to 2 for none but the reserve.
+    pub space_level: u64,
+    /// The bytes that are free for this node.
+    pub free_bytes: Option<u64>,
+    /// Its size in bytes.
+    pub total_bytes: Option<u64>,
 }

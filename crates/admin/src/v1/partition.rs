@@ -21,7 +21,7 @@ use crate::route::{ACCEPTED_OR_DRY_RUN, Backend, Route};
 /// The operations on partitions.
 pub trait PartitionAdmin {
     /// Transfers the leadership of a partition. Problems: `not_a_replica` (422), `not_in_sync`, `node_down`,
-    /// `node_drained`, `node_demoted` (409), `leaderless`, `transfer_failed` (503).
+    /// `node_drained`, `node_demoted`, `volume_impaired` (409), `leaderless`, `transfer_failed` (503).
     fn transfer_leader(
         &self,
         topic: String,

@@ -69,7 +69,7 @@ impl Backend for Node {
     }
 
     fn replicates_to(&self, broker: i32) -> bool {
-        self.context.replicates(self.context.id(), broker)
+        self.context.replicates(self.context.id(), broker) && self.context.liveness.can_read_segments(broker)
     }
 
     fn authorizer(&self) -> Option<Arc<Authorizer>> {

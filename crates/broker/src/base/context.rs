@@ -218,11 +218,14 @@ impl Context {
         (is_tiered(topic) && self.config.object_store.is_some()).then_some(Retention { ms, bytes })
     }
 
-    /// Whether records that are deleted from a partition now can be undeleted for a while: all its disks must
-    /// have space for them.
+    /// Whether records that are deleted from a partition now can be undeleted for a while: the volumes of its
+    /// segments must have space for them.
     pub(crate) fn keeps_deleted_records(&self, group: GroupId) -> bool {
         let image = self.metadata.image();
-        let has_room = |replica: Replica| self.liveness.room(replica.broker) == DiskSpaceLevel::Ample;
+        let has_room = |Replica { broker, .. }| {
+            let segments = self.liveness.segment_volume(broker).map(|volume| volume.level);
+            segments.unwrap_or_else(|| self.liveness.room(broker)) == DiskSpaceLevel::Ample
+        };
         self.config.upkeep.undelete_within.is_some()
             && image.level() >= UNDELETE_RECORDS_LEVEL
             && image.partition(group).is_some_and(|(_, _, partition)| partition.members().all(has_room))
@@ -235,8 +238,7 @@ impl Context {
 
     /// The brokers that get new partitions only if no others are left: those that are down, or whose disks are nearly full.
     pub(crate) fn unavailable(&self) -> BTreeSet<BrokerId> {
-        let is_fit =
-            |b: &BrokerId| self.liveness.is_alive(*b) && self.liveness.room(*b) == DiskSpaceLevel::Ample;
+        let is_fit = |b: &BrokerId| self.liveness.is_alive(*b) && self.liveness.accepts_replicas(*b);
         self.metadata.image().brokers().keys().copied().filter(|b| !is_fit(b)).collect()
     }
 }

@@ -139,6 +139,12 @@ impl Maintenance {
         let partitions = worklist.due(is_due).into_iter().filter_map(|partition| partition.group());
         tried.retain(|group, _| self.context.groups.get(*group).is_some());
         for group in partitions.chain(self.context.groups.get(METADATA_GROUP)) {
+            // A purge reads the log, and an error would stop the replica.
+            if !self.context.liveness.can_read_segments(self.context.id())
+                && group.log().bytes_on(chronik_wal::VolumeKind::Segments) > 0
+            {
+                continue;
+            }
             let beginning = match group.id() {
                 METADATA_GROUP if group.log().damaged_entry().is_some() => Some((tail, None)),
                 METADATA_GROUP => tail.checked_sub(1).map(|file| (file, None)),

@@ -92,6 +92,14 @@ impl Placement {
         };
         if from != to {
             transferee.check()?;
+            if !self.context.liveness.can_read_segments(to) {
+                let detail = format!("node {to} cannot read its segment volume");
+                return Err(conflict(
+                    "volume_impaired",
+                    detail,
+                    "choose another replica, or see chronikctl health",
+                ));
+            }
             if self.context.liveness.is_demoted(to) {
                 let detail = format!("node {to} is or recently was slow: leaderships are kept away from it");
                 let hint = "choose another replica, or see chronikctl health for when it may lead again";

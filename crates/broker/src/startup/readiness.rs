@@ -60,12 +60,13 @@ async fn next_fault(context: &Context) -> &'static str {
     }
 }
 
-/// Describes what keeps this node from storing records.
+/// Describes what keeps this node from storing or serving records.
 fn fault(context: &Context) -> Option<&'static str> {
     let (me, liveness) = (context.id(), &context.liveness);
     match (liveness.impairment(me), liveness.room(me)) {
         (Some(Impairment::DiskStalled), _) => Some("the disk is stalled"),
         (Some(Impairment::ThreadBlocked), _) => Some("a thread is blocked"),
+        (Some(Impairment::SegmentsUnreadable), _) => Some("the segment volume cannot be read"),
         (_, DiskSpaceLevel::Full) => Some("the disk is full"),
         // A partition accepts records only while a majority of its replicas has ample space.
         (_, DiskSpaceLevel::Low) => Some("the disk is nearly full"),

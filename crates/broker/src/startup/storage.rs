@@ -90,6 +90,7 @@ pub(super) fn read_wal(config: &NodeConfig, options: Options) -> Result<(Wal, Re
         file_size: config.wal_file_size,
         leader_cache_bytes: config.get(&settings::LEADER_CACHE_BYTES),
         segment_dir: config.get(&settings::SEGMENT_DIR).map(Into::into),
+        stall_timeout: super::member::timing(config).progress_timeout(),
         ..options
     };
     Wal::read(&config.wal_dir, options)

@@ -37,6 +37,8 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct Memory {
     /// This node's measurements of the last day.
     pub(super) hour: Mutex<Hour>,
+    /// The volume whose free space they have.
+    pub(super) fullest: Mutex<super::volumes::FullestVolume>,
     /// Since when the cluster has been as it is.
     pub(super) since: Mutex<Since>,
     /// The groups that are unavailable.

@@ -39,6 +39,9 @@ impl StatusService {
     fn read_counters(&self) -> Reading {
         let usage = machine::usage();
         let disk = self.context.groups.wal().disk_space().ok();
+        if let Some(disk) = disk {
+            self.past.fullest.lock().note(disk.volume);
+        }
         Reading {
             uptime_ms: self.uptime_ms(Instant::now()),
             now_ms: now_ms(),

@@ -92,6 +92,7 @@ impl StatusService {
             disk_free_bytes: disk.map(|disk| disk.free),
             records_refused: Some(!self.context.has_room()),
             disk_total_bytes: disk.map(|disk| disk.total),
+            volumes: self.volume_metrics(),
             appended_bytes: Some(self.context.partitions.appended_bytes()),
             is_impaired: self.context.liveness.conditions().get(&self.context.id()).map(|own| {
                 own.impairment.is_some() || !own.bulk_cuts.is_empty() || !own.control_cuts.is_empty()

@@ -22,6 +22,7 @@ mod storage;
 mod summary;
 mod tasks;
 mod traffic;
+mod volumes;
 mod write_rates;
 
 use std::collections::HashMap;
@@ -315,7 +316,8 @@ impl StatusService {
         if !request.without_groups {
             self.report_groups(request, &mut of_groups);
             of_groups.flows = self.bursts.lock().report(self.uptime_ms(Instant::now()));
-            of_groups.disk_growth = disk_forecast::growth(&self.past.hour.lock().report(self.context.id()));
+            of_groups.disk_growth = disk_forecast::growth(&self.past.hour.lock().report(self.context.id()))
+                .filter(|_| self.past.fullest.lock().allows_forecast());
         }
         NodeReport {
             node: self.context.id(),
@@ -328,6 +330,7 @@ impl StatusService {
             sorting_overdue_ms: backlog.overdue.as_millis() as u64,
             disk_free: disk.map(|disk| disk.free),
             disk_total: disk.map(|disk| disk.total),
+            volumes: self.volume_reports(),
             bytes_out: Some(self.ports.traffic.records_bytes()),
             produce_p50_us: latencies.produce_p50,
             produce_p99_us: latencies.produce_p99,

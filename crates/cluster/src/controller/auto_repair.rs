@@ -6,7 +6,7 @@ use std::time::Duration;
 use chronik_metadata::{Broker, BrokerId, MetadataImage, OperationKind, REPAIR_LEVEL};
 use chronik_planner::Goal;
 use chronik_raft::GroupId;
-use chronik_wal::DiskSpaceLevel;
+use chronik_wal::VolumeState;
 use tokio::time::Instant;
 
 use super::{Controller, MoveSlots, PROPOSAL_TIMEOUT};
@@ -63,7 +63,10 @@ impl Controller {
         let contact = |&Broker { id, drained, .. }: &Broker| match () {
             () if !liveness.is_alive(id) => Contact::Missing,
             () if id != liveness.me() && !liveness.is_reachable(id) => Contact::Indirect,
-            () if drained || liveness.room(id) != DiskSpaceLevel::Ample => Contact::Unfit,
+            () if liveness.segment_volume(id).is_some_and(|it| it.state != VolumeState::Healthy) => {
+                Contact::FaultyVolume
+            }
+            () if drained || !liveness.accepts_replicas(id) => Contact::Unfit,
             () if liveness.is_fit(id) => Contact::Usable,
             () => Contact::Unfit,
         };

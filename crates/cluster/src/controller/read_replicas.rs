@@ -2,7 +2,6 @@
 
 use chronik_metadata::{Command, MetadataImage};
 use chronik_raft::GroupId;
-use chronik_wal::DiskSpaceLevel;
 use tracing::info;
 
 use super::{Controller, PROPOSAL_TIMEOUT};
@@ -18,7 +17,7 @@ impl Controller {
         generation: u64,
     ) -> Result<(), ProposalError> {
         let mut available = self.alive(image);
-        available.retain(|broker| self.liveness.room(*broker) == DiskSpaceLevel::Ample);
+        available.retain(|broker| self.liveness.accepts_replicas(*broker));
         let state = (generation, available);
         if self.read_replicas_placed.as_ref() == Some(&state) {
             return Ok(());

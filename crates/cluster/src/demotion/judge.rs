@@ -184,7 +184,7 @@ fn slow_disk(Sample { own, peers, .. }: &Sample) -> Option<Evidence> {
         Impairment::DiskStalled => {
             compare(Cause::Stall, |node| node.flush_wait).filter(|it| it.peers < it.own / STALL_FACTOR)
         }
-        Impairment::ThreadBlocked => None,
+        Impairment::ThreadBlocked | Impairment::SegmentsUnreadable => None,
     }
 }
 

@@ -159,7 +159,8 @@ pub(super) fn cancellable(task: &Task, facts: &Facts, select: impl Fn(&Partition
 pub(super) fn stalled(task: &Task, facts: &Facts) -> Vec<GroupId> {
     let is_unfit = |id| {
         let presence = facts.presences.of(id);
-        presence.contact == Contact::Unfit && presence.unchanged >= facts.policy.notice()
+        matches!(presence.contact, Contact::Unfit | Contact::FaultyVolume)
+            && presence.unchanged >= facts.policy.notice()
     };
     cancellable(task, facts, |p| destinations(p).any(is_unfit))
 }

@@ -27,6 +27,15 @@ pub(crate) enum Contact {
     Indirect,
     /// Neither the observer nor the nodes that it reaches hear it.
     Missing,
+    /// It is reachable, but its segment volume does not work.
+    FaultyVolume,
+}
+
+impl Contact {
+    /// Whether the node's replicas are rebuilt elsewhere if this lasts.
+    fn is_outage(self) -> bool {
+        matches!(self, Self::Missing | Self::FaultyVolume)
+    }
 }
 
 /// The recent past of one node.
@@ -58,11 +67,11 @@ impl Presences {
         now: Instant,
     ) {
         let gap = self.observed.replace(now).map_or(Duration::ZERO, |last| (now - last).min(MAX_GAP));
-        let next = |(id, contact)| {
+        let next = |(id, contact): (BrokerId, Contact)| {
             let last = self.of(id);
             let (gap, unchanged) =
                 if contact == last.contact { (gap, last.unchanged + gap) } else { Default::default() };
-            let (uptime, downtime) = if contact == Contact::Missing {
+            let (uptime, downtime) = if contact.is_outage() {
                 (Duration::ZERO, last.downtime + gap)
             } else {
                 (last.uptime + gap, last.downtime.saturating_sub(gap))
@@ -76,13 +85,14 @@ impl Presences {
         self.nodes.get(&id).copied().unwrap_or_default()
     }
 
+    /// Whether the node, or the volume with its segments, is missing.
     pub(super) fn is_missing(&self, id: BrokerId) -> bool {
-        self.of(id).contact == Contact::Missing
+        self.of(id).contact.is_outage()
     }
 
     /// Whether automatic repair has stopped waiting for the node.
     pub(crate) fn has_failed(&self, id: BrokerId, policy: &Policy) -> bool {
-        policy.is_enabled && self.is_missing(id) && self.of(id).downtime >= policy.after
+        policy.is_enabled && self.of(id).contact == Contact::Missing && self.of(id).downtime >= policy.after
     }
 
     /// For how long the node has been usable without a break.

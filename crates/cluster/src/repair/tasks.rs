@@ -64,6 +64,8 @@ pub(crate) struct Task {
     pub(super) guard: Option<Guard>,
     /// Whether an operator would expect it, so that health should say why it waits.
     pub(super) explains_waiting: bool,
+    /// Whether the node runs, but its segment volume does not work.
+    pub(super) has_faulty_volume: bool,
 }
 
 impl Task {
@@ -122,7 +124,7 @@ fn kind(broker: &Broker, readers: &BTreeMap<BrokerId, u64>, facts: &Facts) -> Op
     let lacks_readers = |rack| image.brokers_in(rack).any(|peer| count(peer.id) > count(broker.id) + 1);
     match image.repair_phase(broker.id) {
         Some(RepairPhase::Rebuilding) => Some(Kind::Rebuild),
-        _ if matches!(presence.contact, Contact::Missing | Contact::Indirect) => {
+        _ if matches!(presence.contact, Contact::Missing | Contact::Indirect | Contact::FaultyVolume) => {
             let has_lasted = presence.unchanged >= RESTART.min(policy.notice());
             (has_lasted && image.replicas_on(broker.id).next().is_some()).then_some(Kind::Rebuild)
         }
@@ -158,5 +160,14 @@ fn task(node: BrokerId, kind: Kind, is_running: bool, facts: &Facts) -> Task {
         Kind::Spread | Kind::Refill => policy.is_enabled,
         Kind::Balance => false,
     };
-    Task { node, kind, is_running, delay, guard: None, explains_waiting: is_expected || is_running }
+    let has_faulty_volume = presence.contact == Contact::FaultyVolume;
+    Task {
+        node,
+        kind,
+        is_running,
+        delay,
+        has_faulty_volume,
+        guard: None,
+        explains_waiting: is_expected || is_running,
+    }
 }

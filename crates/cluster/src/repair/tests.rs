@@ -450,3 +450,13 @@ fn a_node_that_dies_while_it_is_copied_to_is_rebuilt_elsewhere() {
     world.keep(1, Missing, 110);
     assert_eq!(brokers_of(world.image.partition(1).unwrap().2.target()), [4, 2, 3]);
 }
+
+#[test]
+fn the_replicas_on_a_faulty_volume_are_rebuilt_after_the_countdown() {
+    let mut world = World::new("aaaa");
+    world.keep(1, Contact::FaultyVolume, 100);
+    assert_eq!(world.held(), [10, 10, 10, 0]);
+    world.pass(1000);
+    assert_eq!(world.held(), [0, 10, 10, 10]);
+    assert!(world.records[0].contains("its segment volume has not worked"), "{:?}", world.records);
+}

@@ -33,7 +33,7 @@ fn nodes(ids: &[BrokerId]) -> String {
 
 /// An operator ends the wait of a rebuild that is due by removing its node. Until then, the node may still return.
 fn next_command(task: &Task) -> String {
-    let is_due = task.kind == Kind::Rebuild && task.delay.is_zero();
+    let is_due = task.kind == Kind::Rebuild && task.delay.is_zero() && !task.has_faulty_volume;
     if is_due { format!("remove-node {} --force", task.node) } else { "node list -o wide".into() }
 }
 
@@ -84,7 +84,9 @@ pub(super) fn blocked(task: &Task, plan: &Relocations, facts: &Facts) -> Option<
     let next = match plan.blocked.keys().next()? {
         Obstacle::Racks => next_command(task),
         Obstacle::DiskSpace | Obstacle::NoBroker => "add-node --help".into(),
-        Obstacle::OutOfSync if task.kind == Kind::Rebuild => "recover --help".into(),
+        Obstacle::OutOfSync if task.kind == Kind::Rebuild && !task.has_faulty_volume => {
+            "recover --help".into()
+        }
         Obstacle::Pinned => "rebalance".into(),
         Obstacle::OutOfSync | Obstacle::Drained => "node list -o wide".into(),
         Obstacle::Busy => "partition list --state moving".into(),
@@ -98,6 +100,7 @@ pub(super) fn started(task: &Task, plan: &Relocations, facts: &Facts) -> String 
     let presence = facts.presences.of(task.node);
     let lasted = duration(presence.unchanged.as_secs());
     let evidence = match task.kind {
+        Kind::Rebuild if task.has_faulty_volume => format!("its segment volume has not worked for {lasted}"),
         Kind::Rebuild if presence.unchanged < presence.downtime => {
             format!("no node has heard it for {lasted}, and it was missing shortly before")
         }

@@ -134,7 +134,7 @@ pub trait Backend:
     /// Waits until this node knows all metadata that was committed before the call. Resolves with `false` if
     /// that cannot be confirmed now.
     fn confirm_metadata(&self) -> impl Future<Output = bool> + Send + 'static;
-    /// Whether the broker receives the entries of the partitions that this node leads.
+    /// Whether the broker receives the entries of the partitions that this node leads, and can serve older ones.
     fn replicates_to(&self, broker: i32) -> bool;
     /// Returns the authorizer that applies the access control lists. `None`: the lists are not applied, and
     /// every client may do everything. Called for every request, so it must be cheap.

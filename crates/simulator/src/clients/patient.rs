@@ -65,7 +65,8 @@ async fn wait(
     Vec::new()
 }
 
-async fn query_health(session: &mut Session) -> Option<HealthReport> {
+/// The health as any node reports it.
+pub async fn query_health(session: &mut Session) -> Option<HealthReport> {
     let (_, endpoint, _) = session.connect(None)?;
     session.call(&endpoint, health).await?
 }

@@ -6,7 +6,6 @@ use chronik_admin_types::v1::{
     Finding, HealthReport, NodeView, PartitionState, PartitionView, Severity, Verdict,
 };
 use chronik_admin_types::{NodeState, OperationView};
-use chronik_config::HealthLimits;
 use chronik_metadata::{GroupId, LOSS_REPORTED_MS, METADATA_GROUP};
 use chronik_util::CommandLine;
 
@@ -27,6 +26,7 @@ use super::read_replicas::about_read_replicas;
 use super::tasks::about_tasks;
 use super::tolerance::about_tolerance;
 use super::transactions::about_transactions;
+use super::volumes::{about_free_space, about_volume_faults, with_volumes};
 use crate::ClusterSnapshot;
 
 /// Objects named in a finding.
@@ -44,6 +44,7 @@ pub fn health(
 ) -> HealthReport {
     let mut findings = Findings::default();
     about_metadata(&mut findings, snapshot);
+    about_volume_faults(&mut findings, snapshot);
     about_tolerance(&mut findings, snapshot);
     about_progress(&mut findings, snapshot);
     about_partitions(&mut findings, snapshot, partitions);
@@ -367,7 +368,7 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     findings.add(
         "records_refused",
         Severity::Critical,
-        rejecting.map(|(node, _)| format!("node {node}")).collect(),
+        rejecting.map(|(node, _)| with_volumes(snapshot, *node, |it| it.has_wal)).collect(),
         |n| {
             format!(
                 "{n} rejecting records because the disk is full: delete topics or records, shorten the \
@@ -377,7 +378,7 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
         "topic list",
     );
     about_the_archive(findings, snapshot);
-    about_disks(findings, snapshot.limits, &members().collect::<Vec<_>>());
+    about_free_space(findings, snapshot, &members().collect::<Vec<_>>());
     about_clocks(findings, snapshot);
     let expires_within =
         |n: &NodeView, ms: i64| n.certificate_expires_ms.is_some_and(|at| at < snapshot.taken_at_ms + ms);
@@ -424,31 +425,6 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     let next = drained.first().map(|n| format!("node undrain {}", n.node_id)).unwrap_or_default();
     let message = |n: &str| format!("{n} drained: no partition leaders are placed there");
     findings.add("node_drained", Severity::Info, named(drained), message, &next);
-}
-
-fn about_disks(findings: &mut Findings, limits: HealthLimits, members: &[&NodeView]) {
-    let HealthLimits { disk_low_percent, disk_full_percent } = limits;
-    let less = |node: &NodeView, percent: u8| {
-        node.disk_free_bytes
-            .zip(node.disk_total_bytes)
-            .is_some_and(|(free, total)| u128::from(free) * 100 < u128::from(total) * u128::from(percent))
-    };
-    let (full, not_full): (Vec<_>, Vec<_>) =
-        members.iter().copied().partition(|n| less(n, disk_full_percent));
-    findings.add_listed(
-        "disk_full",
-        Severity::Critical,
-        named(full),
-        |n| format!("{n} with less than {disk_full_percent} % of the disk free"),
-        "node list -o wide",
-    );
-    findings.add_listed(
-        "disk_low",
-        Severity::Warning,
-        named(not_full.into_iter().filter(|n| less(n, disk_low_percent)).collect()),
-        |n| format!("{n} with less than {disk_low_percent} % of the disk free"),
-        "node list -o wide",
-    );
 }
 
 fn named(nodes: Vec<&NodeView>) -> Vec<String> {

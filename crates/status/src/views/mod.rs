@@ -24,6 +24,7 @@ mod tests;
 mod tolerance;
 mod topics;
 mod transactions;
+mod volumes;
 
 pub use backup::{backup, incomplete_archives};
 pub use clients::{OVERDUE, UNSUPPORTED_REPORTED};

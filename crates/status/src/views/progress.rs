@@ -8,6 +8,7 @@ use chronik_raft::liveness::{Condition, Impairment};
 
 use super::health::Findings;
 use super::partitions::{each, name};
+use super::volumes::with_volumes;
 use crate::ClusterSnapshot;
 
 pub(super) fn about_progress(findings: &mut Findings, snapshot: &ClusterSnapshot) {
@@ -18,7 +19,11 @@ pub(super) fn about_progress(findings: &mut Findings, snapshot: &ClusterSnapshot
         let affected = snapshot.conditions.iter().filter(|(_, condition)| is_affected(condition));
         affected.map(|(node, _)| format!("node {node}")).collect()
     };
-    let impaired = |impairment| nodes(&|condition| condition.impairment == Some(impairment));
+    let impaired = |impairment| {
+        let affected = snapshot.conditions.iter().filter(|(_, it)| it.impairment == Some(impairment));
+        let is_of_disk = impairment != Impairment::ThreadBlocked;
+        affected.map(|(node, _)| with_volumes(snapshot, *node, |it| is_of_disk && it.has_wal)).collect()
+    };
     add(
         "disk_stalled",
         impaired(Impairment::DiskStalled),

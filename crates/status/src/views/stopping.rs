@@ -241,6 +241,15 @@ impl Rest<'_> {
             |n| format!("{n} stalled, or cut off from a remaining node"),
             "health",
         );
+        let lacks_volume =
+            |b: &&BrokerId| self.snapshot.conditions.get(b).is_some_and(|it| !it.segments().accepts_data());
+        findings.add(
+            "volume_impaired",
+            Severity::Warning,
+            named(others().filter(lacks_volume).collect()),
+            |n| format!("{n} with a segment volume that is full or does not work"),
+            "health",
+        );
         let is_starting =
             |b: &BrokerId| self.snapshot.reports.get(b).is_some_and(|known| known.node.is_starting);
         let silent = up.into_iter().filter(|b| self.snapshot.missing.contains(b) || is_starting(b));

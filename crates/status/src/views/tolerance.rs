@@ -71,6 +71,7 @@ fn measure(
     let racks = image.brokers().values().map(|broker| (broker.id, broker.rack.as_deref())).collect();
     let mut builder = ToleranceBuilder::new(racks, voters.len(), &working);
     nodes.retain(|id| !snapshot.full_disks.contains(id));
+    nodes.retain(|id| snapshot.conditions.get(id).is_none_or(|it| it.segments().state.is_readable()));
     for topic in image.topics() {
         for partition in &topic.partitions {
             let (mut working, copied) = replicas(partition);

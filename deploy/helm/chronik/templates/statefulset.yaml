@@ -2,6 +2,10 @@
 {{- $domain := include "chronik.domain" . }}
 {{- /* With --reuse-values, values that an older chart lacked have no default. */}}
 {{- $backup := .Values.backup | default dict }}
+{{- $claims := dict "data" .Values.persistence }}
+{{- if (.Values.persistence.segments).enabled }}
+{{- $_ := set $claims "segments" .Values.persistence.segments }}
+{{- end }}
 {{- $dnsCacheSeconds := dig "dnsCacheSeconds" 30 .Values.AsMap }}
 {{- $nodeTls := include "chronik.nodeTls" . }}
 {{- $secrets := dict "secrets" (include "chronik.secretName" .) "tls" .Values.tls.secretName "node-tls" .Values.nodeTls.secretName }}
@@ -100,6 +104,10 @@ spec:
               value: /etc/chronik/secrets/admin-api-key
             - name: CHRONIK_DATA_DIR
               value: /var/lib/chronik
+            {{- if $claims.segments }}
+            - name: CHRONIK_SEGMENT_DIR
+              value: /mnt/chronik-segments
+            {{- end }}
             - name: CHRONIK_ADMIN_API_PORT
               value: "10000"
             - name: CHRONIK_PROBE_PORT
@@ -174,6 +182,9 @@ spec:
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/chronik}
+            {{- if $claims.segments }}
+            - {name: segments, mountPath: /mnt/chronik-segments}
+            {{- end }}
             {{- range $volume, $secret := $secrets }}
             {{- if $secret }}
             - {name: {{ $volume }}, mountPath: /etc/chronik/{{ $volume }}, readOnly: true}
@@ -195,15 +206,17 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
+    {{- range $volume, $claim := $claims }}
     - apiVersion: v1
       kind: PersistentVolumeClaim
       metadata:
-        name: data
+        name: {{ $volume }}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .Values.persistence.storageClass }}
+        {{- with $claim.storageClass }}
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.persistence.size }}
+            storage: {{ required (printf "the volume %s needs a size" $volume) $claim.size }}
+    {{- end }}

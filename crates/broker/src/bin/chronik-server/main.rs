@@ -272,12 +272,15 @@ async fn serve(config: NodeConfig) -> ExitCode {
         warn!("maintenance_node names this node, so it neither opens its data nor serves");
         return std::future::pending().await;
     }
-    match rejoin::complete(&config.data_dir) {
-        Ok(None) => {}
-        Ok(Some(folder)) => warn!(
-            folder = %folder.display(),
-            "joining as a new node; the removed node's data stays in this folder until you delete it"
-        ),
+    match rejoin::complete(&config.data_dir, outer_segment_dir(&config).as_deref()) {
+        Ok(folders) => {
+            for folder in folders {
+                warn!(
+                            folder = %folder.display(),
+                            "joining as a new node; the removed node's data stays in this folder until you delete it"
+                );
+            }
+        }
         Err(e) => {
             error!("cannot set the removed node's data in {} aside: {e}", config.data_dir.display());
             return ExitCode::FAILURE;
@@ -338,13 +341,21 @@ fn restart(cause: &StartError) -> ExitCode {
     ExitCode::FAILURE
 }
 
+/// The directory of the segments, if it is outside the data directory.
+fn outer_segment_dir(config: &NodeConfig) -> Option<PathBuf> {
+    config.get(&settings::SEGMENT_DIR).map(PathBuf::from).filter(|dir| !dir.starts_with(&config.data_dir))
+}
+
 /// Returns the exit code of a node that was started on the data directory of a removed node.
 fn exit_as_removed(config: &NodeConfig) -> ExitCode {
     if config.get(&settings::REJOIN_AFTER_REMOVAL) {
-        let segment_dir = config.get(&settings::SEGMENT_DIR).map(PathBuf::from);
-        let outside = segment_dir.as_ref().filter(|dir| !dir.starts_with(&config.data_dir));
         let instance = config.get(&settings::INSTANCE_ID);
-        match rejoin::request(&config.data_dir, outside.unwrap_or(&config.wal_dir), instance.as_deref()) {
+        match rejoin::request(
+            &config.data_dir,
+            &config.wal_dir,
+            outer_segment_dir(config).as_deref(),
+            instance.as_deref(),
+        ) {
             Ok(true) => {
                 warn!(
                     "rejoin_after_removal is set: the next start sets the data aside and joins as a new node"

@@ -36,7 +36,7 @@ pub(super) fn start_tasks(maintenance: &Arc<Maintenance>) {
     tasks.spawn("record erasure", maintenance, records::run);
     tasks.spawn("topic erasure", maintenance, disk::run);
     tasks.spawn("archive erasure", maintenance, store::run);
-    tasks.every("low disk", low_disk::CHECK_INTERVAL, &maintenance.context, low_disk::free_space);
+    tasks.spawn("low disk", &maintenance.context, low_disk::run);
 }
 
 /// Confirms the erasure from a broker's disk, or else from the archive, and waits until this node has applied that.

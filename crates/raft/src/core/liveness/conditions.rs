@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use chronik_wal::VolumeHealth;
+
 use crate::wire::Performance;
 
 /// A stalled disk is a fault of its own node if other nodes wait less than one part in this many for theirs.
@@ -24,12 +26,14 @@ pub enum Impairment {
     DiskSlow,
     /// A thread that serves clients or groups runs no tasks.
     ThreadBlocked,
+    /// The segment volume cannot be read. The node still stores new entries.
+    SegmentsUnreadable,
 }
 
 impl Impairment {
     /// Whether the node cannot store entries at all.
     pub fn is_stall(self) -> bool {
-        self != Self::DiskSlow
+        matches!(self, Self::DiskStalled | Self::ThreadBlocked)
     }
 }
 
@@ -39,6 +43,7 @@ impl fmt::Display for Impairment {
             Self::DiskStalled => "the disk is stalled",
             Self::DiskSlow => "the disk is much slower than those of the other nodes",
             Self::ThreadBlocked => "a thread is blocked",
+            Self::SegmentsUnreadable => "the segment volume cannot be read",
         })
     }
 }
@@ -66,9 +71,25 @@ pub struct Condition {
     pub control_cuts: Vec<i32>,
     /// What a higher layer reports about the node as a leader.
     pub performance: Performance,
+    /// The volume of its segments, if they have their own.
+    pub segment_volume: Option<VolumeHealth>,
 }
 
 impl Condition {
+    /// Adds the segment volume, whose fault outranks a slow disk.
+    pub(crate) fn with_segment_volume(mut self, volume: Option<VolumeHealth>) -> Self {
+        self.segment_volume = volume;
+        if !self.segments().state.is_readable() && !self.is_stalled() {
+            self.impairment = Some(Impairment::SegmentsUnreadable);
+        }
+        self
+    }
+
+    /// The health of the segment volume; without a fault if the node has none.
+    pub fn segments(&self) -> VolumeHealth {
+        self.segment_volume.unwrap_or_default()
+    }
+
     /// Whether the node cannot store entries at all.
     pub fn is_stalled(&self) -> bool {
         self.impairment.is_some_and(Impairment::is_stall)

@@ -1,4 +1,4 @@
-//! Tracks which peers are low on disk space.
+//! Tracks which peers are low on disk space, and converts the health of volumes for the gossip.
 //!
 //! Must never: treat a node that has not reported its disk pressure as full.
 
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use parking_lot::RwLock;
 
 use crate::wire;
-use chronik_wal::DiskSpaceLevel;
+use chronik_wal::{DiskSpaceLevel, VolumeHealth, VolumeState};
 
 /// The disk pressure that each peer last reported. Peers with ample space, nearly always all, are omitted.
 #[derive(Debug, Default)]
@@ -16,11 +16,7 @@ pub(super) struct DiskPressures(RwLock<BTreeMap<i32, DiskSpaceLevel>>);
 impl DiskPressures {
     /// Records a peer's reported disk pressure. Returns whether it has changed.
     pub(super) fn note(&self, peer: i32, said: wire::DiskSpaceLevel) -> bool {
-        let room = match said {
-            wire::DiskSpaceLevel::Ample => DiskSpaceLevel::Ample,
-            wire::DiskSpaceLevel::Low => DiskSpaceLevel::Low,
-            wire::DiskSpaceLevel::Full => DiskSpaceLevel::Full,
-        };
+        let room = room_from_wire(said);
         if self.of(peer) == room {
             return false;
         }
@@ -55,5 +51,39 @@ pub(super) fn room_to_wire(room: DiskSpaceLevel) -> wire::DiskSpaceLevel {
         DiskSpaceLevel::Ample => wire::DiskSpaceLevel::Ample,
         DiskSpaceLevel::Low => wire::DiskSpaceLevel::Low,
         DiskSpaceLevel::Full => wire::DiskSpaceLevel::Full,
+    }
+}
+
+fn room_from_wire(room: wire::DiskSpaceLevel) -> DiskSpaceLevel {
+    match room {
+        wire::DiskSpaceLevel::Ample => DiskSpaceLevel::Ample,
+        wire::DiskSpaceLevel::Low => DiskSpaceLevel::Low,
+        wire::DiskSpaceLevel::Full => DiskSpaceLevel::Full,
+    }
+}
+
+impl From<wire::VolumeHealth> for VolumeHealth {
+    fn from(report: wire::VolumeHealth) -> Self {
+        let state = match report.state() {
+            wire::VolumeState::Healthy => VolumeState::Healthy,
+            wire::VolumeState::ReadOnly => VolumeState::ReadOnly,
+            wire::VolumeState::Stalled => VolumeState::Stalled,
+            wire::VolumeState::Failed => VolumeState::Failed,
+            wire::VolumeState::Unmounted => VolumeState::Unmounted,
+        };
+        Self { state, level: room_from_wire(report.level()) }
+    }
+}
+
+impl From<VolumeHealth> for wire::VolumeHealth {
+    fn from(health: VolumeHealth) -> Self {
+        let state = match health.state {
+            VolumeState::Healthy => wire::VolumeState::Healthy,
+            VolumeState::ReadOnly => wire::VolumeState::ReadOnly,
+            VolumeState::Stalled => wire::VolumeState::Stalled,
+            VolumeState::Failed => wire::VolumeState::Failed,
+            VolumeState::Unmounted => wire::VolumeState::Unmounted,
+        };
+        Self { state: state.into(), level: room_to_wire(health.level).into() }
     }
 }

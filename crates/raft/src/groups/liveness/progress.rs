@@ -23,7 +23,7 @@ use crate::runtimes::Runtimes;
 use crate::timing::Timing;
 use crate::transport::{Class, Peers, wire};
 use crate::types::{METADATA_GROUP, RaftNodeId};
-use chronik_wal::DiskSpaceLevel;
+use chronik_wal::{DiskSpaceLevel, VolumeHealth};
 
 /// A longer wait for a disk extends no timeout further.
 const MAX_FLUSH_LATENCY: Duration = Duration::from_secs(5);
@@ -101,6 +101,22 @@ impl Liveness {
         self.inner.progress.conditions.load().of(broker)?.impairment
     }
 
+    /// The segment volume of this node or a reachable one, if it has one.
+    pub fn segment_volume(&self, broker: i32) -> Option<VolumeHealth> {
+        self.inner.progress.conditions.load().of(broker)?.segment_volume
+    }
+
+    /// Whether the broker can serve its older entries, as far as this node knows.
+    pub fn can_read_segments(&self, broker: i32) -> bool {
+        self.segment_volume(broker).is_none_or(|volume| volume.state.is_readable())
+    }
+
+    /// Whether each volume of the broker can take further replicas.
+    pub fn accepts_replicas(&self, broker: i32) -> bool {
+        self.room(broker) == DiskSpaceLevel::Ample
+            && self.segment_volume(broker).is_none_or(VolumeHealth::accepts_data)
+    }
+
     /// Whether this node, or a reachable one, is stalled or so slow that no client should wait for it.
     pub fn is_unresponsive(&self, broker: i32) -> bool {
         self.inner.progress.conditions.load().of(broker).is_some_and(Condition::is_unresponsive)
@@ -156,7 +172,9 @@ impl Liveness {
 
     /// Whether a transfer of the group's leadership from this node to the broker would let the group continue.
     pub fn can_take_over(&self, group: &Group, broker: i32) -> bool {
-        !self.is_obstructed(group, broker) && !self.must_yield(group, broker)
+        !self.is_obstructed(group, broker)
+            && !self.must_yield(group, broker)
+            && (group.id() == METADATA_GROUP || self.can_read_segments(broker))
     }
 
     /// Whether the broker must not lead the group, because it cannot commit and the other voters can.
@@ -220,7 +238,7 @@ impl Liveness {
                 .flat_map(|peer| [Class::Bulk, Class::Control].map(|class| peers.link(peer.id, class)));
             links.flatten().for_each(|link| link.ping());
         }
-        self.publish(own, sample.peers)
+        self.publish(own.with_segment_volume(groups.wal().segment_volume()), sample.peers)
     }
 
     fn sample_peer(&self, peers: &Peers, id: i32) -> Option<PeerSample> {
@@ -300,7 +318,9 @@ impl From<wire::Condition> for Condition {
             bulk_suspects: report.bulk_suspects,
             control_cuts: report.control_cuts,
             performance: report.performance.unwrap_or_default(),
+            segment_volume: None,
         }
+        .with_segment_volume(report.segment_volume.map(Into::into))
     }
 }
 
@@ -309,7 +329,8 @@ impl From<&Condition> for wire::Condition {
         let impairment = match condition.impairment {
             None => wire::Impairment::Unimpaired,
             Some(Impairment::DiskStalled) => wire::Impairment::DiskStalled,
-            Some(Impairment::DiskSlow) => wire::Impairment::DiskSlow,
+            // Nodes up to 2.5 then transfer no leadership here, and still replicate to this node.
+            Some(Impairment::DiskSlow | Impairment::SegmentsUnreadable) => wire::Impairment::DiskSlow,
             Some(Impairment::ThreadBlocked) => wire::Impairment::ThreadBlocked,
         };
         Self {
@@ -322,7 +343,25 @@ impl From<&Condition> for wire::Condition {
             bulk_cuts: condition.bulk_cuts.clone(),
             bulk_suspects: condition.bulk_suspects.clone(),
             control_cuts: condition.control_cuts.clone(),
+            segment_volume: condition.segment_volume.map(Into::into),
             performance: Some(condition.performance),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_wal::VolumeState;
+
+    use super::*;
+
+    #[test]
+    fn a_node_that_knows_no_volumes_takes_an_unreadable_one_for_a_slow_disk() {
+        let volume = VolumeHealth { state: VolumeState::Unmounted, level: DiskSpaceLevel::Low };
+        let condition = Condition::default().with_segment_volume(Some(volume));
+        let report = wire::Condition::from(&condition);
+        assert_eq!(Condition::from(report.clone()), condition);
+        let older = Condition::from(wire::Condition { segment_volume: None, ..report });
+        assert_eq!(older.impairment, Some(Impairment::DiskSlow));
     }
 }

@@ -31,6 +31,7 @@ use super::session::{Connection, PATIENCE, Session};
 use super::transactions::producer::offset_request;
 use super::{Clients, table};
 use crate::cluster::Cluster;
+use crate::machine::Machine;
 
 /// The longest time that an operation may take.
 const BOUND: Duration = Duration::from_secs(5);
@@ -69,6 +70,9 @@ impl Clients {
     /// Starts the probes of a cluster.
     pub fn start_probes(&self, cluster: &mut Cluster, topic: &Topic) {
         self.keep(create_topic(self.session_in(cluster, "operator".into()), topic.name));
+        if cluster.machines.values().any(Machine::has_second_volume) {
+            self.keep(replay(self.probe(cluster, topic, "replay")));
+        }
         let mut probe = |kind: &str| self.probe(cluster, topic, kind);
         for partition in 0..PARTITIONS {
             self.keep(produce(probe(&format!("produce-{partition}")), topic.clone(), partition));
@@ -186,6 +190,21 @@ async fn fetch(mut client: Client, topic: Topic, partition: i32) {
                 None => sleep(BACKOFF).await,
             }
         }
+        client.complete_and_rest().await;
+    }
+}
+
+/// Reads the oldest record of each partition in turn, which may be in a segment.
+async fn replay(mut client: Client) {
+    let name = client.name;
+    for partition in (0..PARTITIONS).cycle() {
+        client.begin();
+        let request = move |node: Node, _, current_leader_epoch| async move {
+            let topic = node.topic(name).ok_or(ResponseError::UnknownTopicOrPartition)?;
+            let request = ReadRequest { current_leader_epoch, ..read_request(partition, 0, 1) };
+            node.read(topic, request).await.error.map_or(Ok(()), Err)
+        };
+        client.retry(Role::PartitionLeader(partition), request).await;
         client.complete_and_rest().await;
     }
 }

@@ -1,0 +1,119 @@
+//! Findings about the nodes' volumes: their faults, and their free space.
+//!
+//! Must never: advise anything that deletes data on a volume that may return.
+
+use chronik_admin_types::v1::{NodeView, Severity};
+use chronik_config::HealthLimits;
+use chronik_metadata::BrokerId;
+use chronik_raft::liveness::VolumeState;
+
+use super::health::Findings;
+use crate::{ClusterSnapshot, VolumeReport};
+
+const FAULTS: [(VolumeState, &str, &str); 4] = [
+    (VolumeState::Failed, "volume_failed", "check the disk and the kernel log"),
+    (VolumeState::Unmounted, "volume_unmounted", "mount it again, and delete nothing"),
+    (VolumeState::Stalled, "volume_stalled", "check the disk and the kernel log"),
+    (VolumeState::ReadOnly, "volume_read_only", "check the mount, the permissions and the kernel log"),
+];
+
+/// Names a node and, if it has several volumes, the selected ones.
+pub(super) fn with_volumes(
+    snapshot: &ClusterSnapshot,
+    node: BrokerId,
+    select: impl Fn(&VolumeReport) -> bool,
+) -> String {
+    let volumes = snapshot.reports.get(&node).into_iter().flat_map(|report| &report.node.volumes);
+    let name =
+        |it: &VolumeReport| format!("{} volume {}", if it.has_wal { "WAL" } else { "segment" }, it.path);
+    let names: Vec<String> = volumes.filter(|it| select(it)).map(name).collect();
+    if names.is_empty() { format!("node {node}") } else { format!("node {node}: {}", names.join(" and ")) }
+}
+
+pub(super) fn about_volume_faults(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    for (state, code, remedy) in FAULTS {
+        let affected = snapshot.conditions.iter().filter(|(_, it)| it.segments().state == state);
+        let (severity, effect) = if state.is_readable() {
+            (Severity::Warning, "the WAL volume fills up")
+        } else {
+            (Severity::Critical, "only other replicas can serve older records")
+        };
+        findings.add_listed(
+            code,
+            severity,
+            affected.map(|(node, _)| with_volumes(snapshot, *node, |it| !it.has_wal)).collect(),
+            |n| format!("{n} with a segment volume that {state}, so {effect}: {remedy}"),
+            "node list",
+        );
+    }
+}
+
+pub(super) fn about_free_space(findings: &mut Findings, snapshot: &ClusterSnapshot, members: &[&NodeView]) {
+    let HealthLimits { disk_low_percent, disk_full_percent } = snapshot.limits;
+    let mut remaining = members.to_vec();
+    for (code, severity, percent) in [
+        ("disk_full", Severity::Critical, disk_full_percent),
+        ("disk_low", Severity::Warning, disk_low_percent),
+    ] {
+        let is_short = |free: Option<u64>, total: Option<u64>| {
+            free.zip(total)
+                .is_some_and(|(free, total)| u128::from(free) * 100 < u128::from(total) * u128::from(percent))
+        };
+        let short = remaining.extract_if(.., |node| is_short(node.disk_free_bytes, node.disk_total_bytes));
+        findings.add_listed(
+            code,
+            severity,
+            short
+                .map(|node| with_volumes(snapshot, node.node_id, |it| is_short(it.free, it.total)))
+                .collect(),
+            |n| format!("{n} with less than {percent} % of the disk free"),
+            "node list -o wide",
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_raft::liveness::{Condition, VolumeHealth};
+
+    use super::*;
+    use crate::samples::{change_known, cluster_snapshot};
+    use crate::views::{can_stop, health, nodes, partitions};
+
+    /// Node 3 has two volumes, and this percentage of its WAL volume is free.
+    fn snapshot(state: VolumeState, free: u64) -> ClusterSnapshot {
+        let segment_volume = Some(VolumeHealth { state, ..VolumeHealth::default() });
+        let conditions = [(3, Condition { segment_volume, ..Condition::default() })].into();
+        let mut snapshot = ClusterSnapshot { conditions, ..cluster_snapshot() };
+        let volume = |has_wal, path: &str, free| VolumeReport {
+            has_wal,
+            path: path.into(),
+            free: Some(free),
+            total: Some(100),
+        };
+        change_known(&mut snapshot, 3, |known| {
+            known.node.volumes = vec![volume(true, "/fast", free), volume(false, "/large", 99)];
+            (known.node.disk_free, known.node.disk_total) = (Some(free), Some(100));
+        });
+        snapshot
+    }
+
+    fn worst_finding(snapshot: &ClusterSnapshot) -> String {
+        let finding = health(snapshot, &nodes(snapshot), &partitions(snapshot), None).findings.remove(0);
+        format!("{}: {}", finding.code, finding.objects.join("; "))
+    }
+
+    #[test]
+    fn a_faulty_volume_is_named_and_only_its_node_can_be_stopped() {
+        for (state, code, _) in FAULTS {
+            let faulty = snapshot(state, 50);
+            assert_eq!(worst_finding(&faulty), format!("{code}: node 3: segment volume /large"));
+            assert_eq!([1, 2, 3].map(|node| can_stop(&faulty, node).unwrap().can_stop), [false, false, true]);
+        }
+    }
+
+    #[test]
+    fn the_volume_that_is_short_of_space_is_named() {
+        assert_eq!(worst_finding(&snapshot(VolumeState::Healthy, 4)), "disk_full: node 3: WAL volume /fast");
+    }
+}
