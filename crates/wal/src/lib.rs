@@ -274,6 +274,9 @@ impl Shared {
 
     /// Notes that a file is gone. Returns the error for the group's first live entry in it, if there is one.
     fn note_missing(&self, file: &WalFile, group: &Group) -> Option<WalError> {
+        if self.fail_if_unmounted() {
+            return None;
+        }
         if let Some(segment) = self.segments.read().get(&file.seq) {
             segment.is_missing.store(true, Relaxed);
         }

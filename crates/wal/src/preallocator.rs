@@ -219,6 +219,9 @@ impl Worker {
 
     /// Creates file `seq`; `None` if there is no space for it.
     fn make(&mut self, seq: u64) -> Option<io::Result<WalFile>> {
+        if self.shared.fail_if_unmounted() {
+            return Some(Err(io::ErrorKind::NotFound.into()));
+        }
         let made = make(&self.shared.options, &self.dir, seq, self.shared.states.file_version());
         let lacks_space = made.as_ref().is_err_and(is_out_of_space);
         self.lacks_space.store(lacks_space, Relaxed);

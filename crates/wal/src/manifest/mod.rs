@@ -108,6 +108,9 @@ impl Manifest {
 
     /// Lists the files that the WAL has now. New ones are durably listed on return.
     pub fn update(&mut self, shared: &Shared) -> Result<(), WalError> {
+        if shared.fail_if_unmounted() {
+            return Err(WalError::Closed);
+        }
         let (disk, current) = (&*shared.options.disk, current_records(shared));
         let removed = self.records.keys().filter(|file| !current.contains_key(file)).copied();
         let changed = current.values().filter(|record| self.records.get(&record.file()) != Some(record));
