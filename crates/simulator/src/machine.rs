@@ -66,8 +66,8 @@ pub struct Machine {
     pub drive: Drive,
     /// Whether the caches, the index and the buffers of the WAL hold only a few entries.
     pub has_small_buffers: bool,
-    /// Whether its checkpoints refer to the states of all partitions in every life, and not only in some.
-    pub refers_to_states: bool,
+    /// The WAL option of that name. If it is `None`, each life chooses.
+    pub checkpoint_state_bytes: Option<u64>,
     /// The cluster does not want this node any more.
     pub is_retired: bool,
     /// The object store, if the node has one.
@@ -186,7 +186,7 @@ impl Machine {
             node_clock: Arc::default(),
             drive: Drive::default(),
             has_small_buffers: false,
-            refers_to_states: false,
+            checkpoint_state_bytes: None,
             is_retired: false,
             store: None,
             uplink: Uplink::default(),
@@ -283,7 +283,8 @@ impl Machine {
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
         let runtime = runtime.expect("a runtime without I/O needs nothing of the system");
         let life = Arc::new(Life::default());
-        let (seed, disk, network) = (self.random.random(), self.disk.clone(), self.network.of(self.id));
+        let (seed, disk, network) =
+            (self.random.random::<u64>(), self.disk.clone(), self.network.of(self.id));
         let sleep_after = SLEEPS_AFTER[self.random.random_range(0..SLEEPS_AFTER.len())];
         let (config, about, drive) =
             (NodeConfig { sleep_after, ..self.config.clone() }, life.clone(), self.drive.clone());
@@ -291,7 +292,9 @@ impl Machine {
         let resolver = self.network.dns().resolver(self.id);
         let (uplink, dialer) = (self.uplink.clone(), self.uplink.dialer(self.id, self.life));
         let has_small_buffers = self.has_small_buffers;
-        let refers_to_states = self.refers_to_states;
+        // Simulated states are too small to exceed the default.
+        let state_bytes =
+            self.checkpoint_state_bytes.or([Some(0), Some(500), None, None, None][(seed % 5) as usize]);
         let ran_until = runtime.block_on(async move {
             let mut host = Host::simulated(disk.clone(), seed);
             if has_small_buffers {
@@ -302,10 +305,7 @@ impl Machine {
                 // Simulated clients write too little to fill the usual caches.
                 (host.wal.cache_bytes, host.wal.lag_cache_bytes) = (16 << 10, 64 << 10);
             }
-            if refers_to_states || seed % 5 < 2 {
-                // Simulated states are small enough for every checkpoint.
-                host.wal.checkpoint_state_bytes = Some(if refers_to_states { 0 } else { seed % 5 * 500 });
-            }
+            host.wal.checkpoint_state_bytes = state_bytes;
             disk.set_direct_alignment(MemoryDisk::DIRECT_ALIGNMENTS[seed as usize % 4]);
             drive.attach(&mut host, disk);
             let dying = about.clone();

@@ -221,7 +221,7 @@ impl Sweep {
         for (id, disk) in [WITNESS, VICTIM, LAGGING].into_iter().zip(&base.disks) {
             self.machine(id).insert_disk(disk.kill());
         }
-        self.machine(VICTIM).refers_to_states = case.target == Target::State;
+        self.machine(VICTIM).checkpoint_state_bytes = (case.target == Target::State).then_some(0);
         self.machine(WITNESS).start();
         self.machine(VICTIM).start();
         let data = self.with_client(base.data.workload(), Workload::write_each_kind)?;
