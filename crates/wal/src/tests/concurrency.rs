@@ -66,7 +66,9 @@ impl Node {
         for log in (0..entries * GROUPS).map(|turn| self.wal.group(turn % GROUPS)) {
             let (term, index) = (self.wal.tail_file(), log.state().next_index());
             log.append(vec![entry(term, index, 1, &vec![index as u8; size])], Box::new(drop)).unwrap();
-            log.save_committed(id(term, index)).unwrap();
+        }
+        for log in (0..GROUPS).map(|group| self.wal.group(group)) {
+            log.save_committed(log.state().last.unwrap()).unwrap();
         }
         durably(|done| self.wal.group(0).settle(done));
         seal(&self.wal);
