@@ -250,8 +250,8 @@ impl NodeConfig {
         self.origins.declared.get(key)
     }
 
-    /// Whether one of the [`settings`] is set, even to its default.
-    pub fn is_set<T>(&self, key: &Key<T>) -> bool {
+    /// Whether one of the [`settings`] was set at the start or since, even to its default.
+    pub fn is_explicit<T>(&self, key: &Key<T>) -> bool {
         self.origins.declared.origin(key).is_some()
     }
 

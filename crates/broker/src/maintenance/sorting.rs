@@ -29,7 +29,8 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
     loop {
         let config = context.live_config.get();
         let (bytes, requests) = (config.get(&DISK_BYTES_PER_SECOND), config.get(&DISK_REQUESTS_PER_SECOND));
-        let is_explicit = config.is_set(&DISK_BYTES_PER_SECOND) || config.is_set(&DISK_REQUESTS_PER_SECOND);
+        let is_explicit =
+            config.is_explicit(&DISK_BYTES_PER_SECOND) || config.is_explicit(&DISK_REQUESTS_PER_SECOND);
         wal.set_disk_speed(DiskSpeed { bytes, requests, is_explicit });
         if context.metadata.image().level() >= SORTING_LEVEL {
             wal.use_short_headers();
