@@ -105,6 +105,7 @@ simulator_options() { # NAME
     corrupt-*) echo --favour corrupt-messages --minutes 2 --faults-every 5 --liveness-rounds 0 ;;
     archive-*) echo --archive --minutes 70 ;;
     liveness-*) echo --minutes 0 ;;
+    volume-*) echo --minutes 0 --with second-volume --liveness-rounds 12 ;;
     demotion-*) echo --slow-nodes --minutes 0 ;;
     groups-*) echo --groups --minutes 10 --faults-every 8 ;;
     jobs-*) echo --shares --jobs --minutes 2 --faults-every 8 ;;
