@@ -1,17 +1,18 @@
 //! The replicas at the end of a run, as they are on the disks. The checker compares them with each other.
 //!
 //! Each replica of a compacted topic cleans its own log, when it has time. Where it may have done so, not the
-//! entries are compared, but what a consumer finds that reads the log from the beginning: the last value of
-//! each key.
+//! entries are compared, but what a consumer finds that reads the log from the beginning: the last committed
+//! value of each key.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_checker::history::{Action, Operation, Outcome};
-use chronik_log::{Chunk, Control, RecordSet, batches};
-use chronik_wal::{Entry, GroupLog, Options, Wal};
+use chronik_log::{Chunk, Control, Marker, RecordSet, batches};
+use chronik_wal::{GroupLog, Options, Wal};
 
 use crate::cluster::Cluster;
 use crate::damage::{WAL_DIR, wal_options};
@@ -34,9 +35,11 @@ struct Log {
     term: u64,
     /// Offset below which the log may have been cleaned.
     cleaned_below: i64,
+    /// Offset below which records were deleted or tiered. Each replica purges them when it has time.
+    deleted_below: i64,
     /// The offset of the records after the log.
     end: i64,
-    /// Offset, key and checksum of the value of each record, if the log may have been cleaned. Tombstones have no value.
+    /// Offset, key and checksum of the value of each record that is not aborted. Tombstones have no value.
     records: Records,
     /// The records of the chunks of a compacted prefix that is not complete yet.
     chunks: Records,
@@ -44,8 +47,8 @@ struct Log {
     dead_entries: usize,
     /// Whether the log has the key [`PERMANENT_KEY`].
     has_permanent_key: bool,
-    /// Whether it has a batch of a transaction, whose records only a cleaned replica has removed if it was aborted.
-    has_transactions: bool,
+    /// The offsets of the batches of each producer's open transaction.
+    open_transactions: BTreeMap<i64, Vec<Range<i64>>>,
 }
 
 /// The last value of each key.
@@ -56,9 +59,32 @@ impl Log {
         self.records.iter().filter(|(_, (its, _))| its == key).map(|(offset, _)| *offset).collect()
     }
 
-    fn table(&self, end: i64) -> Table<'_> {
+    fn last_stable_offset(&self) -> i64 {
+        let open = self.open_transactions.values().flatten().filter(|it| it.end > self.deleted_below);
+        open.map(|offsets| offsets.start).min().unwrap_or(self.end)
+    }
+
+    /// Follows the transactions in batches that begin at the offset `base`, and removes the aborted records.
+    fn apply_transactions(&mut self, body: &[u8], mut base: i64) {
+        for (header, range) in batches(body).flatten() {
+            let end = base + header.offsets().map_or(0, i64::from);
+            if let Some(marker) = Marker::decode(&body[range]) {
+                let offsets = self.open_transactions.remove(&marker.producer.id).unwrap_or_default();
+                if marker.outcome == chronik_log::Outcome::Abort {
+                    for offset in offsets.into_iter().flatten() {
+                        self.records.remove(&offset);
+                    }
+                }
+            } else if header.is_transactional() {
+                self.open_transactions.entry(header.producer_id).or_default().push(base..end);
+            }
+            base = end;
+        }
+    }
+
+    fn table(&self, offsets: Range<i64>) -> Table<'_> {
         let mut table = Table::new();
-        for (_, (key, value)) in self.records.range(..end) {
+        for (_, (key, value)) in self.records.range(offsets) {
             match value {
                 Some(value) => drop(table.insert(key, *value)),
                 None => drop(table.remove(key)),
@@ -104,21 +130,23 @@ impl Replicas {
         result
     }
 
-    /// Compares the last values of each key in compacted topics without transactions. Returns, in whole sentences, where replicas differ.
+    /// Compares the last values of each key in compacted topics. Returns, in whole sentences, where replicas differ.
     pub fn differing_tables(&self) -> Vec<String> {
         let mut findings = Vec::new();
-        for (group, logs) in
-            self.groups.iter().filter(|(_, logs)| !logs.values().any(|it| it.has_transactions))
-        {
+        for (group, logs) in &self.groups {
+            let start = logs.values().map(|log| log.deleted_below).max().unwrap_or(0);
             let (below, term) = (cleaned_below(logs), logs.values().map(|log| log.term).max());
             // A replica that has cleaned knew all records before that offset. A replica that does not know
             // them yet may have other last values.
-            let logs: Vec<_> =
-                logs.iter().filter(|(_, log)| Some(log.term) == term && log.end >= below.max(1)).collect();
-            let Some(end) = logs.iter().map(|(_, log)| log.end).min().filter(|_| below > 0) else { continue };
+            let logs: Vec<_> = logs
+                .iter()
+                .filter(|(_, log)| Some(log.term) == term && log.last_stable_offset() >= below.max(1))
+                .collect();
+            let end = logs.iter().map(|(_, log)| log.last_stable_offset()).min();
+            let Some(end) = end.filter(|end| below > 0 && start < *end) else { continue };
             for pair in logs.windows(2) {
                 let [(one, log), (other, its)] = pair else { continue };
-                let (ours, theirs) = (log.table(end), its.table(end));
+                let (ours, theirs) = (log.table(start..end), its.table(start..end));
                 if let Some(key) =
                     ours.keys().chain(theirs.keys()).find(|key| ours.get(*key) != theirs.get(*key))
                 {
@@ -185,17 +213,25 @@ fn cleaned_below(logs: &BTreeMap<MachineId, Log>) -> i64 {
     logs.values().map(|log| log.cleaned_below).max().unwrap_or(0)
 }
 
-fn read_records(entry: &Entry, log: &mut Log) {
-    let body = entry.body.to_bytes();
-    if entry.count > 0 {
-        let records = records_of(&body, entry.base as i64);
-        log.has_transactions |= batches(&body).flatten().any(|(header, _)| header.is_transactional());
+/// Reads the body of an entry that has these offsets.
+fn read_records(body: &[u8], offsets: Range<i64>, log: &mut Log) {
+    if !offsets.is_empty() {
+        let records = records_of(body, offsets.start);
         log.dead_entries += usize::from(records.is_empty());
         log.records.extend(records);
-        log.end = entry.base as i64 + i64::from(entry.count);
-    } else if let Ok(Control::Clean { below, .. }) = Control::decode(&body) {
+        log.apply_transactions(body, offsets.start);
+        log.end = offsets.end;
+    } else if let Ok(Control::Clean { below, .. }) = Control::decode(body) {
         log.cleaned_below = log.cleaned_below.max(below);
-    } else if let Some(Chunk { first, end, below }) = Chunk::decode(&body) {
+    } else if let Ok(
+        Control::LogStart(below)
+        | Control::LocalLogStart(below)
+        | Control::SetAside { below, .. }
+        | Control::Retain { below, .. },
+    ) = Control::decode(body)
+    {
+        log.deleted_below = log.deleted_below.max(below);
+    } else if let Some(Chunk { first, end, below }) = Chunk::decode(body) {
         log.chunks.retain(|offset, _| *offset < first);
         log.chunks.extend(
             records_of(&body[Chunk::HEADER_LEN..], first).into_iter().filter(|(offset, _)| *offset < end),
@@ -243,9 +279,51 @@ fn read_log(log: &GroupLog, read: &mut Log) -> Result<(), String> {
                 crc = crc32c::crc32c_append(crc, chunk);
             }
             read.entries.insert(entry.id.index, u64::from(crc));
-            read_records(&entry, read);
+            let base = entry.base as i64;
+            read_records(&entry.body.to_bytes(), base..base + i64::from(entry.count), read);
             next = entry.id.index + 1;
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_log::Outcome::{Abort, Commit};
+    use chronik_log::{BatchBuilder, ProducerEpoch, gap};
+
+    use super::*;
+
+    const PRODUCER: ProducerEpoch = ProducerEpoch { id: 7, epoch: 0 };
+
+    fn record() -> Bytes {
+        let mut batch = BatchBuilder::transactional(PRODUCER, 0);
+        batch.push(0, Some(b"key"), Some(b"value"));
+        batch.finish().unwrap()
+    }
+
+    /// Whether a replica that has cleaned away the only record of a transaction differs from one that has it.
+    fn differ(outcome: chronik_log::Outcome, log_start: i64) -> bool {
+        let marker = Marker { producer: PRODUCER, outcome, coordinator_epoch: 0, serial: 0 }.encode(0);
+        let logs = [(1, record()), (2, gap(1))].map(|(node, first)| {
+            let mut log = Log::default();
+            read_records(&first, 0..1, &mut log);
+            read_records(&marker, 1..2, &mut log);
+            for control in
+                [Control::LogStart(log_start), Control::Clean { below: 2, tombstones: 0, at_ms: 0 }]
+            {
+                read_records(&control.encode(), 2..2, &mut log);
+            }
+            (node, log)
+        });
+        let replicas = Replicas { groups: [(1, logs.into())].into(), findings: Vec::new() };
+        !replicas.differing_tables().is_empty()
+    }
+
+    #[test]
+    fn a_replica_may_lack_the_last_value_of_a_key_only_if_it_is_aborted_or_deleted() {
+        assert!(differ(Commit, 0));
+        assert!(!differ(Abort, 0));
+        assert!(!differ(Commit, 1));
+    }
 }

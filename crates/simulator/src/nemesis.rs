@@ -271,7 +271,7 @@ impl Nemesis {
     }
 
     /// Repairs everything, and replaces the bad disk by an empty one.
-    fn replace_disk(&mut self, cluster: &mut Cluster) {
+    pub fn replace_disk(&mut self, cluster: &mut Cluster) {
         cluster.trace.line(cluster.now, format_args!("node {} gets another disk", self.unlucky));
         self.repair_everything(cluster);
         self.snapshot = None;

@@ -15,7 +15,7 @@ use std::time::Duration;
 use crate::parts::Part;
 use crate::run::processor_time;
 use crate::trace::Trace;
-use scenario::{Round, Scenario};
+use scenario::{LONGEST_ROUND, Round, Scenario};
 use workloads::{Topics, Workload};
 use world::World;
 
@@ -92,6 +92,9 @@ impl Run {
         if round.has_faults {
             world.start_faults();
             world.pass(round.length);
+            if round.length == LONGEST_ROUND {
+                world.replace_disk();
+            }
             world.end_faults();
             world.wait_for_health()?;
         } else {

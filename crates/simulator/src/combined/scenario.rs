@@ -17,8 +17,9 @@ use crate::parts::{Part, Parts};
 use crate::run::Plan;
 use crate::settings::{RETENTION_CHECK, Settings};
 
-/// The longest round with faults. Within a round, only one disk loses data.
-const LONGEST_ROUND: Duration = Duration::from_mins(8);
+/// The longest round with faults. Within a round, only one disk loses data. After a round of this
+/// length, that disk is replaced even if it is sound.
+pub const LONGEST_ROUND: Duration = Duration::from_mins(8);
 /// The `erase_within_ms` with which nodes delete files between the two passes of most copies.
 const SHORT_ERASE_WITHIN: Duration = Duration::from_secs(5);
 

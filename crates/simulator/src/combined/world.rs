@@ -261,6 +261,13 @@ impl World {
         }
     }
 
+    /// Replaces the disk that may lose data, if the run loses disks.
+    pub fn replace_disk(&mut self) {
+        if self.has_faults() && self.has(Part::LostDisks) {
+            self.primary.nemesis.replace_disk(&mut self.primary.cluster);
+        }
+    }
+
     /// Repairs everything, and completes the upgrade.
     pub fn end_faults(&mut self) {
         self.faulty_since = None;

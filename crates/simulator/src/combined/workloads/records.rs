@@ -11,7 +11,7 @@ use crate::combined::world::{HEALING_TIMEOUT, World};
 use crate::parts::Part;
 
 /// How much longer a run continues for clients that have completed nothing, as in a cluster just upgraded.
-const COVERAGE_TIMEOUT: Duration = Duration::from_secs(90);
+const COVERAGE_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub struct Records;
 
