@@ -80,21 +80,23 @@ impl<'a> Check<'a> {
         Self { clients, clusters, random, situation: None, summary: Summary::default() }
     }
 
-    /// Stalls all disks of a new cluster at once. No node is better than another, so no leader may change.
-    /// This ends before the operator or the automatic rebalancing moves one.
+    /// Stalls all disks of a new cluster at once. No node is better than another, so no leader may change, and
+    /// no change may be acknowledged. This ends before the operator or the automatic rebalancing moves one.
     pub fn stall_all_disks(&mut self) -> Result<(), String> {
         self.pass(Duration::from_secs(6))?;
         let before = self.leaders(0)?;
         let stall = Duration::from_millis(self.random.random_range(3_000..10_000));
         self.clusters[0].trace.line(self.now(), format_args!("all disks stall for {stall:?}"));
-        for (flush_time, time) in [(STALLED, stall), (Duration::ZERO, Duration::from_secs(3))] {
-            for id in self.clusters[0].members() {
-                self.clusters[0].machines[&id].drive.set_flush_time(flush_time);
-                let skew = STEP * self.random.random_range(0..10);
-                self.pass(skew)?;
-            }
-            self.pass(time)?;
+        self.set_flush_times(STALLED)?;
+        let session = self.clients.session_in(self.clusters[0], "operator".into());
+        let change = self.clients.spawn(operator::change_setting(session, "topic-0"));
+        self.pass(stall)?;
+        let is_acknowledged = change.is_finished() && self.clients.result(change);
+        self.set_flush_times(Duration::ZERO)?;
+        if is_acknowledged {
+            return Err("A change of the metadata was acknowledged while all disks stalled.".into());
         }
+        self.pass(Duration::from_secs(3))?;
         let after = self.leaders(0)?;
         match before.iter().find(|(group, leader)| after.get(*group) != Some(leader)) {
             Some((group, leader)) => Err(format!(
@@ -104,6 +106,16 @@ impl<'a> Check<'a> {
             None if before.is_empty() => Err("A new cluster has no leader.".into()),
             None => Ok(()),
         }
+    }
+
+    /// Changes the disks of the first cluster, a few milliseconds apart.
+    fn set_flush_times(&mut self, flush_time: Duration) -> Result<(), String> {
+        for id in self.clusters[0].members() {
+            self.clusters[0].machines[&id].drive.set_flush_time(flush_time);
+            let skew = STEP * self.random.random_range(0..10);
+            self.pass(skew)?;
+        }
+        Ok(())
     }
 
     /// Starts the probes and runs the rounds. The clusters must have no faults, and have none afterwards.

@@ -4,6 +4,7 @@
 //! 2. So has a standby once it has caught up, and a promoted cluster.
 //! 3. If an object is lost, the restore plan and `backup verify` both report missing records, or a restore is complete all the same.
 //! 4. Old objects exist only for records that the cluster still has, and not for replaced records of the table.
+//! 5. A restored topic has a new id, and so a folder of its own in the archive.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -258,6 +259,9 @@ impl Workload {
         let response = restore(session, request).await?;
         let id =
             until!(format!("{target} is created by {what}: {response:?}"), session.agreed_id(target).await?);
+        if !self.restored_ids.insert(id) {
+            return Err(format!("After {what}, the topic has the id {id} of a deleted one."));
+        }
         let (offsets, found) =
             until!(format!("{what} ends: {response:?}"), session.read_all(target, id).await);
         session.trace(format_args!("has {offsets:?} after {what}: {response:?}"));
@@ -297,7 +301,9 @@ impl Workload {
         let Some((name, topic)) = self.topics.iter().choose(&mut self.random) else { return Ok(()) };
         let (name, topic, failed) = (*name, topic.clone(), |error| format!("{error}."));
         let all = self.store.segments(&self.cluster, topic.id, 0).await.map_err(failed)?;
-        let Some(lost) = all.choose(&mut self.random).map(|segment| segment.object.name.clone()) else {
+        // Only the recorded log start shows the loss of the oldest one.
+        let lost = if self.random.random() { all.first() } else { all.choose(&mut self.random) };
+        let Some(lost) = lost.map(|segment| segment.object.name.clone()) else {
             return Ok(());
         };
         let bytes = self.store.read_all(&lost).await.map_err(failed)?;

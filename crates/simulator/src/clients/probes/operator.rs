@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_admin::{Linking, NodeAdmin, PartitionAdmin};
+use chronik_admin::{Linking, NodeAdmin, PartitionAdmin, TopicAdmin};
 use chronik_admin_types::build;
-use chronik_admin_types::v1::{DrainRequest, LinkConnection, NewLinkRequest, TransferLeaderRequest};
+use chronik_admin_types::v1::{
+    AlterTopicRequest, DrainRequest, LinkConnection, NewLinkRequest, TransferLeaderRequest,
+};
 use chronik_broker::Node;
 use chronik_kafka::Backend;
 use rand::RngExt;
@@ -20,6 +22,14 @@ const DRAINED_FOR: Duration = Duration::from_secs(5);
 
 /// The leader and the epoch of each partition, and of the metadata.
 pub type Leaders = BTreeMap<String, (MachineId, i32)>;
+
+/// Changes a setting of a topic, and returns whether that was acknowledged.
+pub async fn change_setting(mut session: Session, topic: &'static str) -> bool {
+    let config = [("max.message.bytes".to_owned(), Some("2000000".to_owned()))].into();
+    let request = AlterTopicRequest { config, ..AlterTopicRequest::default() };
+    let response = session.call_any(async move |node| node.alter_topic(topic.into(), request).await).await;
+    response.is_some_and(|response| response.is_ok())
+}
 
 /// In the first seconds of a fault, moves leaderships to or from the faulty node, or does nothing. The
 /// cluster may reject the command.
