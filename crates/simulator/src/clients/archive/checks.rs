@@ -209,7 +209,12 @@ impl Workload {
     ) -> Result<(), String> {
         self.check_old_objects().await?;
         if self.random.random_ratio(1, 3) {
-            self.check_lost_object(session).await?;
+            self.trim_idle_topic(session).await?;
+            for name in self.topics.keys().copied().collect::<Vec<_>>() {
+                self.check_lost_object(session, name).await?;
+            }
+            // The leaders may be archiving the records again.
+            self.checkpoint(session).await?;
         }
         let has_true_clocks = self.has_true_clocks();
         // The topics that are restored now are in no checkpoint, so they are not restored from.
@@ -296,10 +301,18 @@ impl Workload {
         Ok(())
     }
 
+    /// Deletes records after the last segment of their topic is written, so that no segment has the new log start.
+    async fn trim_idle_topic(&mut self, session: &mut Session) -> Result<(), String> {
+        let name = self.topics.keys().copied().filter(|name| *name != TABLE).choose(&mut self.random);
+        let Some(name) = name.filter(|_| self.has(Part::Deletions)) else { return Ok(()) };
+        sleep(STEADILY).await;
+        self.delete_records(session, name).await;
+        self.checkpoint(session).await
+    }
+
     /// Takes an object of a topic out of the store for a while.
-    async fn check_lost_object(&mut self, session: &mut Session) -> Result<(), String> {
-        let Some((name, topic)) = self.topics.iter().choose(&mut self.random) else { return Ok(()) };
-        let (name, topic, failed) = (*name, topic.clone(), |error| format!("{error}."));
+    async fn check_lost_object(&mut self, session: &mut Session, name: &'static str) -> Result<(), String> {
+        let (topic, failed) = (self.topics[name].clone(), |error| format!("{error}."));
         let all = self.store.segments(&self.cluster, topic.id, 0).await.map_err(failed)?;
         // Only the recorded log start shows the loss of the oldest one.
         let lost = if self.random.random() { all.first() } else { all.choose(&mut self.random) };
@@ -335,8 +348,7 @@ impl Workload {
                 after.missing
             ));
         }
-        // The leader may be archiving the records again.
-        self.checkpoint(session).await
+        Ok(())
     }
 
     async fn check_old_objects(&self) -> Result<(), String> {
