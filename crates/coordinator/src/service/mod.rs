@@ -27,6 +27,7 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::{Request, StrBytes};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
 use uuid::Uuid;
 
 pub use self::consumers::MayDescribe;
@@ -80,6 +81,9 @@ pub struct Coordinator<S> {
     config: Arc<CoordinatorConfig>,
     memory: Arc<GroupMemory>,
     shards: Mutex<HashMap<u32, Handle>>,
+    /// Before this time no offset expires, so that consumers can return after an outage. A partition that is loaded
+    /// later is checked at once; otherwise each change of its leader would postpone the expiry.
+    first_expiry_check: Instant,
     tickets: AtomicU64,
     /// Held while a regular expression is evaluated, so that subscriptions occupy one thread at most.
     regex_turn: Arc<tokio::sync::Mutex<()>>,
@@ -116,6 +120,7 @@ impl<S: OffsetStore> Coordinator<S> {
         Self {
             store,
             memory: GroupMemory::new(&config),
+            first_expiry_check: Instant::now() + config.retention_check_interval,
             config: Arc::new(config),
             shards: Mutex::new(HashMap::new()),
             tickets: AtomicU64::new(0),
@@ -166,7 +171,7 @@ impl<S: OffsetStore> Coordinator<S> {
         }
         let (operations, receiver) = mpsc::channel(OPERATIONS);
         let (store, config, memory) = (self.store.clone(), self.config.clone(), self.memory.clone());
-        tokio::spawn(shard::run(store, partition, term, config, memory, receiver));
+        tokio::spawn(shard::run(store, partition, term, config, memory, self.first_expiry_check, receiver));
         let handle = Handle { term, operations };
         shards.insert(partition, handle.clone());
         Ok(handle)

@@ -35,13 +35,15 @@ const LEADERSHIP_CHECK: Duration = Duration::from_millis(500);
 const READINESS_TIMEOUT: Duration = Duration::from_secs(2);
 const READINESS_POLL: Duration = Duration::from_millis(10);
 
-/// Runs the partition until leadership under `term` is lost or `operations` is closed.
+/// Runs the partition until leadership under `term` is lost or `operations` is closed. It first looks for expired
+/// offsets at `expire_at`.
 pub async fn run<S: OffsetStore>(
     store: Arc<S>,
     partition: u32,
     term: u64,
     config: Arc<CoordinatorConfig>,
     memory: Arc<GroupMemory>,
+    mut expire_at: Instant,
     mut operations: mpsc::Receiver<Operation>,
 ) {
     let leads = || store.leads(partition) == Some(term);
@@ -63,7 +65,6 @@ pub async fn run<S: OffsetStore>(
     let mut append: Option<Append> = None;
     let mut late_at = Instant::now();
     let retention_ms = i64::try_from(config.offsets_retention.as_millis()).unwrap_or(i64::MAX);
-    let mut expire_at = Instant::now() + config.retention_check_interval;
     loop {
         shard.offset_format = store.offset_format();
         if append.is_none() {

@@ -24,6 +24,22 @@ async fn an_unused_group_expires_with_its_offsets() {
     assert_eq!(committed(&after).await, []);
 }
 
+#[tokio::test(start_paused = true)]
+async fn changes_of_the_leader_do_not_postpone_the_expiry() {
+    let node = Node::leading(&Arc::default(), 1);
+    let config = CoordinatorConfig { offsets_retention: Duration::ZERO, ..CoordinatorConfig::default() };
+    let term_length = config.retention_check_interval * 2 / 5;
+    let c = Coordinator::new(node.clone(), config);
+    assert_eq!(commit_simple(&c, 8, 0, 100).await, 0);
+    for term in 2..5 {
+        assert_eq!(committed(&c).await, [(0, 100)], "nothing expires in the node's first interval");
+        node.term.store(term, Ordering::SeqCst);
+        c.leadership_changed(0);
+        tokio::time::sleep(term_length).await;
+    }
+    assert_eq!(committed(&c).await, []);
+}
+
 async fn until_gone(c: &Coordinator<Node>) {
     let gone = async {
         while !c.call(5, ListGroupsRequest::default()).await.groups.is_empty() {
