@@ -59,6 +59,7 @@ class Settings:
     busy_topic_rate: int = 10_000  # records per second
 
     replay_bytes: int = 3_000_000_000
+    backlog_seconds: float = 60  # of the warm-up, and of the measurement
 
     aged_partitions: int = 200
     aged_batches: int = 1000  # of each partition

@@ -1,6 +1,6 @@
 """What is measured, in the order of the table. Each scenario is a list of cases; what loads a cluster finds it warm."""
 
-from chronikbench.scenarios import active, aged, archive, catch_up, compaction, compression, deletion, failover, floor, groups, idle, latency, moves, page, replay, resting, rounds, shares, silence, size, soak, startup, tail, throughput, transactions
+from chronikbench.scenarios import active, aged, archive, backlog, catch_up, compaction, compression, deletion, failover, floor, groups, idle, latency, moves, page, replay, resting, rounds, shares, silence, size, soak, startup, tail, throughput, transactions
 
 SCENARIOS = {
     "floor": floor.CASES,
@@ -23,6 +23,7 @@ SCENARIOS = {
     "aged": aged.CASES,
     "deletion": deletion.CASES,
     "compaction": compaction.CASES,
+    "backlog": backlog.CASES,
     "archive": archive.CASES,
     "transactions": transactions.CASES,
     "groups": groups.CASES,

@@ -76,7 +76,7 @@ def compact(run):
 
 def table(cluster, **told):
     """What load/table.py says at its end."""
-    told |= {"bootstrap": cluster.bootstrap, "topic": TABLE}
+    told = {"bootstrap": cluster.bootstrap, "topic": TABLE} | told
     printed, _ = output_of(librdkafka.command("table", told), LIMIT, "the table's client", librdkafka.environment())
     return json.loads(printed.splitlines()[-1])
 

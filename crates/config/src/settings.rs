@@ -262,8 +262,8 @@ declare! {
     /// How long records wait in a full WAL file before they are sorted by partition, in ms; 0 for never.
     SORT_AFTER: Option<Duration> = ("sort_after_ms", "CHRONIK_SORT_AFTER_MS", integer(0, DAY_MS, 120_000), live);
 
-    /// The bytes per second that the disk sustains. Background work uses what the WAL's flushes leave of three
-    /// quarters of them. See storage.md.
+    /// The bytes per second that the disk sustains. If this or `disk_requests_per_second` is set, sorting and scrubbing
+    /// keep to it; otherwise they exceed it on a faster disk. See storage.md.
     DISK_BYTES_PER_SECOND: u64 = ("disk_bytes_per_second", "CHRONIK_DISK_BYTES_PER_SECOND", integer(1 << 20, i64::MAX, 125_000_000), live);
 
     /// The requests per second that the disk sustains. Half of them are reserved for the WAL's flushes.

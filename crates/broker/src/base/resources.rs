@@ -94,7 +94,7 @@ impl Resources {
 
     /// Bytes for the buffers of the segments that are being written.
     pub(crate) fn wal_relocation(self) -> u64 {
-        (self.memory / 128).clamp(4 * MIB, 32 * MIB) as u64
+        (self.memory / 128).clamp(4 * MIB, 256 * MIB) as u64
     }
 
     /// Bytes for the members of consumer groups.

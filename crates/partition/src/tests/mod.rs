@@ -4,6 +4,7 @@
 //! proposal, which is how the tests let several things happen at the same time.
 
 mod appending;
+mod budget;
 mod cleaning;
 mod copying;
 mod corruption;
@@ -84,8 +85,11 @@ impl Node {
     }
 
     async fn open(dir: TempDir, file_size: u64) -> Self {
-        let mut options = Options::with_file_size(file_size);
-        options.queue_bytes = 1 << 20;
+        Self::open_with(dir, Options { queue_bytes: 1 << 20, ..Options::with_file_size(file_size) }).await
+    }
+
+    async fn open_with(dir: TempDir, options: Options) -> Self {
+        let file_size = options.file_size;
         let (wal, recovered) = Wal::open(dir.path(), options).unwrap();
         assert!(recovered.corruptions.is_empty());
         let had_checkpoint = recovered.app_states.contains_key(&GROUP);

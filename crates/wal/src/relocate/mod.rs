@@ -43,6 +43,10 @@ const BUFFER: usize = 1 << 20;
 /// The average buffer of a segment that is written in several steps, at least.
 const LEAST_SHARE: u64 = 16 << 10;
 
+/// A pass takes more memory than this only to give each of very many segments [`AMPLE_SHARE`].
+const USUAL_BUFFERS: u64 = 32 << 20;
+const AMPLE_SHARE: u64 = 48 << 10;
+
 /// Returns the new body of an entry that has this one; `None` if it stays as it is.
 pub type Rewrite<'a> = dyn FnMut(&EntryHeader, &Bytes) -> Option<Bytes> + 'a;
 
@@ -126,6 +130,12 @@ pub fn copy<'a>(
     let cursors = jobs.iter().zip(&extents).map(|(job, extents)| Cursor::new(&job.claim, extents));
     let disk = &shared.options.disk;
     let mut reads = disk.thread_reads();
+    let mut pace_reads = || {
+        let earlier = std::mem::replace(&mut reads, disk.thread_reads());
+        pace(reads.since(earlier))
+    };
+    let max_buffered =
+        shared.options.relocation_bytes.min(USUAL_BUFFERS.max(jobs.len() as u64 * AMPLE_SHARE));
     let mut queue = Queue::new(shared, cursors)?;
     let mut outputs: Vec<_> = jobs.iter().map(|job| Output::new(shared, job, pace)).collect();
     let mut buffered: usize = outputs.iter().map(Output::buffered).sum();
@@ -135,6 +145,8 @@ pub fn copy<'a>(
         let mut source = Source::new(files.get(&number).ok_or(WalError::NoSuchFile { file: number })?);
         while queue.file() == Some(number) {
             let spans = queue.take(number)?;
+            // Most reads of positions hit the page cache. Counted with the entries, each would look like a request.
+            pace_reads()?;
             for span in &spans {
                 source.prefetch(span.bytes.clone());
             }
@@ -151,9 +163,8 @@ pub fn copy<'a>(
                     buffered += outputs[job].buffered();
                 }
             }
-            let earlier = std::mem::replace(&mut reads, disk.thread_reads());
-            pace(reads.since(earlier))?;
-            if buffered as u64 > shared.options.relocation_bytes {
+            pace_reads()?;
+            if buffered as u64 > max_buffered {
                 buffered = spill_larger(&mut outputs)?;
             }
         }
