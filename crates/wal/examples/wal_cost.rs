@@ -138,12 +138,12 @@ fn sort(dir: &Path, megabytes: u64) -> Result<()> {
     Ok(())
 }
 
-/// Each step follows a purge that ends one segment. With these sizes, no segments are merged.
+/// Each step follows a purge that ends one segment. With these sizes, up to 21 segments of a group are not merged.
 fn reclaim(dir: &Path, groups: u64, segments: u64) -> Result<()> {
     const STEPS: u64 = 100;
-    let wal = Wal::open(dir, Options { threads: Threads::Writer, ..Options::with_file_size(0) })?.0;
-    for _ in 0..segments / groups {
-        flush(&wal, 0..groups, &Bytes::from(vec![7; 2048]))?;
+    let wal = Wal::open(dir, Options { threads: Threads::Writer, ..Options::with_file_size(2 << 20) })?.0;
+    for size in [[8200; 7], [1100; 7], [8; 7]].concat().into_iter().take((segments / groups) as usize) {
+        flush(&wal, 0..groups, &Bytes::from(vec![7; size]))?;
         let erasure = wal.erasure(wal.tail_file());
         while !wal.erase(erasure) {
             wal.reclaim()?;

@@ -150,7 +150,7 @@ pub fn is_scattered(entries: u64, bytes: u64, file_bytes: u64) -> bool {
 }
 
 /// Whether the WAL files are worth emptying because sorting has left `duplicated` bytes in them that segments have
-/// too. They are not if `expiring` bytes of the oldest file, which will soon be dead anyway, would have to move.
+/// too. They are not if many `expiring` bytes, which will soon be dead anyway, would have to move.
 pub fn has_many_duplicates(files: &[FileUse], duplicated: u64, expiring: u64) -> bool {
     duplicated.min(files.iter().map(FileUse::dead).sum())
         > files.iter().map(|file| file.bytes).sum::<u64>() / 4
@@ -166,7 +166,7 @@ pub fn duplicates_fill_disk(files: &[FileUse], duplicated: u64, spare: u64) -> b
 /// Whether all entries of the WAL files are worth moving, if their `scattered` bytes cannot be sorted otherwise.
 pub fn is_worth_emptying(files: &[FileUse], scattered: u64, expiring: u64) -> bool {
     scattered > files.iter().map(|file| file.bytes).sum::<u64>() / 16
-        && files.first().is_some_and(|oldest| expiring <= oldest.live / 4)
+        && expiring <= files.iter().map(|file| file.live).sum::<u64>() / 4
 }
 
 /// The use of the files once the live entries of `moved`, which lists the same files, have left them.

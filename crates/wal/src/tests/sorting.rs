@@ -277,7 +277,10 @@ fn a_long_backlog_is_sorted_from_the_newest_entries_with_the_longest_retention()
     assert_eq!(everything(&node.restart().wal), before);
 }
 
-/// Lets `work` run on 23 MiB of WAL files, of which large entries of group 0 are a little over half, with 8 MiB of
+/// The group that fills the oldest file of [`temporary_space`].
+const DELETED: GroupId = 9;
+
+/// Lets `work` run on 24 MiB of WAL files, of which large entries of group 0 are a little over half, with 8 MiB of
 /// spare space. Returns the most space that it has taken.
 fn temporary_space(work: impl FnOnce(&Node)) -> u64 {
     let (watched, least) = (Arc::new(Mutex::new(MemoryDisk::default())), Arc::new(Mutex::new(u64::MAX)));
@@ -291,6 +294,8 @@ fn temporary_space(work: impl FnOnce(&Node)) -> u64 {
         options.watch_reclaim = Some(Arc::new(watch));
     });
     *watched.lock().unwrap() = node.disk.clone();
+    append(&node.wal.group(DELETED), vec![entry(1, 0, 1, &vec![0; 900_000])]);
+    seal(&node.wal);
     (0..24).for_each(|_| node.trickle(5, 6, |group| if group == 0 { 92_000 } else { 19_000 }));
     while !node.wal.inner.shared.gauge.has_next_file() {
         std::thread::yield_now();
@@ -304,7 +309,7 @@ fn temporary_space(work: impl FnOnce(&Node)) -> u64 {
 #[test]
 fn sorting_takes_less_than_half_of_the_spare_space() {
     let taken = temporary_space(|node| {
-        node.sort(Duration::ZERO, |_| false);
+        node.sort(Duration::ZERO, |group| group == DELETED);
         assert!((0..144).all(|index| node.wal.group(1).is_sorted(index)));
     });
     assert!((1..4 << 20).contains(&taken), "{taken}");

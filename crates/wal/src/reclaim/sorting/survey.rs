@@ -27,7 +27,7 @@ pub struct Survey {
     candidates: Vec<Candidate>,
     /// Each file, with only these entries as its live ones.
     pub scattered: Vec<FileUse>,
-    /// The bytes in the oldest file that expire soon.
+    /// The live bytes in these files that expire soon.
     pub expiring: u64,
 }
 
@@ -46,21 +46,21 @@ impl Survey {
     fn add(&mut self, group: Arc<Group>, request: &Sorting) {
         let log = group.lock();
         let live = log.durable.state.first_index()..u64::MAX;
-        let (mut in_oldest, mut scattered) = (0, Vec::new());
+        let (mut sealed, mut scattered) = (0, Vec::new());
         for extent in log.durable.index.list().in_wal_files(0).filter(|_| !log.durable.quarantined) {
             let bytes = extent.live_size(&live).frames;
-            if self.scattered.first().is_some_and(|oldest| oldest.seq == extent.file) {
-                in_oldest += bytes;
+            if self.scattered.last().is_some_and(|newest| extent.file <= newest.seq) {
+                sealed += bytes;
             }
             let entries = extent.next() - extent.clamp(&live).start;
             scattered.extend(self.position_of(&extent).map(|position| (position, bytes, entries)));
         }
         drop(log);
         let has_enough = scattered.iter().map(|(.., entries)| entries).sum::<u64>() >= MIN_ENTRIES;
-        if !has_enough && in_oldest == 0 {
+        if sealed == 0 {
             return;
         }
-        let Some(retention) = (request.retention)(group.id) else { return self.expiring += in_oldest };
+        let Some(retention) = (request.retention)(group.id) else { return self.expiring += sealed };
         if has_enough {
             self.candidates.push(Candidate {
                 group,
