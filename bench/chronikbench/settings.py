@@ -70,6 +70,8 @@ class Settings:
     estate_rounds: int = 3000  # batches of each busy partition
     estate_scrub_rate: int = 4 * MIB
 
+    aged_node_partitions: int = 5000  # the WAL files are scaled with them
+
     size_bytes: int = 30_000_000_000
     size_settle_seconds: float = 20  # until the partitions have quiesced and freed their memory
 

@@ -1,6 +1,6 @@
 """What is measured, in the order of the table. Each scenario is a list of cases; what loads a cluster finds it warm."""
 
-from chronikbench.scenarios import active, aged, archive, backlog, catch_up, compaction, compression, deletion, failover, floor, groups, idle, latency, moves, page, replay, resting, rounds, shares, silence, size, soak, startup, tail, throughput, transactions
+from chronikbench.scenarios import active, aged, aged_node, archive, backlog, catch_up, compaction, compression, deletion, failover, floor, groups, idle, latency, moves, page, replay, resting, rounds, shares, silence, size, soak, startup, tail, throughput, transactions
 
 SCENARIOS = {
     "floor": floor.CASES,
@@ -30,8 +30,9 @@ SCENARIOS = {
     "shares": shares.CASES,
     "page": page.CASES,
     "size": size.CASES,
+    "aged-node": aged_node.CASES,
     "soak": soak.CASES,
 }
 # What docs/reference/performance.md says; the others are everything else, of which `page` is an extract.
 OF_THE_PAGE = ("floor", "startup", "failover", "page")
-ALL = tuple(name for name in SCENARIOS if name not in ("page", "size", "soak"))
+ALL = tuple(name for name in SCENARIOS if name not in ("page", "size", "aged-node", "soak"))

@@ -49,7 +49,9 @@ def sorting_rate(record_bytes: int, run: Any) -> dict[str, float]:
                     if len(list(node.data.glob("wal/*.wal"))) > MAX_WAL_FILES:
                         # The segments of a real node have left the page cache when they are merged.
                         cluster.forget_cached_files(sync=False)
-                        until(lambda: len(list(node.data.glob("wal/*.wal"))) <= MAX_WAL_FILES, "a round ends", LIMIT_SECONDS, 0.05)
+                        until(
+                            lambda: len(list(node.data.glob("wal/*.wal"))) <= MAX_WAL_FILES, "a round ends", LIMIT_SECONDS, 0.05
+                        )
                     producer.produce({TOPIC: (batch, partitions)})
                     sent += len(batch) * len(partitions)
             return sent
@@ -95,7 +97,9 @@ def compaction_beside_sorting(run: Any) -> dict[str, float]:
         node = start_unsorted(run, cluster)
         for topic in ("alone", "beside"):
             calls.try_create_topic(node.address, topic, PARTITIONS, 1, settings={"min.insync.replicas": 1, "segment.ms": 1000})
-            if compaction.table(cluster, topic=topic, do="fill", records=TABLE_RECORDS, keys=TABLE_KEYS, size=compaction.SIZE)["failed"]:
+            if compaction.table(cluster, topic=topic, do="fill", records=TABLE_RECORDS, keys=TABLE_KEYS, size=compaction.SIZE)[
+                "failed"
+            ]:
                 raise Failed(f"{topic} did not accept all records")
         write_backlog(run, cluster)
         alone = seconds_to_compact(node, "alone")
