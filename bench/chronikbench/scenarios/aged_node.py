@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 import wire
-from chronikbench import calls, machine, memory
+from chronikbench import machine, memory
 from chronikbench.results import Case, Metric
 from chronikbench.scenarios.size import LIMIT_SECONDS, TOPIC, seconds_to_start, start_single_node
 from primitives import string

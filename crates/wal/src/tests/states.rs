@@ -163,6 +163,20 @@ fn an_erasure_evicts_the_states_of_an_idle_node() {
 }
 
 #[test]
+fn an_erasure_deletes_no_file_before_its_states_are_durable_elsewhere() {
+    let dir = scratch();
+    let wal = manual_steps(dir.path());
+    let source = age(&wal);
+    // The writer waits for this lock.
+    let states = source.0.lock();
+    let erasure = wal.erasure(wal.tail_file() - 1);
+    wal.erase(erasure);
+    wal.reclaim().unwrap();
+    assert!(!wal.erase(erasure));
+    assert_eq!(states_after_kill(dir.path()), *states);
+}
+
+#[test]
 fn a_low_disk_evicts_the_states() {
     let (disk, dir) = (MemoryDisk::default(), Path::new("/wal"));
     let options = |disk| Options { disk: Arc::new(disk), threads: Threads::Writer, ..tiny() };
