@@ -103,8 +103,11 @@ simulator_options() { # NAME
     histories-* | archive-restore-splits-transactions) echo --histories --faults-every 10 ;;
     leftover-*) echo --favour leftover-files --minutes 4 --faults-every 5 --liveness-rounds 0 ;;
     corrupt-*) echo --favour corrupt-messages --minutes 2 --faults-every 5 --liveness-rounds 0 ;;
-    archive-*) echo --archive --minutes 70 ;;
-    liveness-*) echo --minutes 0 ;;
+    archive-same-producer-ids) echo --archive --minutes 1 --liveness-rounds 0 ;;
+    archive-settings-by-clock) echo --archive --without standby --favour date-jumps --minutes 15 --faults-every 30 ;;
+    archive-without-compacted-copies) echo --archive --without standby --minutes 55 --faults-every 60 ;;
+    archive-*) echo --archive --without standby --minutes 20 --faults-every 60 ;;
+    liveness-* | acknowledged-before-the-disk) echo --minutes 0 ;;
     volume-*) echo --minutes 0 --with second-volume --liveness-rounds 12 ;;
     demotion-*) echo --slow-nodes --minutes 0 ;;
     groups-*) echo --groups --minutes 10 --faults-every 8 ;;

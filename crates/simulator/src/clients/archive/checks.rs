@@ -196,6 +196,7 @@ impl Workload {
                 .check(offsets, &found)
                 .map_err(|wrong| format!("In {name} of the promoted cluster, {wrong}."))?;
         }
+        self.new_producer_id(session).await?;
         self.transactional = None;
         self.counts.promotions += 1;
         self.drain_queues(session).await

@@ -324,6 +324,13 @@ impl Workload {
 
     /// Adds an idempotent producer. Those of lost clusters continue.
     async fn add_producer(&mut self, session: &mut Session) -> Result<(), String> {
+        let identity = self.new_producer_id(session).await?;
+        self.producers.push(Producer { identity, sequences: BTreeMap::new() });
+        Ok(())
+    }
+
+    /// Requests a producer id from a cluster in which the workload has no producer yet.
+    async fn new_producer_id(&self, session: &mut Session) -> Result<ProducerIdentity, String> {
         let identity = until!(
             "a producer gets an id",
             session.call_any(async |node| node.init_producer_id().await).await?.ok()
@@ -332,8 +339,7 @@ impl Workload {
         if self.producers.iter().any(|producer| producer.identity.id.abs_diff(identity.id) < 1_000_000) {
             return Err(format!("The producer id {} is in the range of a lost cluster.", identity.id));
         }
-        self.producers.push(Producer { identity, sequences: BTreeMap::new() });
-        Ok(())
+        Ok(identity)
     }
 
     fn record(&mut self) -> Record {
