@@ -34,7 +34,7 @@ async fn changes_of_the_leader_do_not_postpone_the_expiry() {
     for term in 2..5 {
         assert_eq!(committed(&c).await, [(0, 100)], "nothing expires in the node's first interval");
         node.term.store(term, Ordering::SeqCst);
-        c.leadership_changed(0);
+        c.leadership_changed(c.partition_for("g").unwrap());
         tokio::time::sleep(term_length).await;
     }
     assert_eq!(committed(&c).await, []);
