@@ -77,6 +77,10 @@ pub struct Model {
     last_id: u64,
     /// Since when the cluster is healthy and nothing breaks.
     pub calm_since_ms: Option<i64>,
+    /// Whether an operator changes leaders between the faults too. Each change can skip a check.
+    pub has_leader_changes: bool,
+    /// The newest leader epoch of each topic in such a run, and when a reader first saw it.
+    epochs: [(i32, i64); KINDS.len()],
     pub stops_writing: bool,
     /// Whether the writers pause.
     pub is_idle: bool,
@@ -89,6 +93,7 @@ pub type SharedModel = Arc<Mutex<Model>>;
 /// What one replica served.
 struct Reading {
     began_ms: i64,
+    leader_epoch: i32,
     ids: BTreeSet<u64>,
     end: i64,
 }
@@ -195,7 +200,8 @@ async fn read(session: &mut Session, kind: Kind) -> Option<Reading> {
     let topic = session.topic(&format!("{kind:?}")).await?;
     let replica = topic.partitions[0].replicas.choose(&mut session.random).copied();
     let (_, endpoint, _) = session.connect(replica)?;
-    let mut reading = Reading { began_ms: date_ms(), ids: BTreeSet::new(), end: 0 };
+    let leader_epoch = topic.partitions[0].leader_epoch;
+    let mut reading = Reading { began_ms: date_ms(), leader_epoch, ids: BTreeSet::new(), end: 0 };
     loop {
         let (topic, mut request) = (topic.clone(), read_request(0, reading.end, 1 << 20));
         let read = async move |node: chronik_broker::Node| {
@@ -221,6 +227,11 @@ impl Model {
 
     fn judge(&mut self, kind: Kind, reading: &Reading) -> Result<(), String> {
         let now_ms = date_ms();
+        let epoch = &mut self.epochs[kind as usize];
+        if self.has_leader_changes && reading.leader_epoch > epoch.0 {
+            *epoch = (reading.leader_epoch, now_ms);
+        }
+        let elected_ms = epoch.1;
         for (id, record) in
             self.records.iter_mut().filter(|(_, it)| it.kind == kind && it.offset < reading.end)
         {
@@ -236,11 +247,13 @@ impl Model {
                 continue;
             }
             match (record.due, self.calm_since_ms) {
-                (Due::Undated(written_ms), Some(calm_ms)) if now_ms >= written_ms.max(calm_ms) + CHECK_MS => {
+                (Due::Undated(written_ms), Some(calm_ms))
+                    if now_ms >= written_ms.max(calm_ms).max(elected_ms) + CHECK_MS =>
+                {
                     record.due = Due::At(now_ms + self.limit_ms + SEGMENT_MS);
                 }
                 (Due::At(due_ms), Some(calm_ms))
-                    if reading.began_ms > due_ms.max(calm_ms + RECOVERY_MS) + CHECK_MS =>
+                    if reading.began_ms > due_ms.max(calm_ms + RECOVERY_MS).max(elected_ms) + CHECK_MS =>
                 {
                     return Err(format!(
                         "offset {offset} is readable {} ms after it was due",
@@ -251,5 +264,24 @@ impl Model {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_leader_has_one_check_interval_for_an_overdue_record() {
+        let is_late = |has_leader_changes, after_ms| {
+            let record =
+                Record { kind: Kind::Plain, offset: 0, kept_until_ms: 0, due: Due::At(0), is_gone: false };
+            let records = [(1, record)].into();
+            let mut model = Model { records, calm_since_ms: Some(0), has_leader_changes, ..Model::default() };
+            let reading =
+                Reading { began_ms: date_ms() + after_ms, leader_epoch: 2, ids: [1].into(), end: 1 };
+            model.judge(Kind::Plain, &reading).is_err()
+        };
+        assert!(is_late(false, 0) && !is_late(true, 0) && is_late(true, 2 * CHECK_MS));
     }
 }

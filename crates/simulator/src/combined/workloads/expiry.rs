@@ -39,6 +39,8 @@ pub struct Expiry {
 impl Expiry {
     pub fn start(world: &mut World) -> Self {
         let model = SharedModel::new(Model::new(world.scenario.expiry_limit).into());
+        model.lock().has_leader_changes =
+            world.scenario.parts.iter().any(|part| part.is_command() && part != Part::Deletions);
         let mut this = Self { model: model.clone(), ..Self::default() };
         if world.has(Part::IdleDays) {
             let notes = this.clock_notes.insert(SharedNotes::default()).clone();
