@@ -4,6 +4,8 @@
 //!    before the next one is read. Until the last one is applied, all reads go to the old entries.
 //! 2. Each replica that has applied the last chunk has all chunks on its disk. It saves the state before the first entry that is still
 //!    needed as its Raft snapshot, and then purges the log up to there.
+//!
+//! Must never: purge a chunk that is still read. If the prefix ended at the end of the log, its chunks precede the next record.
 
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
@@ -133,9 +135,23 @@ impl LivePartition {
         Ok(())
     }
 
+    /// The Raft index of the first chunk that is still read, and the offset at which the prefix ends.
+    fn needed_prefix(&self) -> Option<(u64, i64)> {
+        let state = self.state.lock();
+        Some((state.prefix().find(state.local_log_start_offset())?, state.prefix().end()))
+    }
+
+    /// The offset at which the prefix ends, if its chunks are purged. Versions 2.4 and 2.5 could do that. A replica
+    /// that has just received a snapshot lacks them too, until it has applied the chunks of the next prefix.
+    pub fn lost_prefix_end(&self) -> Option<i64> {
+        // Read first: a purge follows the change of the state that allows it.
+        let first_entry = self.group()?.log().state().first_index();
+        self.needed_prefix().filter(|(chunk, _)| *chunk < first_entry).map(|(_, end)| end)
+    }
+
     /// Purges the entries that the prefix replaces, and frees their space.
     pub async fn purge_before_prefix(&self, wal: &Wal) -> Result<(), PrefixError> {
-        let end = self.state.lock().prefix().end();
+        let (first_chunk, end) = self.needed_prefix().unwrap_or_default();
         let Some(group) = self.group().filter(|_| self.prefix_purged.load(Ordering::Relaxed) < end) else {
             return Ok(());
         };
@@ -147,6 +163,7 @@ impl LivePartition {
         if run_blocking(log, move |log| log.examine(last_chunk..last_chunk + 1, 1)).await?.is_empty() {
             return Ok(());
         }
+        let first = first.map(|first| first.min(first_chunk));
         if let Some(first) = first.filter(|first| *first > log.state().first_index()) {
             self.purge_before(&group, first).await?;
             // A segment is deleted only when all its entries are purged, so the live ones move to a new segment.

@@ -77,7 +77,9 @@ impl Due {
         let log = self.group.log().clone();
         let next = log.state().next_index();
         let Some(first) = blocking::run(move || log.locate(log_start)).await else { return Ok(None) };
-        Ok(first?.unwrap_or(next).checked_sub(1))
+        // Compaction may have purged the entry with the log start since the check. Its records are then in later entries.
+        let is_purged = log_start < self.group.log().state().purged_base;
+        Ok(first?.unwrap_or(next).checked_sub(1).filter(|_| !is_purged))
     }
 }
 

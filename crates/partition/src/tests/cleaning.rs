@@ -151,3 +151,27 @@ async fn what_is_deleted_meanwhile_need_not_be_cleaned() {
     let done = clean(&node, CleanedLog::default()).await;
     assert!(done.fulfils(&node.partition.cleaning().unwrap()), "{done:?}");
 }
+
+#[tokio::test]
+async fn a_prefix_that_ended_at_the_end_of_the_log_is_not_purged_once_a_record_follows() {
+    let node = Node::start().await;
+    for value in 0..200 {
+        node.append(&keyed(&[value % 2], Some(value))).await.unwrap();
+    }
+    node.partition.propose_cleaning(200, 0, 1).await.unwrap();
+    let node = node.restart().await;
+    assert_eq!(clean(&node, CleanedLog::default()).await.below, 200);
+    node.partition.rewrite_prefix(node.term(), 200, 0, || true).await.unwrap();
+    let chunk = node.partition.state.lock().prefix().find(0).unwrap();
+    node.append(&keyed(&[2], Some(0))).await.unwrap();
+
+    let node = node.restart().await;
+    node.partition.purge_before_prefix(&node.wal).await.unwrap();
+    let group = node.partition.group().unwrap();
+    until("the log is purged", || group.log().state().first_index() >= chunk).await;
+    assert_eq!(consume(&node, 0).await, [(198, 0, Some(198)), (199, 1, Some(199)), (200, 2, Some(0))]);
+    assert_eq!(node.partition.lost_prefix_end(), None);
+
+    group.purge_through(chunk, Arc::new(PartitionMachine(lone_partition()))).await.unwrap();
+    until("the loss is reported", || node.partition.lost_prefix_end() == Some(200)).await;
+}

@@ -120,6 +120,14 @@ impl Maintenance {
         for partition in self.cleaning_worklist.due(|partition| partition.cleaning().is_some()) {
             let topic = partition.cleaning().and(image.topic_by_id(&partition.topic()));
             let Some(compaction) = topic.and_then(|topic| compaction(topic, &defaults)) else { continue };
+            // A follower may still be catching up after a snapshot.
+            if let Some(end) = partition.ready_term().and_then(|_| partition.lost_prefix_end()) {
+                let name = self.name_of(&partition);
+                result = Err(format!(
+                    "the leader of {name} has lost the compacted records before offset {end}; see the known issues"
+                ));
+                continue;
+            }
             let Some(_lock) = partition.try_lock_log() else { continue };
             result = result.and(self.clean(&partition, &compaction).await);
             if let Err(e) = self.remove_dead_entries(&partition, &compaction).await {
