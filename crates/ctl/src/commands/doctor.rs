@@ -254,6 +254,17 @@ fn clocks(nodes: &[NodeView], report: &HealthReport) -> Check {
 }
 
 fn disks(nodes: &[NodeView], report: &HealthReport) -> Check {
+    let faults = ["volume_failed", "volume_unmounted", "volume_stalled", "volume_read_only", "disk_stalled"];
+    if let Some(fault) = report.findings.iter().find(|finding| faults.contains(&finding.code.as_str())) {
+        let found = format!("{}: {}", fault.code, fault.objects.join("; "));
+        let outcome = outcome(report, &[&faults[..], &["records_refused", "disk_full"]].concat());
+        return check(
+            "disks",
+            outcome,
+            found,
+            "check the mount, the disk and the kernel log; delete nothing",
+        );
+    }
     let reported = nodes.iter().filter_map(|n| {
         let (free, total) = n.disk_free_bytes.zip(n.disk_total_bytes)?;
         Some((u128::from(free) * 100 / u128::from(total.max(1)), n.node_id, free, total))
@@ -356,6 +367,12 @@ mod tests {
             "disk_free_bytes": free.to_string(), "disk_total_bytes": "1000", "clock_offset_ms": offset
         }))
         .unwrap()
+    }
+
+    #[test]
+    fn a_faulty_volume_fails_the_check_of_the_disks_whatever_is_free() {
+        let check = disks(&[node(1, 900, 0, "1")], &report(&[("volume_failed", Severity::Critical)]));
+        assert!(matches!(check.outcome, Outcome::Fail));
     }
 
     fn report(findings: &[(&str, Severity)]) -> HealthReport {

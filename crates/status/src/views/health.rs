@@ -26,7 +26,7 @@ use super::read_replicas::about_read_replicas;
 use super::tasks::about_tasks;
 use super::tolerance::about_tolerance;
 use super::transactions::about_transactions;
-use super::volumes::{about_free_space, about_volume_faults, with_volumes};
+use super::volumes::{about_free_space, about_rejected_records, about_volume_faults};
 use crate::ClusterSnapshot;
 
 /// Objects named in a finding.
@@ -364,19 +364,7 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
         |n| format!("{n} with replicas that are corrupt or have stopped after an error; see the node's log. Other replicas rebuild them; `recover` lists the partitions where they cannot"),
         "node list",
     );
-    let rejecting = snapshot.reports.iter().filter(|(_, known)| known.node.refuses_records);
-    findings.add(
-        "records_refused",
-        Severity::Critical,
-        rejecting.map(|(node, _)| with_volumes(snapshot, *node, |it| it.has_wal)).collect(),
-        |n| {
-            format!(
-                "{n} rejecting records because the disk is full: delete topics or records, shorten the \
-                 retention, or enlarge the disk"
-            )
-        },
-        "topic list",
-    );
+    about_rejected_records(findings, snapshot);
     about_the_archive(findings, snapshot);
     about_free_space(findings, snapshot, &members().collect::<Vec<_>>());
     about_clocks(findings, snapshot);

@@ -48,6 +48,29 @@ pub(super) fn about_volume_faults(findings: &mut Findings, snapshot: &ClusterSna
     }
 }
 
+pub(super) fn about_rejected_records(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let rejecting =
+        || snapshot.reports.iter().filter(|(_, known)| known.node.refuses_records).map(|(node, _)| *node);
+    let has_fault =
+        |node| snapshot.conditions.get(&node).is_some_and(|it| it.segments().state != VolumeState::Healthy);
+    // Even the space of a deleted topic is freed by copying its neighbours to the segment volume.
+    let (remedy, command) = if rejecting().any(has_fault) {
+        (
+            "repair the segment volume first, since the WAL volume is freed by moving records there",
+            "node list",
+        )
+    } else {
+        ("delete topics or records, shorten the retention, or enlarge the disk", "topic list")
+    };
+    findings.add(
+        "records_refused",
+        Severity::Critical,
+        rejecting().map(|node| with_volumes(snapshot, node, |it| it.has_wal)).collect(),
+        |n| format!("{n} rejecting records because the disk is full: {remedy}"),
+        command,
+    );
+}
+
 pub(super) fn about_free_space(findings: &mut Findings, snapshot: &ClusterSnapshot, members: &[&NodeView]) {
     let HealthLimits { disk_low_percent, disk_full_percent } = snapshot.limits;
     let mut remaining = members.to_vec();
@@ -109,6 +132,16 @@ mod tests {
             let faulty = snapshot(state, 50);
             assert_eq!(worst_finding(&faulty), format!("{code}: node 3: segment volume /large"));
             assert_eq!([1, 2, 3].map(|node| can_stop(&faulty, node).unwrap().can_stop), [false, false, true]);
+        }
+    }
+
+    #[test]
+    fn deleting_records_is_not_advised_while_the_segment_volume_has_a_fault() {
+        for state in [VolumeState::Healthy, VolumeState::ReadOnly] {
+            let mut full = snapshot(state, 1);
+            change_known(&mut full, 3, |known| known.node.refuses_records = true);
+            let report = format!("{:?}", health(&full, &nodes(&full), &partitions(&full), None));
+            assert_eq!(report.contains("delete topics"), state == VolumeState::Healthy, "{report}");
         }
     }
 

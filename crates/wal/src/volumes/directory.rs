@@ -38,7 +38,8 @@ impl SegmentDir {
         if own.is_some() && own != read(&found_file)? {
             return Err(mismatch(format!(
                 "its {ID_FILE} is missing or differs from {own}. Mount its volume, or move all files of the previous \
-                 directory there. If that volume is lost, delete {own}: the replicas that lack segments are then rebuilt",
+                 directory there. Only if that volume is permanently lost, rename {own}: replicas that lack segments are \
+                 then rebuilt from other nodes, or stay unavailable if none has them. Rename it back if the volume returns",
                 own = own_file.display()
             )));
         }
