@@ -31,18 +31,23 @@ impl Erasure {
         self.last_file
     }
 
-    /// The next relocation that this erasure needs.
-    pub(super) fn plan(self, shared: &Shared, usage: &Usage) -> Option<Reclamation> {
-        let oldest = usage.files.first().filter(|file| file.seq <= self.last_file);
-        oldest.map(|file| Reclamation::Empty(file.seq)).or_else(|| {
-            let is_included = |number: &u64| {
-                let segment = shared.segments.read().get(number).cloned();
-                segment.is_some_and(|segment| self.includes(shared, &segment))
-            };
-            let movable =
-                usage.partial_segments.iter().filter(|it| it.movable && it.number <= self.last_segment);
-            movable.map(|it| it.number).find(is_included).map(Reclamation::Rewrite)
-        })
+    /// The next relocation that this erasure needs. It rewrites one segment, or as many as have `bytes` together.
+    pub(super) fn plan(self, shared: &Shared, usage: &Usage, bytes: u64) -> Vec<Reclamation> {
+        if let Some(oldest) = usage.files.first().filter(|file| file.seq <= self.last_file) {
+            return vec![Reclamation::Empty(oldest.seq)];
+        }
+        let (mut plan, mut total) = (Vec::new(), 0);
+        for partial in usage.partial_segments.iter().filter(|it| it.movable && it.number <= self.last_segment)
+        {
+            let segment = shared.segments.read().get(&partial.number).cloned();
+            let Some(segment) = segment.filter(|segment| self.includes(shared, segment)) else { continue };
+            total += segment.file.len();
+            if total > bytes && !plan.is_empty() {
+                break;
+            }
+            plan.push(Reclamation::Rewrite(partial.number));
+        }
+        plan
     }
 
     /// Like [`policy::horizon`](super::policy::horizon), for the files of this erasure.

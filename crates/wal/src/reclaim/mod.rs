@@ -81,6 +81,7 @@ pub struct Reclaimer {
     /// The first WAL file of this process. Groups that were quarantined at start-up have no entries in it or in later
     /// files.
     begun: u64,
+    has_settled: bool,
     usage_took: Duration,
     warnings: Warnings,
     /// The number of relocations so far.
@@ -118,6 +119,7 @@ impl Reclaimer {
             dir,
             directory,
             begun,
+            has_settled: false,
             usage_took: Duration::ZERO,
             warnings: Warnings::default(),
             turn: 0,
@@ -143,15 +145,23 @@ impl Reclaimer {
 
     fn delete_and_move(&mut self) -> Result<bool, WalError> {
         let (shared, mut catalog) = (&self.shared, self.catalog.lock());
-        catalog.settle()?;
+        // Until the first sync, a segment that replaces a WAL file may lack a durable name.
+        if !self.has_settled {
+            catalog.settle()?;
+            self.has_settled = true;
+        }
         let began = shared.options.clock.now();
         let mut usage = catalog.usage.update(shared);
         drop(catalog);
         self.usage_took = shared.options.clock.now().duration_since(began);
-        self.delete_segments(&mut usage)?;
-        self.delete_files(&mut usage)?;
+        // A fault of the segment volume keeps no dead WAL file.
+        self.delete_segments(&mut usage).and(self.delete_files(&mut usage))?;
         self.catalog.lock().delete_failed_copies()?;
-        let claim = |plan| Relocation::claim(shared, &self.catalog, Rank::Reclaim, |_| select(shared, plan));
+        let claim = |plan: Vec<_>| {
+            Relocation::claim(shared, &self.catalog, Rank::Reclaim, |_| {
+                plan.into_iter().flat_map(|part| select(shared, part)).collect()
+            })
+        };
         // Compaction may have claimed the entries of a plan. It triggers another run when it ends.
         let Some(relocation) = self.plans(&usage).into_iter().map(claim).find(|it| !it.is_empty()) else {
             return Ok(false);
@@ -161,7 +171,7 @@ impl Reclaimer {
     }
 
     /// The next relocation for each purpose that needs one. The purposes take turns, unless space is short.
-    fn plans(&self, usage: &Usage) -> Vec<Reclamation> {
+    fn plans(&self, usage: &Usage) -> Vec<Vec<Reclamation>> {
         let (shared, files, erasure) = (&self.shared, usage.file_uses(), *self.shared.erasure.lock());
         let is_ample = shared.gauge.room() == DiskSpaceLevel::Ample;
         // No file is deleted before all copies exist.
@@ -179,13 +189,13 @@ impl Reclaimer {
             Reclamation::Rewrite(_) => plan,
         };
         let mut plans = [
-            self.plan_for_space(usage, &files, tolerated),
-            offloaded.map(Reclamation::Empty),
-            erasure.plan(shared, usage),
+            Vec::from_iter(self.plan_for_space(usage, &files, tolerated)),
+            Vec::from_iter(offloaded.map(Reclamation::Empty)),
+            erasure.plan(shared, usage, limits.bytes.min(shared.options.segment_size())),
         ];
         let first = if is_ample { self.turn % plans.len() } else { 0 };
         plans.rotate_left(first);
-        plans.into_iter().flatten().map(extend).collect()
+        plans.into_iter().map(|plan| plan.into_iter().map(extend).collect()).collect()
     }
 
     fn plan_for_space(&self, usage: &Usage, files: &[FileUse], tolerated: u64) -> Option<Reclamation> {

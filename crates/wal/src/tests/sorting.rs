@@ -344,3 +344,14 @@ fn a_step_of_the_reclaimer_visits_only_the_extents_that_have_changed() {
     });
     assert_eq!(visited[0], visited[1]);
 }
+
+#[test]
+fn an_erasure_rewrites_many_small_segments_in_one_step() {
+    let node = Node::new(|_| {});
+    node.trickle(20, 10, |_| BATCH);
+    node.sort(Duration::ZERO, |_| false);
+    (0..20).for_each(|group| durably(|done| node.wal.group(group).purge(id(1, 0), 1, done)));
+    let (erasure, mut reclaimer) = (node.wal.erasure(0), node.wal.inner.workers().unwrap().reclaimer.lock());
+    assert!(!node.wal.erase(erasure));
+    assert!(reclaimer.step().unwrap() && !reclaimer.step().unwrap() && node.wal.erase(erasure));
+}

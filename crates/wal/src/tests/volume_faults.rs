@@ -155,3 +155,13 @@ fn a_wal_whose_own_volume_is_unmounted_fails_and_names_the_mount() {
     node.pass(3);
     assert!(node.fatal.lock().contains("the volume of /wal is not mounted"));
 }
+
+#[test]
+fn dead_wal_files_are_deleted_although_a_dead_segment_cannot_be() {
+    let node = Node::new();
+    node.disk.set_volume(Path::new(SEGMENTS), Some(VolumeFault::ReadOnly));
+    node.wal.group(1).purge(id(1, 0), 1, Box::new(drop)).unwrap();
+    node.churn();
+    assert!(node.wal.retry_failed_reclaim().is_err());
+    assert_eq!(node.wal.stats().files, 1);
+}
