@@ -75,7 +75,11 @@ impl<F: Fact> Window<F> {
             log = search.log(key.0, key.1, Copies::Best).await?;
             let extent = log.extent(&search.store).await?.unwrap_or_default();
             (end, self.has_lost_records) = (extent.end, extent.missing > 0);
-            self.removed = self.removed.max(log.copy.map_or((0, 0), |copy| (copy.end, copy.ms)));
+            if let Some(copy) = log.copy {
+                self.removed = self.removed.max((copy.end, copy.ms));
+                // The segments outlive the copy's creation and have its markers. Its time proves less: clocks can go back.
+                log = search.log(key.0, key.1, Copies::Only(None)).await?;
+            }
         }
         for mut run in log.recent(&search.store, from..end, WINDOW_MS).await? {
             let facts = match F::summary(&mut run) {
