@@ -8,7 +8,7 @@ import statistics
 
 from chronikbench import table
 from chronikbench.paths import REPOSITORY
-from chronikbench.scenarios import costs, failover, floor, page, startup
+from chronikbench.scenarios import costs, failover, floor, flush_probe, page, startup
 
 from waiting import Failed
 
@@ -33,6 +33,7 @@ ROWS = {
     (KEYED, page.MEMORY.name): "Memory of all nodes, MB",
     (KEYED, "disk bytes per byte and replica"): "Bytes written per byte and replica",
     (PACED, page.P99.name): f"**{PACED}**, p99 in ms",
+    (PACED, flush_probe.P99.name): "p99 of a flush beside it, in ms",
     (PACED, page.P50.name): "p50 in ms",
     (PACED, page.CPU.name): CPU,
     (PACED, page.PACED_DISK.name): "Bytes written per byte and replica",
@@ -44,10 +45,17 @@ ROWS = {
     (READING, page.UNCACHED.name): "From the disk, MB/s",
     (READING, page.UNCACHED_CPU.name): CPU,
     (READING, page.READ_PER_BYTE.name): "Bytes read from the disk per byte",
+    (page.SINGLE.name, page.READ_RATE.name): f"**{page.SINGLE.name}**, MB/s",
+    (page.SINGLE.name, page.READ_CPU.name): CPU,
+    (page.REPLAY.name, page.UNCACHED.name): f"**{page.REPLAY.name}**, from the disk, MB/s",
+    (page.REPLAY.name, page.UNCACHED_CPU.name): CPU,
+    (page.REPLAY.name, page.CACHED.name): "From the page cache, MB/s",
+    (page.REPLAY.name, page.CACHED_CPU.name): CPU,
     (page.NEW_CONSUMER.name, page.READ_RATE.name): f"**{page.NEW_CONSUMER.name}**, MB/s",
     (page.NEW_CONSUMER.name, page.READ_CPU.name): CPU,
     (page.TAIL.name, page.TAIL_CPU.name): f"**{page.TAIL.name}**, CPU s/GB consumed",
     (page.TAIL.name, page.END_TO_END.name): "End to end p99 in ms",
+    (page.WAITING_TAIL.name, page.TAIL_CPU.name): f"With `fetch.min.bytes` of {page.FETCH_MIN_BYTES:,}, CPU s/GB consumed",
     (KILL.name, "worst partition"): "**Failover** of all partitions after `kill -9`, s",
     (START.name, "until acks=all is accepted"): "**Start** of three empty nodes, until the first record, s",
     (START.name, "memory of all nodes"): "Memory of all nodes, MB",
@@ -58,13 +66,24 @@ def block(header, values):
     """The part of the page that has the numbers."""
     rows = {(rounds[0]["case"], rounds[0]["metric"].name): rounds for rounds in table.in_rows(values)}
     check(header, rows)
-    systems = list(header["systems"])
-    layouts = [name for name in systems if name.startswith(table.SUBJECT)]
-    columns = [*systems, *(f"{name} ÷ kafka" for name in layouts)]
-    lines = [table.row(["", *columns]), table.row(["---", *["---:"] * len(columns)])]
-    lines += [row(what, rows[key], systems, layouts) for key, what in ROWS.items()]
-    notes = share_of_disk(rows, layouts) + [header[limit] for limit in ("memory", "disk_limit") if limit in header]
+    plain = [name for name in header["systems"] if not name.endswith("-tls")]
+    lines = comparison("", rows, plain, "kafka")
+    if "kafka-tls" in header["systems"]:
+        lines += ["", *comparison("With TLS", rows, [name for name in header["systems"] if name not in plain], "kafka-tls")]
+    notes = share_of_disk(rows, layouts_of(plain)) + [header[limit] for limit in ("memory", "disk_limit") if limit in header]
     return "\n".join([*lines, "", *notes, source(header, values)]) + "\n"
+
+
+def layouts_of(systems):
+    return [name for name in systems if name.startswith(table.SUBJECT)]
+
+
+def comparison(title, rows, systems, kafka):
+    """The table of these systems, with the rows that this Kafka has run."""
+    columns = [*systems, *(f"{name} ÷ {kafka}" for name in layouts_of(systems))]
+    lines = [table.row([title, *columns]), table.row(["---", *["---:"] * len(columns)])]
+    measured = [key for key in ROWS if any(value["system"] == kafka for value in rows[key])]
+    return lines + [row(ROWS[key], rows[key], systems, kafka) for key in measured]
 
 
 def check(header, rows):
@@ -86,8 +105,8 @@ def check(header, rows):
         raise Failed(f"Kafka was still getting faster, by {gain - 1:.0%} from the first round to the last; measure again")
 
 
-def row(what, rounds, systems, layouts):
-    ratios = [table.ratios(rounds, "kafka", layout) for layout in layouts]
+def row(what, rounds, systems, kafka):
+    ratios = [table.ratios(rounds, kafka, layout) for layout in layouts_of(systems)]
     medians = [table.figure(statistics.median(found)) if found else "" for found in ratios]
     cells = [cell([value for value in rounds if value["system"] == name]) for name in systems]
     return table.row([what, *cells, *medians])

@@ -12,12 +12,13 @@ class Goal:
     system: str
     ratio: float
     at_least: bool
+    subject: str = ""  # the variant of Chronik that it is about, if not that of the table's ratios
 
     def met_by(self, ratio):
         return ratio >= self.ratio if self.at_least else ratio <= self.ratio
 
     def __str__(self):
-        return f"{'≥' if self.at_least else '≤'} {self.ratio:g} × {self.system}"
+        return f"{self.subject} {'≥' if self.at_least else '≤'} {self.ratio:g} × {self.system}".lstrip()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -45,6 +46,7 @@ class Case:
     run: Callable
     flushes: bool = True  # whether it matters here if Kafka waits for the disk
     only_chronik: bool = False  # it is about a setting that Kafka does not have
+    with_tls: bool = True  # whether the systems with TLS run it too, if others are measured beside them
     retention_check_ms: int | None = None  # instead of five minutes; the same for all cases that share a cluster
 
 

@@ -130,6 +130,8 @@ class Bench:
 
 def measured(case, systems):
     """The systems that a case is run on: no Kafka if it is about Chronik alone, and not both if they are the same to it."""
+    if not case.with_tls:
+        systems = [name for name in systems if not name.endswith("-tls")] or systems
     if case.only_chronik:
         return [name for name in systems if name.startswith("chronik")]
     return [name for name in systems if case.flushes or name != "kafka-fsync" or "kafka" not in systems]

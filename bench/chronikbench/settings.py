@@ -55,6 +55,8 @@ class Settings:
     disk_bytes_per_second: int = 125_000_000
 
     read_bytes: int = 400_000_000
+    single_record_bytes: int = 100_000_000
+    many_partitions_bytes: int = 800_000_000
     new_consumer_bytes: int = 300_000_000
     busy_topic_rate: int = 10_000  # records per second
 
@@ -156,7 +158,7 @@ PAGE = dataclasses.replace(
     SHORT,
     name="page",
     rounds=3,
-    systems=("chronik", "chronik-threads", "kafka"),
+    systems=("chronik", "chronik-threads", "kafka", "chronik-threads-tls", "kafka-tls"),
     warm_seconds=420,
     page_cache_bytes=1 << 40,
     flood_warmup_seconds=3,

@@ -99,7 +99,9 @@ def verdicts(metric, rounds, ratio_lists, subject=SUBJECT):
     """What was aimed at, and whether the median is there."""
     texts = []
     for goal in metric.goals:
-        if goal.system in ratio_lists:
+        if goal.subject and {goal.subject, goal.system} <= {value["system"] for value in rounds}:
+            texts.append(f"{goal}: {judgement(ratios(rounds, goal.system, goal.subject), goal.met_by)}")
+        elif not goal.subject and goal.system in ratio_lists:
             found = ratio_lists[goal.system]
             texts.append(f"{goal}: {judgement(found, goal.met_by)}")
     if metric.most is not None:

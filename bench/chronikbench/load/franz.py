@@ -26,10 +26,17 @@ class Load:
     producers: int = 1
     keyed: bool = False
     rate: float = 0  # records per second; 0 for no limit
+    compression: str = "none"
 
     @property
     def options(self) -> dict[str, Any]:
-        return {"batch-bytes": self.batch_bytes, "producers": self.producers, "keyed": self.keyed, "rate": self.rate}
+        return {
+            "batch-bytes": self.batch_bytes,
+            "producers": self.producers,
+            "keyed": self.keyed,
+            "rate": self.rate,
+            "compression": self.compression,
+        }
 
 
 @dataclasses.dataclass(frozen=True)

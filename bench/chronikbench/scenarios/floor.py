@@ -78,10 +78,10 @@ def sequential_write(run):
     return {"rate": done / took / 1e6}
 
 
-def prepared_file(run):
+def prepared_file(run, size=FILE_BYTES):
     run.bench.data_directory.mkdir(parents=True, exist_ok=True)
     file = tempfile.TemporaryFile(dir=run.bench.data_directory, buffering=0)
-    os.posix_fallocate(file.fileno(), 0, FILE_BYTES)
+    os.posix_fallocate(file.fileno(), 0, size)
     os.fsync(file.fileno())
     return file
 

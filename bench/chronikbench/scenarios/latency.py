@@ -11,7 +11,7 @@ import functools
 
 from chronikbench.load import librdkafka
 from chronikbench.results import Case, Goal, Metric
-from chronikbench.scenarios import costs, topics
+from chronikbench.scenarios import costs, flush_probe, topics
 
 TOPIC, PARTITIONS, SIZE = "load", 10, 1000
 LINGER_MS = 1
@@ -24,6 +24,7 @@ METRICS = (
     *(Metric(f"end to end {p}", "ms") for p in PERCENTILES),
     Metric("records per second", "1/s", higher_is_better=True),
     CPU,
+    *flush_probe.METRICS,
 )
 
 
@@ -33,7 +34,7 @@ def produce_and_consume(run, cluster, rate):
     topics.make(run, cluster, TOPIC, PARTITIONS)
     sample = sample_of(rate)
     with librdkafka.consuming(cluster, TOPIC, partitions=PARTITIONS, consumers=1, sample=sample) as consumers:
-        with costs.spending(cluster) as spent:
+        with costs.spending(cluster) as spent, flush_probe.running(run) as flushes:
             done = librdkafka.produce(
                 cluster,
                 TOPIC,
@@ -45,7 +46,7 @@ def produce_and_consume(run, cluster, rate):
                 linger_ms=LINGER_MS,
                 sample=sample,
             )
-        return done, consumers.finish(done["acknowledged"]), spent.usage
+        return done, consumers.finish(done["acknowledged"]), spent.usage, flushes
 
 
 def sample_of(rate):
@@ -61,7 +62,7 @@ def kafkas_maximum_once(run):
 def kafkas_maximum(run):
     """Records per second that Kafka as it ships takes with a consumer attached."""
     with run.cluster("kafka") as cluster:
-        done, _, _ = produce_and_consume(run, cluster, rate=0)
+        done, *_ = produce_and_consume(run, cluster, rate=0)
     maximum = done["records_per_second"]
     run.remark(f"Kafka's maximum with one librdkafka producer and consumer: {maximum:,.0f} records of 1 KB a second")
     return maximum
@@ -73,7 +74,7 @@ def at_share(share, run):
 
 def at_rate(rate, run):
     with run.cluster() as cluster:
-        done, ages, usage = produce_and_consume(run, cluster, rate)
+        done, ages, usage, flushes = produce_and_consume(run, cluster, rate)
     late = done["lateness"]["p99"]
     if late > 0.5 * done["latency"]["p99"] and late > 2:
         run.remark(
@@ -85,6 +86,7 @@ def at_rate(rate, run):
         | {f"end to end {p}": ages[p] for p in PERCENTILES}
         | {"records per second": done["sent"] / seconds}
         | {CPU.name: usage.cpu_seconds / (done["acknowledged"] * SIZE / costs.GB)}
+        | flushes
     )
 
 

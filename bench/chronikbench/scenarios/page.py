@@ -1,5 +1,6 @@
 """The loads of the table in docs/reference/performance.md. All come from franz-go, with records of 1 KB."""
 
+import contextlib
 import dataclasses
 import functools
 import statistics
@@ -9,7 +10,7 @@ from chronikbench import calls
 from chronikbench.load import franz
 from chronikbench.load.franz import Load
 from chronikbench.results import Case, Goal, Metric
-from chronikbench.scenarios import costs, topics
+from chronikbench.scenarios import costs, flush_probe, topics
 from chronikbench.scenarios.archive import at_leader
 
 import wire
@@ -17,12 +18,18 @@ from waiting import Failed, until
 
 TOPIC = "load"
 LARGE_BATCH = 1_000_000
+LARGE, KEYED = Load(10, batch_bytes=LARGE_BATCH), Load(100, producers=20, keyed=True)
 UNTHROTTLED = {
-    "1 MB batches, 10 partitions": Load(10, batch_bytes=LARGE_BATCH),
+    "1 MB batches, 10 partitions": LARGE,
     "16 KB batches, 10 partitions": Load(10),
-    "Random keys, 20 producers, 100 partitions": Load(100, producers=20, keyed=True),
+    "Random keys, 20 producers, 100 partitions": KEYED,
+    "Random keys, 20 producers, 100 partitions, LZ4": dataclasses.replace(KEYED, compression="lz4"),
+    "Random keys, 20 producers, 100 partitions, zstd": dataclasses.replace(KEYED, compression="zstd"),
     "Random keys, 1 producer, 1,000 partitions": Load(1000, keyed=True),
 }
+# A batch of this size has space for only one record.
+SINGLE_RECORDS = Load(10, batch_bytes=1500)
+MANY_PARTITIONS, FETCH_MIN_BYTES = 400, 100_000
 PACED = Load(100, keyed=True, rate=5000)
 # The seconds of each load in one cycle of the warm-up.
 WARMING_SECONDS = 6
@@ -36,23 +43,32 @@ def at_most(share):
     return (Goal("kafka", share, at_least=False),)
 
 
+def of_threads(share, share_with_tls=None, at_least=False):
+    """Goals for threads = 4, each against the Kafka with the same encryption."""
+    plain = Goal("kafka", share, at_least, "chronik-threads")
+    return (plain, Goal("kafka-tls", share_with_tls or share, at_least, "chronik-threads-tls"))
+
+
 # threads = 4 reaches at least 85% of the small layout.
 LAYOUTS = Goal("chronik-threads", 1.176, at_least=False)
-FASTER_READS = (Goal("kafka", 1.2, at_least=True),)
+READ_RATES = of_threads(0.9, at_least=True)
 THROUGHPUT = Metric("throughput", "MB/s", higher_is_better=True, goals=(Goal("kafka", 3, at_least=True), LAYOUTS))
-CPU = Metric(costs.CPU_PER_GB_PRODUCED.name, "s/GB", goals=at_most(0.333))
+CPU = Metric(costs.CPU_PER_GB_PRODUCED.name, "s/GB", goals=of_threads(0.25))
+# The disk limits the rate of large batches, and the sockets' copies limit their CPU time.
+LARGE_THROUGHPUT, LARGE_CPU = dataclasses.replace(THROUGHPUT, goals=(LAYOUTS,)), dataclasses.replace(CPU, goals=of_threads(0.35))
 MEMORY = Metric(costs.MEMORY.name, "MB", goals=at_most(0.25))
-OF_PRODUCING = (CPU, costs.DISK_PER_BYTE, MEMORY, costs.GENERATOR)
+OF_PRODUCING = (costs.DISK_PER_BYTE, MEMORY, costs.GENERATOR, *costs.OF_THREADS)
 P50, P99 = Metric("produce p50", "ms"), Metric("produce p99", "ms", goals=at_most(0.2))
-RECENT = Metric("just written", "MB/s", higher_is_better=True, goals=FASTER_READS)
-RECENT_CPU = Metric("CPU per GB just written", "s/GB", goals=at_most(1))
-CACHED = Metric("from the page cache", "MB/s", higher_is_better=True, goals=FASTER_READS)
-UNCACHED = Metric("from the disk", "MB/s", higher_is_better=True, goals=FASTER_READS)
+RECENT = Metric("just written", "MB/s", higher_is_better=True, goals=READ_RATES)
+RECENT_CPU = Metric("CPU per GB just written", "s/GB", goals=of_threads(1, 0.5))
+CACHED = Metric("from the page cache", "MB/s", higher_is_better=True, goals=READ_RATES)
+UNCACHED = Metric("from the disk", "MB/s", higher_is_better=True, goals=READ_RATES)
 READ_PER_BYTE = Metric("disk bytes read per byte", "B/B", most=1.2)
-PACED_CPU, PACED_DISK = dataclasses.replace(CPU, goals=at_most(0.5)), dataclasses.replace(costs.DISK_PER_BYTE, most=1.2)
-READ_RATE = Metric("throughput", "MB/s", higher_is_better=True, goals=FASTER_READS)
-READ_CPU = dataclasses.replace(costs.CPU_PER_GB_CONSUMED, goals=at_most(1))
-UNCACHED_CPU = Metric("CPU per GB from the disk", "s/GB", goals=at_most(1))
+PACED_CPU, PACED_DISK = dataclasses.replace(CPU, goals=of_threads(0.5)), dataclasses.replace(costs.DISK_PER_BYTE, most=1.2)
+READ_RATE = Metric("throughput", "MB/s", higher_is_better=True, goals=READ_RATES)
+READ_CPU = dataclasses.replace(costs.CPU_PER_GB_CONSUMED, goals=of_threads(1))
+CACHED_CPU = dataclasses.replace(READ_CPU, goals=of_threads(1.2, 0.5))
+UNCACHED_CPU = Metric("CPU per GB from the disk", "s/GB", goals=of_threads(1.2, 0.5))
 TAIL_CPU = Metric("CPU per GB consumed, producing included", "s/GB", goals=at_most(0.5))
 END_TO_END = Metric("end to end p99", "ms")
 
@@ -64,7 +80,7 @@ def warm_up(cluster, settings):
         cycle = [warm_up_with(cluster, load) for load in UNTHROTTLED.values()]
         warm_up_with(cluster, PACED)
         rates.append(f"{statistics.geometric_mean(cycle):.1f}")
-    return f"under load for {time.monotonic() - began:.0f} s before anything counted: {', '.join(rates)} MB/s (mean of four loads)"
+    return f"under load for {time.monotonic() - began:.0f} s before anything counted: {', '.join(rates)} MB/s (mean of {len(UNTHROTTLED)} loads)"
 
 
 def warm_up_with(cluster, load):
@@ -79,11 +95,11 @@ def warm_up_with(cluster, load):
 def produce(load, run):
     with run.cluster(warm=warm_up) as cluster:
         topics.make(run, cluster, TOPIC, load.partitions, for_latency=load.rate > 0)
-        with costs.spending(cluster) as spent:
+        with costs.spending(cluster) as spent, flush_probe.running(run) if load.rate else contextlib.nullcontext({}) as flushes:
             done = franz.produce(cluster, TOPIC, load, run.settings.flood_seconds, run.settings.flood_warmup_seconds)
         calls.verify_arrived(cluster, TOPIC, done.records)
     figures = {THROUGHPUT.name: done.megabytes_per_second, P50.name: done.p50_ms, P99.name: done.p99_ms}
-    return costs.of_producing(spent, done.bytes) | costs.of_threads(run, spent, done) | figures
+    return costs.of_producing(spent, done.bytes) | costs.of_threads(run, spent, done) | figures | flushes
 
 
 def after_heavy_load(run):
@@ -92,9 +108,10 @@ def after_heavy_load(run):
     with run.cluster(warm=warm_up) as cluster:
         topics.make(run, cluster, TOPIC, PACED.partitions, for_latency=True)
         heavy = franz.produce(cluster, TOPIC, Load(PACED.partitions, batch_bytes=LARGE_BATCH), seconds)
-        done = franz.produce(cluster, TOPIC, dataclasses.replace(PACED, producers=4), seconds, CONNECTING_SECONDS)
+        with flush_probe.running(run) as flushes:
+            done = franz.produce(cluster, TOPIC, dataclasses.replace(PACED, producers=4), seconds, CONNECTING_SECONDS)
         calls.verify_arrived(cluster, TOPIC, heavy.records + done.records)
-    return {P50.name: done.p50_ms, P99.name: done.p99_ms}
+    return {P50.name: done.p50_ms, P99.name: done.p99_ms} | flushes
 
 
 def new_consumer(run):
@@ -127,14 +144,14 @@ def deleted_records(cluster):
     return total
 
 
-def tail(run):
+def tail(min_bytes, run):
     """Each consumer reads every record. The rate is fixed, so all systems do the same work."""
     rate, warm_up_seconds = run.settings.busy_topic_rate, run.settings.flood_warmup_seconds
     records = int(rate * (warm_up_seconds + run.settings.flood_seconds))
-    options = {"consume": records, "consumers": TAIL_CONSUMERS, "warm-up": f"{warm_up_seconds}s"}
+    options = {"consume": records, "consumers": TAIL_CONSUMERS, "warm-up": f"{warm_up_seconds}s", "fetch-min-bytes": min_bytes}
     with run.cluster(warm=warm_up) as cluster:
         topics.make(run, cluster, TOPIC, 10, for_latency=True)
-        with costs.spending(cluster) as spent, franz.Generator(cluster, TOPIC, options) as consumers:
+        with costs.spending(cluster) as spent, flush_probe.running(run) as flushes, franz.Generator(cluster, TOPIC, options) as consumers:
             franz.fill(cluster, TOPIC, Load(10, rate=rate), records * franz.RECORD_BYTES)
             done = consumers.result()
         calls.verify_arrived(cluster, TOPIC, records)
@@ -143,56 +160,87 @@ def tail(run):
         TAIL_CPU.name: spent.usage.cpu_seconds / gigabytes,
         END_TO_END.name: done.p99_ms,
         costs.GENERATOR.name: spent.generator_seconds / gigabytes,
+    } | flushes
+
+
+def write(run, cluster, topic, load, size):
+    topics.make(run, cluster, topic, load.partitions)
+    records = franz.fill(cluster, topic, load, size).records
+    calls.verify_arrived(cluster, topic, records)
+    return records
+
+
+def measure_reads(cluster, topic, records, times, rate, cpu):
+    """Reads the whole topic several times."""
+    with costs.spending(cluster) as spent:
+        reads = [franz.consume(cluster, topic, records) for _ in range(times)]
+    size = times * records * franz.RECORD_BYTES
+    return {
+        rate.name: statistics.harmonic_mean([done.megabytes_per_second for done in reads]),
+        cpu.name: spent.usage.cpu_seconds / (size / costs.GB),
+        costs.GENERATOR.name: spent.generator_seconds / (size / costs.GB),
+        READ_PER_BYTE.name: spent.usage.read_bytes / size,
     }
+
+
+def measure_older_reads(run, cluster, records):
+    """Reads the topic `older` from the disk and then from the page cache, and deletes it and `between`."""
+    cluster.forget_cached_files()
+    run.fill_page_cache()
+    uncached = measure_reads(cluster, "older", records, 1, UNCACHED, UNCACHED_CPU)
+    cached = measure_reads(cluster, "older", records, CACHED_READS, CACHED, CACHED_CPU)
+    for topic in ("older", "between"):
+        calls.delete_topic(cluster, topic, topics.CREATE_SECONDS)
+    return cached | uncached
 
 
 def read(run):
     """The older topic is read after it has left a broker's own cache."""
-    size, figures = run.settings.read_bytes, {}
+    size = run.settings.read_bytes
     with run.cluster(warm=warm_up) as cluster:
-
-        def write(topic, load, size):
-            topics.make(run, cluster, topic, 10)
-            records = franz.fill(cluster, topic, load, size).records
-            calls.verify_arrived(cluster, topic, records)
-            return records
-
-        def measure(topic, records, times, rate, cpu):
-            with costs.spending(cluster) as spent:
-                reads = [franz.consume(cluster, topic, records) for _ in range(times)]
-            figures[rate.name] = statistics.harmonic_mean([done.megabytes_per_second for done in reads])
-            figures[cpu.name] = spent.usage.cpu_seconds / (times * size / costs.GB)
-            return spent
-
-        older = write("older", Load(10), size)
-        write("between", Load(10, batch_bytes=LARGE_BATCH), DISPLACING_BYTES)
-        spent = measure(TOPIC, write(TOPIC, Load(10), size), CACHED_READS, RECENT, RECENT_CPU)
-        figures[costs.GENERATOR.name] = spent.generator_seconds / (CACHED_READS * size / costs.GB)
-        cluster.forget_cached_files()
-        run.fill_page_cache()
-        figures[READ_PER_BYTE.name] = measure("older", older, 1, UNCACHED, UNCACHED_CPU).usage.read_bytes / size
-        measure("older", older, CACHED_READS, CACHED, READ_CPU)
-        for topic in ("older", "between"):
-            calls.delete_topic(cluster, topic, topics.CREATE_SECONDS)
-    return figures
+        older = write(run, cluster, "older", Load(10), size)
+        write(run, cluster, "between", LARGE, DISPLACING_BYTES)
+        recent = measure_reads(cluster, TOPIC, write(run, cluster, TOPIC, Load(10), size), CACHED_READS, RECENT, RECENT_CPU)
+        del recent[READ_PER_BYTE.name]
+        return measure_older_reads(run, cluster, older) | recent
 
 
-def case(name, metrics, measure):
-    return Case("page", name, metrics, measure, retention_check_ms=RETENTION_CHECK_MS)
+def read_single_records(run):
+    with run.cluster(warm=warm_up) as cluster:
+        records = write(run, cluster, TOPIC, SINGLE_RECORDS, run.settings.single_record_bytes)
+        return measure_reads(cluster, TOPIC, records, CACHED_READS, READ_RATE, READ_CPU)
 
 
-PRODUCING = [case(name, (THROUGHPUT, *OF_PRODUCING, *costs.OF_THREADS), functools.partial(produce, load)) for name, load in UNTHROTTLED.items()]
+def replay_many_partitions(run):
+    """A node has more records for the consumer than fit into one response."""
+    with run.cluster(warm=warm_up) as cluster:
+        records = write(run, cluster, "older", Load(MANY_PARTITIONS, keyed=True), run.settings.many_partitions_bytes)
+        write(run, cluster, "between", LARGE, DISPLACING_BYTES)
+        return measure_older_reads(run, cluster, records)
+
+
+def case(name, metrics, measure, with_tls=False):
+    return Case("page", name, metrics, measure, with_tls=with_tls, retention_check_ms=RETENTION_CHECK_MS)
+
+
+def producing(name, load):
+    first = (LARGE_THROUGHPUT, LARGE_CPU) if load == LARGE else (THROUGHPUT, CPU)
+    return case(name, (*first, *OF_PRODUCING), functools.partial(produce, load), with_tls=load == KEYED)
+
+
+PRODUCING = [producing(name, load) for name, load in UNTHROTTLED.items()]
 AT_RATE = case(
     "5,000 keyed records/s, 100 partitions",
-    (P50, P99, PACED_CPU, PACED_DISK, MEMORY, costs.GENERATOR, costs.SWITCHES),
+    (P50, P99, *flush_probe.METRICS, PACED_CPU, PACED_DISK, MEMORY, costs.GENERATOR, costs.SWITCHES),
     functools.partial(produce, PACED),
 )
-AFTER_LOAD = case("5,000 keyed records/s from 4 producers, just after heavy load", (P50, P99), after_heavy_load)
-READING = case(
-    "Reading 16 KB batches, 10 partitions",
-    (RECENT, RECENT_CPU, costs.GENERATOR, CACHED, READ_CPU, UNCACHED, UNCACHED_CPU, READ_PER_BYTE),
-    read,
-)
+AFTER_LOAD = case("5,000 keyed records/s from 4 producers, just after heavy load", (P50, P99, *flush_probe.METRICS), after_heavy_load)
+OF_OLDER_READS = (CACHED, CACHED_CPU, UNCACHED, UNCACHED_CPU, READ_PER_BYTE)
+READING = case("Reading 16 KB batches, 10 partitions", (RECENT, RECENT_CPU, costs.GENERATOR, *OF_OLDER_READS), read, with_tls=True)
+SINGLE = case("Reading single-record batches, 10 partitions", (READ_RATE, READ_CPU, costs.GENERATOR), read_single_records)
+REPLAY = case(f"A replay of {MANY_PARTITIONS} partitions", OF_OLDER_READS, replay_many_partitions)
 NEW_CONSUMER = case("A new consumer, 1 MB and 16 KB batches, with retention.bytes", (READ_RATE, READ_CPU, READ_PER_BYTE), new_consumer)
-TAIL = case(f"{TAIL_CONSUMERS} consumers at the end of a busy topic", (TAIL_CPU, END_TO_END, costs.GENERATOR), tail)
-CASES = [*PRODUCING, AT_RATE, AFTER_LOAD, READING, NEW_CONSUMER, TAIL]
+OF_TAIL = (TAIL_CPU, END_TO_END, *flush_probe.METRICS, costs.GENERATOR)
+TAIL = case(f"{TAIL_CONSUMERS} consumers at the end of a busy topic", OF_TAIL, functools.partial(tail, 1))
+WAITING_TAIL = case(f"{TAIL.name}, fetch.min.bytes = {FETCH_MIN_BYTES:,}", OF_TAIL, functools.partial(tail, FETCH_MIN_BYTES))
+CASES = [*PRODUCING, AT_RATE, AFTER_LOAD, READING, SINGLE, REPLAY, NEW_CONSUMER, TAIL, WAITING_TAIL]

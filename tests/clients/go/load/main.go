@@ -35,6 +35,7 @@ var (
 	producers  = flag.Int("producers", 1, "clients, each with its own connections")
 	batchBytes = flag.Int("batch-bytes", 16384, "the largest batch")
 	keyed      = flag.Bool("keyed", false, "give each record a random key")
+	codec      = flag.String("compression", "none", "none, lz4 or zstd; with a codec, the values are JSON that differs between records")
 	rate       = flag.Float64("rate", 0, "records per second of all producers; 0 for no limit")
 	burst      = flag.Int("burst", 1, "with a rate: how many records are due at the same time")
 	warmUp     = flag.Duration("warm-up", 0, "load before the measurement")
@@ -46,6 +47,7 @@ var (
 	windows            = flag.Int("windows", 1, "parts of the measurement, each with its own p99")
 	consumers          = flag.Int("consumers", 1, "clients that each read -consume records, or the members of -group")
 	onlyPartition      = flag.Int("partition", -1, "with -consume and without -group: read only this partition")
+	fetchMinBytes      = flag.Int("fetch-min-bytes", 1, "with -consume and without -group: fetch.min.bytes")
 	consumerGroup      = flag.String("group", "", "with -consume: read in this group for -duration")
 	lifetime           = flag.Duration("lifetime", time.Minute, "the mean time until a member is replaced; the first one stays")
 )
@@ -159,7 +161,7 @@ func (t *tally) produce(start time.Time) {
 		kgo.DefaultProduceTopic(*topic),
 		kgo.ProducerLinger(time.Millisecond),
 		kgo.ProducerBatchMaxBytes(int32(*batchBytes)),
-		kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.ProducerBatchCompression(compression()),
 		kgo.MaxBufferedRecords(bufferBytes / recordBytes / *producers),
 		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)),
 	}
@@ -168,10 +170,7 @@ func (t *tally) produce(start time.Time) {
 	}
 	client := connect(options...)
 	defer client.Close()
-	value := make([]byte, recordBytes)
-	for index := range value {
-		value[index] = byte(rand.Uint32())
-	}
+	values := recordValues()
 	from, until := start.Add(*warmUp), start.Add(*warmUp+*duration)
 	acknowledge := func(record *kgo.Record, err error) {
 		check(err)
@@ -198,13 +197,42 @@ func (t *tally) produce(start time.Time) {
 			finishRecords(client, sent/size%10 != 0)
 			check(client.BeginTransaction())
 		}
-		record := &kgo.Record{Value: value, Timestamp: due}
+		record := &kgo.Record{Value: values[sent%len(values)], Timestamp: due}
 		if *keyed {
 			record.Key = binary.BigEndian.AppendUint64(nil, rand.Uint64N(*keyCount))
 		}
 		client.Produce(context.Background(), record, acknowledge)
 	}
 	finishRecords(client, kgo.TryCommit)
+}
+
+func compression() kgo.CompressionCodec {
+	codecs := map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()}
+	chosen, isKnown := codecs[*codec]
+	if !isKnown {
+		check(fmt.Errorf("unknown compression %q: use none, lz4 or zstd", *codec))
+	}
+	return chosen
+}
+
+// The values that a producer sends in turn. A codec gets many different ones, since it would reduce a repeated value to nothing.
+func recordValues() [][]byte {
+	if *codec == "none" {
+		value := make([]byte, recordBytes)
+		for index := range value {
+			value[index] = byte(rand.Uint32())
+		}
+		return [][]byte{value}
+	}
+	values := make([][]byte, 2048)
+	for index := range values {
+		var value []byte
+		for len(value) < recordBytes {
+			value = fmt.Appendf(value, `{"product":%d,"quantity":%d,"state":"shipped"},`, rand.N(1_000_000), rand.N(9))
+		}
+		values[index] = value[:recordBytes]
+	}
+	return values
 }
 
 // Waits for all acknowledgements, and ends the transaction if one is open.
@@ -231,7 +259,12 @@ func consume() result {
 		if *consumerGroup != "" {
 			t.churn(start.Add(*duration), index == 0)
 		} else {
-			client := connect(consumedPartitions(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+			options := []kgo.Opt{consumedPartitions(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+			if *fetchMinBytes > 1 {
+				// The timeout is that of the Java consumer; franz-go would wait 5 s.
+				options = append(options, kgo.FetchMinBytes(int32(*fetchMinBytes)), kgo.FetchMaxWait(500*time.Millisecond))
+			}
+			client := connect(options...)
 			defer client.Close()
 			t.consume(client, start.Add(*warmUp))
 		}
