@@ -7,10 +7,8 @@ use std::borrow::Cow;
 use std::fmt;
 use std::io::Read;
 
-use flate2::bufread::GzDecoder;
-
 use super::error::BatchError;
-use super::lz4;
+use super::{gzip, lz4, zstd_frames};
 
 /// A compression codec, by its number in the attributes of a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,7 +67,6 @@ pub fn expand(codec: Codec, payload: &[u8], max: usize) -> Result<Cow<'_, [u8]>,
     Ok(Cow::Owned(expanded))
 }
 
-const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
 /// snappy-java's stream header: its magic, then two 4-byte versions, then blocks of (4-byte length, raw
 /// Snappy).
 pub(super) const XERIAL_MAGIC: &[u8] = b"\x82SNAPPY\0";
@@ -77,11 +74,11 @@ const XERIAL_VERSIONS: usize = 8;
 
 /// The compressed bytes that have not been read yet.
 pub(super) enum Decoder<'a> {
-    Gzip(Box<GzDecoder<&'a [u8]>>),
+    Gzip(gzip::Members<'a>),
     RawSnappy(&'a [u8]),
     Xerial(&'a [u8]),
     Lz4(lz4::Frame<'a>),
-    Zstd(zstd::stream::read::Decoder<'static, &'a [u8]>),
+    Zstd(zstd_frames::Frames<'a>),
     Ended,
 }
 
@@ -89,16 +86,13 @@ impl<'a> Decoder<'a> {
     pub(super) fn new(codec: Codec, payload: &'a [u8]) -> Result<Self, BatchError> {
         Ok(match codec {
             Codec::None => return Err(unreadable(codec, "they are not compressed")),
-            Codec::Gzip => Self::Gzip(Box::new(GzDecoder::new(payload))),
+            Codec::Gzip => Self::Gzip(gzip::Members::open(payload)),
             Codec::Snappy if payload.starts_with(XERIAL_MAGIC) => Self::Xerial(payload),
             Codec::Snappy => Self::RawSnappy(payload),
             Codec::Lz4 => Self::Lz4(lz4::Frame::open(payload)?),
-            // libzstd bounds its window to 128 MiB, and writes no further than it is asked to. A decoder that
-            // expands a whole block or window first could be made to fill gigabytes by a few bytes.
-            Codec::Zstd => Self::Zstd(
-                zstd::stream::read::Decoder::with_buffer(payload)
-                    .map_err(|error| unreadable(codec, error))?,
-            ),
+            Codec::Zstd => {
+                Self::Zstd(zstd_frames::Frames::open(payload).map_err(|error| unreadable(codec, error))?)
+            }
         })
     }
 
@@ -118,16 +112,7 @@ impl<'a> Decoder<'a> {
             let missing = (wanted - out.len()) as u64;
             let (codec, has_more) = match self {
                 Self::Ended => break,
-                Self::Gzip(member) => {
-                    let has_more = read_up_to(Codec::Gzip, member.as_mut(), missing, out)?;
-                    // As in Java, another member may follow, and other trailing bytes are ignored.
-                    let rest: &[u8] = member.get_ref();
-                    let is_followed = !has_more && rest.starts_with(GZIP_MAGIC);
-                    if is_followed {
-                        **member = GzDecoder::new(rest);
-                    }
-                    (Codec::Gzip, has_more || is_followed)
-                }
+                Self::Gzip(members) => (Codec::Gzip, read_up_to(Codec::Gzip, members, missing, out)?),
                 Self::RawSnappy(block) => {
                     (Codec::Snappy, append_snappy_block(block, max, out).map(|()| false)?)
                 }

@@ -37,6 +37,7 @@ pub mod compression;
 pub mod control;
 pub mod epochs;
 pub mod error;
+mod gzip;
 pub mod in_flight;
 pub mod incoming;
 #[cfg(test)]
@@ -58,6 +59,7 @@ pub mod trimming;
 pub mod validate;
 mod wire;
 pub mod write_times;
+mod zstd_frames;
 
 pub use batch::{BatchHeader, batches, patched_prefix};
 pub use builder::{BatchBuilder, gap};

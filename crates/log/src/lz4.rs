@@ -3,7 +3,7 @@
 //! The frame decoder of `lz4_flex` does not fit: it accepts a frame without its end mark, which consumers reject, and it
 //! clears a buffer of the frame's block size for each batch. Go clients declare 4 MiB for the smallest batch.
 
-use lz4_flex::block::{DecompressError, decompress_into_with_dict};
+use lz4_flex::block::{DecompressError, decompress_into, decompress_into_with_dict};
 use twox_hash::XxHash32;
 
 use super::compression::{Codec, unreadable};
@@ -94,7 +94,13 @@ impl<'a> Frame<'a> {
         let mut capacity = limit.min(8 * block.len());
         loop {
             out.resize(start + capacity, 0);
-            match decompress_into_with_dict(block, &mut out[start..], &self.history) {
+            // Even an empty dictionary adds half to the time.
+            let decompressed = if self.history.is_empty() {
+                decompress_into(block, &mut out[start..])
+            } else {
+                decompress_into_with_dict(block, &mut out[start..], &self.history)
+            };
+            match decompressed {
                 Ok(size) => {
                     out.truncate(start + size);
                     return Ok(());

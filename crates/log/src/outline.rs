@@ -2,6 +2,8 @@
 //!
 //! Compressed records pass through a small window, so memory does not grow with the size of a batch or of a record.
 
+use chronik_util::pool::Pool;
+
 use super::batch::BatchHeader;
 use super::compression::{Codec, Decoder};
 use super::error::BatchError;
@@ -11,6 +13,8 @@ use super::records::{RecordSet, read_varint, read_varlong};
 const WINDOW: usize = 64 << 10;
 /// The longest number in a record, in bytes.
 const MAX_VARLONG: usize = 10;
+
+static WINDOWS: Pool<Vec<u8>> = Pool::new(2 << 20);
 
 /// A record without its contents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,7 +58,8 @@ pub(super) fn of_compressed(
     mut visit: impl FnMut(Outline) -> Result<(), BatchError>,
 ) -> Result<(), BatchError> {
     let codec = header.codec()?;
-    let mut stream = Stream { codec, decoder, bounds, window: Vec::new(), at: 0, dropped: 0, index: 0 };
+    let window = WINDOWS.take(|_| true).unwrap_or_default();
+    let mut stream = Stream { codec, decoder, bounds, window, at: 0, dropped: 0, index: 0 };
     while stream.index < header.count {
         visit(stream.record(header.base_timestamp)?)?;
         stream.index += 1;
@@ -78,6 +83,15 @@ struct Stream<'a> {
     dropped: usize,
     /// The record that is being read.
     index: i32,
+}
+
+impl Drop for Stream<'_> {
+    fn drop(&mut self) {
+        let mut window = std::mem::take(&mut self.window);
+        window.clear();
+        let bytes = window.capacity();
+        WINDOWS.put(window, bytes);
+    }
 }
 
 impl Stream<'_> {

@@ -1,6 +1,7 @@
 //! Small types and functions that most other crates use. This crate depends on none of them.
 
 pub mod blocking;
+pub mod buffers;
 mod changed_value;
 pub mod clock;
 mod command_line;
@@ -13,6 +14,7 @@ pub mod invariants;
 mod latency;
 pub mod limits;
 pub mod panics;
+pub mod pool;
 mod record_bytes;
 pub mod retry;
 mod role;
