@@ -36,6 +36,8 @@ pub(super) enum Reader {
     Consumer {
         /// When the disk budget stops pausing its request, over all its partitions.
         deadline: Instant,
+        /// Whether it needs a batch in any case. If not, an entry that exceeds its limit is not read from the disk.
+        at_least_one: bool,
     },
     /// The node, for its own tasks or for the admin API. This does not affect what stays in memory.
     Node,
@@ -224,7 +226,14 @@ impl LivePartition {
             && Instant::now() >= deadline
             && self.group().is_some_and(|it| needs_pause(it.log()));
         let max_bytes = if is_late { 0 } else { max_bytes };
-        self.records_for(Reader::Consumer { deadline }, offset, max_bytes, at_least_one, isolation).await
+        self.records_for(
+            Reader::Consumer { deadline, at_least_one },
+            offset,
+            max_bytes,
+            at_least_one,
+            isolation,
+        )
+        .await
     }
 
     async fn records_for(
@@ -325,6 +334,7 @@ async fn read_entries(
     upto: u64,
     max_bytes: usize,
 ) -> Result<Vec<Entry>, WalError> {
+    let first_limit = matches!(reader, Reader::Consumer { at_least_one: false, .. }).then_some(max_bytes);
     let max_bytes = max_bytes.clamp(1, MAX_READ);
     let (read_log, activity): (fn(&GroupLog, Range<u64>, usize) -> _, _) = match reader {
         Reader::Consumer { .. } => (GroupLog::consume, Activity::Replay),
@@ -343,6 +353,11 @@ async fn read_entries(
             let Some((first, last)) = log.locate(from)?.zip(log.locate(upto - 1)?) else {
                 return Ok(Vec::new());
             };
+            if let Some(limit) = first_limit
+                && log.headers(first..first + 1, 0)?.iter().any(|entry| entry.body_len as usize > limit)
+            {
+                return Ok(Vec::new());
+            }
             let entries = read_log(log, indexes(first, last), max_bytes)?;
             rest = entries.last().map(|entry| indexes(entry.id.index + 1, last));
             Ok(entries)
@@ -359,7 +374,9 @@ async fn read_entries(
     };
     let Some((entries, cost)) = read else { return Ok(Vec::new()) };
     let pause = match reader {
-        Reader::Consumer { deadline } => cost.pause.min(deadline.saturating_duration_since(Instant::now())),
+        Reader::Consumer { deadline, .. } => {
+            cost.pause.min(deadline.saturating_duration_since(Instant::now()))
+        }
         Reader::Node => cost.pause,
     };
     blocking::pause(pause).await;

@@ -94,7 +94,7 @@ pub struct ReadOutcome {
     pub aborted: Vec<(i64, i64)>,
     /// Whole record batches in order, as slices that the log shares.
     pub records: Vec<Bytes>,
-    /// Whether readable records follow these, and were left out for lack of space.
+    /// Whether readable records were left out, usually for lack of space.
     pub has_more: bool,
     /// The current leader, if the error is `NOT_LEADER_OR_FOLLOWER` or `FENCED_LEADER_EPOCH`.
     pub leader: Option<LeaderHint>,

@@ -19,6 +19,7 @@ mod mutated;
 mod newer_versions;
 mod order;
 mod quotas;
+mod read_counts;
 mod responses;
 mod secrecy;
 mod share_groups;

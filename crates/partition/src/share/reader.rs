@@ -137,7 +137,10 @@ impl LivePartition {
         let mut entries = Vec::from_iter(self.node.share_entries.take(log, offsets.start));
         let next = entries.last().map_or(offsets.start, |entry| entry.end);
         if next < offsets.end {
-            let reader = Reader::Consumer { deadline: limits.remote_deadline };
+            let reader = Reader::Consumer {
+                deadline: limits.remote_deadline,
+                at_least_one: limits.at_least_one_batch,
+            };
             entries.extend(self.pieces_for(reader, next..offsets.end, limits.max_bytes).await?);
         }
         let large = entries.iter().filter(|entry| entry.body.len() > SMALL_READ);

@@ -12,6 +12,7 @@ mod deleting;
 mod idempotence;
 mod in_flight;
 mod memory;
+mod read_counts;
 mod reading;
 mod restarting;
 mod restoring;

@@ -95,12 +95,12 @@ impl Records {
                 partition.count_traffic(slice.size);
                 let readable =
                     if request.read_committed { slice.last_stable_offset } else { slice.high_watermark };
-                let has_more = slice.size > 0 && slice.offsets.end < readable;
+                let has_more = slice.offsets.end.max(request.offset) < readable;
                 ReadOutcome { has_more, ..outcome(slice) }
             }
             Err(e) => read_failure(&partition, request.offset, &e),
         };
-        if read.error.is_none() && read.records.is_empty() && self.is_cut_off(&partition) {
+        if read.error.is_none() && read.records.is_empty() && !read.has_more && self.is_cut_off(&partition) {
             // A consumer that waited here for more records would wait in vain.
             return self.redirect(group, ResponseError::NotLeaderOrFollower);
         }

@@ -247,7 +247,7 @@ impl<B: Backend> Fetch<B> {
     /// node's budget. The response gets one batch even beyond those limits, so that every consumer makes progress.
     async fn read(&mut self, indexes: Vec<usize>) -> Share {
         let mut share = self.account.partial_response(self.max_bytes);
-        let (granted, mut total) = (share.amount(), 0);
+        let (mut granted, mut total) = (share.amount(), 0);
         let selection = &mut self.state.selection;
         let mut unconfirmed = Vec::new();
         for index in indexes {
@@ -284,6 +284,11 @@ impl<B: Backend> Fetch<B> {
             let ReadOutcome { error, diverging, .. } = partition.outcome;
             partition.preferred_replica = follower.filter(|_| error.is_none() && diverging.is_none());
             total += partition.outcome.size();
+            // The little space that is left is not worth a look-up in every further partition.
+            if partition.outcome.has_more && follower.is_none() && space < partition.read.max_bytes.min(total)
+            {
+                granted = 0;
+            }
             // There may be many partitions, and this thread serves other clients too.
             consume_budget().await;
         }
@@ -357,7 +362,11 @@ impl<B: Backend> Fetch<B> {
     /// bytes stay below that limit however long the request waits.
     fn is_enough(&self) -> bool {
         let available = |Partition { read, outcome, .. }: &Partition| {
-            if outcome.has_more { outcome.size().max(read.max_bytes) } else { outcome.size() }
+            if outcome.has_more && outcome.size() > 0 {
+                outcome.size().max(read.max_bytes)
+            } else {
+                outcome.size()
+            }
         };
         let selection = &self.state.selection;
         selection.partitions.is_empty()

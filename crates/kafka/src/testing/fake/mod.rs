@@ -54,6 +54,8 @@ pub(crate) struct Fake {
     pub(crate) generation: AtomicU64,
     /// How many partitions were read.
     pub(crate) reads: AtomicU64,
+    /// How many of those reads had space for records.
+    pub(crate) record_reads: AtomicU64,
     pub(crate) shares: Mutex<share::Shares>,
     share_sessions: ShareSessions,
 }
@@ -101,6 +103,11 @@ impl Fake {
         self.state.lock().topics.push(topic(name, Uuid::from_u128(0x5678), 1));
     }
 
+    /// Gives "topic" so many empty partitions.
+    pub(crate) fn set_partitions(&self, partitions: i32) {
+        self.state.lock().topics[0] = topic("topic", TOPIC_ID, partitions);
+    }
+
     pub(crate) fn with_settings(settings: Settings) -> Arc<Self> {
         let state = State {
             topics: vec![topic("topic", TOPIC_ID, 3)],
@@ -116,6 +123,7 @@ impl Fake {
             quorum: tokio::sync::Mutex::default(),
             generation: AtomicU64::new(0),
             reads: AtomicU64::new(0),
+            record_reads: AtomicU64::new(0),
             shares: Mutex::default(),
             share_sessions: ShareSessions::new(2),
             state: Mutex::new(state),
@@ -135,7 +143,7 @@ impl Fake {
         self.append_to("topic", 0, records);
     }
 
-    fn append_to(&self, topic: &str, partition: i32, records: Bytes) -> i64 {
+    pub(crate) fn append_to(&self, topic: &str, partition: i32, records: Bytes) -> i64 {
         let mut state = self.state.lock();
         let (_, logs) = state.topics.iter_mut().find(|(info, _)| info.name == topic).unwrap();
         let log = &mut logs[partition as usize];
@@ -238,6 +246,7 @@ impl Fake {
             aborted: vec![(4711, 0)],
             high_watermark: log.end,
             last_stable_offset: log.end,
+            has_more: request.offset + (records.len() as i64) < log.end,
             records,
             ..ReadOutcome::default()
         }

@@ -244,6 +244,8 @@ impl Backend for Node {
         request: ReadRequest,
     ) -> impl Future<Output = Option<ReadOutcome>> + Send + 'static {
         self.0.reads.fetch_add(1, Ordering::Relaxed);
+        let has_space = request.max_bytes > 0 || request.at_least_one_batch;
+        self.0.record_reads.fetch_add(has_space.into(), Ordering::Relaxed);
         ready(Some(self.0.read_now(&topic, &request)).filter(|outcome| !outcome.moves_consumer()))
     }
 

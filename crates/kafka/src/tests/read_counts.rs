@@ -1,0 +1,62 @@
+//! How many reads and round trips a fetch takes.
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use kafka_protocol::messages::{FetchRequest, FetchResponse};
+
+use super::{
+    client::Running,
+    samples::{batch, fetch_of},
+};
+
+/// The size of a batch.
+const SIZE: i32 = 1_000;
+/// Partitions that the node leads.
+const PARTITIONS: std::ops::Range<i32> = 2..42;
+
+fn append(running: &Running, partition: i32) {
+    running.node.append_to("topic", partition, batch(&[7; SIZE as usize - 61]));
+}
+
+/// Starts a node with so many batches in each of the [`PARTITIONS`].
+async fn with_backlog(batches: usize) -> Running {
+    let running = Running::new().await;
+    running.node.set_partitions(PARTITIONS.end);
+    for _ in 0..batches {
+        PARTITIONS.for_each(|partition| append(&running, partition));
+    }
+    running
+}
+
+fn fetch_of_all(partition_max_bytes: i32) -> FetchRequest {
+    let mut request = fetch_of(11, &PARTITIONS.map(|partition| (partition, 0)).collect::<Vec<_>>());
+    for partition in &mut request.topics[0].partitions {
+        partition.partition_max_bytes = partition_max_bytes;
+    }
+    request
+}
+
+/// Returns the number of batches of each partition that has any.
+fn batches(response: &FetchResponse) -> Vec<i32> {
+    let records = response.responses[0].partitions.iter().filter_map(|partition| partition.records.as_ref());
+    records.map(|records| records.len() as i32 / SIZE).filter(|batches| *batches > 0).collect()
+}
+
+#[tokio::test]
+async fn a_full_response_reads_no_records_of_the_remaining_partitions() {
+    let running = with_backlog(3).await;
+    let request = fetch_of_all(2 * SIZE).with_max_bytes(5 * SIZE + 10);
+    let response = running.connect().await.call(11, &request).await;
+    assert_eq!((batches(&response), running.node.record_reads.load(Relaxed)), (vec![2, 2, 1], 3));
+    assert!(response.responses[0].partitions.iter().all(|partition| partition.high_watermark == 3));
+}
+
+#[tokio::test]
+async fn a_batch_that_does_not_fit_leaves_the_space_to_later_partitions() {
+    let running = with_backlog(0).await;
+    append(&running, 2);
+    running.node.append_to("topic", 3, batch(&[7; 10_000]));
+    append(&running, 4);
+    let request = fetch_of_all(1 << 20).with_max_bytes(5 * SIZE);
+    assert_eq!(batches(&running.connect().await.call(11, &request).await), [1, 1]);
+}

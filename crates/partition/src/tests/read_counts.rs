@@ -1,0 +1,51 @@
+//! The work of a read, in bytes, requests and pieces.
+
+use chronik_wal::Activity;
+use chronik_wal::disk::{MemoryDisk, Traffic};
+
+use super::*;
+use crate::{Isolation, Slice};
+
+impl Node {
+    /// Starts a node that keeps no entry in memory, on a disk that counts every read.
+    async fn without_cache() -> Self {
+        let (disk, defaults) = (Arc::new(MemoryDisk::default()), Options::with_file_size(LARGE_FILES));
+        let options = Options { disk, cache_bytes: 0, lag_cache_bytes: 0, ..defaults };
+        Self::open_with(tempfile::tempdir().unwrap(), options).await
+    }
+
+    /// Appends so many copies of a batch at once.
+    async fn append_copies(&self, batch: &Bytes, copies: usize) {
+        let queued: Vec<_> = (0..copies).map(|_| self.queue(batch)).collect();
+        for receiver in queued {
+            append_result(receiver).await.unwrap();
+        }
+    }
+
+    async fn until_cold(&self) {
+        let (group, end) = (self.partition.group().unwrap(), self.partition.bounds().1 as u64);
+        until("the entries have left memory", || group.log().locate_hot(end - 1).is_none()).await;
+    }
+
+    async fn consume(&self, offset: i64, max_bytes: usize, at_least_one: bool) -> Slice {
+        let (isolation, deadline) = (Isolation::ReadUncommitted, tokio::time::Instant::now());
+        self.partition.consume(offset, max_bytes, at_least_one, isolation, deadline).await.unwrap()
+    }
+
+    /// The reads of all consumers from the disk.
+    fn replayed(&self) -> Traffic {
+        self.wal.disk_costs().find(|(activity, _)| *activity == Activity::Replay).unwrap().1.traffic
+    }
+}
+
+#[tokio::test]
+async fn an_entry_that_does_not_fit_is_read_only_for_the_first_batch_of_a_response() {
+    let (node, batch) = (Node::without_cache().await, large(100_000));
+    node.append_copies(&batch, 1).await;
+    node.until_cold().await;
+    assert_eq!(node.consume(0, batch.len() - 1, false).await.size, 0);
+    assert_eq!(node.replayed().bytes, 0);
+    assert_eq!(node.consume(0, batch.len(), false).await.size, batch.len());
+    assert_eq!(node.consume(0, 1, true).await.size, batch.len());
+    assert_eq!(node.replayed().bytes / 100_000, 2);
+}

@@ -1,0 +1,62 @@
+"""How much a node reads from its files for the records that it delivers."""
+
+import pathlib
+
+import checker
+import messages
+import pytest
+import wire
+from cluster import Cluster
+
+PARTITIONS = 24
+BATCHES = 4
+BATCH = wire.record_batch([bytes(100_000)])
+TOPIC = "orders"
+
+
+@pytest.fixture(scope="module")
+def node():
+    """A node whose records are only in its files."""
+    with Cluster(1, settings={"scrub_interval_ms": 0}) as cluster:
+        (only,) = cluster.nodes
+        checker.create(cluster, TOPIC, PARTITIONS, replication=1)
+        with wire.Connection(only.address, timeout=60) as connection:
+            for partition in list(range(PARTITIONS)) * BATCHES:
+                assert connection.produce(TOPIC, partition, BATCH, timeout_ms=60_000).error == 0
+        only.stop()
+        only.start()
+        cluster.wait_ready(only)
+        cluster.wait_in_sync(TOPIC)
+        yield only
+
+
+def bytes_read(node):
+    """The result of all the node's calls of `read` and `pread`, with or without the page cache."""
+    counters = dict(line.split(": ") for line in pathlib.Path(f"/proc/{node.process.pid}/io").read_text().splitlines())
+    return int(counters["rchar"])
+
+
+def replay(node, max_bytes, partition_max_bytes):
+    """Fetches all records, and returns their size."""
+    offsets, size = dict.fromkeys(range(PARTITIONS), 0), 0
+    limits = {"max_wait_ms": 500, "min_bytes": 1, "max_bytes": max_bytes}
+    with messages.Connection(node.address, timeout=60) as connection:
+        while min(offsets.values()) < BATCHES:
+            partitions = [
+                {"partition": p, "fetch_offset": at, "partition_max_bytes": partition_max_bytes} for p, at in offsets.items()
+            ]
+            response = connection.ask("Fetch", 4, replica_id=-1, topics=[{"topic": TOPIC, "partitions": partitions}], **limits)
+            for partition in response["responses"][0]["partitions"]:
+                assert partition["error_code"] == 0
+                for _, last, batch in wire.whole_batches(partition["records"]):
+                    offsets[partition["partition_index"]] = last + 1
+                    size += len(batch)
+    return size
+
+
+@pytest.mark.parametrize(("max_bytes", "partition_max_bytes"), [(1 << 20, 1 << 20), (1 << 20, 250_000), (50 << 20, 50_000)])
+def test_a_replay_reads_each_byte_once(node, max_bytes, partition_max_bytes):
+    before = bytes_read(node)
+    delivered = replay(node, max_bytes, partition_max_bytes)
+    assert delivered == PARTITIONS * BATCHES * len(BATCH)
+    assert 1 <= (bytes_read(node) - before) / delivered < 1.3
