@@ -65,7 +65,7 @@ pub use machine::PartitionMachine;
 pub use offsets::TimestampOffset;
 pub use prefix::PrefixError;
 pub use producer_memory::ProducerMemory;
-pub use reader::{Isolation, ReadError, Slice};
+pub use reader::{Isolation, ReadError, Slice, SliceBatch};
 pub use remote_log::RemoteLogReader;
 pub use share::{
     AutoOffset, ChangedPartitions, Delivery, LockSender, LockTransfer, ShareError, ShareFetch, SharePolicies,

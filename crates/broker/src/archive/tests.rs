@@ -87,9 +87,10 @@ pub(super) async fn content(alone: &TestNode, topic: Uuid) -> (std::ops::Range<i
     while at < end {
         let slice = partition.read(at, usize::MAX, true).await.unwrap();
         at = slice.offsets.end;
-        for batch in slice.pieces.chunks(2) {
-            records.extend_from_slice(&batch[0][..12]);
-            records.extend_from_slice(&batch[1]);
+        for batch in slice.batches().map(Result::unwrap) {
+            records.extend_from_slice(&batch.header.base_offset.to_be_bytes());
+            records.extend_from_slice(&(batch.header.size as u32 - 12).to_be_bytes());
+            records.extend_from_slice(batch.rest());
         }
     }
     (start..end, records)

@@ -232,9 +232,7 @@ impl StateLog for StateTopic {
                 ResponseError::KafkaStorageError.code()
             })?;
             let before = at;
-            for pair in slice.pieces.chunks(2) {
-                at += visit_batch(&pair.concat(), visit);
-            }
+            at += visit_batch(&slice.pieces.concat(), visit);
             if at == before {
                 error!(
                     group = partition.id(),

@@ -15,7 +15,7 @@ use chronik_link::comparison::{Comparison, Side};
 use chronik_link::inventory::{log_start_difference, topic_difference};
 use chronik_link::source::{Bounds, FetchOptions, Place, Position, Source, Which};
 use chronik_log::batch::PREFIX_LEN;
-use chronik_log::{BatchError, BatchHeader, batches};
+use chronik_log::{BatchError, batches};
 use chronik_metadata::link::{Link, LinkChange};
 use chronik_metadata::{MetadataImage, Topic, compaction};
 use chronik_partition::{Isolation, LivePartition, ReadError};
@@ -277,9 +277,7 @@ impl Run {
         let read = self.partition.read_records(offset, PAGE_BYTES, true, Isolation::ReadCommitted).await;
         let slice = read.map_err(|error: ReadError| error.to_string())?;
         let work = move || {
-            let batches = slice.pieces.chunks_exact(2);
-            let batches =
-                batches.map(|batch| Ok((BatchHeader::parse_split(&batch[0], &batch[1])?, &batch[1][..])));
+            let batches = slice.batches().map(|batch| batch.map(|batch| (batch.header, batch.rest())));
             let aborted = slice.aborted.iter().map(|aborted| (aborted.first, aborted.producer_id)).collect();
             page(offset, batches.collect::<Result<Vec<_>, BatchError>>()?.into_iter(), aborted)
         };

@@ -8,14 +8,14 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chronik_log::share::{AcquiredRecords, Action, Demand, LogBatch, Refusal, SharePolicy, ShareState};
+use chronik_log::share::{AcquiredRecords, Action, Demand, Refusal, SharePolicy, ShareState};
 use tokio::time::Instant;
 
 use super::ShareError;
 use super::leader::{Leader, now};
 use super::reader::ReadLimits;
 use super::turns::Candidate;
-use crate::{LivePartition, Waiter};
+use crate::{LivePartition, Slice, Waiter};
 
 /// The most reads in one turn. A fetch reads again if it has found only gaps.
 const MAX_READS: usize = 16;
@@ -59,19 +59,19 @@ pub struct ShareFetch {
 pub struct Delivery {
     /// Their offsets, in ascending order.
     pub acquired: Vec<AcquiredRecords>,
-    /// The batches that contain them, each in two pieces: its patched prefix and the rest.
+    /// The batches that contain them: see [`Slice::pieces`].
     pub pieces: Vec<Bytes>,
 }
 
 impl Delivery {
     /// Keeps those of the batches that have acquired records.
-    fn new(acquired: Vec<AcquiredRecords>, batches: &[LogBatch], mut pieces: Vec<Bytes>) -> Self {
-        let mut is_needed = batches.iter().flat_map(|batch| {
-            let next = acquired.partition_point(|records| records.offsets.end <= batch.offsets.start);
-            [acquired.get(next).is_some_and(|records| records.offsets.start < batch.offsets.end); 2]
+    fn new(acquired: Vec<AcquiredRecords>, mut slice: Slice) -> Self {
+        slice.retain(|header| {
+            let end = header.base_offset + header.offsets().map_or(0, i64::from);
+            let next = acquired.partition_point(|records| records.offsets.end <= header.base_offset);
+            acquired.get(next).is_some_and(|records| records.offsets.start < end)
         });
-        pieces.retain(|_| is_needed.next() == Some(true));
-        Self { acquired, pieces }
+        Self { acquired, pieces: slice.pieces }
     }
 }
 
@@ -114,7 +114,7 @@ impl Turn<'_> {
             let Some(offsets) = self.next_read() else { break };
             self.is_served = true;
             let read = Box::pin(self.partition.read_shared(offsets, policy.read_committed, limits));
-            if let Some((batches, pieces)) = read.await? {
+            if let Some((batches, slice)) = read.await? {
                 // The locks begin after the read, however long it took.
                 let mut inner = self.leader.inner.lock();
                 let is_suspended = inner.suspensions.is_some();
@@ -127,7 +127,7 @@ impl Turn<'_> {
                 let acquired = share.acquire(member, &batches, *demand, now);
                 drop(inner);
                 if batches.is_empty() || !acquired.is_empty() {
-                    return Ok(Delivery::new(acquired, &batches, pieces));
+                    return Ok(Delivery::new(acquired, slice));
                 }
             }
             self.is_served = false;

@@ -7,15 +7,14 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use bytes::Bytes;
 use chronik_log::share::LogBatch;
-use chronik_log::{AbortedRecords, BatchHeader, RecordSet};
+use chronik_log::{AbortedRecords, RecordSet};
 use chronik_raft::GroupId;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 
 use crate::offsets::MAX_EXPANDED;
-use crate::reader::{Piece, Reader, slice};
+use crate::reader::{Piece, Reader, Selection};
 use crate::{LivePartition, ReadError, Slice};
 
 /// The most bytes of entries that a node caches.
@@ -29,6 +28,12 @@ pub(super) struct ReadLimits {
     pub(super) max_bytes: usize,
     pub(super) at_least_one_batch: bool,
     pub(super) remote_deadline: Instant,
+}
+
+impl ReadLimits {
+    fn select(self, offsets: Range<i64>) -> Selection {
+        Selection { offsets, max_bytes: self.max_bytes, at_least_one: self.at_least_one_batch }
+    }
 }
 
 /// A log as long as its cached entries are valid.
@@ -62,14 +67,14 @@ impl EntryCache {
 }
 
 impl LivePartition {
-    /// Reads as many batches of these offsets as the limits allow, and returns them with their pieces.
+    /// Reads as many batches of these offsets as the limits allow, and returns their descriptions with them.
     /// Returns `None` if the log has changed meanwhile.
     pub(super) async fn read_shared(
         &self,
         offsets: Range<i64>,
         read_committed: bool,
         limits: ReadLimits,
-    ) -> Result<Option<(Vec<LogBatch>, Vec<Bytes>)>, ReadError> {
+    ) -> Result<Option<(Vec<LogBatch>, Slice)>, ReadError> {
         let (first, term) = (offsets.start, self.applied_term());
         let log = LogVersion { id: self.id, term, prefix_end: self.state.lock().prefix().end() };
         let read = if first < self.local_log_start_offset() {
@@ -87,26 +92,27 @@ impl LivePartition {
         prefix_end: i64,
         read: Result<Slice, ReadError>,
         read_committed: bool,
-    ) -> Result<Option<(Vec<LogBatch>, Vec<Bytes>)>, ReadError> {
-        let (pieces, aborted) = {
+    ) -> Result<Option<(Vec<LogBatch>, Slice)>, ReadError> {
+        let (slice, aborted) = {
             let state = self.state.lock();
             // The state may have forgotten which of the deleted or rewritten records were aborted.
             if first < state.log_start_offset() || state.prefix().end() != prefix_end {
                 return Ok(None);
             }
-            let Slice { pieces, offsets, .. } = read?;
-            (pieces, read_committed.then(|| AbortedRecords::within(state.transactions(), offsets)))
+            let slice = read?;
+            let aborted =
+                read_committed.then(|| AbortedRecords::within(state.transactions(), slice.offsets.clone()));
+            (slice, aborted)
         };
-        let mut batches = classify(&pieces, first, aborted.as_ref())?;
-        let each = batches.iter().zip(pieces.chunks_exact(2)).enumerate();
-        let compacted = each.filter_map(|(index, (batch, pieces))| {
-            let header = BatchHeader::parse_split(&pieces[0], &pieces[1]).ok()?;
-            (!batch.is_gap && header.count <= header.last_offset_delta)
-                .then(|| (index, header, pieces[1].clone()))
+        let mut batches = classify(&slice, first, aborted.as_ref())?;
+        let each = batches.iter().zip(slice.batches().flatten()).enumerate();
+        let compacted = each.filter_map(|(index, (described, batch))| {
+            (!described.is_gap && batch.header.count <= batch.header.last_offset_delta)
+                .then(|| (index, batch.header, batch.shared_rest()))
         });
         let compacted: Vec<_> = compacted.collect();
         if compacted.is_empty() {
-            return Ok(Some((batches, pieces)));
+            return Ok(Some((batches, slice)));
         }
         let find_removed = move || {
             for (index, header, rest) in compacted {
@@ -115,7 +121,7 @@ impl LivePartition {
                     RecordSet::open_split(header, &rest, MAX_EXPANDED).and_then(|it| it.removed_offsets());
                 batches[index].removed = removed.unwrap_or_default();
             }
-            Some((batches, pieces))
+            Some((batches, slice))
         };
         Ok(self.expand(find_removed).await)
     }
@@ -125,7 +131,7 @@ impl LivePartition {
         let estimate = self.bytes_from(offsets.start).saturating_sub(self.bytes_from(offsets.end)) as usize;
         let read = self.pieces(offsets.clone(), limits.max_bytes.min(estimate.saturating_add(SMALL_READ)));
         let pieces = timeout_at(limits.remote_deadline, read).await.unwrap_or(Ok(Vec::new()))?;
-        Ok(slice(pieces, &offsets, limits.max_bytes, limits.at_least_one_batch, Slice::default()))
+        Ok(Slice::default().with_batches(&pieces, &limits.select(offsets)))
     }
 
     async fn read_shared_local(
@@ -143,26 +149,24 @@ impl LivePartition {
             };
             entries.extend(self.pieces_for(reader, next..offsets.end, limits.max_bytes).await?);
         }
-        let large = entries.iter().filter(|entry| entry.body.len() > SMALL_READ);
-        let large: Vec<_> = large.map(|entry| Piece { body: entry.body.clone(), ..*entry }).collect();
-        let read = slice(entries, &offsets, limits.max_bytes, limits.at_least_one_batch, Slice::default());
+        let read = Slice::default().with_batches(&entries, &limits.select(offsets.clone()));
         let next = read.offsets.end.clamp(offsets.start, offsets.end);
-        if let Some(entry) = large.into_iter().find(|entry| (entry.first..entry.end).contains(&next)) {
+        let mut large = entries.into_iter().filter(|entry| entry.body.len() > SMALL_READ);
+        if let Some(entry) = large.find(|entry| (entry.first..entry.end).contains(&next)) {
             self.node.share_entries.put(log, entry);
         }
         Ok(read)
     }
 }
 
-/// Describes the batches in `pieces`, of which the first must contain the offset `next`.
+/// Describes the batches of a slice, of which the first must contain the offset `next`.
 fn classify(
-    pieces: &[Bytes],
+    slice: &Slice,
     mut next: i64,
     aborted: Option<&AbortedRecords>,
 ) -> Result<Vec<LogBatch>, ReadError> {
-    let batches = pieces.chunks_exact(2).map(|batch| {
-        let header =
-            BatchHeader::parse_split(&batch[0], &batch[1]).ok().filter(|header| header.base_offset <= next);
+    let batches = slice.batches().map(|batch| {
+        let header = batch.ok().map(|batch| batch.header).filter(|header| header.base_offset <= next);
         let header = header.ok_or_else(|| ReadError::Unavailable(format!("offset {next} cannot be read")))?;
         let base = header.base_offset;
         next = base + header.offsets().map_or(0, i64::from);
@@ -176,6 +180,8 @@ fn classify(
 
 #[cfg(test)]
 mod tests {
+    use bytes::Bytes;
+
     use super::*;
 
     #[test]

@@ -49,3 +49,15 @@ async fn an_entry_that_does_not_fit_is_read_only_for_the_first_batch_of_a_respon
     assert_eq!(node.consume(0, 1, true).await.size, batch.len());
     assert_eq!(node.replayed().bytes / 100_000, 2);
 }
+
+#[tokio::test]
+async fn single_record_batches_are_one_piece_from_memory_and_from_the_disk() {
+    let (mut node, batch) = (Node::start().await, large(100));
+    for _ in 0..10 {
+        node.append_copies(&batch, 100).await;
+    }
+    let expected: Vec<u8> = (0..1_000).flat_map(|offset| served(&batch, offset, node.epoch())).collect();
+    assert!(node.consume(0, 1 << 20, true).await.pieces == [&expected[..]]);
+    node = node.restart().await;
+    assert!(node.consume(0, 1 << 20, true).await.pieces == [&expected[..]]);
+}

@@ -1,6 +1,6 @@
 //! Reads records of a live partition for the archive, as consumers get them.
 //!
-//! Must never: copy them.
+//! Must never: copy the pieces that it has read.
 
 use std::ops::Range;
 

@@ -80,12 +80,12 @@ impl Scanner {
             header.is_transactional() && next_marker.is_some_and(|(_, first)| *first <= base)
         };
         let mut expanded = 0;
-        for batch in slice.pieces.chunks_exact(2) {
+        for batch in slice.batches() {
             if self.is_done() || expanded >= TURN_BYTES {
                 return;
             }
-            let header = match BatchHeader::parse_split(&batch[0], &batch[1]) {
-                Ok(header) => header,
+            let (header, rest) = match batch {
+                Ok(batch) => (batch.header, batch.rest()),
                 Err(error) => {
                     return self.skip(slice.offsets.end, SkippedOffsets::UNDECODABLE, error.to_string());
                 }
@@ -97,7 +97,7 @@ impl Scanner {
                 self.advance(end);
                 continue;
             }
-            let scanned = RecordSet::open_split(header, &batch[1], MAX_EXPANDED).and_then(|records| {
+            let scanned = RecordSet::open_split(header, rest, MAX_EXPANDED).and_then(|records| {
                 expanded += records.payload().len();
                 self.scan_batch(&records, end)
             });

@@ -1,23 +1,21 @@
 //! Reads a partition for consumers: slices of the log, shared from memory or read from disk.
 //!
-//! A consumer gets a batch as 16 patched bytes (base offset and leader epoch, both outside Kafka's CRC) followed by the
-//! rest of the stored batch, untouched.
-//!
 //! Must never: return anything at or above the high watermark, or block a runtime thread on the disk.
+
+mod slice;
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use chronik_util::blocking;
 use chronik_util::invariant;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+pub(super) use self::slice::Selection;
+pub use self::slice::{Slice, SliceBatch};
 use super::LivePartition;
-use chronik_log::batch::PREFIX_LEN;
 use chronik_log::epochs::leader_epoch;
-use chronik_log::{Aborted, batches, patched_prefix};
 use chronik_wal::{Activity, Body, Entry, GroupLog, WalError};
 
 /// How far a consumer reads (`isolation.level`).
@@ -41,52 +39,6 @@ pub(super) enum Reader {
     },
     /// The node, for its own tasks or for the admin API. This does not affect what stays in memory.
     Node,
-}
-
-/// Batches read from a partition.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Slice {
-    /// Log start offset.
-    pub log_start_offset: i64,
-    /// High watermark as far as this replica knows.
-    pub high_watermark: i64,
-    /// Last stable offset as far as this replica knows.
-    pub last_stable_offset: i64,
-    /// The aborted transactions that reach into the batches, for [`Isolation::ReadCommitted`].
-    pub aborted: Vec<Aborted>,
-    /// Whole batches in order, each in two pieces: its patched prefix and the rest.
-    pub pieces: Vec<Bytes>,
-    /// Bytes in the pieces.
-    pub size: usize,
-    /// The offsets that were read, from the first batch to the last one; empty if there is none.
-    pub offsets: Range<i64>,
-}
-
-/// The position of the record count in a batch, after its patched prefix.
-const COUNT: Range<usize> = 57 - PREFIX_LEN..61 - PREFIX_LEN;
-
-impl Slice {
-    /// The offset up to which a consumer may read.
-    fn readable(&self, isolation: Isolation) -> i64 {
-        match isolation {
-            Isolation::ReadUncommitted => self.high_watermark,
-            Isolation::ReadCommitted => self.last_stable_offset,
-        }
-    }
-
-    /// Leaves out the batches without records. Returns false if all are such: then the last one stays.
-    fn leave_out_empty(&mut self) -> bool {
-        let is_empty = |batch: &[Bytes]| batch[1].get(COUNT) == Some(&[0; 4][..]);
-        if !self.pieces.chunks_exact(2).any(is_empty) {
-            return true;
-        }
-        let full: Vec<Bytes> =
-            self.pieces.chunks_exact(2).filter(|batch| !is_empty(batch)).flatten().cloned().collect();
-        let has_records = !full.is_empty();
-        self.pieces = if has_records { full } else { self.pieces.split_off(self.pieces.len() - 2) };
-        self.size = self.pieces.iter().map(Bytes::len).sum();
-        has_records
-    }
 }
 
 /// Why nothing could be read.
@@ -155,7 +107,7 @@ impl LivePartition {
             return Err(ReadError::Unavailable(why.to_owned()));
         }
         let pieces = self.pieces(offsets.clone(), max_bytes).await?;
-        Ok(slice(pieces, &offsets, max_bytes, true, self.empty_slice()))
+        Ok(self.empty_slice().with_batches(&pieces, &Selection { offsets, max_bytes, at_least_one: true }))
     }
 
     /// A slice without batches: the offsets of the partition at one moment.
@@ -195,7 +147,7 @@ impl LivePartition {
             return Ok(empty);
         }
         let pieces = self.pieces_for(reader, wanted.clone(), max_bytes).await?;
-        Ok(slice(pieces, &wanted, max_bytes, at_least_one, empty))
+        Ok(empty.with_batches(&pieces, &Selection { offsets: wanted, max_bytes, at_least_one }))
     }
 
     /// Reads records as a consumer gets them. What cleaning leaves behind of batches without records is left out, unless nothing else follows:
@@ -381,40 +333,4 @@ async fn read_entries(
     };
     blocking::pause(pause).await;
     entries
-}
-
-pub(super) fn slice(
-    pieces: Vec<Piece>,
-    wanted: &Range<i64>,
-    max_bytes: usize,
-    at_least_one: bool,
-    mut out: Slice,
-) -> Slice {
-    for piece in pieces {
-        let mut base = piece.first;
-        for chunk in piece.body.chunks() {
-            for (header, range) in batches(chunk).flatten() {
-                let next = base + header.offsets().map_or(0, i64::from);
-                if base >= wanted.end {
-                    return out;
-                }
-                if next > wanted.start {
-                    let first = out.pieces.is_empty();
-                    if out.size + range.len() > max_bytes && !(first && at_least_one) {
-                        return out;
-                    }
-                    let batch = chunk.slice(range);
-                    let Ok(prefix) = patched_prefix(&batch, base, piece.leader_epoch) else {
-                        return out;
-                    };
-                    out.size += batch.len();
-                    out.offsets = if first { base..next } else { out.offsets.start..next };
-                    out.pieces.push(Bytes::copy_from_slice(&prefix));
-                    out.pieces.push(batch.slice(prefix.len()..));
-                }
-                base = next;
-            }
-        }
-    }
-    out
 }
