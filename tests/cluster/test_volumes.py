@@ -241,11 +241,13 @@ def test_a_node_exits_without_its_wal_volume(site, fault):
     with getattr(site.wal, fault)(site.node):
         site.wait_for_service(is_elsewhere=True)
         assert site.node.ended() == 70
+        site.wait_for_finding("wal_volume_failed", f"node 1: WAL volume {site.wal.path}")
         site.node.start()
         assert site.node.ended() == 1
         advice = site.node.log_tail(1)
         assert str(site.wal.path) in advice and "empty" not in advice and (fault != "unmounted" or "Mount" in advice), advice
     site.wait_for_recovery()
+    until(lambda: "wal_volume_failed" not in site.findings(), "the finding has ended")
 
 
 @pytest.mark.parametrize("site", [1], indirect=True)

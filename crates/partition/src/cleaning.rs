@@ -1,8 +1,8 @@
 //! Cleans this replica's log of a compacted topic, as its leader has requested ([`Cleaning`]).
 //!
 //! Each replica cleans its own disk independently. A log entry keeps its index, term and offsets and gets a
-//! smaller body, so Raft is unaffected. Only entries in sealed WAL files are rewritten: they are committed,
-//! and start-up does not apply them again. The old body stays on disk until the new one is durable.
+//! smaller body, so Raft is unaffected. Only entries in sealed WAL files are rewritten, and they are committed.
+//! After a crash, start-up may apply them again with their new bodies. The old body stays on disk until the new one is durable.
 //!
 //! Must never: hold more keys in memory than [`MAX_KEYS`] and those of one piece of the log, or starve
 //! clients of disk or CPU time: after each step it pauses for as long as the step took.

@@ -470,6 +470,16 @@ pub struct Condition {
     /// Absent if the segments are on the WAL's volume, and up to 2.5.
     #[prost(message, optional, tag = "11")]
     pub segment_volume: ::core::option::Option<VolumeHealth>,
+    /// Present only in the last messages before the node exits because of it.
+    #[prost(message, optional, tag = "12")]
+    pub wal_fault: ::core::option::Option<WalFault>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct WalFault {
+    #[prost(enumeration = "VolumeState", tag = "1")]
+    pub state: i32,
+    #[prost(string, tag = "2")]
+    pub path: ::prost::alloc::string::String,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct VolumeHealth {

@@ -37,6 +37,11 @@ impl Timing {
         (self.election * 4).max(Duration::from_secs(2))
     }
 
+    /// How long a node whose WAL volume has failed keeps running, so that its gossip reports the fault.
+    pub fn fault_report_delay(self) -> Duration {
+        self.heartbeat * 3
+    }
+
     /// Returns openraft's configuration. openraft's own clock is switched off: the liveness driver starts the elections
     /// and sends the heartbeats.
     pub(super) fn openraft_config(self) -> Config {

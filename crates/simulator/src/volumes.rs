@@ -31,15 +31,14 @@ pub fn judge(
     topic: &str,
 ) -> Result<(), String> {
     let (code, can_serve) = match fault {
-        _ if dir == WAL_DIR => ("node_down", false),
+        _ if dir == WAL_DIR => ("wal_volume_failed", false),
         Dead => ("volume_failed", false),
         Hung => ("volume_stalled", false),
         Unmounted => ("volume_unmounted", false),
         Full => ("disk_full", true),
         ReadOnly => ("volume_read_only", true),
     };
-    let object =
-        if dir == WAL_DIR { format!("node {node}") } else { format!("node {node}: segment volume {dir}") };
+    let object = format!("node {node}: {} volume {dir}", if dir == WAL_DIR { "WAL" } else { "segment" });
     if !health.findings.iter().any(|it| it.code == code && it.objects.contains(&object)) {
         return Err(format!("health lacks {code} for {object}: {:?}", health.findings));
     }

@@ -145,6 +145,7 @@ pub fn cluster_snapshot() -> ClusterSnapshot {
         alive: NODES.into(),
         full_disks: BTreeSet::new(),
         conditions: BTreeMap::new(),
+        wal_faults: BTreeMap::new(),
         wrong_responses: BTreeMap::new(),
         leaderships,
         electing: HashSet::new(),

@@ -10,7 +10,7 @@ use super::merged::{MergedReport, NodeReports};
 use super::messages::RaftGroupReport;
 use super::rates::Rates;
 use chronik_metadata::{BrokerId, GroupId, MetadataImage, TopicDefaults};
-use chronik_raft::liveness::{Condition, Leadership};
+use chronik_raft::liveness::{Condition, Leadership, WalFault};
 
 /// The cluster as one node sees it.
 #[derive(Clone)]
@@ -35,6 +35,8 @@ pub struct ClusterSnapshot {
     pub full_disks: BTreeSet<BrokerId>,
     /// What this node and the reachable ones have measured of their disks, threads and streams.
     pub conditions: BTreeMap<BrokerId, Condition>,
+    /// The nodes that have announced an exit because of their WAL volume, and have sent no gossip since.
+    pub wal_faults: BTreeMap<BrokerId, WalFault>,
     /// What responds at the address of a node but does not belong to the cluster, by node, in words.
     pub wrong_responses: BTreeMap<BrokerId, String>,
     /// The leaders of the groups. Groups without a live leader are omitted.

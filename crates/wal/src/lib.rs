@@ -55,7 +55,6 @@ mod erasure;
 mod error;
 mod extent;
 mod extent_list;
-mod failed_flush;
 mod file;
 mod footer;
 pub mod forge;
@@ -104,8 +103,8 @@ use std::fmt;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -124,7 +123,7 @@ pub use recover::{Corruption, TornTail};
 pub use space::{FileKind, FileSpace, Space};
 pub use stats::{FSYNC_BUCKETS_US, Stats};
 pub use types::{Body, CheckpointSource, Entry, EntryHeader, GroupId, GroupState, LogId, Vote};
-pub use volumes::{Volume, VolumeHealth, VolumeKind, VolumeState};
+pub use volumes::{Volume, VolumeHealth, VolumeKind, VolumeState, WalFault};
 
 use budget::Budget;
 use corrupt_entries::CorruptEntries;
@@ -168,6 +167,8 @@ struct Shared {
     segment_volume: Option<Arc<volumes::SegmentVolume>>,
     /// The number of the volume of `dir`.
     device: Option<u64>,
+    /// The fault of that volume, once there is one.
+    fault: OnceLock<VolumeState>,
     queue: Queue,
     counters: Counters,
     gauge: Gauge,

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::{Mutex, RwLock};
 
@@ -104,6 +104,7 @@ impl Wal {
             segment_dir,
             segment_volume,
             device: disk.space(dir).ok().map(|space| space.volume),
+            fault: OnceLock::new(),
             first_file: image.first_file,
             damaged_segments: image.damaged_segments,
             next_segment: image.next_segment.into(),

@@ -47,6 +47,9 @@ pub struct Options {
     /// default prints the message and ends the process with status 70. If the callback returns, all waiting
     /// requests fail, and the WAL is closed.
     pub on_fatal: OnFatal,
+    /// How long the writer stands still before that call, so that the node can report a [fault](super::Wal::fault) of
+    /// the WAL's volume to its peers.
+    pub fault_report_delay: Duration,
     /// Where the files are.
     pub disk: Arc<dyn Disk>,
     /// Which threads the WAL starts.
@@ -111,6 +114,7 @@ impl Default for Options {
             stall_timeout: Duration::from_secs(2),
             quiet: Duration::from_secs(1),
             on_fatal: Arc::new(end_process),
+            fault_report_delay: Duration::ZERO,
             disk: Arc::new(LocalDisk),
             threads: Threads::All,
             clock: Arc::new(SystemClock),

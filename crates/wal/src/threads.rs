@@ -116,8 +116,7 @@ impl Inner {
     fn step_of_writer(&self) -> bool {
         let mut manual_steps = self.writer.lock();
         let Some(writer) = manual_steps.as_mut() else { return false };
-        let done = fatal_if_it_panics(&self.shared, || writer.step());
-        done.and_then(io::Result::ok).unwrap_or_else(|| {
+        fatal_if_it_panics(&self.shared, || writer.step()).flatten().unwrap_or_else(|| {
             *manual_steps = None;
             false
         })

@@ -65,7 +65,7 @@ pub struct Finding {
     /// `read_replicas_behind`, `read_rack_empty`, `link`, `link_failing`, `link_stopped`,
     /// `link_overtaken`, `link_unverified`, `link_restored`, `link_source_written`, `link_deleted`, `node_overloaded`,
     /// `repair_scheduled`, `repair_running`, `repair_waiting`,
-    /// `volume_failed`, `volume_unmounted`, `volume_stalled`, `volume_read_only`,
+    /// `volume_failed`, `volume_unmounted`, `volume_stalled`, `volume_read_only`, `wal_volume_failed`,
     /// `disk_stalled`, `disk_slow`, `thread_blocked`, `wal_port_unreachable`, `raft_port_unreachable`,
     /// `commits_stuck`, `blocked_partitions`, `listener_missing`, `token_keys_missing`, `token_keys_stale`,
     /// `share_window_blocked`, `dead_letters_failing`, `dead_letters_uncovered`, `share_records_discarded`,

@@ -89,6 +89,7 @@ impl Context {
             alive: self.liveness.alive().into_iter().collect(),
             full_disks: members().filter(|id| self.liveness.room(*id) == DiskSpaceLevel::Full).collect(),
             conditions: self.liveness.conditions(),
+            wal_faults: self.liveness.wal_faults(),
             wrong_responses: self.caller.wrong_responses(),
             leaderships: self.liveness.leaderships(),
             electing: HashSet::new(),

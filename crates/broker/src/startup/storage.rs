@@ -86,11 +86,13 @@ impl Storage {
 
 /// [Reads](Wal::read) the configured WAL. `options` has what the configuration does not decide.
 pub(super) fn read_wal(config: &NodeConfig, options: Options) -> Result<(Wal, Recovered), WalError> {
+    let timing = super::member::timing(config);
     let options = Options {
         file_size: config.wal_file_size,
         leader_cache_bytes: config.get(&settings::LEADER_CACHE_BYTES),
         segment_dir: config.get(&settings::SEGMENT_DIR).map(Into::into),
-        stall_timeout: super::member::timing(config).progress_timeout(),
+        stall_timeout: timing.progress_timeout(),
+        fault_report_delay: timing.fault_report_delay(),
         ..options
     };
     Wal::read(&config.wal_dir, options)

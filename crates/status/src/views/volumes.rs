@@ -12,7 +12,7 @@ use crate::{ClusterSnapshot, VolumeReport};
 
 const FAULTS: [(VolumeState, &str, &str); 4] = [
     (VolumeState::Failed, "volume_failed", "check the disk and the kernel log"),
-    (VolumeState::Unmounted, "volume_unmounted", "mount it again, and delete nothing"),
+    (VolumeState::Unmounted, "volume_unmounted", "delete nothing, and mount it again"),
     (VolumeState::Stalled, "volume_stalled", "check the disk and the kernel log"),
     (VolumeState::ReadOnly, "volume_read_only", "check the mount, the permissions and the kernel log"),
 ];
@@ -43,6 +43,14 @@ pub(super) fn about_volume_faults(findings: &mut Findings, snapshot: &ClusterSna
             severity,
             affected.map(|(node, _)| with_volumes(snapshot, *node, |it| !it.has_wal)).collect(),
             |n| format!("{n} with a segment volume that {state}, so {effect}: {remedy}"),
+            "node list",
+        );
+        let exited = snapshot.wal_faults.iter().filter(|(_, fault)| fault.state == state);
+        findings.add_listed(
+            "wal_volume_failed",
+            Severity::Warning,
+            exited.map(|(node, fault)| format!("node {node}: WAL volume {}", fault.path)).collect(),
+            |n| format!("{n} exited with a WAL volume that {state}: {remedy}, then start the node"),
             "node list",
         );
     }
@@ -97,7 +105,7 @@ pub(super) fn about_free_space(findings: &mut Findings, snapshot: &ClusterSnapsh
 
 #[cfg(test)]
 mod tests {
-    use chronik_raft::liveness::{Condition, VolumeHealth};
+    use chronik_raft::liveness::{Condition, VolumeHealth, WalFault};
 
     use super::*;
     use crate::samples::{change_known, cluster_snapshot};
@@ -133,6 +141,13 @@ mod tests {
             assert_eq!(worst_finding(&faulty), format!("{code}: node 3: segment volume /large"));
             assert_eq!([1, 2, 3].map(|node| can_stop(&faulty, node).unwrap().can_stop), [false, false, true]);
         }
+    }
+
+    #[test]
+    fn the_wal_volume_of_a_node_that_has_exited_is_named() {
+        let fault = WalFault { state: VolumeState::Unmounted, path: "/fast".into() };
+        let snapshot = ClusterSnapshot { wal_faults: [(3, fault)].into(), ..cluster_snapshot() };
+        assert_eq!(worst_finding(&snapshot), "wal_volume_failed: node 3: WAL volume /fast");
     }
 
     #[test]

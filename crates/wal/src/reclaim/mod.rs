@@ -295,7 +295,7 @@ impl Shared {
     }
 
     fn check_open(&self) -> Result<(), WalError> {
-        let over = self.reclaim.is_over() || self.queue.has_failed();
+        let over = self.reclaim.is_over() || self.queue.has_failed() || self.fault.get().is_some();
         if over { Err(WalError::Closed) } else { Ok(()) }
     }
 

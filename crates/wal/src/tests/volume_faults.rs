@@ -1,14 +1,14 @@
 //! A fault of a whole volume is reported as such, and damages no log.
 
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
 use super::support::{contents, entry, id, tiny};
 use crate::disk::{Disk, MemoryDisk, VolumeFault};
-use crate::{Clock, DiskSpaceLevel, Options, Threads, VolumeKind, VolumeState, Wal, WalError};
+use crate::{Clock, DiskSpaceLevel, Options, Threads, VolumeKind, VolumeState, Wal, WalError, WalFault};
 
 const WAL: &str = "/wal";
 const SEGMENTS: &str = "/segments";
@@ -45,6 +45,7 @@ impl Node {
             threads: Threads::None,
             clock: Arc::new(ManualClock(Mutex::new(Instant::now()))),
             on_fatal: Arc::new(move |why| message.lock().push_str(why)),
+            fault_report_delay: Duration::from_secs(5),
             ..tiny()
         };
         let node = Self { wal: Wal::open(Path::new(WAL), options).unwrap().0, disk, fatal };
@@ -149,11 +150,25 @@ fn space_is_counted_for_each_volume() {
 }
 
 #[test]
-fn a_wal_whose_own_volume_is_unmounted_fails_and_names_the_mount() {
-    let node = Node::new();
-    node.disk.set_volume(Path::new(WAL), Some(VolumeFault::Unmounted));
-    node.pass(3);
-    assert!(node.fatal.lock().contains("the volume of /wal is not mounted"));
+fn a_fault_of_the_own_volume_can_be_reported_before_the_wal_fails() {
+    for (fault, state, cause) in [
+        (VolumeFault::Dead, VolumeState::Failed, "restart the machine"),
+        (VolumeFault::ReadOnly, VolumeState::ReadOnly, "cannot write to /wal/"),
+        (VolumeFault::Unmounted, VolumeState::Unmounted, "the volume of /wal is not mounted"),
+    ] {
+        let (node, (sender, response)) = (Node::new(), mpsc::channel());
+        node.disk.set_volume(Path::new(WAL), Some(fault));
+        node.wal.probe();
+        node.pass(3);
+        assert_eq!(node.wal.fault(), Some(WalFault { state, path: WAL.into() }));
+        let done = Box::new(move |result: std::io::Result<()>| sender.send(result.is_ok()).unwrap());
+        node.wal.group(2).append(vec![entry(1, 0, 1, b"late")], done).unwrap();
+        node.pass(1);
+        assert!(node.fatal.lock().is_empty() && response.try_recv().is_err(), "{fault:?}");
+        node.pass(5);
+        assert!(node.fatal.lock().contains(cause), "{}", node.fatal.lock());
+        assert_eq!(response.try_recv(), Ok(false));
+    }
 }
 
 #[test]

@@ -122,6 +122,15 @@ pub struct Volume {
     pub shortfall: u64,
 }
 
+/// A fault of the WAL's own volume, which ends the process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WalFault {
+    /// The kind of the fault.
+    pub state: VolumeState,
+    /// The WAL's directory.
+    pub path: String,
+}
+
 impl Shared {
     /// See [`Wal::disk_space`].
     pub(super) fn disk_space(&self) -> io::Result<DiskSpace> {
@@ -155,18 +164,14 @@ impl Shared {
         if self.segment_volume.is_some() && is_segment(file) { VolumeKind::Segments } else { VolumeKind::Wal }
     }
 
-    /// Fails the WAL if its directory now leads to another volume, where new files would be hidden by the next mount.
+    /// Makes the writer fail if its directory now leads to another volume, where new files would be hidden by the next mount.
     /// Returns whether it does.
     pub(super) fn fail_if_unmounted(&self) -> bool {
         let mut spaces = self.dir.ancestors().map(|dir| self.options.disk.space(dir));
         let nearest = spaces.find(|it| !it.as_ref().is_err_and(|e| e.kind() == io::ErrorKind::NotFound));
         let is_unmounted = matches!((nearest, self.device), (Some(Ok(now)), Some(own)) if now.volume != own);
-        if is_unmounted && !self.queue.has_failed() {
-            drop(self.queue.fail());
-            (self.options.on_fatal)(&format!(
-                "WAL: the volume of {} is not mounted; nothing more is acknowledged. Mount it, and start the node again",
-                self.dir.display()
-            ));
+        if is_unmounted && self.fault.set(VolumeState::Unmounted).is_ok() {
+            self.queue.probe();
         }
         is_unmounted
     }
@@ -189,6 +194,12 @@ impl Wal {
             shortfall: shared.gauge.shortfall(),
         };
         [wal].into_iter().chain(shared.segment_volume.as_ref().map(|volume| volume.status())).collect()
+    }
+
+    /// Returns the fault of the WAL's volume, if the writer has stopped because of one. Does no I/O.
+    pub fn fault(&self) -> Option<WalFault> {
+        let shared = &self.inner.shared;
+        Some(WalFault { state: *shared.fault.get()?, path: shared.dir.display().to_string() })
     }
 
     /// Returns the health of the segments' volume, if they have their own. Does no I/O.

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use chronik_wal::VolumeHealth;
+use chronik_wal::{VolumeHealth, WalFault};
 
 use crate::wire::Performance;
 
@@ -73,6 +73,8 @@ pub struct Condition {
     pub performance: Performance,
     /// The volume of its segments, if they have their own.
     pub segment_volume: Option<VolumeHealth>,
+    /// The fault because of which it is about to exit.
+    pub wal_fault: Option<WalFault>,
 }
 
 impl Condition {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use parking_lot::RwLock;
 
 use crate::wire;
-use chronik_wal::{DiskSpaceLevel, VolumeHealth, VolumeState};
+use chronik_wal::{DiskSpaceLevel, VolumeHealth, VolumeState, WalFault};
 
 /// The disk pressure that each peer last reported. Peers with ample space, nearly always all, are omitted.
 #[derive(Debug, Default)]
@@ -62,28 +62,46 @@ fn room_from_wire(room: wire::DiskSpaceLevel) -> DiskSpaceLevel {
     }
 }
 
+fn state_from_wire(state: wire::VolumeState) -> VolumeState {
+    match state {
+        wire::VolumeState::Healthy => VolumeState::Healthy,
+        wire::VolumeState::ReadOnly => VolumeState::ReadOnly,
+        wire::VolumeState::Stalled => VolumeState::Stalled,
+        wire::VolumeState::Failed => VolumeState::Failed,
+        wire::VolumeState::Unmounted => VolumeState::Unmounted,
+    }
+}
+
+fn state_to_wire(state: VolumeState) -> wire::VolumeState {
+    match state {
+        VolumeState::Healthy => wire::VolumeState::Healthy,
+        VolumeState::ReadOnly => wire::VolumeState::ReadOnly,
+        VolumeState::Stalled => wire::VolumeState::Stalled,
+        VolumeState::Failed => wire::VolumeState::Failed,
+        VolumeState::Unmounted => wire::VolumeState::Unmounted,
+    }
+}
+
 impl From<wire::VolumeHealth> for VolumeHealth {
     fn from(report: wire::VolumeHealth) -> Self {
-        let state = match report.state() {
-            wire::VolumeState::Healthy => VolumeState::Healthy,
-            wire::VolumeState::ReadOnly => VolumeState::ReadOnly,
-            wire::VolumeState::Stalled => VolumeState::Stalled,
-            wire::VolumeState::Failed => VolumeState::Failed,
-            wire::VolumeState::Unmounted => VolumeState::Unmounted,
-        };
-        Self { state, level: room_from_wire(report.level()) }
+        Self { state: state_from_wire(report.state()), level: room_from_wire(report.level()) }
     }
 }
 
 impl From<VolumeHealth> for wire::VolumeHealth {
     fn from(health: VolumeHealth) -> Self {
-        let state = match health.state {
-            VolumeState::Healthy => wire::VolumeState::Healthy,
-            VolumeState::ReadOnly => wire::VolumeState::ReadOnly,
-            VolumeState::Stalled => wire::VolumeState::Stalled,
-            VolumeState::Failed => wire::VolumeState::Failed,
-            VolumeState::Unmounted => wire::VolumeState::Unmounted,
-        };
-        Self { state: state.into(), level: room_to_wire(health.level).into() }
+        Self { state: state_to_wire(health.state).into(), level: room_to_wire(health.level).into() }
+    }
+}
+
+impl From<wire::WalFault> for WalFault {
+    fn from(report: wire::WalFault) -> Self {
+        Self { state: state_from_wire(report.state()), path: report.path }
+    }
+}
+
+impl From<WalFault> for wire::WalFault {
+    fn from(fault: WalFault) -> Self {
+        Self { state: state_to_wire(fault.state).into(), path: fault.path }
     }
 }

@@ -23,7 +23,7 @@ use crate::runtimes::Runtimes;
 use crate::timing::Timing;
 use crate::transport::{Class, Peers, wire};
 use crate::types::{METADATA_GROUP, RaftNodeId};
-use chronik_wal::{DiskSpaceLevel, VolumeHealth};
+use chronik_wal::{DiskSpaceLevel, VolumeHealth, WalFault};
 
 /// A longer wait for a disk extends no timeout further.
 const MAX_FLUSH_LATENCY: Duration = Duration::from_secs(5);
@@ -94,6 +94,12 @@ impl Liveness {
     pub fn conditions(&self) -> BTreeMap<i32, Condition> {
         let conditions = self.inner.progress.conditions.load();
         conditions.0.iter().map(|(id, node)| (*id, node.condition.clone())).collect()
+    }
+
+    /// The peers whose last gossip has announced an exit because of the WAL's volume.
+    pub fn wal_faults(&self) -> BTreeMap<i32, WalFault> {
+        let reports = self.inner.progress.reports.lock();
+        reports.iter().filter_map(|(id, report)| Some((*id, report.wal_fault.clone()?))).collect()
     }
 
     /// The fault that this node, or a reachable one, has found in itself.
@@ -225,6 +231,7 @@ impl Liveness {
         let (mut own, probes) = progress.monitor.lock().observe(&sample);
         own.has_stuck_groups = progress.stuck.lock().expire(Instant::now());
         own.performance = *progress.performance.lock();
+        own.wal_fault = groups.wal().fault();
         if probes.disk {
             groups.wal().probe();
         }
@@ -319,6 +326,7 @@ impl From<wire::Condition> for Condition {
             control_cuts: report.control_cuts,
             performance: report.performance.unwrap_or_default(),
             segment_volume: None,
+            wal_fault: report.wal_fault.map(Into::into),
         }
         .with_segment_volume(report.segment_volume.map(Into::into))
     }
@@ -344,6 +352,7 @@ impl From<&Condition> for wire::Condition {
             bulk_suspects: condition.bulk_suspects.clone(),
             control_cuts: condition.control_cuts.clone(),
             segment_volume: condition.segment_volume.map(Into::into),
+            wal_fault: condition.wal_fault.clone().map(Into::into),
             performance: Some(condition.performance),
         }
     }

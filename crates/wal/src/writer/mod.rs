@@ -12,7 +12,7 @@
 //!
 //! On a full disk the next file, which is already allocated, gives up some of its space for step (1). When that is used
 //! up as well, the writer waits for free space: nothing is acknowledged, nothing is lost, and requests stay in the
-//! queue. After any other error the writer cuts off what the failed flush was to write, of which nothing was acknowledged, and ends.
+//! queue. Any other error is a [`failure`], which ends the writer.
 //!
 //! After a pause without requests, the writer opens the next flush early, with a *mark*: a `Synced` frame,
 //! which is not synced itself. If the mark survives a crash, it proves that everything before it was durable,
@@ -21,6 +21,8 @@
 //! tear if the power fails. On a busy node flushes share pages anyway, since its files would otherwise be
 //! mostly gaps; there the writer adds marks between other frames. `mark.rs` describes what marks record about
 //! groups.
+
+mod failure;
 
 use std::collections::VecDeque;
 use std::io;
@@ -32,6 +34,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use chronik_util::invariant;
 
+use self::failure::Failure;
 use super::appender::Appender;
 use super::batch::Batch;
 use super::cache::{Cache, ENTRY_OVERHEAD};
@@ -48,7 +51,7 @@ use super::preallocator::{Preallocator, adopt};
 use super::queue::{Done, Op, Taken, id_frame};
 use super::states::StateRef;
 use super::states::schedule::{Schedule, present_state};
-use super::{Body, DiskSpaceLevel, GroupId, Shared, failed_flush, sealing};
+use super::{Body, DiskSpaceLevel, GroupId, Shared, sealing};
 
 /// The approximate number of marks in a file of a busy node.
 const MARKS: u64 = 64;
@@ -86,6 +89,8 @@ pub struct Writer {
     flushed: Instant,
     /// When the oldest of the requests that are being written was queued.
     requested: Instant,
+    /// The failure that a later [step](Self::step) completes.
+    failure: Option<Failure>,
 }
 
 impl Writer {
@@ -113,6 +118,7 @@ impl Writer {
             cache: Cache::default(),
             flushed,
             requested: flushed,
+            failure: None,
         };
         writer.begin_file(false)?;
         writer.mark_synced()?;
@@ -121,6 +127,9 @@ impl Writer {
 
     /// Writes requests until the queue is closed, then seals the file.
     pub fn run(mut self) {
+        if let Some(failure) = self.failure.take() {
+            return self.end(&failure);
+        }
         while let Some(taken) = self.shared.queue.take() {
             if let Err(error) = self.write(taken).and_then(|()| self.rest()) {
                 return self.fail(&error);
@@ -135,18 +144,32 @@ impl Writer {
         }
     }
 
-    /// Does one iteration of [`run`](Self::run), without waiting for requests. Returns false if there were
-    /// none. After an error all callbacks have been called, and the writer must not be used again.
-    pub fn step(&mut self) -> io::Result<bool> {
+    /// Does one iteration of [`run`](Self::run), without waiting. Returns false if there were no requests, and `None`
+    /// after a failure: all callbacks have been called then, and the writer must not be used again.
+    pub fn step(&mut self) -> Option<bool> {
+        if self.failure.is_none() {
+            match self.write_or_mark() {
+                Ok(has_written) => return Some(has_written),
+                Err(error) => self.failure = Some(self.stop(&error)),
+            }
+        }
+        let now = self.shared.options.clock.now();
+        let Some(failure) = self.failure.take_if(|failure| failure.ends_at <= now) else {
+            return Some(false);
+        };
+        self.end(&failure);
+        None
+    }
+
+    fn write_or_mark(&mut self) -> io::Result<bool> {
         self.preallocator.step();
         let rests =
             || self.shared.options.clock.now().duration_since(self.flushed) >= self.shared.options.quiet;
-        let done = match self.shared.queue.take_requests() {
+        match self.shared.queue.take_requests() {
             Some(taken) => self.write(taken).map(|()| true),
             None if rests() => self.mark_synced().map(|()| false),
             None => Ok(false),
-        };
-        done.inspect_err(|error| self.fail(error))
+        }
     }
 
     /// Waits for the next request. If none comes for `Options::quiet`, marks the end of the log as durable.
@@ -157,6 +180,9 @@ impl Writer {
     fn write(&mut self, taken: Taken) -> io::Result<()> {
         self.requested = taken.since.unwrap_or_else(|| self.shared.options.clock.now());
         self.ops.extend(taken.ops);
+        if self.shared.fault.get().is_some() {
+            return Err(io::ErrorKind::NotFound.into());
+        }
         if self.changes.unmarked(self.end) >= self.shared.options.clamped_file_size() / MARKS {
             let (header, body) =
                 self.changes.mark(self.end, |group, app| state_at_mark(&self.shared, group, app));
@@ -458,28 +484,6 @@ impl Writer {
         self.end = mark.end();
         self.batch = Batch::new(self.flush_start, self.end);
         Ok(())
-    }
-
-    /// Fails all waiting requests; nothing is acknowledged any more. Calls `on_fatal`, unless the WAL was
-    /// closed while it waited for free space: that is no reason to end the process.
-    fn fail(&mut self, error: &io::Error) {
-        let message = format!(
-            "WAL: cannot write to {}: {error}; nothing more is acknowledged. Check the disk, then restart the node",
-            self.file.path.display()
-        );
-        tracing::error!("{message}");
-        let gives_up = is_out_of_space(error) && self.shared.queue.is_closing();
-        let waiting = self.shared.queue.fail();
-        if !gives_up {
-            failed_flush::cut_off(&self.file, self.flush_start, self.shared.options.threads);
-            (self.shared.options.on_fatal)(&message);
-        }
-        let failure = || Err(io::Error::other(message.clone()));
-        std::mem::take(&mut self.pieces)
-            .into_iter()
-            .filter_map(|piece| piece.done)
-            .for_each(|done| done(failure()));
-        std::mem::take(&mut self.ops).into_iter().chain(waiting.ops).for_each(|op| (op.done)(failure()));
     }
 }
 
