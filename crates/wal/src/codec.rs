@@ -4,11 +4,13 @@ use bytes::BufMut;
 
 /// Writes an integer in LEB128: seven bits per byte, the lowest first.
 pub fn put_varint(out: &mut impl BufMut, mut value: u64) {
+    let (mut bytes, mut last) = ([0; 10], 0);
     while value >= 0x80 {
-        out.put_u8(value as u8 | 0x80);
-        value >>= 7;
+        bytes[last] = value as u8 | 0x80;
+        (value, last) = (value >> 7, last + 1);
     }
-    out.put_u8(value as u8);
+    bytes[last] = value as u8;
+    out.put_slice(&bytes[..=last]);
 }
 
 /// A position in untrusted bytes.

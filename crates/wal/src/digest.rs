@@ -48,20 +48,21 @@ impl Digest {
     /// `base` at its first entry and `end` after its last one. Returns `None` if the slots are not what the
     /// index relies on: there is at least one, and the bases ascend from 0 and stay within the extent.
     pub fn of(encoded: &[u8], at: u64, base: u64, end: u64) -> Option<Self> {
-        let parts = encoded.chunks(BLOCK * SLOT);
-        let (mut blocks, mut begin, mut last) = (SmallVec::<[Block; 1]>::with_capacity(parts.len()), None, 0);
-        for part in parts {
-            let slots: Vec<Slot> = decode(part).collect();
-            let first = slots.first()?;
-            if first.base < last || !slots.is_sorted_by_key(|slot| slot.base) {
-                return None;
-            }
-            begin.get_or_insert(first.offset);
-            last = slots.last()?.base;
-            blocks.push(Block { base: first.base, crc: crc32c::crc32c(part), size: Size::of(&slots) });
-        }
-        let sane = blocks.first()?.base == 0 && u64::from(last) <= end.checked_sub(base)?;
-        sane.then_some(Self { at, count: encoded.len() / SLOT, begin: begin?, end, blocks })
+        Self::of_slots(&decode(encoded).collect::<Vec<_>>(), encoded, at, base, end)
+    }
+
+    /// Like [`Self::of`], for a caller that has the slots in both forms.
+    pub fn of_slots(slots: &[Slot], encoded: &[u8], at: u64, base: u64, end: u64) -> Option<Self> {
+        let (first, last) = (slots.first()?, slots.last()?);
+        let sane = first.base == 0
+            && u64::from(last.base) <= end.checked_sub(base)?
+            && slots.is_sorted_by_key(|slot| slot.base);
+        let blocks = slots.chunks(BLOCK).zip(encoded.chunks(BLOCK * SLOT)).map(|(slots, part)| Block {
+            base: slots[0].base,
+            crc: crc32c::crc32c(part),
+            size: Size::of(slots),
+        });
+        sane.then(|| Self { at, count: slots.len(), begin: first.offset, end, blocks: blocks.collect() })
     }
 
     /// Encodes the digest of an extent that begins at `base`. Summaries store this encoding.
@@ -162,12 +163,14 @@ impl Digest {
 
 /// Writes slots as they are in a footer.
 pub fn encode(slots: &[Slot], out: &mut BytesMut) {
-    out.reserve(slots.len() * SLOT);
-    for slot in slots {
-        out.put_u32_le(slot.offset);
-        out.put_u32_le(slot.base);
-        out.put_u32_le(slot.len | if slot.is_short { SHORT } else { 0 });
-        out.put_u8(slot.kind);
+    let start = out.len();
+    out.resize(start + slots.len() * SLOT, 0);
+    for (bytes, slot) in out[start..].as_chunks_mut::<SLOT>().0.iter_mut().zip(slots) {
+        let len = slot.len | if slot.is_short { SHORT } else { 0 };
+        [bytes[0], bytes[1], bytes[2], bytes[3]] = slot.offset.to_le_bytes();
+        [bytes[4], bytes[5], bytes[6], bytes[7]] = slot.base.to_le_bytes();
+        [bytes[8], bytes[9], bytes[10], bytes[11]] = len.to_le_bytes();
+        bytes[12] = slot.kind;
     }
 }
 

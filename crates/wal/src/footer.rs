@@ -17,6 +17,8 @@ use super::frame::HEADER_LEN;
 use super::{Body, GroupId};
 
 const RUN: usize = 8 * 3;
+/// The bytes before the slots of an extent with one run.
+const USUAL_HEAD: usize = 8 * 4 + 4 + RUN + 4;
 /// A smaller footer gets no summary, because reading it takes no longer.
 const MIN_SUMMARISED: usize = 16 << 10;
 
@@ -44,6 +46,11 @@ impl FooterBuilder {
         Self { out: BytesMut::new(), summary: BytesMut::new(), at: end + HEADER_LEN as u64 }
     }
 
+    /// Allocates memory for about this many extents and entries. Growing a large footer takes longer than writing it.
+    pub fn reserve(&mut self, extents: usize, entries: usize) {
+        self.out.reserve(extents * USUAL_HEAD + entries * SLOT);
+    }
+
     /// Adds an extent of `group`. Returns the digest that replaces the slots in memory once the footer is
     /// durable. If the slots are not in memory, returns `None` and adds nothing.
     pub fn add(&mut self, group: GroupId, extent: &Extent) -> Option<Digest> {
@@ -53,7 +60,7 @@ impl FooterBuilder {
         out.put_u32_le(slots.len() as u32);
         let at = out.len();
         digest::encode(slots, out);
-        let digest = Digest::of(&out[at..], self.at + at as u64, extent.base, extent.end())?;
+        let digest = Digest::of_slots(slots, &out[at..], self.at + at as u64, extent.base, extent.end())?;
         put_summary(group, extent, &digest, &mut self.summary);
         Some(digest)
     }
@@ -78,12 +85,10 @@ pub fn put_summary(group: GroupId, extent: &Extent, digest: &Digest, out: &mut i
 
 /// Writes the fields that both forms have.
 fn put_head(group: GroupId, extent: &Extent, out: &mut impl BufMut) {
-    for number in [group, extent.first, extent.base, extent.end()] {
-        out.put_u64_le(number);
-    }
+    out.put_slice([group, extent.first, extent.base, extent.end()].map(u64::to_le_bytes).as_flattened());
     out.put_u32_le(extent.runs().len() as u32);
-    for number in extent.runs().iter().flat_map(|run| [run.first, run.term, run.leader]) {
-        out.put_u64_le(number);
+    for run in extent.runs() {
+        out.put_slice([run.first, run.term, run.leader].map(u64::to_le_bytes).as_flattened());
     }
 }
 

@@ -173,7 +173,7 @@ impl Preparation {
             // A killed process may have written frames without syncing them. They must be durable before the footer
             // says that they are there.
             let (groups, size) = (shared.live_groups(), shared.options.clamped_file_size());
-            let seal = || sealing::seal(&tail, end, end, &groups);
+            let seal = || sealing::seal(&tail, end, end, &groups, 0);
             tail.sync()
                 .and_then(|()| full_disk::borrowing(next.as_ref().ok(), size, seal))
                 .map_err(WalError::io("seal", &tail.path))?;

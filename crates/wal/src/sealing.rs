@@ -14,10 +14,17 @@ use super::index::LogIndex;
 use super::segment::is_segment;
 
 /// Seals a WAL file whose frames end at `end`, in a flush that began at `flush_start`. Meanwhile no entries of the file
-/// may be added to the groups' indexes.
-pub fn seal(file: &WalFile, flush_start: u64, end: u64, groups: &[Arc<Group>]) -> io::Result<()> {
-    let mut footer = FooterBuilder::new(end);
-    let mut digests = Vec::new();
+/// may be added to the groups' indexes. `entries` is an estimate of their number.
+pub fn seal(
+    file: &WalFile,
+    flush_start: u64,
+    end: u64,
+    groups: &[Arc<Group>],
+    entries: usize,
+) -> io::Result<()> {
+    let (mut footer, extents) = (FooterBuilder::new(end), groups.len().min(entries));
+    footer.reserve(extents, entries);
+    let mut digests = Vec::with_capacity(extents);
     for group in groups {
         for extent in group.lock().durable.index.in_file(file.seq) {
             let digest = footer.add(group.id, extent).ok_or_else(no_slots)?;

@@ -7,8 +7,8 @@
 //! | A flush | The oldest ones, in proportion to the bytes written, and those that are evicted |
 //! | The last flush before a close | Those of the groups with later entries |
 //!
-//! Only the writer takes states from their source, and it writes them before the requests that it has yet to write. So no
-//! state replaces a newer one that a caller has saved.
+//! States are taken from their source only by the writer, or while it waits for a checkpoint. It writes them before the
+//! requests that it has yet to write, so no state replaces a newer one that a caller has saved.
 
 use std::cmp::Reverse;
 use std::collections::{HashMap, VecDeque};

@@ -3,16 +3,10 @@
 //!
 //! During a flush the disk has all frames of earlier flushes, and, between `pwritev` and the return of `fdatasync`, any
 //! subset of the sectors of this flush. Only after `fdatasync` are the frames replayed into the groups' durable state,
-//! the end of the flush noted in the [manifest](super::manifest::tail), and the callbacks called.
+//! the end of the flush noted in the [manifest](crate::manifest::tail), and the callbacks called.
 //!
-//! A rotation has three steps: (1) the old file gets its footer, is synced, and is cut to its length; (2) the prepared
-//! file, whose header page is durable, gets its final name, and the directory is synced; (3) the checkpoint is written
-//! to the new file and synced, and the manifest names the file. Only then is anything else written. A crash before the end of (3) leaves a file that
-//! recovery deletes; the old file is then the tail.
-//!
-//! On a full disk the next file, which is already allocated, gives up some of its space for step (1). When that is used
-//! up as well, the writer waits for free space: nothing is acknowledged, nothing is lost, and requests stay in the
-//! queue. Any other error is a [`failure`], which ends the writer.
+//! A full file leads to a [`rotation`]. On a full disk the writer waits for free space: nothing is acknowledged, nothing
+//! is lost, and requests stay in the queue. Any other error is a [`failure`], which ends the writer.
 //!
 //! After a pause without requests, the writer opens the next flush early, with a *mark*: a `Synced` frame,
 //! which is not synced itself. If the mark survives a crash, it proves that everything before it was durable,
@@ -23,6 +17,7 @@
 //! groups.
 
 mod failure;
+mod rotation;
 
 use std::collections::VecDeque;
 use std::io;
@@ -35,15 +30,15 @@ use bytes::Bytes;
 use chronik_util::invariant;
 
 use self::failure::Failure;
+use self::rotation::Checkpoint;
 use super::appender::Appender;
 use super::batch::Batch;
 use super::cache::{Cache, ENTRY_OVERHEAD};
 use super::disk_pressure::is_out_of_space;
-use super::file::{OPEN_FILES, PAGE, WalFile};
+use super::file::{PAGE, WalFile};
 use super::frame::{FrameType, Header};
-use super::full_disk::{borrowing, retry_until_space};
+use super::full_disk::retry_until_space;
 use super::group::Group;
-use super::head::add_checkpoint;
 use super::manifest::Position;
 use super::manifest::tail::{self, TailFile};
 use super::mark::{Changes, MarkedState};
@@ -51,7 +46,7 @@ use super::preallocator::{Preallocator, adopt};
 use super::queue::{Done, Op, Taken, id_frame};
 use super::states::StateRef;
 use super::states::schedule::{Schedule, present_state};
-use super::{Body, DiskSpaceLevel, GroupId, Shared, sealing};
+use super::{Body, DiskSpaceLevel, GroupId, Shared};
 
 /// The approximate number of marks in a file of a busy node.
 const MARKS: u64 = 64;
@@ -77,6 +72,8 @@ pub struct Writer {
     end: u64,
     /// The offset at which the file is full.
     capacity: u64,
+    /// The number of frames that the WAL had written when the file began.
+    earlier_frames: u64,
     batch: Batch,
     /// Requests that were taken from the queue and are not in the batch yet.
     ops: VecDeque<Op>,
@@ -110,6 +107,7 @@ impl Writer {
             flush_start: 0,
             end: 0,
             capacity: 0,
+            earlier_frames: 0,
             batch: Batch::new(0, 0),
             ops: VecDeque::new(),
             changes: Changes::default(),
@@ -120,7 +118,7 @@ impl Writer {
             requested: flushed,
             failure: None,
         };
-        writer.begin_file(false)?;
+        writer.begin_file(Checkpoint::new(&writer.shared, writer.file.seq, false))?;
         writer.mark_synced()?;
         Ok(writer)
     }
@@ -398,73 +396,6 @@ impl Writer {
         } else if !live.read().contains_key(&group.id) {
             live.write().insert(group.id, group.clone());
         }
-    }
-
-    /// Seals the file and begins the next one, with space for a frame of `frame_len` bytes.
-    fn rotate(&mut self, frame_len: u64) -> io::Result<()> {
-        let began = self.shared.options.clock.now();
-        let next = self.preallocator.take(&self.shared)?.ok_or(io::ErrorKind::StorageFull)?;
-        invariant!(next.seq == self.file.seq + 1, "WAL file {} follows file {}", next.seq, self.file.seq);
-        let size = self.shared.options.clamped_file_size();
-        let shared = self.shared.clone();
-        retry_until_space(&shared, || borrowing(Some(&next), size, || self.seal()))?;
-        self.file = adopt(&*self.shared.options.disk, &self.shared.dir, next)?;
-        self.begin_file(self.file.allows_references())?;
-        let pause_us = self.shared.options.clock.now().duration_since(began).as_micros() as u64;
-        tracing::debug!(
-            file = self.file.seq,
-            checkpoint_bytes = self.end - PAGE,
-            pause_us,
-            "WAL: began a file"
-        );
-        self.shared.reclaim.want();
-        if self.end + frame_len > self.capacity {
-            self.capacity = self.end + frame_len;
-            retry_until_space(&self.shared, || self.file.reserve(self.capacity))?;
-        }
-        self.batch = Batch::new(self.flush_start, self.end);
-        Ok(())
-    }
-
-    /// Writes and syncs the footer of the file, then frees the unused space after it.
-    fn seal(&mut self) -> io::Result<()> {
-        self.appender.finish(&self.file)?;
-        sealing::seal(&self.file, self.flush_start, self.end, &self.shared.live_groups())
-    }
-
-    /// Writes the checkpoint to the new file and syncs it. From then on the file is part of the WAL.
-    fn begin_file(&mut self, may_refer: bool) -> io::Result<()> {
-        self.appender.begin(&self.file);
-        (self.flush_start, self.end) = (PAGE, PAGE);
-        self.batch = Batch::new(PAGE, PAGE);
-        let states = add_checkpoint(&self.shared, &mut self.batch, self.file.seq, may_refer);
-        let size = self.shared.options.clamped_file_size();
-        self.capacity = size.max(self.batch.end() + size / 2);
-        match self.file.reserve(self.capacity) {
-            // The disk was too full for a file of the regular size: use the size that the file has.
-            Err(error) if is_out_of_space(&error) => {
-                self.capacity = self.file.len().max(self.batch.end());
-                retry_until_space(&self.shared, || self.file.reserve(self.capacity))?;
-            }
-            reserved => reserved?,
-        }
-        self.write_batch()?;
-        self.tail_file.store(self.position(), false);
-        for (group, state, at) in states {
-            group.lock().durable.set_app(state, at);
-        }
-        self.schedule.begin(&self.shared, self.file.seq, may_refer);
-        self.changes = Changes::begin(self.end);
-        self.shared.gauge.next_taken(self.capacity - self.end);
-        self.batch = Batch::new(self.flush_start, self.end);
-        self.shared.files.write().insert(self.file.seq, self.file.clone());
-        self.shared.files.read().values().rev().skip(OPEN_FILES).for_each(|older| older.close());
-        let before = std::mem::replace(&mut *self.shared.position.lock(), self.position());
-        if before != Position::default() {
-            self.shared.sealed.lock().insert(before.file, before);
-        }
-        self.preallocator.prepare(self.file.seq + 1);
-        Ok(())
     }
 
     /// Opens the next flush early, with a mark on a fresh page: everything before the mark is durable.
