@@ -183,6 +183,22 @@ impl GroupLog {
         }
     }
 
+    /// Sums the body lengths of the entries with these records, until the sum reaches `enough`. Never reads the disk:
+    /// returns `None` if the first entry is not [hot](Self::is_hot).
+    pub fn hot_bytes(&self, offsets: Range<u64>, enough: usize) -> Option<usize> {
+        let log = self.group.lock_usable().ok()?;
+        let Lookup::Is(first) = log.locate(offsets.start)? else { return None };
+        log.hot_at(first)?;
+        let mut bytes = 0;
+        for entry in (first..).map_while(|index| log.hot_at(index)) {
+            if entry.base >= offsets.end || bytes >= enough {
+                break;
+            }
+            bytes += if entry.count > 0 { entry.body.len() } else { 0 };
+        }
+        Some(bytes)
+    }
+
     /// Returns the number of the file that holds the record at `offset`: see [`file_of`](Self::file_of).
     pub fn file_with(&self, offset: u64) -> Option<u64> {
         let log = self.group.lock_usable().ok()?;

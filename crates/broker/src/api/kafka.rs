@@ -1,6 +1,7 @@
 //! The Kafka adapter: the node as the Kafka layer's [`Backend`].
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -207,6 +208,16 @@ impl Backend for Node {
     ) -> impl Future<Output = Option<ReadOutcome>> + Send + 'static {
         let records = self.records.clone();
         async move { records.try_read(&topic, request).await }
+    }
+
+    fn recent_bytes(
+        &self,
+        topic: &TopicInfo,
+        partition: i32,
+        offsets: Range<i64>,
+        enough: usize,
+    ) -> Option<usize> {
+        self.records.recent_bytes(topic, partition, offsets, enough)
     }
 
     fn watch(&self, points: Vec<WatchPoint>) -> FetchWatch {

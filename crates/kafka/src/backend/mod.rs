@@ -25,7 +25,7 @@ mod transactions;
 mod users;
 mod view;
 
-use std::{collections::BTreeSet, fmt::Debug, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, fmt::Debug, ops::Range, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use chronik_acl::{Authorizer, Binding, Filter};
@@ -200,6 +200,16 @@ pub trait Backend:
         topic: Arc<TopicInfo>,
         request: ReadRequest,
     ) -> impl Future<Output = Option<ReadOutcome>> + Send + 'static;
+
+    /// Counts the bytes of the batches with these offsets without reading them, and may stop at `enough`. The count may
+    /// include neighbouring batches. Returns `None` if the first batch is no longer in memory.
+    fn recent_bytes(
+        &self,
+        topic: &TopicInfo,
+        partition: i32,
+        offsets: Range<i64>,
+        enough: usize,
+    ) -> Option<usize>;
 
     /// Registers a waiting Fetch. A partition that is already beyond its watch point is reported at once.
     fn watch(&self, points: Vec<WatchPoint>) -> Self::Watch;

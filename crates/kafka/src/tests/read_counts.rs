@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use kafka_protocol::messages::{FetchRequest, FetchResponse};
 
 use super::{
-    client::Running,
+    client::{Running, until},
     samples::{batch, fetch_of},
 };
 
@@ -59,4 +59,47 @@ async fn a_batch_that_does_not_fit_leaves_the_space_to_later_partitions() {
     append(&running, 4);
     let request = fetch_of_all(1 << 20).with_max_bytes(5 * SIZE);
     assert_eq!(batches(&running.connect().await.call(11, &request).await), [1, 1]);
+}
+
+#[tokio::test]
+async fn a_fetch_that_waits_for_min_bytes_reads_each_partition_once() {
+    let running = with_backlog(0).await;
+    append(&running, 2);
+    let (node, mut connection) = (&running.node, running.connect().await);
+    let request = fetch_of_all(1 << 20).with_min_bytes(20 * SIZE).with_max_wait_ms(30_000);
+    let correlation = connection.send(11, &request).await;
+    until(|| node.waiting() == 1).await;
+    for batch in 1..20 {
+        let before = node.reads.load(Relaxed);
+        assert_eq!(node.record_reads.load(Relaxed), 0);
+        append(&running, 2 + batch % 2);
+        until(|| node.reads.load(Relaxed) > before).await;
+    }
+    let response = connection.receive::<FetchRequest>(11, correlation).await;
+    assert_eq!((batches(&response), node.record_reads.load(Relaxed)), (vec![10, 10], 2));
+}
+
+#[tokio::test]
+async fn a_partition_counts_towards_min_bytes_only_up_to_its_limit() {
+    let running = with_backlog(0).await;
+    (0..2).for_each(|_| append(&running, 2));
+    let (node, mut connection) = (&running.node, running.connect().await);
+    let request = fetch_of_all(2 * SIZE).with_min_bytes(3 * SIZE).with_max_wait_ms(30_000);
+    let correlation = connection.send(11, &request).await;
+    until(|| node.waiting() == 1).await;
+    let before = node.reads.load(Relaxed);
+    append(&running, 2);
+    until(|| node.reads.load(Relaxed) > before).await;
+    append(&running, 3);
+    assert_eq!(batches(&connection.receive::<FetchRequest>(11, correlation).await), [2, 1]);
+}
+
+#[tokio::test]
+async fn older_records_end_the_wait_for_min_bytes() {
+    let running = with_backlog(1).await;
+    running.node.is_cold.store(true, Relaxed);
+    let request = fetch_of_all(SIZE).with_min_bytes(100 * SIZE).with_max_wait_ms(30_000);
+    let began = tokio::time::Instant::now();
+    assert_eq!(batches(&running.connect().await.call(11, &request).await), [1; 40]);
+    assert!(began.elapsed().as_secs() < 30);
 }

@@ -121,6 +121,12 @@ impl LivePartition {
         }
     }
 
+    /// Counts the bytes of the entries with these offsets, until they reach `enough`. Returns `None` if the first one
+    /// is not in memory.
+    pub fn recent_bytes(&self, offsets: Range<i64>, enough: usize) -> Option<usize> {
+        self.group()?.log().hot_bytes(offsets.start as u64..offsets.end as u64, enough)
+    }
+
     async fn read_isolated(
         &self,
         offset: i64,

@@ -61,3 +61,15 @@ async fn single_record_batches_are_one_piece_from_memory_and_from_the_disk() {
     node = node.restart().await;
     assert!(node.consume(0, 1 << 20, true).await.pieces == [&expected[..]]);
 }
+
+#[tokio::test]
+async fn recent_bytes_are_counted_without_control_entries_and_older_ones_not_at_all() {
+    let (node, batch) = (Node::start().await, large(100));
+    for _ in 0..4 {
+        node.append(&batch).await.unwrap();
+        node.partition.propose(node.term(), chronik_log::Control::LogStart(0)).await.unwrap();
+    }
+    assert_eq!(node.partition.recent_bytes(1..3, usize::MAX), Some(2 * batch.len()));
+    assert_eq!(node.partition.recent_bytes(0..4, 2 * batch.len() + 1), Some(3 * batch.len()));
+    assert_eq!(node.restart().await.partition.recent_bytes(0..4, usize::MAX), None);
+}

@@ -4,6 +4,7 @@
 //! leadership since the request arrived.
 
 use std::future::ready;
+use std::ops::Range;
 use std::sync::Arc;
 
 use kafka_protocol::error::ResponseError;
@@ -75,6 +76,20 @@ impl Records {
     pub(crate) async fn try_read(&self, topic: &TopicInfo, request: ReadRequest) -> Option<ReadOutcome> {
         Some(self.read_here(topic, request).await)
             .filter(|outcome| !outcome.moves_consumer() && !is_ahead(&request, outcome))
+    }
+
+    /// See [`chronik_kafka::Backend::recent_bytes`].
+    pub(crate) fn recent_bytes(
+        &self,
+        topic: &TopicInfo,
+        partition: i32,
+        offsets: Range<i64>,
+        enough: usize,
+    ) -> Option<usize> {
+        self.context
+            .partitions
+            .get(self.context.group_of(&topic.id, partition)?)?
+            .recent_bytes(offsets, enough)
     }
 
     async fn read_here(&self, topic: &TopicInfo, request: ReadRequest) -> ReadOutcome {

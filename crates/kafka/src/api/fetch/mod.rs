@@ -6,33 +6,31 @@
 //! A client that has used up its quota gets an empty response, which says how long it has to wait (KIP-219).
 //!
 //! Thousands of clients may be waiting at the same time. So a waiting Fetch holds neither its frame nor
-//! records, only what it needs to read again.
+//! records. It counts the bytes that arrive, and reads them when they are enough (`pass`).
 
 mod frame;
 mod nearest;
+mod pass;
 mod selection;
 mod sessions;
 
 use std::{sync::Arc, time::Duration};
 
 use chronik_acl::Operation;
-use futures::{FutureExt, future::join_all};
+use futures::FutureExt;
 use kafka_protocol::{error::ResponseError, messages::FetchRequest, protocol::StrBytes};
-use tokio::{
-    task::coop::consume_budget,
-    time::{Instant, sleep_until},
-};
+use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::sessions::FetchSession;
 use self::{
-    nearest::Route,
+    pass::Pass,
     selection::Partition,
     sessions::{Conditions, FetchState},
 };
 use super::{
     super::{
-        backend::{Backend, ReadOutcome, ReadRequest, Watch},
+        backend::{Backend, ReadRequest, Watch},
         budget::{Account, ELEMENT_BYTES, Held, SMALL, Share},
         clients::{UsageRecorder, Use},
         connection_stats::ConnectionStats,
@@ -201,27 +199,10 @@ impl<B: Backend> Fetch<B> {
     }
 
     async fn run(&mut self) -> (Framed, Share) {
-        let (deadline, read_committed) = (Instant::now() + self.max_wait, self.conditions.read_committed);
+        let read_committed = self.conditions.read_committed;
         let changed = self.state.watch.as_mut().and_then(|watch| watch.changed().now_or_never());
         changed.into_iter().flatten().for_each(|index| self.state.selection.make_due(index));
-        self.state.selection.sort_due();
-        let mut share = self.read(self.state.selection.due.clone()).await;
-        let mut waits = !self.max_wait.is_zero();
-        while waits && !self.is_enough() {
-            let mut again = self.let_go();
-            drop(share);
-            let (node, selection) = (&self.node, &self.state.selection);
-            let watch =
-                self.state.watch.get_or_insert_with(|| node.watch(selection.watch_points(read_committed)));
-            tokio::select! {
-                changed = watch.changed() => again.extend(changed),
-                () = sleep_until(deadline) => waits = false,
-                () = self.shutdown.cancelled() => waits = false,
-            }
-            again.sort_unstable();
-            again.dedup();
-            share = self.read(again).await;
-        }
+        let mut share = self.wait_and_read().await;
         if self.record_bytes() > share.amount().max(SMALL) {
             drop(share);
             share = Box::pin(self.budget_first_batch()).await;
@@ -243,60 +224,56 @@ impl<B: Backend> Fetch<B> {
         (framed, share)
     }
 
-    /// Reads these partitions, none of which holds records, in their order, up to the size limit of the response and the
-    /// node's budget. The response gets one batch even beyond those limits, so that every consumer makes progress.
-    async fn read(&mut self, indexes: Vec<usize>) -> Share {
-        let mut share = self.account.partial_response(self.max_bytes);
-        let (mut granted, mut total) = (share.amount(), 0);
-        let selection = &mut self.state.selection;
-        let mut unconfirmed = Vec::new();
-        for index in indexes {
-            selection.make_due(index);
-            let Some(partition) = selection.partitions.get_mut(index) else { continue };
-            let found = &selection.topics[partition.topic].found;
-            let route = self.near.as_ref().and_then(|near| {
-                let known = found.as_ref().ok()?.partition(partition.read.partition)?;
-                Some(nearest::route(near, self.node.broker_id(), known))
-            });
-            let follower = if let Some(Route::Follower(id)) = route { Some(id) } else { None };
-            // A client that is sent elsewhere gets no records, but still the errors of its offset and epoch.
-            let space = if follower.is_some() { 0 } else { granted.saturating_sub(total) };
-            let request = ReadRequest {
-                max_bytes: partition.read.max_bytes.min(space),
-                at_least_one_batch: total == 0 && follower.is_none(),
-                read_committed: self.conditions.read_committed,
-                older_until: self.remote_deadline,
-                ..partition.read
-            };
-            partition.outcome = match (found, route) {
-                (Err(error), _) => ReadOutcome::failed(*error),
-                (_, Some(Route::Leader(leader))) => ReadOutcome {
-                    leader: Some(leader),
-                    ..ReadOutcome::failed(ResponseError::NotLeaderOrFollower)
-                },
-                (Ok(found), _) => self.node.try_read(Arc::clone(found), request).await.unwrap_or_else(|| {
-                    let request = ReadRequest { max_bytes: 0, at_least_one_batch: false, ..request };
-                    let read = self.node.read(Arc::clone(found), request);
-                    unconfirmed.push(read.map(move |outcome| (index, outcome)).boxed());
-                    ReadOutcome::failed(ResponseError::NotLeaderOrFollower)
-                }),
-            };
-            let ReadOutcome { error, diverging, .. } = partition.outcome;
-            partition.preferred_replica = follower.filter(|_| error.is_none() && diverging.is_none());
-            total += partition.outcome.size();
-            // The little space that is left is not worth a look-up in every further partition.
-            if partition.outcome.has_more && follower.is_none() && space < partition.read.max_bytes.min(total)
-            {
-                granted = 0;
+    /// Waits until the partitions have `min_bytes`, or something that the client must know now, and reads them.
+    async fn wait_and_read(&mut self) -> Share {
+        let (deadline, read_committed) = (Instant::now() + self.max_wait, self.conditions.read_committed);
+        let waits = !self.max_wait.is_zero() && !self.state.selection.partitions.is_empty();
+        let mut min_bytes = if waits { self.min_bytes } else { 0 };
+        let (mut changed, mut missing) = (self.state.selection.due.clone(), min_bytes);
+        loop {
+            missing = self.pass().count(changed, missing).await;
+            if missing == 0 {
+                let indexes = self.state.selection.take_backlogs();
+                let share = self.read(indexes).await;
+                let is_useful = |it: &Partition| !it.outcome.records.is_empty() || it.needs_action();
+                if min_bytes == 0 || self.state.selection.due_partitions().any(is_useful) {
+                    return share;
+                }
+                // The records cannot be read now. After an empty response, the client would retry without a pause.
+                missing = min_bytes;
             }
-            // There may be many partitions, and this thread serves other clients too.
-            consume_budget().await;
+            let (node, selection) = (&self.node, &self.state.selection);
+            let watch =
+                self.state.watch.get_or_insert_with(|| node.watch(selection.watch_points(read_committed)));
+            let woken = tokio::select! {
+                changed = watch.changed() => Some(changed),
+                () = sleep_until(deadline) => None,
+                () = self.shutdown.cancelled() => None,
+            };
+            if woken.is_none() {
+                (min_bytes, missing) = (0, 0);
+            }
+            changed = woken.unwrap_or_default();
         }
-        share.keep(total);
-        for (index, outcome) in join_all(unconfirmed).await {
-            selection.partitions[index].outcome = outcome;
-        }
+    }
+
+    /// Reads these partitions, none of which holds records, up to the size limit of the response and the node's budget.
+    async fn read(&mut self, indexes: Vec<usize>) -> Share {
+        let mut share = self.account.partial_response(if indexes.is_empty() { 0 } else { self.max_bytes });
+        let bytes = self.pass().read(indexes, share.amount()).await;
+        share.keep(bytes);
         share
+    }
+
+    fn pass(&mut self) -> Pass<'_, B> {
+        Pass {
+            node: &*self.node,
+            near: self.near.as_deref(),
+            read_committed: self.conditions.read_committed,
+            remote_deadline: self.remote_deadline,
+            selection: &mut self.state.selection,
+            unconfirmed: Vec::new(),
+        }
     }
 
     fn count_outcomes(&self) {
@@ -354,24 +331,6 @@ impl<B: Backend> Fetch<B> {
                 outcome.error = Some(ResponseError::NotLeaderOrFollower);
             }
         }
-    }
-
-    /// Whether the response need not wait: it has enough bytes, or something that the client must know now.
-    ///
-    /// As in Kafka, a partition with more records than fit counts with its whole limit. Only whole batches are sent, so its
-    /// bytes stay below that limit however long the request waits.
-    fn is_enough(&self) -> bool {
-        let available = |Partition { read, outcome, .. }: &Partition| {
-            if outcome.has_more && outcome.size() > 0 {
-                outcome.size().max(read.max_bytes)
-            } else {
-                outcome.size()
-            }
-        };
-        let selection = &self.state.selection;
-        selection.partitions.is_empty()
-            || selection.due_partitions().map(available).fold(0, usize::saturating_add) >= self.min_bytes
-            || selection.due_partitions().any(Partition::needs_action)
     }
 
     /// Frees the records that were read. Returns the indexes of their partitions, which have to be read again.

@@ -45,6 +45,13 @@ impl Topic {
     }
 }
 
+/// The records of a partition that a request has counted.
+pub(super) struct Backlog {
+    /// The offset after them.
+    pub(super) end: i64,
+    pub(super) bytes: usize,
+}
+
 pub(super) struct Partition {
     /// The index of its topic.
     pub(super) topic: usize,
@@ -53,6 +60,8 @@ pub(super) struct Partition {
     pub(super) outcome: ReadOutcome,
     /// The replica from which the client is to read instead.
     pub(super) preferred_replica: Option<i32>,
+    /// Set while the present request has yet to read its records.
+    pub(super) backlog: Option<Backlog>,
     /// Whether it is in [`Selection::due`].
     is_due: bool,
     /// The high watermark, last stable offset and log start offset that the client knows.
@@ -77,8 +86,13 @@ impl Partition {
     }
 
     /// The offset up to which the last read could return records.
-    fn readable(&self, read_committed: bool) -> i64 {
+    pub(super) fn readable(&self, read_committed: bool) -> i64 {
         if read_committed { self.outcome.last_stable_offset } else { self.outcome.high_watermark }
+    }
+
+    /// Notes that the partition has to be read, and returns the records that were counted so far.
+    pub(super) fn note_backlog(&mut self) -> &mut Backlog {
+        self.backlog.get_or_insert(Backlog { end: self.read.offset, bytes: 0 })
     }
 }
 
@@ -120,6 +134,7 @@ impl Selection {
                         read,
                         outcome,
                         preferred_replica: None,
+                        backlog: None,
                         is_due: false,
                         reported: None,
                         served,
@@ -189,8 +204,14 @@ impl Selection {
 
     /// Sorts the due partitions so that those that returned records last come last. None can then starve the others of
     /// the response's bytes.
-    pub(super) fn sort_due(&mut self) {
+    fn sort_due(&mut self) {
         self.due.sort_unstable_by_key(|&index| (self.partitions[index].served, index));
+    }
+
+    /// Returns the indexes of the partitions that have to be read, in the order of the response, and forgets their counts.
+    pub(super) fn take_backlogs(&mut self) -> Vec<usize> {
+        self.sort_due();
+        self.due.iter().copied().filter(|index| self.partitions[*index].backlog.take().is_some()).collect()
     }
 
     pub(super) fn due_partitions(&self) -> impl Iterator<Item = &Partition> {

@@ -56,6 +56,8 @@ pub(crate) struct Fake {
     pub(crate) reads: AtomicU64,
     /// How many of those reads had space for records.
     pub(crate) record_reads: AtomicU64,
+    /// Whether the records have left the node's memory.
+    pub(crate) is_cold: AtomicBool,
     pub(crate) shares: Mutex<share::Shares>,
     share_sessions: ShareSessions,
 }
@@ -124,6 +126,7 @@ impl Fake {
             generation: AtomicU64::new(0),
             reads: AtomicU64::new(0),
             record_reads: AtomicU64::new(0),
+            is_cold: AtomicBool::new(false),
             shares: Mutex::default(),
             share_sessions: ShareSessions::new(2),
             state: Mutex::new(state),

@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeSet,
+    ops::Range,
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
@@ -247,6 +248,19 @@ impl Backend for Node {
         let has_space = request.max_bytes > 0 || request.at_least_one_batch;
         self.0.record_reads.fetch_add(has_space.into(), Ordering::Relaxed);
         ready(Some(self.0.read_now(&topic, &request)).filter(|outcome| !outcome.moves_consumer()))
+    }
+
+    fn recent_bytes(
+        &self,
+        topic: &TopicInfo,
+        partition: i32,
+        offsets: Range<i64>,
+        _: usize,
+    ) -> Option<usize> {
+        let state = self.0.state.lock();
+        let (_, logs) = state.topics.iter().find(|(info, _)| info.id == topic.id)?;
+        let batches = logs[partition as usize].batches.iter().filter(|(base, _)| offsets.contains(base));
+        (!self.0.is_cold.load(Ordering::Relaxed)).then(|| batches.map(|(_, batch)| batch.len()).sum())
     }
 
     fn watch(&self, points: Vec<WatchPoint>) -> FakeWatch {
