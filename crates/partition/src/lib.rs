@@ -68,8 +68,8 @@ pub use producer_memory::ProducerMemory;
 pub use reader::{Isolation, ReadError, Slice, SliceBatch};
 pub use remote_log::RemoteLogReader;
 pub use share::{
-    AutoOffset, ChangedPartitions, Delivery, LockSender, LockTransfer, ShareError, ShareFetch, SharePolicies,
-    ShareWaiting, Suspension,
+    AutoOffset, ChangedPartitions, Confirmation, Delivery, LockSender, LockTransfer, ShareError, ShareFetch,
+    SharePolicies, ShareWaiting, Suspension,
 };
 pub use transactions::{ActiveProducer, OpenTransaction};
 pub use unvalidated::Checked;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures::FutureExt;
 use futures::future::OptionFuture;
 use kafka_protocol::error::ResponseError;
 use tracing::warn;
@@ -12,8 +13,8 @@ use crate::base::context::Context;
 use crate::coordinators::share_partitions::{ForwardedAcknowledgements, SharePartitions, error_code};
 use crate::data::group_config::{auto_offset, share_policy};
 use chronik_kafka::backend::{
-    AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, Failure, LeaderHint,
-    ShareApi, ShareFailure, ShareMember, ShareSettings, TopicInfo, Watch,
+    AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, Confirmation, Failure,
+    LeaderHint, ShareApi, ShareFailure, ShareMember, ShareSettings, TopicInfo, Watch,
 };
 use chronik_log::epochs::leader_epoch;
 use chronik_log::share::{Action, Demand};
@@ -36,13 +37,32 @@ impl Watch for ShareWatch {
 impl ShareApi for Node {
     type ShareWatch = ShareWatch;
 
+    fn start_share(
+        &self,
+        member: &ShareMember,
+        settings: &ShareSettings,
+        topic: &Arc<TopicInfo>,
+        partition: i32,
+        permit: impl Future<Output: Send> + Send + 'static,
+    ) -> impl Future<Output = ()> + Send + 'static {
+        let (group, position) = (member.group.clone(), auto_offset(settings.offset_reset));
+        let partition = replica(&self.context, &topic.id, partition);
+        async move {
+            if let Ok(partition) = partition {
+                // The acquisition tries again, and reports the error.
+                drop(partition.start_share(&group, position, permit).await);
+            }
+        }
+    }
+
     fn acquire(
         &self,
         member: &ShareMember,
         settings: &ShareSettings,
         topic: &Arc<TopicInfo>,
         request: AcquireRequest,
-    ) -> impl Future<Output = Result<Acquisition, ShareFailure>> + Send + 'static {
+    ) -> impl Future<Output = Result<(Acquisition, Option<Confirmation>), ShareFailure>> + Send + 'static
+    {
         let AcquireRequest { max_records, is_record_limit, batch_size, .. } = request;
         let fetch = ShareFetch {
             group: member.group.clone(),
@@ -63,8 +83,12 @@ impl ShareApi for Node {
         let (context, topic) = (self.context.clone(), topic.id);
         async move {
             let partition = replica(&context, &topic, request.partition)?;
-            let delivery =
-                partition.acquire_shared(&fetch).await.map_err(|e| failure(&context, partition.id(), &e))?;
+            let id = partition.id();
+            let (delivery, confirmation) =
+                partition.acquire_shared(&fetch).await.map_err(|e| failure(&context, id, &e))?;
+            let confirmation = confirmation.map(|confirmation| {
+                async move { confirmation.wait().await.map_err(|e| failure(&context, id, &e)) }.boxed()
+            });
             let is_last_attempt =
                 delivery.acquired.iter().any(|it| fetch.policy.is_last_attempt(it.delivery_count - 1));
             let ranges = delivery.acquired.into_iter().map(|records| AcquiredRange {
@@ -72,7 +96,10 @@ impl ShareApi for Node {
                 last_offset: records.offsets.end - 1,
                 delivery_count: records.delivery_count,
             });
-            Ok(Acquisition { records: delivery.pieces, ranges: ranges.collect(), is_last_attempt })
+            Ok((
+                Acquisition { records: delivery.pieces, ranges: ranges.collect(), is_last_attempt },
+                confirmation,
+            ))
         }
     }
 

@@ -55,8 +55,8 @@ pub use records::{
     ProducerIdentity, ReadOutcome, ReadRequest, Watch, WatchPoint,
 };
 pub use share::{
-    AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, ShareApi, ShareFailure,
-    ShareMember, ShareOffsetReset, ShareSettings,
+    AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, Confirmation, ShareApi,
+    ShareFailure, ShareMember, ShareOffsetReset, ShareSettings,
 };
 pub use share_groups::{ShareGroupApi, SharePosition};
 pub use transactions::{Addition, InTransaction, ProducerInfo, TransactionApi, TransactionInfo};

@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -182,20 +183,34 @@ impl<F: Into<Failure>> From<F> for ShareFailure {
     }
 }
 
+/// Resolves when the node has confirmed its leadership for an [`Acquisition`], which must not be sent before that.
+pub type Confirmation = BoxFuture<'static, Result<(), ShareFailure>>;
+
 /// The share partitions that this node leads. The callers have checked ACLs, and that the partitions exist.
 pub trait ShareApi {
     /// The registration of a waiting `ShareFetch`; dropping it ends the registration.
     type ShareWatch: Watch;
 
-    /// Acquires records that are available now; never waits for more. If the future is dropped, [`ShareApi::release`]
-    /// follows.
+    /// Commits the group's start offset unless it has one, and holds `permit` during a search by timestamp.
+    /// [`ShareApi::acquire`] does so too, and reports the errors. This call lets many partitions share the round trip.
+    fn start_share(
+        &self,
+        member: &ShareMember,
+        settings: &ShareSettings,
+        topic: &Arc<TopicInfo>,
+        partition: i32,
+        permit: impl Future<Output: Send> + Send + 'static,
+    ) -> impl Future<Output = ()> + Send + 'static;
+
+    /// Acquires records that are available now; never waits for more, or for their confirmation. If the future or the
+    /// confirmation is dropped, [`ShareApi::release`] follows.
     fn acquire(
         &self,
         member: &ShareMember,
         settings: &ShareSettings,
         topic: &Arc<TopicInfo>,
         request: AcquireRequest,
-    ) -> impl Future<Output = Result<Acquisition, ShareFailure>> + Send + 'static;
+    ) -> impl Future<Output = Result<(Acquisition, Option<Confirmation>), ShareFailure>> + Send + 'static;
 
     /// Applies all acknowledgements or none. They ascend and do not overlap. The call itself applies them, so a later
     /// [`ShareApi::release`] leaves their records alone. Resolves when they are committed.

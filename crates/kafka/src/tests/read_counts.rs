@@ -2,11 +2,16 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use kafka_protocol::messages::{FetchRequest, FetchResponse};
+use kafka_protocol::{
+    error::ResponseError,
+    messages::{FetchRequest, FetchResponse},
+};
 
 use super::{
+    acls::errors,
     client::{Running, until},
-    samples::{batch, fetch_of},
+    samples::{batch, fetch_of, share_acknowledge},
+    share_groups::{acquired, fetching},
 };
 
 /// The size of a batch.
@@ -102,4 +107,47 @@ async fn older_records_end_the_wait_for_min_bytes() {
     let began = tokio::time::Instant::now();
     assert_eq!(batches(&running.connect().await.call(11, &request).await), [1; 40]);
     assert!(began.elapsed().as_secs() < 30);
+}
+
+/// Awaits a request for which the quorum responds `trips` times, each time only when all [`PARTITIONS`] wait for it.
+async fn within_round_trips<T>(running: &Running, trips: usize, request: impl Future<Output = T>) -> T {
+    let (node, mut quorum) = (&running.node, running.node.quorum.lock().await);
+    node.confirmations.store(0, Relaxed);
+    let respond = async move {
+        for trip in 1..=trips {
+            until(|| node.confirmations.load(Relaxed) as usize == trip * PARTITIONS.len()).await;
+            drop(quorum);
+            quorum = node.quorum.lock().await;
+        }
+        quorum
+    };
+    tokio::join!(request, respond).0
+}
+
+#[tokio::test]
+async fn the_partitions_of_a_share_request_need_their_round_trips_together() {
+    let running = with_backlog(1).await;
+    let (mut connection, partitions) = (running.connect().await, Vec::from_iter(PARTITIONS));
+    // The first fetch also commits the start offsets.
+    for (request, trips) in [(fetching(0, &partitions), 2), (fetching(1, &[]), 1)] {
+        let request = request.with_max_records(100).with_max_bytes(1 << 20);
+        let response = within_round_trips(&running, trips, connection.call(1, &request)).await;
+        assert_eq!(acquired(&response).len(), PARTITIONS.len());
+        PARTITIONS.for_each(|partition| append(&running, partition));
+    }
+    let mut request = share_acknowledge(1).with_share_session_epoch(2);
+    let sample = request.topics[0].partitions[0].clone();
+    request.topics[0].partitions =
+        PARTITIONS.map(|index| sample.clone().with_partition_index(index)).collect();
+    assert_eq!(errors(&within_round_trips(&running, 1, connection.call(1, &request)).await), [0; 0]);
+}
+
+#[tokio::test]
+async fn a_share_fetch_withholds_only_the_records_of_an_unconfirmed_partition() {
+    let running = with_backlog(1).await;
+    running.node.shares.lock().deposed = Some(3);
+    let request = fetching(0, &[2, 3, 4]).with_max_records(100).with_max_bytes(1 << 20);
+    let response = running.connect().await.call(1, &request).await;
+    assert_eq!(acquired(&response), [(2, 0), (4, 0)]);
+    assert_eq!(errors(&response), [ResponseError::NotLeaderOrFollower.code()]);
 }

@@ -26,7 +26,7 @@ const INVALID: i16 = ResponseError::InvalidRequest.code();
 const NO_SESSION: i16 = ResponseError::ShareSessionNotFound.code();
 const LIMIT_REACHED: i16 = ResponseError::ShareSessionLimitReached.code();
 
-fn fetching(epoch: i32, partitions: &[i32]) -> ShareFetchRequest {
+pub(super) fn fetching(epoch: i32, partitions: &[i32]) -> ShareFetchRequest {
     let mut request = share_fetch(1).with_share_session_epoch(epoch);
     request.topics[0].partitions =
         partitions.iter().map(|index| FetchPartition::default().with_partition_index(*index)).collect();

@@ -1,9 +1,10 @@
 //! Acquires and acknowledges records for the members of share groups.
 //!
-//! Must never: return records unless the leadership was confirmed after the request arrived, because a later
+//! Must never: deliver records unless the leadership was confirmed after the request arrived, because a later
 //! leader may have accepted them; or respond to a fetch before the group's start offset is committed, because
 //! the next leader would choose a later one.
 
+use std::future::ready;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -12,7 +13,7 @@ use chronik_log::share::{AcquiredRecords, Action, Demand, Refusal, SharePolicy, 
 use tokio::time::Instant;
 
 use super::ShareError;
-use super::leader::{Leader, now};
+use super::leader::{Leader, Outcome, now};
 use super::reader::ReadLimits;
 use super::turns::Candidate;
 use crate::{LivePartition, Slice, Waiter};
@@ -72,6 +73,39 @@ impl Delivery {
             acquired.get(next).is_some_and(|records| records.offsets.start < end)
         });
         Self { acquired, pieces: slice.pieces }
+    }
+}
+
+/// The proof of leadership that a [`Delivery`] needs. It proceeds without being awaited, so those of many partitions overlap.
+#[must_use = "the records must not be sent before the leadership is confirmed"]
+pub struct Confirmation {
+    partition: Arc<LivePartition>,
+    leader: Arc<Leader>,
+    round: Option<Outcome>,
+    group: Arc<str>,
+    member: Arc<str>,
+    acquired: Vec<AcquiredRecords>,
+    bytes: usize,
+}
+
+impl Confirmation {
+    /// Resolves when the records may be sent. After an error they are available again, and their delivery is not counted.
+    pub async fn wait(self) -> Result<(), ShareError> {
+        let Self { partition, leader, round, group, member, acquired, bytes } = self;
+        if let Some(round) = round {
+            round.wait().await.inspect_err(|_| {
+                // This leader may resume its term, with its locks.
+                leader.update(&partition, |inner| {
+                    if let Ok(share) = inner.core.group(&group) {
+                        for records in acquired {
+                            share.withdraw(&member, records.offsets, records.delivery_count);
+                        }
+                    }
+                });
+            })?;
+        }
+        partition.count_traffic(bytes);
+        Ok(())
     }
 }
 
@@ -153,37 +187,30 @@ impl Turn<'_> {
 }
 
 impl LivePartition {
-    /// Acquires the records that are available now. Returns none while it is the turn of another member.
-    pub async fn acquire_shared(self: &Arc<Self>, fetch: &ShareFetch) -> Result<Delivery, ShareError> {
+    /// Acquires the records that are available now. Returns none while it is the turn of another member. Records come
+    /// with the confirmation that they need.
+    pub async fn acquire_shared(
+        self: &Arc<Self>,
+        fetch: &ShareFetch,
+    ) -> Result<(Delivery, Option<Confirmation>), ShareError> {
         let leader = &self.lead_shares_when_ready().await?;
-        let has_begun = |state: &ShareState| state.start_offset().is_some() && !state.is_imported();
-        if !self.state.lock().shares().get(&fetch.group).is_some_and(has_begun) {
-            Box::pin(self.start_share(fetch)).await?;
+        if !self.has_share_begun(&fetch.group) {
+            Box::pin(self.start_share(&fetch.group, fetch.auto_offset, ready(()))).await?;
         }
         if !leader.inner.lock().turns(&fetch.group).begin(&fetch.member) {
-            return Ok(Delivery::default());
+            return Ok((Delivery::default(), None));
         }
         let delivery = Turn { partition: self, leader, fetch, is_served: false }.acquire().await?;
-        if !delivery.acquired.is_empty() {
-            if let Some(round) = leader.update(self, |inner| inner.confirm(fetch.received)) {
-                round.wait().await.inspect_err(|_| {
-                    // This leader may resume its term, with its locks.
-                    leader.update(self, |inner| {
-                        if let Ok(share) = inner.core.group(&fetch.group) {
-                            for records in &delivery.acquired {
-                                share.withdraw(
-                                    &fetch.member,
-                                    records.offsets.clone(),
-                                    records.delivery_count,
-                                );
-                            }
-                        }
-                    });
-                })?;
-            }
-            self.count_traffic(delivery.pieces.iter().map(Bytes::len).sum());
-        }
-        Ok(delivery)
+        let confirmation = (!delivery.acquired.is_empty()).then(|| Confirmation {
+            partition: self.clone(),
+            leader: leader.clone(),
+            round: leader.update(self, |inner| inner.confirm(fetch.received)),
+            group: fetch.group.clone(),
+            member: fetch.member.clone(),
+            acquired: delivery.acquired.clone(),
+            bytes: delivery.pieces.iter().map(Bytes::len).sum(),
+        });
+        Ok((delivery, confirmation))
     }
 
     /// The offset at which a group would begin now.
@@ -196,9 +223,27 @@ impl LivePartition {
         })
     }
 
-    async fn start_share(self: &Arc<Self>, fetch: &ShareFetch) -> Result<(), ShareError> {
-        let offset = self.auto_offset(fetch.auto_offset).await?;
-        self.change_shares(|shares| shares.start(&fetch.group, offset)).await
+    /// Commits the start offset of a group, unless it has one. Holds `permit` while it searches by timestamp.
+    pub async fn start_share(
+        self: &Arc<Self>,
+        group: &str,
+        position: AutoOffset,
+        permit: impl Future,
+    ) -> Result<(), ShareError> {
+        self.lead_shares_when_ready().await?;
+        if self.has_share_begun(group) {
+            return Ok(());
+        }
+        let offset = {
+            let _permit = if let AutoOffset::Timestamp(_) = position { Some(permit.await) } else { None };
+            self.auto_offset(position).await?
+        };
+        self.change_shares(|shares| shares.start(group, offset)).await
+    }
+
+    fn has_share_begun(&self, group: &str) -> bool {
+        let has_begun = |state: &ShareState| state.start_offset().is_some() && !state.is_imported();
+        self.state.lock().shares().get(group).is_some_and(has_begun)
     }
 
     /// Applies all acknowledgements or none, during the call. Resolves when a quorum has them.

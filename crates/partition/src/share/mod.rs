@@ -22,7 +22,7 @@ use chronik_log::share::{Refusal, SharePolicy};
 use crate::ReadError;
 
 pub use changed::ChangedPartitions;
-pub use delivery::{AutoOffset, Delivery, ShareFetch, ShareWaiting};
+pub use delivery::{AutoOffset, Confirmation, Delivery, ShareFetch, ShareWaiting};
 pub(crate) use gaps::GapIndexes;
 pub(crate) use leader::Leader;
 pub(crate) use reader::EntryCache;

@@ -6,7 +6,7 @@ use chronik_log::share::{Action, Cause, Demand, RetryBackoff, SharePolicy};
 use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
 
 use super::*;
-use crate::{AutoOffset, ShareError, ShareFetch};
+use crate::{AutoOffset, Delivery, ShareError, ShareFetch};
 
 const POLICY: SharePolicy = SharePolicy {
     lock_duration: Duration::from_hours(1),
@@ -35,8 +35,16 @@ fn fetch(member: &str) -> ShareFetch {
 }
 
 impl Node {
+    async fn deliver(&self, fetch: ShareFetch) -> Delivery {
+        let (delivery, confirmation) = self.partition.acquire_shared(&fetch).await.unwrap();
+        if let Some(confirmation) = confirmation {
+            confirmation.wait().await.unwrap();
+        }
+        delivery
+    }
+
     async fn acquire(&self, fetch: ShareFetch) -> Vec<(Range<i64>, i16)> {
-        let delivery = self.partition.acquire_shared(&fetch).await.unwrap();
+        let delivery = self.deliver(fetch).await;
         delivery.acquired.into_iter().map(|records| (records.offsets, records.delivery_count)).collect()
     }
 
@@ -124,7 +132,7 @@ async fn aborted_records_markers_and_gaps_are_finished_without_a_delivery() {
     let producer = ProducerEpoch { id: 9, epoch: 0 };
     let marker = Marker { producer, outcome: Outcome::Abort, coordinator_epoch: 0, serial: 1 };
     append_result(node.partition.append_marker(NewMarker::Decided { marker, epoch: 0 }, None)).await.unwrap();
-    let delivery = node.partition.acquire_shared(&fetch("a")).await.unwrap();
+    let delivery = node.deliver(fetch("a")).await;
     assert_eq!(delivery.pieces.concat(), served(&batch(1), 1_000_001, node.epoch()));
     node.ack(1_000_001..1_000_002, Action::Accept).await.unwrap();
     let state = node.partition.share_state("g").unwrap();
@@ -165,7 +173,7 @@ async fn fetches_that_split_and_span_large_entries_get_their_own_batches() {
     assert_eq!(node.entries().len(), 3);
     let demand = Demand { max_records: 3, is_record_limit: true, batch_size: 3, has_records: false };
     for first in (0..15).step_by(3) {
-        let delivery = node.partition.acquire_shared(&ShareFetch { demand, ..fetch("a") }).await.unwrap();
+        let delivery = node.deliver(ShareFetch { demand, ..fetch("a") }).await;
         let expected = [0, 1, 2].map(|index| served(&record, first + index, node.epoch()));
         assert!(delivery.pieces.concat() == expected.concat(), "from {first}");
     }
@@ -176,14 +184,10 @@ async fn records_are_neither_delivered_nor_counted_if_the_leadership_is_not_conf
     let node = Node::start().await;
     node.acquire(fetch("a")).await;
     node.append(&batch(2)).await.unwrap();
-    let request = fetch("a");
-    let mut acquiring = std::pin::pin!(node.partition.acquire_shared(&request));
-    while node.partition.share_view("g", 100).unwrap().in_flight.is_empty() {
-        tokio::task::yield_now().await;
-        assert!(futures::poll!(&mut acquiring).is_pending());
-    }
+    let (delivery, confirmation) = node.partition.acquire_shared(&fetch("a")).await.unwrap();
+    assert_eq!(delivery.acquired.len(), 1, "the records are locked before the round begins");
     node.partition.unsettled.store(true, Ordering::Release);
-    assert!(matches!(soon(acquiring).await, Err(ShareError::NotLeader)));
+    assert!(matches!(soon(confirmation.unwrap().wait()).await, Err(ShareError::NotLeader)));
     node.partition.unsettled.store(false, Ordering::Release);
     assert_eq!(node.acquire(fetch("b")).await, [(0..2, 1)]);
 }

@@ -2,10 +2,15 @@
 //!
 //! Locks run from the acquisition on, so a fetch that has any records does not wait for `min_bytes`.
 //!
-//! Must never: hold records or response budget while it waits for records, or acquire records for a client that has gone.
+//! The partitions are read one after the other, because they share the fetch's limits. Their round trips overlap.
+//!
+//! Must never: return records before their confirmation, hold records or response budget while it waits for records, or
+//! acquire records for a client that has gone.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use chronik_util::concurrently;
+use futures::{FutureExt, future::join_all};
 use kafka_protocol::error::ResponseError;
 use tokio::{
     task::coop::consume_budget,
@@ -79,6 +84,8 @@ pub(super) struct Fetch<'a, B: Backend> {
     pub(super) session: &'a Arc<ShareSession>,
     pub(super) settings: &'a ShareSettings,
     pub(super) limits: Limits,
+    /// The partitions that the request names without acknowledgements, usually to add them to the session.
+    pub(super) added: BTreeSet<PartitionId>,
 }
 
 impl<B: Backend> Fetch<'_, B> {
@@ -96,6 +103,7 @@ impl<B: Backend> Fetch<'_, B> {
                 .insert(*id, topic.as_ref().map(|_| Acquisition::default()).map_err(|error| (*error).into()));
             topic.map(|topic| topics.push(topic)).is_ok()
         });
+        self.start_added(&ids, &topics).await;
         let share = self.acquire_or_wait(&ids, &topics, &mut results).await;
         results.retain(|id, result| {
             let has_records = result.as_ref().is_ok_and(|acquired| !acquired.ranges.is_empty());
@@ -141,6 +149,28 @@ impl<B: Backend> Fetch<'_, B> {
         }
     }
 
+    /// Commits the start offsets that the added partitions lack, all at once.
+    async fn start_added(&self, ids: &[PartitionId], topics: &[Arc<TopicInfo>]) {
+        if self.added.is_empty() {
+            return;
+        }
+        let Session { node, account, shutdown, .. } = self.connection;
+        let added: Vec<usize> = (0..ids.len()).filter(|index| self.added.contains(&ids[*index])).collect();
+        let start = |index: usize| {
+            let account = Arc::clone(account);
+            let permit = async move { account.search().await };
+            node.start_share(&self.session.member, self.settings, &topics[index], ids[index].1, permit)
+                .boxed()
+        };
+        tokio::select! {
+            biased;
+            () = shutdown.cancelled() => {}
+            () = self.session.ended.cancelled() => {}
+            _ = concurrently(added, start) => {}
+            () = sleep_until(self.limits.total.remote_deadline + MAX_OVERRUN) => {}
+        }
+    }
+
     async fn acquire_or_wait(
         &self,
         ids: &[PartitionId],
@@ -181,7 +211,7 @@ impl<B: Backend> Fetch<'_, B> {
         let Session { node, account, shutdown, .. } = self.connection;
         let mut share = account.partial_response(self.limits.total.max_bytes);
         let mut left = AcquireRequest { max_bytes: share.amount(), ..self.limits.total };
-        let (mut bytes, mut has_result) = (0, false);
+        let (mut bytes, mut has_result, mut confirmations) = (0, false, Vec::new());
         for index in due {
             let (Some(id), Some(topic)) = (ids.get(*index), topics.get(*index)) else { continue };
             let is_full = left.max_records == 0 || (bytes > 0 && left.max_bytes == 0);
@@ -192,6 +222,11 @@ impl<B: Backend> Fetch<'_, B> {
             }
             let request = AcquireRequest { partition: id.1, at_least_one_batch: bytes == 0, ..left };
             let result = node.acquire(&self.session.member, self.settings, topic, request).await;
+            let result = result.map(|(acquired, confirmation)| {
+                let id = *id;
+                confirmations.extend(confirmation.map(|it| it.map(move |result| (id, result)).boxed()));
+                acquired
+            });
             if let Ok(acquired) = &result {
                 bytes += acquired.size();
                 left.max_bytes = share.amount().saturating_sub(bytes);
@@ -207,6 +242,11 @@ impl<B: Backend> Fetch<'_, B> {
             consume_budget().await;
         }
         share.keep(bytes);
+        for (id, confirmed) in join_all(confirmations).await {
+            if let Err(failure) = confirmed {
+                results.insert(id, Err(failure));
+            }
+        }
         has_result.then_some(share)
     }
 }

@@ -114,7 +114,8 @@ pub(in crate::api) fn fetch<B: Backend>(
             usage.note(topic.id, Use::Read);
         }
     }
-    acknowledgements.by_partition.retain(|_, batches| !batches.is_empty());
+    let added = acknowledgements.by_partition.extract_if(.., |_, batches| batches.is_empty());
+    let added = added.map(|(id, _)| id).collect();
     let settings = node.share_settings(&session.member.group);
     let commits = acknowledgements.apply(node, &rights, &session, &settings);
     let closes = body.base.share_session_epoch == CLOSE;
@@ -129,7 +130,7 @@ pub(in crate::api) fn fetch<B: Backend>(
         before.over().await;
         let (node, fetch) = (
             &*connection.node,
-            Fetch { connection: &*connection, session: &session, settings: &settings, limits },
+            Fetch { connection: &*connection, session: &session, settings: &settings, limits, added },
         );
         let (mut acknowledged, (mut acquired, share)) = join(commits, fetch.run(&rights)).await;
         join(confirm_unknown(node, &mut acknowledged), confirm_unknown(node, &mut acquired)).await;

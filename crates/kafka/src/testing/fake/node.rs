@@ -35,7 +35,7 @@ fn entry(name: &str, sensitive: bool) -> ConfigEntry {
 
 impl Node {
     /// Resolves with `value` after a confirmation of leadership.
-    fn confirmed<T: Send>(&self, value: T) -> impl Future<Output = T> + Send + use<T> {
+    pub(super) fn confirmed<T: Send>(&self, value: T) -> impl Future<Output = T> + Send + use<T> {
         let node = Arc::clone(&self.0);
         async move {
             node.confirmations.fetch_add(1, Ordering::Relaxed);

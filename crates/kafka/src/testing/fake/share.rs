@@ -21,6 +21,8 @@ pub(crate) struct Shares {
     pub(crate) is_disabled: bool,
     /// How long an acquisition takes.
     pub(crate) delay: Duration,
+    /// A partition whose leadership no majority confirms.
+    pub(crate) deposed: Option<i32>,
     /// The acknowledgements and releases, in order.
     pub(crate) calls: Vec<String>,
     /// The next offset of each partition.
@@ -30,13 +32,25 @@ pub(crate) struct Shares {
 impl ShareApi for Node {
     type ShareWatch = FakeWatch;
 
+    fn start_share(
+        &self,
+        _: &ShareMember,
+        _: &ShareSettings,
+        _: &Arc<TopicInfo>,
+        _: i32,
+        _: impl Future<Output: Send> + Send + 'static,
+    ) -> impl Future<Output = ()> + Send + 'static {
+        self.confirmed(())
+    }
+
     fn acquire(
         &self,
         _: &ShareMember,
         _: &ShareSettings,
         topic: &Arc<TopicInfo>,
         request: AcquireRequest,
-    ) -> impl Future<Output = Result<Acquisition, ShareFailure>> + Send + 'static {
+    ) -> impl Future<Output = Result<(Acquisition, Option<Confirmation>), ShareFailure>> + Send + 'static
+    {
         if request.partition == ELSEWHERE {
             let leader = Some(LeaderHint { leader: 2, leader_epoch: 5 });
             return ready(Err(ShareFailure { leader, ..ResponseError::NotLeaderOrFollower.into() }))
@@ -58,7 +72,13 @@ impl ShareApi for Node {
             *next += 1;
         }
         let delay = (!shares.delay.is_zero()).then(|| tokio::time::sleep(shares.delay));
-        OptionFuture::from(delay).map(|_| Ok(acquired)).right_future()
+        let result = if shares.deposed == Some(request.partition) {
+            Err(ResponseError::NotLeaderOrFollower.into())
+        } else {
+            Ok(())
+        };
+        let confirmation = (!acquired.ranges.is_empty()).then(|| self.confirmed(result).boxed());
+        OptionFuture::from(delay).map(|_| Ok((acquired, confirmation))).right_future()
     }
 
     fn acknowledge(
@@ -74,7 +94,7 @@ impl ShareApi for Node {
             .lock()
             .calls
             .extend(acknowledgements.iter().map(|run| format!("{:?} {}", run.kind, run.first_offset)));
-        ready(Ok(()))
+        self.confirmed(Ok(()))
     }
 
     fn release(&self, member: &ShareMember, partitions: &[(Uuid, i32)]) {
