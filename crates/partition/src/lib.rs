@@ -143,7 +143,7 @@ pub struct NodeWide {
     pub dead_letters: ChangedPartitions,
     /// The budget for the producer state of all replicas.
     pub producer_memory: ProducerMemory,
-    share_entries: share::EntryCache,
+    partial_entries: reader::EntryCache,
     share_gaps: share::GapIndexes,
     share_policies: OnceLock<SharePolicies>,
     lock_sender: OnceLock<LockSender>,
@@ -168,7 +168,7 @@ impl Default for NodeWide {
             with_traffic: ChangedPartitions::default(),
             share_changes: ChangedPartitions::default(),
             dead_letters: ChangedPartitions::default(),
-            share_entries: share::EntryCache::default(),
+            partial_entries: reader::EntryCache::default(),
             share_gaps: share::GapIndexes::default(),
             share_policies: OnceLock::new(),
             lock_sender: OnceLock::new(),

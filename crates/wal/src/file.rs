@@ -324,6 +324,11 @@ impl WalFile {
         self.with(|file| file.read_vec_at(len, offset))
     }
 
+    /// Appends `len` bytes from `offset` to `buf`: see [`DiskFile::read_appending_at`].
+    pub fn read_appending(&self, buf: Vec<u8>, len: usize, offset: u64) -> io::Result<Vec<u8>> {
+        self.with(|file| file.read_appending_at(buf, len, offset))
+    }
+
     /// Begins to load these bytes: see [`DiskFile::prefetch`].
     pub fn prefetch(&self, bytes: Range<u64>) {
         // The read that follows reports what is wrong.

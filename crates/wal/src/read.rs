@@ -1,10 +1,13 @@
-//! Reads entries from the disk: neighbouring entries with one read, each verified before it is returned.
+//! Reads entries from the disk: neighbouring entries with one read, and many reads into one pooled buffer.
+//!
+//! Must never: return an entry that it has not verified.
 
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use chronik_util::buffers;
 
 use super::disk::is_unreadable;
 use super::extent::Located;
@@ -14,10 +17,12 @@ use super::read_ahead::ReadAhead;
 use super::{Entry, EntryHeader, GroupId, LogId, WalError};
 
 /// Two entries of a group are read at once if at most this many bytes lie between them. Copying more costs more than
-/// another system call, and the bytes between them stay in memory as long as the entries do.
+/// another system call.
 const MAX_GAP: u64 = 8 << 10;
-/// The maximum number of bytes that are read at once, unless a single entry is longer.
-const MAX_SPAN: u64 = 1 << 20;
+/// The most bytes between all entries of one read. A buffer needs that much more space than its entries.
+const MAX_GAPS: u64 = 128 << 10;
+/// The maximum number of bytes that are read into one buffer, unless a single entry is longer.
+const MAX_SPAN: u64 = 2 << 20;
 
 impl Located {
     /// The offset of its body.
@@ -114,69 +119,101 @@ pub enum Reading<'a> {
     Once,
 }
 
-/// Entries that are fetched in one step.
-enum Part {
-    Hot(Entry),
-    /// Entries that lie close together in one file.
-    Run(Arc<WalFile>, Vec<Located>),
+/// Entries that lie close together in one file.
+struct Run {
+    file: Arc<WalFile>,
+    /// From the first byte of the first entry to the last byte of the last one.
+    bytes: Range<u64>,
+    /// The bytes between the entries.
+    gaps: u64,
+    entries: Vec<Located>,
 }
 
-impl Part {
-    fn place(&self) -> Option<(&WalFile, Range<u64>)> {
-        let Self::Run(file, run) = self else { return None };
-        Some((file, run.first()?.offset..run.last()?.end()))
+impl Run {
+    fn new(file: Arc<WalFile>, first: Located) -> Self {
+        Self { file, bytes: first.offset..first.end(), gaps: 0, entries: vec![first] }
+    }
+
+    fn len(&self) -> usize {
+        (self.bytes.end - self.bytes.start) as usize
+    }
+
+    fn place(&self) -> (&WalFile, Range<u64>) {
+        (&self.file, self.bytes.clone())
+    }
+
+    fn is_continued_by(&self, next: &Located) -> bool {
+        self.file.seq == next.file
+            && (self.bytes.end..=self.bytes.end + MAX_GAP).contains(&next.offset)
+            && next.end() - self.bytes.start <= MAX_SPAN
+            && self.gaps + (next.offset - self.bytes.end) <= MAX_GAPS
+    }
+
+    /// Whether the gaps take so much memory that the entries are moved together after the read.
+    fn is_sparse(&self) -> bool {
+        self.gaps as usize > self.len() / 8
+    }
+
+    /// The bytes that it takes in a buffer after [`Self::close_gaps`].
+    fn closed_len(&self) -> usize {
+        self.len() - if self.is_sparse() { self.gaps as usize } else { 0 }
+    }
+
+    /// The entries, each with the position of its frame after [`Self::close_gaps`].
+    fn frames(&self) -> impl Iterator<Item = (&Located, Range<usize>)> {
+        let (is_sparse, mut end) = (self.is_sparse(), 0);
+        self.entries.iter().map(move |located| {
+            let start = if is_sparse { end } else { (located.offset - self.bytes.start) as usize };
+            end = start + (located.end() - located.offset) as usize;
+            (located, start..end)
+        })
+    }
+
+    /// Moves the entries of a sparse run together. The buffer ends with the run as it was read.
+    fn close_gaps(&self, buffer: &mut Vec<u8>) {
+        if self.is_sparse() {
+            let first = buffer.len() - self.len();
+            for (located, frame) in self.frames() {
+                let start = first + (located.offset - self.bytes.start) as usize;
+                buffer.copy_within(start..start + frame.len(), first + frame.start);
+            }
+            buffer.truncate(first + self.closed_len());
+        }
     }
 }
 
 /// Returns the planned entries in order, and reads those that are on disk.
 pub fn fetch(group: GroupId, sources: Vec<Planned>, reading: Reading<'_>) -> Result<Vec<Entry>, Failed> {
-    let mut entries = Vec::with_capacity(sources.len());
-    let (mut parts, mut requested) = (parts(sources).into_iter(), 0_usize);
-    loop {
-        if let (0, Reading::Cached(read_ahead), [Part::Run(..), ..]) = (requested, reading, parts.as_slice())
-        {
-            requested = read_ahead.request(parts.as_slice().iter().map_while(Part::place));
-        }
-        match parts.next() {
-            Some(Part::Hot(entry)) => entries.push(entry),
-            Some(Part::Run(file, run)) => read_run(&file, group, &run, reading, &mut entries)?,
-            None => return Ok(entries),
-        }
-        requested = requested.saturating_sub(1);
+    let (runs, hot) = split(sources);
+    if runs.is_empty() {
+        return Ok(hot);
     }
+    let mut entries = Vec::with_capacity(runs.iter().map(|run| run.entries.len()).sum::<usize>() + hot.len());
+    Reader { group, runs: &runs, reading, requested: 0 }.read(&mut entries)?;
+    entries.extend(hot);
+    Ok(entries)
 }
 
-/// Begins to load the first of the planned entries, if they are on disk. Returns their number.
-pub fn prefetch(sources: impl IntoIterator<Item = Planned>, read_ahead: &ReadAhead) -> usize {
-    let parts = parts(sources);
-    let requested = read_ahead.request(parts.iter().map_while(Part::place));
-    parts[..requested].iter().map(|part| if let Part::Run(_, run) = part { run.len() } else { 0 }).sum()
+/// Begins to load the first of the planned entries, if they are on disk.
+pub fn prefetch(sources: Vec<Planned>, read_ahead: &ReadAhead) {
+    read_ahead.request(split(sources).0.iter().map(Run::place));
 }
 
-fn parts(sources: impl IntoIterator<Item = Planned>) -> Vec<Part> {
-    let mut parts = Vec::new();
+/// Returns the runs on disk, and the entries in memory. Those are the newest of a log, so they follow all runs.
+fn split(sources: Vec<Planned>) -> (Vec<Run>, Vec<Entry>) {
+    let (mut runs, mut hot) = (Vec::<Run>::new(), Vec::new());
     for source in sources {
-        match (source, parts.last_mut()) {
-            (Planned::Cold(_, located), Some(Part::Run(_, run))) if continues(run, &located) => {
-                run.push(located);
+        match (source, runs.last_mut()) {
+            (Planned::Cold(_, located), Some(run)) if run.is_continued_by(&located) => {
+                run.gaps += located.offset - run.bytes.end;
+                run.bytes.end = located.end();
+                run.entries.push(located);
             }
-            (Planned::Cold(file, located), _) => parts.push(Part::Run(file, vec![located])),
-            (Planned::Hot(entry), _) => parts.push(Part::Hot(entry)),
+            (Planned::Cold(file, located), _) => runs.push(Run::new(file, located)),
+            (Planned::Hot(entry), _) => hot.push(entry),
         }
     }
-    parts
-}
-
-fn continues(run: &[Located], next: &Located) -> bool {
-    match (run.first(), run.last()) {
-        (Some(first), Some(last)) => {
-            first.file == next.file
-                && next.offset >= last.end()
-                && next.offset - last.end() <= MAX_GAP
-                && next.end() - first.offset <= MAX_SPAN
-        }
-        _ => false,
-    }
+    (runs, hot)
 }
 
 /// Whether the bytes are gone, and not only out of reach for now: the disk cannot read them, or the file ends before them.
@@ -184,41 +221,107 @@ pub fn is_lost(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::UnexpectedEof || is_unreadable(error)
 }
 
-/// Reads entries that lie close together in one file.
-fn read_run(
-    file: &Arc<WalFile>,
+struct Reader<'a> {
     group: GroupId,
-    run: &[Located],
-    reading: Reading<'_>,
-    out: &mut Vec<Entry>,
-) -> Result<(), Failed> {
-    let (Some(first), Some(last)) = (run.first(), run.last()) else {
-        return Ok(());
-    };
-    let corrupt = |at: &Located| Failed::Error(at.corrupt(group, file));
-    // An index that points beyond the file is corruption, not a reason to allocate.
-    if last.end() > file.len() {
-        return Err(corrupt(last));
+    runs: &'a [Run],
+    reading: Reading<'a>,
+    /// How many of the runs were passed to the read-ahead.
+    requested: usize,
+}
+
+impl Reader<'_> {
+    fn read(mut self, out: &mut Vec<Entry>) -> Result<(), Failed> {
+        let mut next = 0;
+        while next < self.runs.len() {
+            let indexes = next..self.end_of_buffer(next);
+            next = indexes.end;
+            let runs = &self.runs[indexes.clone()];
+            match self.fill(indexes)? {
+                Some(bytes) => self.verify(runs, &bytes, out)?,
+                None => self.find_lost(runs, out)?,
+            }
+        }
+        Ok(())
     }
-    let len = (last.end() - first.offset) as usize;
-    let read = match reading {
-        Reading::Cached(_) => file.read_vec(len, first.offset),
-        Reading::Once => file.read_once(len, first.offset),
-    };
-    let bytes = match read {
-        Ok(bytes) => Bytes::from(bytes),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(Failed::NotFound(file.clone())),
-        Err(error) if !is_lost(&error) => return Err(Failed::Error(WalError::io("read", &file.path)(error))),
-        Err(_) if run.len() == 1 => return Err(corrupt(first)),
-        // One of the entries cannot be read: read each by itself to find it.
-        Err(_) => return run.chunks(1).try_for_each(|one| read_run(file, group, one, reading, out)),
-    };
-    for located in run {
-        let start = (located.offset - first.offset) as usize;
-        let end = (located.end() - first.offset) as usize;
-        out.push(verify(file, group, located, &bytes, start..end).ok_or_else(|| corrupt(located))?);
+
+    /// Returns the index after the runs that share a buffer with the one at `first`.
+    fn end_of_buffer(&self, first: usize) -> usize {
+        let (mut end, mut bytes) = (first + 1, self.runs[first].closed_len());
+        while let (Reading::Cached(_), Some(next)) = (self.reading, self.runs.get(end))
+            && bytes + next.len() <= MAX_SPAN as usize
+        {
+            (end, bytes) = (end + 1, bytes + next.closed_len());
+        }
+        end
     }
-    Ok(())
+
+    /// Reads these runs into one buffer. Returns `None` if some of their bytes are lost.
+    fn fill(&mut self, indexes: Range<usize>) -> Result<Option<Bytes>, Failed> {
+        let runs = &self.runs[indexes.clone()];
+        // An index that points beyond the file is corruption, not a reason to allocate.
+        if runs.iter().any(|run| run.bytes.end > run.file.len()) {
+            return Ok(None);
+        }
+        let Reading::Cached(read_ahead) = self.reading else {
+            let run = &runs[0];
+            let read = unless_lost(run, run.file.read_once(run.len(), run.bytes.start))?;
+            return Ok(read.map(|mut buffer| {
+                run.close_gaps(&mut buffer);
+                buffer.into()
+            }));
+        };
+        let (_, needed) = runs.iter().fold((0, 0), |(filled, needed): (usize, usize), run| {
+            (filled + run.closed_len(), needed.max(filled + run.len()))
+        });
+        let mut buffer = buffers::with_capacity(needed);
+        for (index, run) in indexes.zip(runs) {
+            if index >= self.requested {
+                self.requested = index + read_ahead.request(self.runs[index..].iter().map(Run::place));
+            }
+            let read = run.file.read_appending(buffer, run.len(), run.bytes.start);
+            let Some(read) = unless_lost(run, read)? else { return Ok(None) };
+            buffer = read;
+            run.close_gaps(&mut buffer);
+        }
+        Ok(Some(buffers::share(buffer)))
+    }
+
+    fn verify(&self, runs: &[Run], bytes: &Bytes, out: &mut Vec<Entry>) -> Result<(), WalError> {
+        let mut start = 0;
+        for run in runs {
+            for (located, frame) in run.frames() {
+                let entry =
+                    verify(&run.file, self.group, located, bytes, start + frame.start..start + frame.end);
+                out.push(entry.ok_or_else(|| located.corrupt(self.group, &run.file))?);
+            }
+            start += run.closed_len();
+        }
+        Ok(())
+    }
+
+    /// Reads each entry by itself, to find the one whose bytes are lost.
+    fn find_lost(&self, runs: &[Run], out: &mut Vec<Entry>) -> Result<(), Failed> {
+        for run in runs {
+            for located in &run.entries {
+                let alone = &[Run::new(run.file.clone(), *located)];
+                let mut reader =
+                    Reader { group: self.group, runs: alone, reading: self.reading, requested: 1 };
+                let bytes = reader.fill(0..1)?.ok_or_else(|| located.corrupt(self.group, &run.file))?;
+                reader.verify(alone, &bytes, out)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the result of a read of the run, or `None` if its bytes [are lost](is_lost).
+fn unless_lost<T>(run: &Run, read: io::Result<T>) -> Result<Option<T>, Failed> {
+    match read {
+        Ok(read) => Ok(Some(read)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Err(Failed::NotFound(run.file.clone())),
+        Err(error) if is_lost(&error) => Ok(None),
+        Err(error) => Err(WalError::io("read", &run.file.path)(error).into()),
+    }
 }
 
 /// The entry whose frame is at `frame` in `bytes`, if it is intact and the one that is meant.

@@ -127,7 +127,7 @@ async fn within_round_trips<T>(running: &Running, trips: usize, request: impl Fu
 #[tokio::test]
 async fn the_partitions_of_a_share_request_need_their_round_trips_together() {
     let running = with_backlog(1).await;
-    let (mut connection, partitions) = (running.connect().await, Vec::from_iter(PARTITIONS));
+    let (mut connection, partitions) = (running.connect().await, PARTITIONS.collect::<Vec<_>>());
     // The first fetch also commits the start offsets.
     for (request, trips) in [(fetching(0, &partitions), 2), (fetching(1, &[]), 1)] {
         let request = request.with_max_records(100).with_max_bytes(1 << 20);
@@ -150,4 +150,21 @@ async fn a_share_fetch_withholds_only_the_records_of_an_unconfirmed_partition() 
     let response = running.connect().await.call(1, &request).await;
     assert_eq!(acquired(&response), [(2, 0), (4, 0)]);
     assert_eq!(errors(&response), [ResponseError::NotLeaderOrFollower.code()]);
+}
+
+#[tokio::test]
+async fn older_records_are_read_concurrently_and_fill_the_response_in_the_same_way() {
+    let running = with_backlog(3).await;
+    let mut connection = running.connect().await;
+    for (max_bytes, limit) in
+        [(1 << 20, 2 * SIZE), (31 * SIZE + 10, 2 * SIZE + 500), (9 * SIZE, 4 * SIZE), (1 << 20, 1)]
+    {
+        let request = fetch_of_all(limit).with_max_bytes(max_bytes);
+        running.node.is_cold.store(false, Relaxed);
+        let from_memory = connection.call(11, &request).await;
+        running.node.is_cold.store(true, Relaxed);
+        assert_eq!(batches(&connection.call(11, &request).await), batches(&from_memory));
+        assert!(batches(&from_memory).iter().sum::<i32>() * SIZE <= max_bytes);
+    }
+    assert_eq!(running.node.most_searches(), 8);
 }

@@ -2,6 +2,7 @@
 //!
 //! Must never: return anything at or above the high watermark, or block a runtime thread on the disk.
 
+mod entry_cache;
 mod slice;
 
 use std::ops::Range;
@@ -12,6 +13,7 @@ use chronik_util::invariant;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+pub(super) use self::entry_cache::EntryCache;
 pub(super) use self::slice::Selection;
 pub use self::slice::{Slice, SliceBatch};
 use super::LivePartition;
@@ -29,7 +31,7 @@ pub enum Isolation {
 
 /// For whom records are read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Reader {
+enum Reader {
     /// A Kafka client. If it lags, the partition's next records stay in memory longer.
     Consumer {
         /// When the disk budget stops pausing its request, over all its partitions.
@@ -152,8 +154,14 @@ impl LivePartition {
         if wanted.is_empty() || (max_bytes == 0 && !at_least_one) {
             return Ok(empty);
         }
-        let pieces = self.pieces_for(reader, wanted.clone(), max_bytes).await?;
-        Ok(empty.with_batches(&pieces, &Selection { offsets: wanted, max_bytes, at_least_one }))
+        let selection = Selection { offsets: wanted, max_bytes, at_least_one };
+        match reader {
+            Reader::Consumer { deadline, .. } => self.consume_batches(empty, &selection, deadline).await,
+            Reader::Node => {
+                let pieces = self.pieces(selection.offsets.clone(), max_bytes).await?;
+                Ok(empty.with_batches(&pieces, &selection))
+            }
+        }
     }
 
     /// Reads records as a consumer gets them. What cleaning leaves behind of batches without records is left out, unless nothing else follows:
@@ -233,7 +241,7 @@ impl LivePartition {
     }
 
     /// Like [`pieces`](Self::pieces), for any reader.
-    pub(super) async fn pieces_for(
+    async fn pieces_for(
         &self,
         reader: Reader,
         offsets: Range<i64>,

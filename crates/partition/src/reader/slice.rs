@@ -10,6 +10,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use chronik_log::batch::PREFIX_LEN;
 use chronik_log::{Aborted, BatchError, BatchHeader, batches, patched_prefix};
+use chronik_util::buffers;
 
 use super::{Isolation, Piece};
 
@@ -86,6 +87,13 @@ impl StoredBatch<'_> {
 }
 
 impl Selection {
+    /// Returns the size of the batches that it takes of these pieces, and the offset after them.
+    pub(super) fn measure(&self, pieces: &[Piece]) -> (usize, i64) {
+        let (mut size, mut end) = (0, self.offsets.start);
+        self.visit(pieces, |batch| (size, end) = (size + batch.bytes.len(), batch.offsets.end));
+        (size, end)
+    }
+
     fn visit<'a>(&self, pieces: &'a [Piece], mut visit: impl FnMut(StoredBatch<'a>)) {
         let mut size = 0;
         for &Piece { first, leader_epoch, ref body, .. } in pieces {
@@ -124,7 +132,7 @@ impl Slice {
             copied += batch.copied_len();
         });
         // The large batches, each with the position of its prefix in the buffer.
-        let (mut buffer, mut large) = (Vec::with_capacity(copied), Vec::new());
+        let (mut buffer, mut large) = (buffers::with_capacity(copied), Vec::new());
         selection.visit(pieces, |batch| {
             let ((head, rest), position) = (batch.bytes.split_at(batch.copied_len()), buffer.len());
             buffer.extend_from_slice(head);
@@ -135,7 +143,7 @@ impl Slice {
                 large.push((position, batch.chunk.slice_ref(rest)));
             }
         });
-        let (buffer, mut start) = (Bytes::from(buffer), 0);
+        let (buffer, mut start) = (buffers::share(buffer), 0);
         self.pieces.reserve(2 * large.len());
         for (prefix, rest) in large {
             self.pieces.extend((start < prefix).then(|| buffer.slice(start..prefix)));

@@ -25,7 +25,6 @@ pub use changed::ChangedPartitions;
 pub use delivery::{AutoOffset, Confirmation, Delivery, ShareFetch, ShareWaiting};
 pub(crate) use gaps::GapIndexes;
 pub(crate) use leader::Leader;
-pub(crate) use reader::EntryCache;
 pub(crate) use transfer::InheritedLocks;
 pub use transfer::{LockSender, LockTransfer, Suspension};
 

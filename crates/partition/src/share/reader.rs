@@ -1,24 +1,17 @@
-//! Reads batches for share fetches, which usually need only a small part of a log entry.
+//! Reads batches for share fetches, and describes them for the acquisition.
 //!
-//! The WAL reads and verifies whole entries. A node therefore caches a few large ones that are partly delivered.
-//!
-//! Must never: pass over an offset that has no batch, or use an entry whose aborted transactions are forgotten.
+//! Must never: pass over an offset that has no batch, or use a batch whose aborted transactions are forgotten.
 
-use std::collections::VecDeque;
 use std::ops::Range;
 
 use chronik_log::share::LogBatch;
 use chronik_log::{AbortedRecords, RecordSet};
-use chronik_raft::GroupId;
-use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 
 use crate::offsets::MAX_EXPANDED;
-use crate::reader::{Piece, Reader, Selection};
+use crate::reader::Selection;
 use crate::{LivePartition, ReadError, Slice};
 
-/// The most bytes of entries that a node caches.
-const CACHE_BYTES: usize = 16 << 20;
 /// A read of this many bytes is cheap enough to repeat.
 const SMALL_READ: usize = 128 << 10;
 
@@ -36,36 +29,6 @@ impl ReadLimits {
     }
 }
 
-/// A log as long as its cached entries are valid.
-#[derive(Clone, Copy, PartialEq)]
-struct LogVersion {
-    id: GroupId,
-    term: u64,
-    prefix_end: i64,
-}
-
-/// The entries that share fetches have read in part, the least recently used first.
-#[derive(Default)]
-pub(crate) struct EntryCache(Mutex<VecDeque<(LogVersion, Piece)>>);
-
-impl EntryCache {
-    fn take(&self, log: LogVersion, offset: i64) -> Option<Piece> {
-        let mut entries = self.0.lock();
-        let index = entries
-            .iter()
-            .position(|(of, entry)| *of == log && (entry.first..entry.end).contains(&offset))?;
-        entries.remove(index).map(|(_, entry)| entry)
-    }
-
-    fn put(&self, log: LogVersion, entry: Piece) {
-        let mut entries = self.0.lock();
-        entries.push_back((log, entry));
-        while entries.iter().map(|(_, entry)| entry.body.len()).sum::<usize>() > CACHE_BYTES {
-            entries.pop_front();
-        }
-    }
-}
-
 impl LivePartition {
     /// Reads as many batches of these offsets as the limits allow, and returns their descriptions with them.
     /// Returns `None` if the log has changed meanwhile.
@@ -75,14 +38,13 @@ impl LivePartition {
         read_committed: bool,
         limits: ReadLimits,
     ) -> Result<Option<(Vec<LogBatch>, Slice)>, ReadError> {
-        let (first, term) = (offsets.start, self.applied_term());
-        let log = LogVersion { id: self.id, term, prefix_end: self.state.lock().prefix().end() };
+        let (first, prefix_end) = (offsets.start, self.state.lock().prefix().end());
         let read = if first < self.local_log_start_offset() {
             self.read_shared_remote(offsets, limits).await
         } else {
-            self.read_shared_local(log, offsets, limits).await
+            self.consume_batches(Slice::default(), &limits.select(offsets), limits.remote_deadline).await
         };
-        self.describe_batches(first, log.prefix_end, read, read_committed).await
+        self.describe_batches(first, prefix_end, read, read_committed).await
     }
 
     /// Describes the result of a read from the offset `first`, which began when the prefix ended at `prefix_end`.
@@ -133,30 +95,6 @@ impl LivePartition {
         let pieces = timeout_at(limits.remote_deadline, read).await.unwrap_or(Ok(Vec::new()))?;
         Ok(Slice::default().with_batches(&pieces, &limits.select(offsets)))
     }
-
-    async fn read_shared_local(
-        &self,
-        log: LogVersion,
-        offsets: Range<i64>,
-        limits: ReadLimits,
-    ) -> Result<Slice, ReadError> {
-        let mut entries = Vec::from_iter(self.node.share_entries.take(log, offsets.start));
-        let next = entries.last().map_or(offsets.start, |entry| entry.end);
-        if next < offsets.end {
-            let reader = Reader::Consumer {
-                deadline: limits.remote_deadline,
-                at_least_one: limits.at_least_one_batch,
-            };
-            entries.extend(self.pieces_for(reader, next..offsets.end, limits.max_bytes).await?);
-        }
-        let read = Slice::default().with_batches(&entries, &limits.select(offsets.clone()));
-        let next = read.offsets.end.clamp(offsets.start, offsets.end);
-        let mut large = entries.into_iter().filter(|entry| entry.body.len() > SMALL_READ);
-        if let Some(entry) = large.find(|entry| (entry.first..entry.end).contains(&next)) {
-            self.node.share_entries.put(log, entry);
-        }
-        Ok(read)
-    }
 }
 
 /// Describes the batches of a slice, of which the first must contain the offset `next`.
@@ -176,25 +114,4 @@ fn classify(
         Ok(LogBatch { offsets: base..next, is_gap, removed: Vec::new() })
     });
     batches.collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use bytes::Bytes;
-
-    use super::*;
-
-    #[test]
-    fn the_cache_is_bounded_and_does_not_outlast_a_rewrite_of_the_log() {
-        let (cache, log) = (EntryCache::default(), LogVersion { id: 1, term: 1, prefix_end: 0 });
-        let body = Bytes::from(vec![0; CACHE_BYTES / 2]);
-        for first in [0, 10, 20] {
-            cache.put(log, Piece { first, end: first + 10, leader_epoch: 1, body: body.clone().into() });
-        }
-        assert!(cache.take(LogVersion { prefix_end: 30, ..log }, 15).is_none());
-        assert_eq!(
-            [5, 15, 25].map(|offset| cache.take(log, offset).map(|entry| entry.first)),
-            [None, Some(10), Some(20)]
-        );
-    }
 }

@@ -73,3 +73,48 @@ async fn recent_bytes_are_counted_without_control_entries_and_older_ones_not_at_
     assert_eq!(node.partition.recent_bytes(0..4, 2 * batch.len() + 1), Some(3 * batch.len()));
     assert_eq!(node.restart().await.partition.recent_bytes(0..4, usize::MAX), None);
 }
+
+#[tokio::test]
+async fn fetches_that_are_smaller_than_an_entry_read_it_once() {
+    let (node, batch) = (Node::without_cache().await, large(10_000));
+    for _ in 0..3 {
+        node.append_copies(&batch, 20).await;
+    }
+    node.until_cold().await;
+    let (mut offset, mut delivered) = (0, 0);
+    while offset < 60 {
+        let slice = node.consume(offset, 3 * batch.len(), true).await;
+        let expected = (offset..slice.offsets.end).map(|offset| served(&batch, offset, node.epoch()));
+        assert!(
+            slice.size > 0 && slice.pieces.concat() == expected.collect::<Vec<_>>().concat(),
+            "at {offset}"
+        );
+        (offset, delivered) = (slice.offsets.end, delivered + slice.size as u64);
+    }
+    assert_eq!(node.replayed().bytes * 100 / delivered, 100);
+}
+
+#[tokio::test]
+async fn a_fetch_continues_from_a_partly_delivered_entry_into_the_next_ones() {
+    let (node, batch) = (Node::without_cache().await, large(10_000));
+    for _ in 0..3 {
+        node.append_copies(&batch, 4).await;
+    }
+    node.until_cold().await;
+    assert_eq!(node.consume(0, batch.len(), true).await.offsets, 0..1);
+    assert_eq!(node.consume(1, 1, false).await.size, 0);
+    let expected: Vec<u8> = (1..12).flat_map(|offset| served(&batch, offset, node.epoch())).collect();
+    assert!(node.consume(1, 1 << 20, false).await.pieces.concat() == expected);
+    assert_eq!(node.replayed().bytes / batch.len() as u64, 12);
+}
+
+#[tokio::test]
+async fn a_partly_delivered_entry_is_read_again_after_a_cleaning() {
+    let (node, batch) = (Node::without_cache().await, large(10_000));
+    node.append_copies(&batch, 4).await;
+    node.until_cold().await;
+    node.consume(0, 1, true).await;
+    node.partition.note_clean(&crate::CleanedLog { below: 4, ..Default::default() });
+    node.consume(1, 1, true).await;
+    assert_eq!(node.replayed().bytes / batch.len() as u64, 8);
+}

@@ -6,9 +6,7 @@ use std::num::NonZeroU64;
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{self, Path};
 
-use rustix::buffer::spare_capacity;
 use rustix::fs::FlockOperation;
-use rustix::io::Errno;
 
 use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata, ThreadReads, system};
 
@@ -117,22 +115,6 @@ impl DiskFile for LocalFile {
     fn read_at(&self, buf: &mut [u8], offset: u64) -> io::Result<usize> {
         ThreadReads::count_read(buf.len());
         self.0.read_at(buf, offset)
-    }
-
-    /// The buffer is not cleared first.
-    fn read_vec_at(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
-        ThreadReads::count_read(len);
-        let mut buf = Vec::with_capacity(len);
-        while buf.len() < len {
-            let at = offset + buf.len() as u64;
-            match rustix::io::pread(&self.0, spare_capacity(&mut buf), at) {
-                Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
-                Ok(_) | Err(Errno::INTR) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-        buf.truncate(len);
-        Ok(buf)
     }
 
     fn write_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<usize> {

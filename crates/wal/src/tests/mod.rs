@@ -17,6 +17,7 @@ mod manifest;
 mod manual_steps;
 mod model;
 mod prefix;
+mod read_counts;
 mod relocation;
 mod revived;
 mod rewriting;

@@ -154,8 +154,8 @@ impl DiskFile for GuardedFile {
         self.read_into(buf, move |file, buf| file.read_at(buf, offset))
     }
 
-    fn read_vec_at(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
-        self.read(move |file| file.read_vec_at(len, offset))
+    fn read_appending_at(&self, buf: Vec<u8>, len: usize, offset: u64) -> io::Result<Vec<u8>> {
+        self.read(move |file| file.read_appending_at(buf, len, offset))
     }
 
     fn read_once_at(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {

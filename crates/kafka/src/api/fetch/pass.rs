@@ -1,12 +1,16 @@
 //! One pass over some partitions of a Fetch, which either counts their records or reads them.
 //!
+//! Reads that wait for the disk or the object store overlap, as long as the response certainly has space for all of them.
+//! So it has the same records as if they were read one after the other.
+//!
 //! Must never: read more than the space of the response, except for its first batch.
 
 use std::sync::Arc;
 
 use futures::{
-    FutureExt,
+    FutureExt, StreamExt,
     future::{BoxFuture, join_all, ready},
+    stream::FuturesUnordered,
 };
 use kafka_protocol::error::ResponseError;
 use tokio::{task::coop::consume_budget, time::Instant};
@@ -16,6 +20,9 @@ use super::{
     selection::{Partition, Selection},
 };
 use crate::backend::{Backend, ReadOutcome, ReadRequest};
+
+/// The most reads of one Fetch that wait at a time. Each may take a thread, and overdraw the disk budget once.
+const MAX_CONCURRENT_READS: usize = 8;
 
 pub(super) struct Pass<'a, B> {
     pub(super) node: &'a B,
@@ -44,6 +51,11 @@ struct Space {
 }
 
 impl Space {
+    /// Whether a partition's part is the same, however the reads in progress end.
+    fn is_certain(&self, limit: usize) -> bool {
+        self.used > 0 && limit <= self.free
+    }
+
     fn reserve(&mut self, limit: usize) -> usize {
         let reserved = limit.min(self.free);
         self.free -= reserved;
@@ -108,12 +120,23 @@ impl<'a, B: Backend> Pass<'a, B> {
     /// Reads these partitions into `free` bytes, of which the earlier ones take their part first. The response gets one
     /// batch even beyond the limits, so that every consumer makes progress. Returns the size of the records.
     pub(super) async fn read(mut self, indexes: Vec<usize>, free: usize) -> usize {
-        let mut space = Space { free, used: 0 };
+        let (mut space, mut reads) = (Space { free, used: 0 }, FuturesUnordered::new());
         for index in indexes {
-            let reserved = space.reserve(self.selection.partitions[index].read.max_bytes);
-            let attempt = self.begin(index, reserved, space.used == 0).await;
-            self.settle(attempt, &mut space);
+            let limit = self.selection.partitions[index].read.max_bytes;
+            while (reads.len() >= MAX_CONCURRENT_READS || !space.is_certain(limit))
+                && let Some(attempt) = reads.next().await
+            {
+                self.settle(attempt, &mut space);
+            }
+            let reserved = space.reserve(limit);
+            reads.push(self.begin(index, reserved, space.used == 0));
+            while let Some(Some(attempt)) = reads.next().now_or_never() {
+                self.settle(attempt, &mut space);
+            }
             consume_budget().await;
+        }
+        while let Some(attempt) = reads.next().await {
+            self.settle(attempt, &mut space);
         }
         self.confirm().await;
         space.used

@@ -65,7 +65,7 @@ pub(crate) struct Fake {
 struct State {
     topics: Vec<(Arc<TopicInfo>, Vec<Log>)>,
     waiting: usize,
-    /// Look-ups by timestamp in flight, and the most that there were at the same time.
+    /// Look-ups by timestamp and reads of older records in flight, and the most that there were at the same time.
     searches: (usize, usize),
     produced: Vec<(String, i32, i16, Bytes)>,
     groups: Vec<(Client, i16, &'static str)>,
@@ -172,7 +172,7 @@ impl Fake {
         self.state.lock().waiting
     }
 
-    /// The most look-ups by time that there were at the same time.
+    /// The most look-ups by time, or reads of older records, that there were at the same time.
     pub(crate) fn most_searches(&self) -> usize {
         self.state.lock().searches.1
     }

@@ -247,7 +247,13 @@ impl Backend for Node {
         self.0.reads.fetch_add(1, Ordering::Relaxed);
         let has_space = request.max_bytes > 0 || request.at_least_one_batch;
         self.0.record_reads.fetch_add(has_space.into(), Ordering::Relaxed);
-        ready(Some(self.0.read_now(&topic, &request)).filter(|outcome| !outcome.moves_consumer()))
+        let (node, outcome) = (Arc::clone(&self.0), self.0.read_now(&topic, &request));
+        async move {
+            if has_space && node.is_cold.load(Ordering::Relaxed) {
+                node.search().await;
+            }
+            Some(outcome).filter(|outcome| !outcome.moves_consumer())
+        }
     }
 
     fn recent_bytes(
