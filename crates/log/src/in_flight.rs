@@ -13,6 +13,8 @@ use super::producers::{Producers, Sequenced, Verdict, check_order};
 /// The batches in flight: see the module. The proposer bounds their number.
 #[derive(Debug, Clone, Default)]
 pub struct InFlightBatches {
+    /// A batch that is alone in flight, as most are. It needs no allocation, and the other fields are empty.
+    only: Option<InFlight>,
     /// The batches of each producer, oldest first. No list is empty.
     producers: HashMap<i64, VecDeque<InFlight>>,
     /// Base offset and producer id of each batch in flight, by rising offset.
@@ -29,16 +31,15 @@ struct InFlight {
 impl InFlightBatches {
     /// Checks a batch against the applied state and everything in flight.
     pub fn check(&self, applied: &Producers, batch: &Sequenced) -> Verdict {
-        let Some(in_flight) = self.producers.get(&batch.producer_id) else {
-            return applied.check(batch);
-        };
-        let Some(newest) = in_flight.back() else {
+        let only = self.only.iter().filter(|only| only.batch.producer_id == batch.producer_id);
+        let mut in_flight = only.chain(self.producers.get(&batch.producer_id).into_iter().flatten());
+        let Some(newest) = in_flight.clone().next_back() else {
             return applied.check(batch);
         };
         // An older epoch is fenced even if it repeats something that was accepted: as in Kafka.
         if batch.epoch == newest.batch.epoch {
             if let Some(&InFlight { base_offset, timestamp, .. }) =
-                in_flight.iter().find(|known| known.batch == *batch)
+                in_flight.find(|known| known.batch == *batch)
             {
                 return Verdict::DuplicateInFlight { base_offset, timestamp };
             }
@@ -52,22 +53,29 @@ impl InFlightBatches {
 
     /// Adds a batch that was accepted and proposed. Its offset must be greater than that of the last call.
     pub fn push(&mut self, batch: Sequenced, base_offset: i64, timestamp: i64) {
+        let new = InFlight { batch, base_offset, timestamp };
+        if self.is_empty() {
+            self.only = Some(new);
+        } else {
+            self.only.take().into_iter().chain([new]).for_each(|in_flight| self.index(in_flight));
+        }
+    }
+
+    fn index(&mut self, in_flight: InFlight) {
+        let InFlight { batch, base_offset, .. } = in_flight;
         if let Some(&(newest, _)) = self.order.back() {
             invariant!(
                 newest < base_offset,
                 "a batch is proposed at offset {base_offset} after one at {newest}"
             );
         }
-        self.producers.entry(batch.producer_id).or_default().push_back(InFlight {
-            batch,
-            base_offset,
-            timestamp,
-        });
+        self.producers.entry(batch.producer_id).or_default().push_back(in_flight);
         self.order.push_back((base_offset, batch.producer_id));
     }
 
     /// Removes the batches that have been applied: those below `end_offset`.
     pub fn applied(&mut self, end_offset: i64) {
+        self.only.take_if(|only| only.base_offset < end_offset);
         while let Some((_, producer_id)) =
             self.order.pop_front_if(|(base_offset, _)| *base_offset < end_offset)
         {
@@ -86,18 +94,19 @@ impl InFlightBatches {
 
     /// Removes all batches. Must be called on a change of term.
     pub fn reset(&mut self) {
+        self.only = None;
         self.producers.clear();
         self.order.clear();
     }
 
     /// Number of batches in flight.
     pub fn len(&self) -> usize {
-        self.order.len()
+        self.only.iter().len() + self.order.len()
     }
 
     /// Whether nothing is in flight.
     pub fn is_empty(&self) -> bool {
-        self.order.is_empty()
+        self.len() == 0
     }
 }
 

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use chronik_util::invariant;
 use chronik_util::now_ms;
+use smallvec::SmallVec;
 
 use super::accumulator::{Item, Responder, reply};
 use super::{AppendError, AppendedAt, NewBatch};
@@ -47,7 +48,7 @@ pub(super) struct PendingResponses {
     /// The offset at which the entry is expected to begin.
     base: i64,
     /// Each waiter, with the result that it gets once the entry is committed.
-    waiting: Vec<(Result<Expected, AppendError>, Responder)>,
+    waiting: SmallVec<[(Result<Expected, AppendError>, Responder); 1]>,
 }
 
 /// The place of a batch that is not committed yet.
@@ -90,7 +91,7 @@ pub(super) struct ProposalBuilder<'a> {
     before: &'a mut Uncommitted,
     /// The high watermark at which `before` last forgot what was applied.
     applied: Option<i64>,
-    chunks: Vec<Bytes>,
+    chunks: SmallVec<[Bytes; 1]>,
     count: u32,
     responses: PendingResponses,
 }
@@ -98,14 +99,20 @@ pub(super) struct ProposalBuilder<'a> {
 impl<'a> ProposalBuilder<'a> {
     /// Begins an entry that follows these, and adds to them what it admits.
     pub(super) fn after(before: &'a mut Uncommitted) -> Self {
-        Self { before, applied: None, chunks: Vec::new(), count: 0, responses: PendingResponses::default() }
+        Self {
+            before,
+            applied: None,
+            chunks: SmallVec::new(),
+            count: 0,
+            responses: PendingResponses::default(),
+        }
     }
 
     /// Returns the entry's number of records and its body, unless it is empty, and the pending responses.
     pub(super) fn finish(mut self) -> (Option<(u32, Body)>, PendingResponses) {
         let body = match self.chunks.len() {
             0 | 1 => self.chunks.pop().map(Body::One),
-            _ => Some(Body::Many(self.chunks.into())),
+            _ => Some(Body::Many(self.chunks.into_vec().into())),
         };
         (body.map(|body| (self.count, body)), self.responses)
     }

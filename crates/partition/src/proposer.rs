@@ -18,15 +18,16 @@
 //! Must never: respond before the entry is committed and applied, or let a proposal get into the log without
 //! one that was checked before it.
 
-use std::collections::VecDeque;
-use std::pin::pin;
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::task::{Context, Poll};
 
 use chronik_util::invariant;
-use futures::future::{BoxFuture, Fuse, FusedFuture};
-use futures::stream::FuturesOrdered;
-use futures::{FutureExt, StreamExt};
+use futures::FutureExt;
+use futures::future::{Fuse, FusedFuture, MaybeDone, join_all, maybe_done};
+use smallvec::SmallVec;
 use tokio::time::Instant;
 
 use super::accumulator::{Queued, reply, wait_for_disk};
@@ -34,7 +35,7 @@ use super::proposal::{PendingResponses, ProposalBuilder, Uncommitted};
 use super::tick::Permit;
 use super::{AppendError, AppendedAt, LivePartition};
 use chronik_log::Control;
-use chronik_raft::{Command, Group, ProposeError, Reply};
+use chronik_raft::{Command, Group, Proposal, ProposeError, Reply};
 use chronik_wal::DiskSpaceLevel;
 
 /// The maximum number of in-flight proposals per partition. With full entries and 80 ms to the followers,
@@ -48,19 +49,18 @@ struct Proposer<'a> {
     term: u64,
     uncommitted: Uncommitted,
     /// The proposals, oldest first.
-    proposals: FuturesOrdered<BoxFuture<'static, Result<Reply, ProposeError>>>,
-    /// The pending responses of each proposal.
-    in_flight: VecDeque<InFlight>,
+    in_flight: SmallVec<[InFlight; 1]>,
     /// Whether the next proposal has to wait until one has ended.
     is_blocked: bool,
     has_failed: bool,
 }
 
 struct InFlight {
+    proposal: MaybeDone<Proposal>,
     responses: PendingResponses,
     bytes: usize,
     proposed: Instant,
-    _permit: Option<Permit>,
+    _permit: Permit,
 }
 
 /// Proposes entries until nothing is queued.
@@ -71,7 +71,7 @@ pub(super) async fn run(partition: Arc<LivePartition>) {
         match partition.ready().await {
             Ok((_, term)) if must_stop_producer_clock(&partition) => {
                 drop(permit);
-                if let Err(e) = partition.propose(term, Control::StopProducerClock).await {
+                if let Err(e) = Box::pin(partition.propose(term, Control::StopProducerClock)).await {
                     reject(partition.take_queued(), e);
                 }
             }
@@ -89,13 +89,13 @@ fn must_stop_producer_clock(partition: &LivePartition) -> bool {
         && partition.has_queued_sequenced()
 }
 
-pub(super) async fn next_permit(partition: &LivePartition) -> Option<Permit> {
+pub(super) async fn next_permit(partition: &LivePartition) -> Permit {
     // Batches count against the limit until they are taken: behind a slow disk the queues fill, and producers get an error.
     wait_for_disk(partition).await;
     partition.node.tick.next().await
 }
 
-fn reject(batches: Vec<Queued>, why: AppendError) {
+fn reject(batches: impl IntoIterator<Item = Queued>, why: AppendError) {
     for queued in batches {
         reply(queued.responder, Err(why));
     }
@@ -103,21 +103,12 @@ fn reject(batches: Vec<Queued>, why: AppendError) {
 
 impl<'a> Proposer<'a> {
     fn new(partition: &'a LivePartition, group: Arc<Group>, term: u64) -> Self {
-        let (uncommitted, proposals, in_flight) = Default::default();
-        Self {
-            partition,
-            group,
-            term,
-            uncommitted,
-            proposals,
-            in_flight,
-            is_blocked: false,
-            has_failed: false,
-        }
+        let (uncommitted, in_flight) = Default::default();
+        Self { partition, group, term, uncommitted, in_flight, is_blocked: false, has_failed: false }
     }
 
     /// Begins a proposal, and further ones as long as any is in flight.
-    async fn run(mut self, permit: Option<Permit>) {
+    async fn run(mut self, permit: Permit) {
         let (partition, group) = (self.partition, self.group.clone());
         let mut steps_down = pin!(group.steps_down(self.term));
         // Kept from one pass to the next, so that it does not lose its place in the tick.
@@ -129,11 +120,21 @@ impl<'a> Proposer<'a> {
             }
             tokio::select! {
                 biased;
-                Some(result) = self.proposals.next() => self.end(result),
-                () = &mut steps_down => return self.reject_all().await,
+                result = poll_fn(|context| self.poll_oldest(context)) => self.end(result),
+                () = &mut steps_down => return Box::pin(self.reject_all()).await,
                 permit = &mut next => if self.may_follow() { self.begin(permit) } else { self.is_blocked = true },
             }
         }
+    }
+
+    /// Drives all proposals, and returns the result of the oldest. The caller must [end](Self::end) it.
+    fn poll_oldest(&mut self, context: &mut Context<'_>) -> Poll<Result<Reply, ProposeError>> {
+        for in_flight in &mut self.in_flight {
+            let _ = in_flight.proposal.poll_unpin(context);
+        }
+        let result =
+            self.in_flight.first_mut().and_then(|oldest| Pin::new(&mut oldest.proposal).take_output());
+        result.map_or(Poll::Pending, Poll::Ready)
     }
 
     fn has_capacity(&self) -> bool {
@@ -149,7 +150,7 @@ impl<'a> Proposer<'a> {
             && !must_stop_producer_clock(self.partition)
     }
 
-    fn begin(&mut self, permit: Option<Permit>) {
+    fn begin(&mut self, permit: Permit) {
         let batches = self.partition.take_queued();
         if self.group.log().room() == DiskSpaceLevel::Full {
             return reject(batches, AppendError::DiskFull);
@@ -174,26 +175,16 @@ impl<'a> Proposer<'a> {
                 self.partition.id
             );
             // These waiters depend on earlier proposals.
-            if let Some(last) = self.in_flight.back_mut() {
+            if let Some(last) = self.in_flight.last_mut() {
                 last.responses.append(responses);
             }
             return;
         };
-        self.in_flight.push_back(InFlight {
-            responses,
-            bytes: body.len(),
-            proposed: Instant::now(),
-            _permit: permit,
-        });
+        let (bytes, proposed) = (body.len(), Instant::now());
         self.group.log().note_leadership();
-        let (group, term) = (self.group.clone(), self.term);
-        self.proposals
-            .push_back(async move { group.propose(term, Command { count, base: 0, body }).await }.boxed());
-        let (proposals, pending) = (self.proposals.len(), self.in_flight.len());
-        invariant!(
-            proposals == pending,
-            "{proposals} proposals are in flight, but {pending} have pending responses"
-        );
+        let proposal = maybe_done(self.group.begin_proposal(self.term, Command { count, base: 0, body }));
+        self.in_flight.push(InFlight { proposal, responses, bytes, proposed, _permit: permit });
+        let proposals = self.in_flight.len();
         invariant!(
             proposals <= MAX_IN_FLIGHT,
             "{proposals} proposals are in flight, more than {MAX_IN_FLIGHT}"
@@ -202,7 +193,7 @@ impl<'a> Proposer<'a> {
 
     /// Responds to the producers of the oldest proposal.
     fn end(&mut self, result: Result<Reply, ProposeError>) {
-        let Some(InFlight { responses, bytes, proposed, .. }) = self.in_flight.pop_front() else { return };
+        let InFlight { responses, bytes, proposed, .. } = self.in_flight.remove(0);
         let partition = self.partition;
         let result = match result {
             Ok(_) if partition.is_fenced() => Err(AppendError::NotLeader),
@@ -239,11 +230,13 @@ impl<'a> Proposer<'a> {
     /// node leads again, it must not serve the partition before the outcome is known.
     async fn reject_all(self) {
         self.partition.unsettled.store(true, Ordering::Release);
-        for proposal in self.in_flight {
-            proposal.responses.respond(Err(AppendError::NotLeader));
-        }
+        let proposals =
+            join_all(self.in_flight.into_iter().map(|InFlight { proposal, responses, .. }| {
+                responses.respond(Err(AppendError::NotLeader));
+                proposal
+            }));
         self.partition.reject_queued();
-        self.proposals.count().await;
+        proposals.await;
         self.partition.unsettled.store(false, Ordering::Release);
     }
 }

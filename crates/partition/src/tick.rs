@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::time::Instant;
 
 use super::linger::{Linger, Urgency};
@@ -22,14 +22,29 @@ const MAX_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Permission to begin a proposal. The next tick waits until it is dropped.
 pub(super) struct Permit {
-    _in_flight: mpsc::Sender<Infallible>,
+    _round: Arc<Round>,
+}
+
+/// What the proposals of one tick share.
+struct Round {
+    /// Has no permits. Closing it wakes all waiters, in their order.
+    gate: Semaphore,
+    /// Dropped with the last [`Permit`].
+    _in_flight: oneshot::Sender<Infallible>,
+}
+
+#[derive(Default)]
+struct Schedule {
+    /// The round that has waiters, and the signal of its end.
+    next: Option<(Arc<Round>, oneshot::Receiver<Infallible>)>,
+    /// Whether a task drives the tick.
+    is_driven: bool,
 }
 
 /// The batching tick of a node.
 #[derive(Default)]
 pub(super) struct BatchingTick {
-    /// The waiters for the next tick; `None` while no task drives the tick.
-    waiting: Mutex<Option<Vec<oneshot::Sender<Permit>>>>,
+    schedule: Mutex<Schedule>,
     linger: Mutex<Linger>,
     /// Ends the wait of a tick that lingers.
     hurry: Notify,
@@ -43,30 +58,35 @@ impl BatchingTick {
         }
     }
 
-    /// Waits for the next tick. There is no permit if the runtime that drove the tick is shutting down.
-    pub(super) async fn next(self: &Arc<Self>) -> Option<Permit> {
-        let (sender, turn) = oneshot::channel();
-        let start = || {
+    /// Waits for the next tick.
+    pub(super) async fn next(self: &Arc<Self>) -> Permit {
+        let round = self.join_next_round();
+        drop(round.gate.acquire().await);
+        Permit { _round: round }
+    }
+
+    fn join_next_round(self: &Arc<Self>) -> Arc<Round> {
+        let mut schedule = self.schedule.lock();
+        if !std::mem::replace(&mut schedule.is_driven, true) {
             // The task runs after those that are ready now, so the other partitions of the same request get
             // into its first tick.
             tokio::spawn(self.clone().drive());
-            Vec::new()
+        }
+        let create = || {
+            let (in_flight, ended) = oneshot::channel();
+            (Arc::new(Round { gate: Semaphore::new(0), _in_flight: in_flight }), ended)
         };
-        self.waiting.lock().get_or_insert_with(start).push(sender);
-        turn.await.ok()
+        schedule.next.get_or_insert_with(create).0.clone()
     }
 
     async fn drive(self: Arc<Self>) {
         let _essential = chronik_util::panics::Essential("batching");
-        while let Some(mut waiting) = self.take_waiting() {
+        while self.has_waiters() {
             self.linger().await;
-            waiting.extend(self.waiting.lock().iter_mut().flat_map(std::mem::take));
-            let (in_flight, mut all_ended) = mpsc::channel(1);
-            for sender in waiting {
-                drop(sender.send(Permit { _in_flight: in_flight.clone() }));
-            }
-            drop(in_flight);
-            let _ = tokio::time::timeout(MAX_INTERVAL, all_ended.recv()).await;
+            let Some((round, ended)) = self.schedule.lock().next.take() else { continue };
+            round.gate.close();
+            drop(round);
+            let _ = tokio::time::timeout(MAX_INTERVAL, ended).await;
         }
     }
 
@@ -79,12 +99,11 @@ impl BatchingTick {
         self.linger.lock().tick(deadline.map(|_| since), Instant::now());
     }
 
-    /// Takes the waiters. If there are none, the task has to end.
-    fn take_waiting(&self) -> Option<Vec<oneshot::Sender<Permit>>> {
-        let mut waiting = self.waiting.lock();
-        let taken = waiting.take().filter(|taken| !taken.is_empty())?;
-        *waiting = Some(Vec::new());
-        Some(taken)
+    /// Whether anything waits for a tick. If not, the task has to end.
+    fn has_waiters(&self) -> bool {
+        let mut schedule = self.schedule.lock();
+        schedule.is_driven = schedule.next.is_some();
+        schedule.is_driven
     }
 }
 
@@ -146,7 +165,7 @@ mod tests {
     async fn proposals_one_after_the_other_never_wait() {
         let (tick, start) = (Arc::<BatchingTick>::default(), Instant::now());
         for _ in 0..10 {
-            assert!(tick.next().await.is_some());
+            tick.next().await;
         }
         assert_eq!(start.elapsed(), Duration::ZERO);
     }
@@ -161,7 +180,7 @@ mod tests {
         };
         let later = join_all((0..3).map(async |_| (tick.next().await, start.elapsed())));
         let ((), later) = tokio::join!(round, later);
-        assert!(later.iter().all(|(turn, waited)| turn.is_some() && *waited == MAX_INTERVAL / 2));
+        assert!(later.iter().all(|(_, waited)| *waited == MAX_INTERVAL / 2));
     }
 
     #[tokio::test(start_paused = true)]
@@ -169,7 +188,7 @@ mod tests {
         let (tick, start) = (Arc::<BatchingTick>::default(), Instant::now());
         let _stuck = tick.next().await;
         for _ in 0..10 {
-            assert!(tick.next().await.is_some());
+            tick.next().await;
         }
         assert_eq!(start.elapsed(), MAX_INTERVAL);
     }

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
 use parking_lot::MutexGuard;
+use smallvec::{SmallVec, smallvec};
 
 use super::frame::{FrameType, Header, body_crc, frame_len};
 use super::group::{Group, Log};
@@ -53,14 +54,18 @@ impl GroupLog {
 
     /// Like [`append`](Self::append), but an idle writer is not woken, so that further appends get into the
     /// same flush. The caller must call [`wake_writer`](Self::wake_writer) after the last of them.
-    pub fn append_quietly(&self, mut entries: Vec<Entry>, done: Done) -> Result<(), WalError> {
-        let group = self.group.id;
+    pub fn append_quietly(
+        &self,
+        entries: impl IntoIterator<Item = Entry>,
+        done: Done,
+    ) -> Result<(), WalError> {
+        let (group, mut entries) = (self.group.id, SmallVec::<[Entry; 1]>::from_iter(entries));
         if entries.iter().any(|entry| entry.body.len() > MAX_BODY) {
             return Err(WalError::invalid(group, format!("an entry of more than {MAX_BODY} bytes")));
         }
         let bytes: u64 = entries.iter().map(|entry| frame_len(entry.body.len())).sum();
         // Computed before the lock is taken, since this reads all of the bytes.
-        let checksums: Vec<u32> = entries.iter().map(|entry| body_crc(&entry.body)).collect();
+        let checksums: SmallVec<[u32; 4]> = entries.iter().map(|entry| body_crc(&entry.body)).collect();
 
         let mut log = self.group.lock_usable()?;
         log.admit(group, &mut entries)?;
@@ -173,7 +178,7 @@ impl GroupLog {
         groups.remove(&group);
         self.shared.corrupt_entries.forget(group);
         waiting.forget_commit(group);
-        let frames = vec![(self.header(FrameType::Tombstone), Body::empty())];
+        let frames = smallvec![(self.header(FrameType::Tombstone), Body::empty())];
         let op = Op { group: self.group.clone(), frames, version: log.version, done };
         self.shared.queue.push(waiting, op);
         Ok(())
@@ -244,7 +249,7 @@ impl GroupLog {
         apply: impl FnOnce(&mut Log) -> Result<Option<(Header, Body)>, WalError>,
     ) -> Result<(), WalError> {
         let waiting = self.shared.queue.open()?;
-        let frames = Vec::from_iter(apply(&mut log)?);
+        let frames = SmallVec::from_iter(apply(&mut log)?);
         let op = Op { group: self.group.clone(), frames, version: log.version, done };
         self.shared.queue.push(waiting, op);
         Ok(())

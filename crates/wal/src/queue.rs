@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex, MutexGuard};
+use smallvec::SmallVec;
 
 use super::frame::{FrameType, Header};
 use super::group::Group;
@@ -19,7 +20,7 @@ pub struct Op {
     /// The group.
     pub group: Arc<Group>,
     /// The frames; their place is not known yet.
-    pub frames: Vec<(Header, Body)>,
+    pub frames: SmallVec<[(Header, Body); 1]>,
     /// The group's version when the request was made.
     pub version: u64,
     /// Called when the request is durable or has failed.
@@ -203,7 +204,9 @@ impl Waiting {
 
     fn take(&mut self) -> Taken {
         self.is_writing = true;
-        std::mem::take(&mut self.taken)
+        // The next flush probably has about as many requests.
+        let ops = Vec::with_capacity(self.taken.ops.len());
+        std::mem::replace(&mut self.taken, Taken { ops, ..Taken::default() })
     }
 
     /// Sets the commit point of a group, to be written with the next flush. Replaces an earlier one.

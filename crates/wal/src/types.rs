@@ -39,6 +39,9 @@ pub enum Body {
     /// Slices with their [checksum](Self::checksum), as [`Self::with_checksum`] returns them.
     #[non_exhaustive]
     Checksummed(Arc<[Bytes]>, u32),
+    /// Likewise, one slice.
+    #[non_exhaustive]
+    OneChecksummed(Bytes, u32),
 }
 
 impl Body {
@@ -50,7 +53,7 @@ impl Body {
     /// The slices, in order.
     pub fn chunks(&self) -> &[Bytes] {
         match self {
-            Self::One(bytes) => std::slice::from_ref(bytes),
+            Self::One(bytes) | Self::OneChecksummed(bytes, _) => std::slice::from_ref(bytes),
             Self::Many(chunks) | Self::Checksummed(chunks, _) => chunks,
         }
     }
@@ -58,7 +61,7 @@ impl Body {
     /// The CRC32C of the bytes.
     pub fn checksum(&self) -> u32 {
         match self {
-            Self::Checksummed(_, checksum) => *checksum,
+            Self::Checksummed(_, checksum) | Self::OneChecksummed(_, checksum) => *checksum,
             _ => self.chunks().iter().fold(0, |crc, chunk| crc32c::crc32c_append(crc, chunk)),
         }
     }
@@ -68,7 +71,7 @@ impl Body {
     pub fn with_checksum(self) -> Self {
         let checksum = self.checksum();
         match self {
-            Self::One(bytes) => Self::Checksummed([bytes].into(), checksum),
+            Self::One(bytes) | Self::OneChecksummed(bytes, _) => Self::OneChecksummed(bytes, checksum),
             Self::Many(chunks) | Self::Checksummed(chunks, _) => Self::Checksummed(chunks, checksum),
         }
     }
@@ -106,8 +109,8 @@ impl From<Bytes> for Body {
 }
 
 impl From<Vec<Bytes>> for Body {
-    fn from(chunks: Vec<Bytes>) -> Self {
-        Self::Many(chunks.into())
+    fn from(mut chunks: Vec<Bytes>) -> Self {
+        if chunks.len() == 1 { Self::One(chunks.remove(0)) } else { Self::Many(chunks.into()) }
     }
 }
 

@@ -211,7 +211,7 @@ impl Leader {
         let has_changes = self.inner.lock().core.has_changes();
         let _permit = if has_changes {
             partition.node.tick.note_arrival(0, Urgency::Urgent);
-            next_permit(partition).await
+            Some(next_permit(partition).await)
         } else {
             None
         };

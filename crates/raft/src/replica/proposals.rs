@@ -2,8 +2,12 @@
 //!
 //! Must never: answer a proposal before it is committed and applied here.
 
+use std::pin::Pin;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 
+use futures::FutureExt;
+use futures::future::BoxFuture;
 use openraft::ServerState;
 use openraft::errors::{ClientWriteError, ForwardReason};
 use openraft::impls::ProgressResponder;
@@ -38,32 +42,77 @@ pub enum ProposeError {
     },
 }
 
+/// Resolves to the state machine's response once a command is committed and applied on this node.
+pub struct Proposal {
+    stage: Stage,
+    /// See [`Group::has_proposals`].
+    _proposer: Arc<()>,
+}
+
+enum Stage {
+    /// The steady state has appended the command in this term.
+    Appended(Arc<Group>, u64, oneshot::Receiver<Reply>),
+    /// The command waits for a change of phase, or needs openraft.
+    Unsteady(BoxFuture<'static, Result<Reply, ProposeError>>),
+}
+
+impl Future for Proposal {
+    type Output = Result<Reply, ProposeError>;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        match &mut self.stage {
+            Stage::Appended(group, term, response) => {
+                response.poll_unpin(context).map_err(|_| group.why_dropped(*term))
+            }
+            Stage::Unsteady(response) => response.poll_unpin(context),
+        }
+    }
+}
+
 impl Group {
     /// Proposes a command in the given term. Returns the state machine's response once the command is
     /// committed and applied on this node. Two proposals at once may get into the log in either order, unless
     /// the first is there before the second is made.
     pub async fn propose(self: &Arc<Self>, term: u64, command: Command) -> Result<Reply, ProposeError> {
-        let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
-        let _proposer = self.proposers.clone();
+        self.begin_proposal(term, command).await
+    }
+
+    /// Like [`Group::propose`]. In the steady state, the command is in the log on return. Otherwise the result must be
+    /// polled to get it there.
+    pub fn begin_proposal(self: &Arc<Self>, term: u64, command: Command) -> Proposal {
+        let proposer = self.proposers.clone();
         let command = Command { body: command.body.with_checksum(), ..command };
-        let response = if let Some(response) = self.propose_in_steady_state(term, &command) {
-            response
-        } else {
-            // The group may be on its way to the steady state.
-            let in_order = self.appends_in_order.lock().await;
-            self.finish_changing().await;
-            let Some(response) = self.propose_in_steady_state(term, &command) else {
-                let instance = self.awake_for(Use::Replication).await.map_err(stopped)?;
-                drop(in_order);
-                // Boxed to keep the future of a proposal in the steady state small.
-                return Box::pin(self.propose_to(&instance, term, command)).await;
-            };
-            response
+        let stage = match self.propose_in_steady_state(term, &command) {
+            Some(response) => Stage::Appended(self.clone(), term, response),
+            None => Stage::Unsteady(self.clone().propose_in_any_phase(term, command).boxed()),
         };
-        response.await.map_err(|_| match self.why_ended.get() {
-            Some(why) => stopped(why.clone()),
+        Proposal { stage, _proposer: proposer }
+    }
+
+    async fn propose_in_any_phase(
+        self: Arc<Self>,
+        term: u64,
+        command: Command,
+    ) -> Result<Reply, ProposeError> {
+        // The group may be on its way to the steady state.
+        let in_order = self.appends_in_order.lock().await;
+        self.finish_changing().await;
+        if let Some(response) = self.propose_in_steady_state(term, &command) {
+            drop(in_order);
+            return response.await.map_err(|_| self.why_dropped(term));
+        }
+        let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
+        let instance = self.awake_for(Use::Replication).await.map_err(stopped)?;
+        drop(in_order);
+        self.propose_to(&instance, term, command).await
+    }
+
+    /// The error for an entry of the steady state that gets no response.
+    fn why_dropped(&self, term: u64) -> ProposeError {
+        match self.why_ended.get() {
+            Some(why) => ProposeError::Stopped { group: self.id(), why: why.clone() },
             None => ProposeError::NotLeader { group: self.id(), term },
-        })
+        }
     }
 
     /// Returns `None` if the proposal needs openraft, and nothing has changed.

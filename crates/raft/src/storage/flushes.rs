@@ -73,7 +73,7 @@ impl Flushes {
     pub(crate) fn append(
         self: &Arc<Self>,
         log: &GroupLog,
-        entries: Vec<Entry>,
+        entries: impl IntoIterator<Item = Entry>,
         flushed: Flushed,
     ) -> Result<(), WalError> {
         let open_batch = || {

@@ -15,6 +15,8 @@ use super::wire::{Append, Envelope};
 /// Frames are filled up to this size while messages wait.
 pub const FRAME_BYTES: usize = 1024 * 1024;
 const FRAME_MESSAGES: usize = 1024;
+/// How many queues of ended flows a link keeps for new ones.
+const MAX_SPARE_QUEUES: usize = 256;
 /// This takes 20 ms at 100 Mbit/s.
 const MAX_SMALL_BYTES: usize = 256 * 1024;
 /// Only a batch above the default of `max.message.bytes` makes a larger message.
@@ -122,6 +124,8 @@ impl LaneState {
 pub(super) struct Lanes<T> {
     /// Each of these flows is ready or blocked in exactly one lane.
     flows: HashMap<Flow, VecDeque<Queued<T>>>,
+    /// Empty queues for one message each. Most flows end after one message.
+    spare: Vec<VecDeque<Queued<T>>>,
     states: [LaneState; Lane::ALL.len()],
     /// The cost of the paced lane that has sent last, before it did.
     cost: u64,
@@ -130,7 +134,8 @@ pub(super) struct Lanes<T> {
 
 impl<T> Lanes<T> {
     pub fn new() -> Self {
-        Self { flows: HashMap::new(), states: Default::default(), cost: 0, was_small_last: false }
+        let (flows, spare, states) = Default::default();
+        Self { flows, spare, states, cost: 0, was_small_last: false }
     }
 
     pub fn push(&mut self, flow: Flow, lane: Lane, size: usize, message: T) {
@@ -138,7 +143,8 @@ impl<T> Lanes<T> {
         if matches!(queue, Entry::Vacant(_)) {
             self.states[lane as usize].ready.push_back(flow);
         }
-        queue.or_default().push_back(Queued { lane, size, message });
+        let empty = || self.spare.pop().unwrap_or_else(|| VecDeque::with_capacity(1));
+        queue.or_insert_with(empty).push_back(Queued { lane, size, message });
     }
 
     /// Removes the messages of a flow that are in no frame yet.
@@ -165,7 +171,8 @@ impl<T> Lanes<T> {
         if std::mem::replace(&mut state.has_frame, true) {
             return None;
         }
-        let (mut messages, mut size) = (Vec::new(), 0);
+        let (mut messages, mut size) = (Vec::with_capacity(state.ready.len().min(FRAME_MESSAGES)), 0);
+        state.blocked.reserve(messages.capacity());
         while size < FRAME_BYTES
             && messages.len() < FRAME_MESSAGES
             && let Some(flow) = state.ready.pop_front()
@@ -198,9 +205,11 @@ impl<T> Lanes<T> {
         if is_frame_sent {
             state.has_frame = false;
             for flow in std::mem::take(&mut state.blocked) {
-                match self.flows.get(&flow).and_then(VecDeque::front) {
-                    Some(first) => self.states[first.lane as usize].ready.push_back(flow),
-                    None => drop(self.flows.remove(&flow)),
+                if let Some(first) = self.flows.get(&flow).and_then(VecDeque::front) {
+                    self.states[first.lane as usize].ready.push_back(flow);
+                } else {
+                    let is_kept = self.spare.len() < MAX_SPARE_QUEUES;
+                    self.spare.extend(self.flows.remove(&flow).filter(|it| is_kept && it.capacity() == 1));
                 }
             }
         }

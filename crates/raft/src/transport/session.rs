@@ -12,6 +12,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use chronik_tls::Certificate;
+use futures::FutureExt;
 use futures::stream::{FuturesUnordered, StreamExt, TryStreamExt};
 use tokio::sync::mpsc;
 use tonic::metadata::MetadataMap;
@@ -57,11 +58,36 @@ struct Load {
     is_call: bool,
 }
 
+/// A request in progress. It resolves to its response and its load.
+struct Work {
+    id: u64,
+    group: u64,
+    load: Load,
+    response: BoxFuture<Result<Body, String>>,
+}
+
+impl Work {
+    /// Work whose response is known, and still counts against the limits.
+    fn done((Envelope { id, group, body, .. }, load): (Envelope, Load)) -> Self {
+        Self { id, group, load, response: Box::pin(std::future::ready(body.ok_or_else(String::new))) }
+    }
+}
+
+impl Future for Work {
+    type Output = (Envelope, Load);
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        self.response.poll_unpin(context).map(|response| {
+            let body = Some(response.unwrap_or_else(Body::Failure));
+            (Envelope { id: self.id, group: self.group, to: 0, body, position: None }, self.load)
+        })
+    }
+}
+
 /// Requests in progress.
 #[derive(Default)]
 struct Pending {
-    /// Each future returns the response to a request, and the load of that request.
-    work: FuturesUnordered<BoxFuture<(Envelope, Load)>>,
+    work: FuturesUnordered<Work>,
     /// The responses for the next frame. They are sent before more requests are read, and take no capacity.
     ready: Vec<Envelope>,
     bytes: usize,
@@ -78,7 +104,8 @@ impl Pending {
         self.calls < MAX_CALLS && self.call_bytes < MAX_CALL_BYTES
     }
 
-    fn push(&mut self, work: BoxFuture<(Envelope, Load)>, load: Load) {
+    fn push(&mut self, work: Work) {
+        let load = work.load;
         self.bytes += load.bytes;
         if load.is_call {
             self.calls += 1;
@@ -98,9 +125,7 @@ impl Pending {
                 Some(done) = self.work.next() => finished.push(done),
             }
         };
-        for done in finished {
-            self.work.push(Box::pin(std::future::ready(done)));
-        }
+        self.work.extend(finished.into_iter().map(Work::done));
         result
     }
 
@@ -225,7 +250,7 @@ impl Session {
         } else {
             self.class == Class::Bulk || pending.has_capacity()
         };
-        let work: BoxFuture<Result<Body, String>> = match body {
+        let response: BoxFuture<Result<Body, String>> = match body {
             Body::Gossip(gossip) => {
                 parts.events.gossip(self.from, gossip);
                 return;
@@ -250,20 +275,15 @@ impl Session {
                 None => parts.groups.deliver(group, RaftNodeId::from_raw(to), other),
             },
         };
-        let mut work: BoxFuture<(Envelope, Load)> = Box::pin(async move {
-            let body = work.await.unwrap_or_else(Body::Failure);
-            (Envelope { id, group, to: 0, body: Some(body), position: None }, load)
-        });
+        let mut work = Work { id, group, load, response };
         // The first poll happens here, so that messages reach their groups in the order received. It ignores tokio's
         // cooperative budget, which could otherwise let a later message overtake.
         let mut context = Context::from_waker(Waker::noop());
         match Pin::new(&mut tokio::task::unconstrained(&mut work)).poll(&mut context) {
             // The response to a call may be large, so it is left to the size limit of frames.
-            Poll::Ready(done) if load.is_call && is_admitted => {
-                pending.push(Box::pin(std::future::ready(done)), load);
-            }
+            Poll::Ready(done) if load.is_call && is_admitted => pending.push(Work::done(done)),
             Poll::Ready((response, _)) => pending.ready.push(response),
-            Poll::Pending => pending.push(work, load),
+            Poll::Pending => pending.push(work),
         }
     }
 }
@@ -297,15 +317,16 @@ mod tests {
     async fn calls_that_wait_for_long_leave_capacity_for_raft() {
         let mut pending = Pending::default();
         let call = Load { bytes: 100, is_call: true };
+        let endless = |load| Work { id: 1, group: 0, load, response: Box::pin(std::future::pending()) };
         while pending.has_capacity_for_call() {
-            pending.push(Box::pin(std::future::pending()), call);
+            pending.push(endless(call));
         }
         assert!(pending.has_capacity(), "entries and votes still come in");
         pending.done((Envelope::default(), call));
         assert!(pending.has_capacity_for_call());
-        pending.push(Box::pin(std::future::pending()), Load { bytes: MAX_CALL_BYTES, is_call: true });
+        pending.push(endless(Load { bytes: MAX_CALL_BYTES, is_call: true }));
         assert!(!pending.has_capacity_for_call());
-        pending.push(Box::pin(std::future::pending()), Load { bytes: MAX_IN_PROGRESS_BYTES, is_call: false });
+        pending.push(endless(Load { bytes: MAX_IN_PROGRESS_BYTES, is_call: false }));
         assert!(!pending.has_capacity());
     }
 }

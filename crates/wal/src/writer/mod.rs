@@ -177,6 +177,7 @@ impl Writer {
 
     fn write(&mut self, taken: Taken) -> io::Result<()> {
         self.requested = taken.since.unwrap_or_else(|| self.shared.options.clock.now());
+        self.pieces.reserve(taken.ops.len() + taken.committed.len());
         self.ops.extend(taken.ops);
         if self.shared.fault.get().is_some() {
             return Err(io::ErrorKind::NotFound.into());
@@ -195,7 +196,7 @@ impl Writer {
         }
         for (group, id) in taken.committed.into_values() {
             let frame = id_frame(FrameType::Committed, group.id, id);
-            self.add(group, vec![frame], None, None)?;
+            self.add(group, [frame], None, None)?;
         }
         if taken.probes && self.batch.count() == 0 {
             self.probe()?;
@@ -217,7 +218,7 @@ impl Writer {
     fn add_state(&mut self, group: Arc<Group>, state: Bytes) -> io::Result<()> {
         let body = Body::One(state);
         let header = Header::with_body(FrameType::AppState, group.id, &body);
-        self.add(group, vec![(header, body)], None, None)
+        self.add(group, [(header, body)], None, None)
     }
 
     /// Spares the next start from applying entries of earlier files again, if the disk has space for that.
@@ -250,7 +251,7 @@ impl Writer {
     fn add(
         &mut self,
         group: Arc<Group>,
-        frames: Vec<(Header, Body)>,
+        frames: impl IntoIterator<Item = (Header, Body)>,
         version: Option<u64>,
         done: Option<Done>,
     ) -> io::Result<()> {

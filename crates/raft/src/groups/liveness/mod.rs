@@ -135,6 +135,12 @@ impl Liveness {
         found.filter(|l| self.is_alive(l.leader))
     }
 
+    /// The size of the ISR in the group's [leadership](Self::leadership), or 0 without one.
+    pub fn isr_size(&self, group: GroupId) -> usize {
+        let found = self.inner.claims.read().leadership(group).map(|l| (l.leader, l.isr.len()));
+        found.filter(|(leader, _)| self.is_alive(*leader)).map_or(0, |(_, size)| size)
+    }
+
     /// Whether the broker has a read replica of the group that is in sync.
     pub(crate) fn is_read_replica_in_sync(&self, group: GroupId, broker: i32) -> bool {
         self.inner.claims.read().leadership(group).is_some_and(|l| l.read_isr.contains(&broker))

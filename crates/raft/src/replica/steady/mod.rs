@@ -104,7 +104,7 @@ impl Steady {
         entries: &[Entry],
         flushed: Flushed,
     ) -> Result<(), WalError> {
-        let stored = entries.iter().map(|entry| entry_to_wal(entry.clone(), self.leader)).collect();
+        let stored = entries.iter().map(|entry| entry_to_wal(entry.clone(), self.leader));
         let flushes =
             if matches!(flushed, Flushed::Follower(_)) { &group.follower_flushes } else { &group.flushes };
         let proposed = if let Flushed::Leader(_, index) = flushed { Some(index) } else { None };

@@ -143,7 +143,8 @@ pub fn encode(frame: Frame, format: Format) -> io::Result<Vec<Bytes>> {
     let has_checksum = format == Format::Checksums && !frame.envelopes.is_empty();
     let mut head = Vec::with_capacity(start + USUAL_ENVELOPE_BYTES * frame.envelopes.len());
     head.resize(start, 0);
-    let mut buffers = vec![Bytes::new()];
+    let mut buffers = Vec::with_capacity(1 + frame.envelopes.len());
+    buffers.push(Bytes::new());
     for mut envelope in frame.envelopes {
         let first = buffers.len();
         for_each_payload(&mut envelope, |payload, has_own_checksum| {
