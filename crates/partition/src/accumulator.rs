@@ -7,7 +7,8 @@
 //! up are then dropped (the producer has received an error that leaves the outcome open), and new batches
 //! that still exceed the limit are rejected.
 //!
-//! Must never: reorder the batches of a producer, or leave one queued without a task that takes it.
+//! Must never: reorder the batches of a producer, or leave one queued without a task that takes it once its
+//! [`Handover`] has ended.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use bytes::Bytes;
 use chronik_util::invariant;
 use chronik_util::retry::Backoff;
 use parking_lot::Mutex;
+use smallvec::SmallVec;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
 
@@ -149,6 +151,70 @@ struct Inner {
     running: bool,
 }
 
+/// The batches of one request. They are queued at once, but their proposers are woken together when this is
+/// dropped. A proposer on another thread would otherwise begin a tick with the first batch alone.
+#[derive(Default)]
+pub struct Handover(SmallVec<[Arrival; 1]>);
+
+/// An item that is queued, and whose proposer has not been woken for it.
+struct Arrival {
+    partition: Arc<LivePartition>,
+    bytes: usize,
+    urgency: Urgency,
+}
+
+impl Handover {
+    /// Like [`LivePartition::append_registered`].
+    pub fn append(
+        &mut self,
+        partition: Arc<LivePartition>,
+        batch: NewBatch,
+        registered: Option<i64>,
+        urgency: Urgency,
+    ) -> Appending {
+        self.add(partition, Item::Batch(batch, registered), urgency)
+    }
+
+    fn add(&mut self, partition: Arc<LivePartition>, item: Item, urgency: Urgency) -> Appending {
+        let ((responder, receiver), bytes) = (oneshot::channel(), item.bytes());
+        if partition.push(Queued { item, responder }) {
+            self.0.push(Arrival { partition, bytes, urgency });
+        }
+        receiver
+    }
+}
+
+impl Drop for Handover {
+    fn drop(&mut self) {
+        if let [only] = &self.0[..] {
+            return only.wake_proposer();
+        }
+        let mut by_runtime = SmallVec::<[(Handle, Vec<Arrival>); 1]>::new();
+        for arrival in self.0.drain(..) {
+            let runtime = arrival.partition.runtime();
+            match by_runtime.iter_mut().find(|(known, _)| known.id() == runtime.id()) {
+                Some((_, arrivals)) => arrivals.push(arrival),
+                None => by_runtime.push((runtime, vec![arrival])),
+            }
+        }
+        for (runtime, arrivals) in by_runtime {
+            runtime.spawn(async move { arrivals.iter().for_each(Arrival::wake_proposer) });
+        }
+    }
+}
+
+impl Arrival {
+    fn wake_proposer(&self) {
+        let Self { partition, bytes, urgency } = self;
+        partition.node.tick.note_arrival(*bytes, *urgency);
+        if std::mem::replace(&mut partition.queue.inner.lock().running, true) {
+            partition.queue.arrived.notify_one();
+        } else {
+            partition.runtime().spawn(proposer::run(partition.clone()));
+        }
+    }
+}
+
 impl LivePartition {
     /// Queues a batch. The receiver gets the result once the batch is committed and applied, or has failed.
     /// Batches keep the order of the calls.
@@ -156,48 +222,36 @@ impl LivePartition {
         self.append_registered(batch, None)
     }
 
-    /// Like [`append`](Self::append), for a producer that sends further batches without waiting for this one. The
-    /// batch may wait some milliseconds for them.
-    pub fn append_pipelined(self: &Arc<Self>, batch: NewBatch) -> Appending {
-        self.enqueue_with(Item::Batch(batch, None), Urgency::Pipelined)
-    }
-
     pub(super) fn enqueue(self: &Arc<Self>, item: Item) -> Appending {
-        self.enqueue_with(item, Urgency::Urgent)
+        Handover::default().add(self.clone(), item, Urgency::Urgent)
     }
 
-    fn enqueue_with(self: &Arc<Self>, item: Item, urgency: Urgency) -> Appending {
-        let (responder, receiver) = oneshot::channel();
-        let size = item.bytes();
-        let start = {
-            let mut inner = self.queue.inner.lock();
-            // Checked under the lock, so that every batch that is queued before the leader steps down is
-            // rejected by `reject_queued`.
-            let leads =
-                |group: &Arc<Group>| group.leads().is_some() && !self.unsettled.load(Ordering::Acquire);
-            if self.group.load().as_ref().is_some_and(|group| !leads(group)) {
-                reply(responder, Err(AppendError::NotLeader));
-                return receiver;
-            }
-            if self.node.queued.load(Ordering::Relaxed) + size > MAX_QUEUED {
-                self.drop_abandoned(&mut inner);
-                if self.node.queued.load(Ordering::Relaxed) + size > MAX_QUEUED {
-                    reply(responder, Err(AppendError::Overloaded));
-                    return receiver;
-                }
-            }
-            self.node.queued.fetch_add(size, Ordering::Relaxed);
-            inner.waiting.push_back(Queued { item, responder });
-            !std::mem::replace(&mut inner.running, true)
-        };
-        self.node.tick.note_arrival(size, urgency);
-        if start {
-            let runtime = self.group().map_or_else(Handle::current, |group| group.runtime().clone());
-            runtime.spawn(proposer::run(self.clone()));
-        } else {
-            self.queue.arrived.notify_one();
+    /// Queues the item, or rejects it and returns false.
+    fn push(&self, queued: Queued) -> bool {
+        let size = queued.item.bytes();
+        let mut inner = self.queue.inner.lock();
+        // Checked under the lock, so that every batch that is queued before the leader steps down is
+        // rejected by `reject_queued`.
+        let leads = |group: &Arc<Group>| group.leads().is_some() && !self.unsettled.load(Ordering::Acquire);
+        if self.group.load().as_ref().is_some_and(|group| !leads(group)) {
+            reply(queued.responder, Err(AppendError::NotLeader));
+            return false;
         }
-        receiver
+        if self.node.queued.load(Ordering::Relaxed) + size > MAX_QUEUED {
+            self.drop_abandoned(&mut inner);
+            if self.node.queued.load(Ordering::Relaxed) + size > MAX_QUEUED {
+                reply(queued.responder, Err(AppendError::Overloaded));
+                return false;
+            }
+        }
+        self.node.queued.fetch_add(size, Ordering::Relaxed);
+        inner.waiting.push_back(queued);
+        true
+    }
+
+    /// The runtime of the proposer.
+    fn runtime(&self) -> Handle {
+        self.group.load().as_ref().map_or_else(Handle::current, |group| group.runtime().clone())
     }
 
     fn drop_abandoned(&self, inner: &mut Inner) {
@@ -237,10 +291,10 @@ impl LivePartition {
     }
 
     /// Takes the next batches that fit into one entry.
-    pub(super) fn take_queued(&self) -> Vec<Queued> {
+    pub(super) fn take_queued(&self) -> SmallVec<[Queued; 1]> {
         let mut inner = self.queue.inner.lock();
         let mut bytes = 0;
-        let mut taken = Vec::new();
+        let mut taken = SmallVec::new();
         while let Some(next) = inner.waiting.front() {
             let size = next.item.bytes();
             if !taken.is_empty() && bytes + size > ENTRY_BYTES {
@@ -266,6 +320,9 @@ impl LivePartition {
     /// Waits until this node leads the partition and is ready to serve. Returns the group and the term.
     pub(super) async fn ready(&self) -> Result<(Arc<Group>, u64), AppendError> {
         let group = self.group().ok_or(AppendError::NotLeader)?;
+        if let Some(term) = self.ready_term() {
+            return Ok((group, term));
+        }
         let wait = async {
             loop {
                 let applied = self.applied.notified();
@@ -279,7 +336,8 @@ impl LivePartition {
                 tokio::select! { () = applied => {}, () = group.steps_down(term) => {} }
             }
         };
-        tokio::time::timeout(READY_WITHIN, wait).await.unwrap_or(Err(AppendError::NotLeader))
+        // Boxed to keep the proposer's task small.
+        Box::pin(tokio::time::timeout(READY_WITHIN, wait)).await.unwrap_or(Err(AppendError::NotLeader))
     }
 }
 

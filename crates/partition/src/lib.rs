@@ -57,10 +57,11 @@ use uuid::Uuid;
 use chronik_log::{PartitionState, Position};
 use chronik_raft::{Group, GroupId};
 
-pub use accumulator::{AppendError, AppendedAt, Appending, NewBatch};
+pub use accumulator::{AppendError, AppendedAt, Appending, Handover, NewBatch};
 pub use cleaning::{CleanRange, Cleanable, CleanedLog, CleaningLimits};
 pub use deletion::{DeleteError, Expiring};
 pub use expiry::Expired;
+pub use linger::Urgency;
 pub use machine::PartitionMachine;
 pub use offsets::TimestampOffset;
 pub use prefix::PrefixError;

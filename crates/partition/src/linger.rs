@@ -20,10 +20,10 @@ const SUSPENSION: Duration = Duration::from_secs(1);
 
 /// Whether the sender of an item waits for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Urgency {
+pub enum Urgency {
     /// It may be waiting.
     Urgent,
-    /// It sends further items meanwhile.
+    /// It sends further items meanwhile. The item may wait some milliseconds for them.
     Pipelined,
 }
 

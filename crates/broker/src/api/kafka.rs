@@ -5,7 +5,6 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use chronik_acl::{Authorizer, Binding, Filter, Operation, ResourceType, Who};
 use chronik_quota::{Meters, QuotaChange, Quotas};
 use chronik_util::{concurrently, concurrently_by};
@@ -26,8 +25,8 @@ use chronik_history::Subject;
 use chronik_kafka::backend::{
     AlterConfig, Backend, BrokerInfo, Client, ClusterInfo, ConfigChange, ConfigEntry, ConfigResource,
     Coordinated, CreatedTopic, DeletedTopic, EpochEnd, Failure, FoundOffset, GroupApi, Identity, LogDir,
-    MorePartitions, NewTopic, OffsetQuery, ProduceOptions, ProduceOutcome, ProducerIdentity, Quorum,
-    ReadOutcome, ReadRequest, Reassign, Reassignment, Settings, TopicInfo, TopicRef, WatchPoint,
+    MorePartitions, NewTopic, OffsetQuery, ProduceBatch, ProduceOptions, ProduceOutcome, ProducerIdentity,
+    Quorum, ReadOutcome, ReadRequest, Reassign, Reassignment, Settings, TopicInfo, TopicRef, WatchPoint,
 };
 use chronik_kafka::telemetry::Subscriptions;
 use chronik_kafka::{AuditCounter, Clients};
@@ -184,12 +183,10 @@ impl Backend for Node {
     fn produce(
         &self,
         conn: &Arc<Pipeline>,
-        topic: Arc<TopicInfo>,
-        partition: i32,
-        records: Bytes,
+        batches: Vec<ProduceBatch>,
         options: ProduceOptions,
-    ) -> impl Future<Output = ProduceOutcome> + Send + 'static {
-        self.records.produce(conn, &topic, partition, records, options)
+    ) -> impl Future<Output = Vec<ProduceOutcome>> + Send + 'static {
+        self.records.produce(conn, batches, options)
     }
 
     fn read(

@@ -1,5 +1,5 @@
-//! Produce: passes each partition's record batches to the node, in the order of the requests, as slices of
-//! the frame that they came in.
+//! Produce: passes the record batches of a request to the node together, in the order of the requests, as
+//! slices of the frame that they came in.
 //!
 //! The log checks the batches that it stores. This handler rejects only what depends on the protocol: unknown
 //! and internal topics, unknown acks, and formats or compression that the request's version does not have.
@@ -9,10 +9,7 @@ use std::{sync::Arc, time::Duration};
 use bytes::Bytes;
 use chronik_acl::{Operation, ResourceType};
 use chronik_vitals::{Activity, CommitWait};
-use futures::{
-    FutureExt,
-    future::{Either, join_all, ready},
-};
+use futures::FutureExt;
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -28,7 +25,10 @@ use uuid::Uuid;
 
 use super::{
     super::{
-        backend::{Backend, ClusterInfo, Failure, InTransaction, ProduceOptions, ProduceOutcome, TopicInfo},
+        backend::{
+            Backend, ClusterInfo, Failure, InTransaction, ProduceBatch, ProduceOptions, ProduceOutcome,
+            TopicInfo,
+        },
         clients::UsageRecorder,
         record_bytes::RecordApi,
         request::Envelope,
@@ -73,6 +73,7 @@ pub(super) fn start<B: Backend>(
     let transaction =
         transactional_id.map(|id| Arc::new(InTransaction { id: id.as_str().into(), is_version_2 }));
     let options = ProduceOptions { acks, timeout: write_timeout(timeout_ms), transaction };
+    let mut batches = Vec::with_capacity(topic_data.iter().map(|topic| topic.partition_data.len()).sum());
     let topics: Vec<_> = topic_data
         .into_iter()
         .map(|TopicProduceData { name, topic_id, partition_data, .. }| {
@@ -87,37 +88,39 @@ pub(super) fn start<B: Backend>(
                 let bytes = partition_data.iter().filter_map(|it| it.records.as_ref()).map(Bytes::len).sum();
                 session.stats.count_records(topic.id, RecordApi::Produce, bytes);
             }
-            let partitions =
-                partition_data.into_iter().map(|PartitionProduceData { index, records, .. }| {
-                    let size = records.as_deref().map(BatchSize::of).unwrap_or_default();
-                    let checked = topic
-                        .clone()
-                        .and_then(|topic| Ok((topic, check_records(envelope.version, records)?)));
-                    let outcome = match checked {
-                        Ok((topic, records)) => Either::Left(session.node.produce(
-                            &session.conn,
-                            topic,
-                            index,
-                            records,
-                            options.clone(),
-                        )),
-                        Err(failure) => {
-                            Either::Right(ready(ProduceOutcome { result: Err(failure), leader: None }))
-                        }
-                    };
-                    outcome.map(move |outcome| PartitionOutcome { index, size, outcome })
+            let check = |PartitionProduceData { index, records, .. }| {
+                let size = records.as_deref().map(BatchSize::of).unwrap_or_default();
+                let batch = topic.clone().and_then(|topic| {
+                    Ok(ProduceBatch {
+                        topic,
+                        partition: index,
+                        records: check_records(envelope.version, records)?,
+                    })
                 });
-            join_all(partitions).map(move |partitions| {
-                write.finish(partitions.iter().map(|it| &it.outcome));
-                TopicOutcome { name, topic_id, found: topic.ok(), partitions }
-            })
+                (index, size, batch.map(|batch| batches.push(batch)).err())
+            };
+            let partitions: Vec<_> = partition_data.into_iter().map(check).collect();
+            (name, topic_id, topic.ok(), write, partitions)
         })
         .collect();
+    let outcomes = session.node.produce(&session.conn, batches, options);
 
     let (node, listener) = (Arc::clone(&session.node), Arc::clone(&session.listener));
     let stats = Arc::clone(&session.stats);
     async move {
-        let topics = join_all(topics).await;
+        let mut outcomes = outcomes.await.into_iter();
+        let failing = |failure| ProduceOutcome { result: Err(failure), leader: None };
+        let mut complete = |(index, size, rejection): (_, _, Option<Failure>)| {
+            let outcome = rejection.map(failing).or_else(|| outcomes.next());
+            let outcome = outcome.unwrap_or_else(|| failing(ResponseError::UnknownServerError.into()));
+            PartitionOutcome { index, size, outcome }
+        };
+        let topics = topics.into_iter().map(|(name, topic_id, found, write, partitions)| {
+            let partitions: Vec<_> = partitions.into_iter().map(&mut complete).collect();
+            write.finish(partitions.iter().map(|it| &it.outcome));
+            TopicOutcome { name, topic_id, found, partitions }
+        });
+        let topics: Vec<_> = topics.collect();
         count_outcomes(&mut stats.activity(), &topics, arrived.elapsed());
         if acks == 0 {
             let failed =

@@ -27,7 +27,6 @@ mod view;
 
 use std::{collections::BTreeSet, fmt::Debug, ops::Range, sync::Arc, time::Duration};
 
-use bytes::Bytes;
 use chronik_acl::{Authorizer, Binding, Filter};
 use chronik_quota::{Meters, QuotaChange, Quotas};
 use kafka_protocol::{
@@ -51,8 +50,8 @@ pub use log_dir::{HeldReplica, LogDir};
 pub use quorum::{Quorum, QuorumMember};
 pub use reassignment::{Reassign, Reassignment};
 pub use records::{
-    Appended, EpochEnd, FoundOffset, LeaderHint, OffsetQuery, OffsetSpec, ProduceOptions, ProduceOutcome,
-    ProducerIdentity, ReadOutcome, ReadRequest, Watch, WatchPoint,
+    Appended, EpochEnd, FoundOffset, LeaderHint, OffsetQuery, OffsetSpec, ProduceBatch, ProduceOptions,
+    ProduceOutcome, ProducerIdentity, ReadOutcome, ReadRequest, Watch, WatchPoint,
 };
 pub use share::{
     AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, Confirmation, ShareApi,
@@ -170,15 +169,13 @@ pub trait Backend:
         names: Vec<String>,
     ) -> impl Future<Output = Vec<Result<(), ResponseError>>> + Send + 'static;
 
-    /// Appends record batches to one partition.
+    /// Appends the batches of one Produce request. Resolves to one outcome for each, in order.
     fn produce(
         &self,
         conn: &Arc<Self::Connection>,
-        topic: Arc<TopicInfo>,
-        partition: i32,
-        records: Bytes,
+        batches: Vec<ProduceBatch>,
         options: ProduceOptions,
-    ) -> impl Future<Output = ProduceOutcome> + Send + 'static;
+    ) -> impl Future<Output = Vec<ProduceOutcome>> + Send + 'static;
 
     /// The id of this broker.
     fn broker_id(&self) -> i32;

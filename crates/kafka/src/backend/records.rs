@@ -8,7 +8,7 @@ use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::{Failure, InTransaction};
+use super::{Failure, InTransaction, TopicInfo};
 
 /// The leader of a partition, for a client that contacted the wrong broker (KIP-951).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,6 +17,17 @@ pub struct LeaderHint {
     pub leader: i32,
     /// Leader epoch.
     pub leader_epoch: i32,
+}
+
+/// The records of a Produce request for one partition.
+#[derive(Debug, Clone)]
+pub struct ProduceBatch {
+    /// The partition's topic.
+    pub topic: Arc<TopicInfo>,
+    /// The partition's number.
+    pub partition: i32,
+    /// A slice of the request's frame.
+    pub records: Bytes,
 }
 
 /// The options of a Produce request that apply to all its partitions.

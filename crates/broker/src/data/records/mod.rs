@@ -2,6 +2,7 @@
 //!
 //! - [`produce`]: appending, with [`forwarding`] to the leader; [`fetch`]: reading and looking up;
 //! - [`deletion`]: deleting; [`undeletion`]: taking that back;
+//! - [`submission`]: queueing the batches of a request together;
 //! - [`preparing`]: batches that are compressed again, or looked into, before they are appended;
 //! - [`pipeline`]: the recent answers to the produce requests of a connection;
 //! - [`disk_pressure`]: rejecting records while disks are nearly full;
@@ -15,6 +16,7 @@ pub(crate) mod overlap;
 mod pipeline;
 mod preparing;
 mod produce;
+mod submission;
 mod undeletion;
 mod waiting;
 

@@ -8,89 +8,53 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
-use futures::future::{BoxFuture, Either, OptionFuture};
+use futures::future::{BoxFuture, OptionFuture, join_all};
 use kafka_protocol::error::ResponseError;
+use uuid::Uuid;
 
 use super::forwarding::{ForwardedBatch, ForwardedOutcome};
-use super::preparing::Prepared;
+use super::submission::{Submission, Submitted};
 use super::{Pipeline, Records};
 use crate::base::errors::{call_failure, from_code};
 use crate::data::transaction_registrar::Writer;
 use chronik_cluster::now_ms;
 use chronik_common::clock::system_ms;
-use chronik_kafka::backend::{Appended, Failure, InTransaction, ProduceOptions, ProduceOutcome, TopicInfo};
-use chronik_log::{BatchHeader, Codec, Compression, Limits, Rules, prepare_if_cheap};
+use chronik_kafka::backend::{
+    Appended, Failure, InTransaction, ProduceBatch, ProduceOptions, ProduceOutcome,
+};
+use chronik_log::{BatchHeader, Codec, Compression, Limits, Rules, Sequenced};
 use chronik_metadata::{Topic, incoming, max_message_bytes, min_insync_replicas};
-use chronik_partition::{AppendError, AppendedAt, Appending, LivePartition, NewBatch};
+use chronik_partition::{AppendError, LivePartition};
 use chronik_raft::GroupId;
 use chronik_vitals::CommitWait;
 
 /// What a producer asks to append.
-struct Offered {
-    records: Bytes,
-    acks: i16,
-    /// See [`NewBatch`].
-    insists: bool,
+pub(super) struct Offered {
+    pub(super) records: Bytes,
+    pub(super) acks: i16,
+    /// See [`chronik_partition::NewBatch`].
+    pub(super) insists: bool,
     /// The producer, if the batch is transactional.
-    writer: Option<Writer>,
-    /// The connection that sent the batch, if a client sent it to this node.
-    conn: Option<Arc<Pipeline>>,
+    pub(super) writer: Option<Writer>,
 }
 
-/// A batch that is to be appended here.
-struct Arrival {
-    partition: Arc<LivePartition>,
-    records: Bytes,
-    /// What its topic asks for.
-    rules: Rules,
-    /// See [`NewBatch`].
-    insists: bool,
-    /// The producer, if the batch is transactional.
-    writer: Option<Writer>,
-    /// The connection that sent the batch, if a client sent it to this node.
-    conn: Option<Arc<Pipeline>>,
+/// A batch of a client's request, on its way to the leader's log.
+struct Routed {
+    group: GroupId,
+    sequenced: Option<Sequenced>,
+    route: Route,
 }
 
-/// Queues a batch at its partition.
-fn append(
-    partition: &Arc<LivePartition>,
-    batch: Prepared,
-    insists: bool,
-    registered: Option<i64>,
-    is_pipelined: bool,
-) -> Result<Appending, Failure> {
-    let (bytes, summary) = batch.map_err(|e| {
-        let error = ResponseError::try_from_code(e.kafka_code()).unwrap_or(ResponseError::CorruptMessage);
-        Failure { records: e.records(), ..failed(error, e.to_string()) }
-    })?;
-    let batch = NewBatch { bytes, summary, only_in_term: None, insists };
-    Ok(if is_pipelined {
-        partition.append_pipelined(batch)
-    } else {
-        partition.append_registered(batch, registered)
-    })
+enum Route {
+    Here(Submitted),
+    /// It is forwarded, or its client is redirected.
+    Elsewhere(BoxFuture<'static, ProduceOutcome>),
 }
 
-/// Waits until a queued batch is committed.
-async fn wait_for_commit(queued: Result<Appending, Failure>) -> Result<AppendedAt, Failure> {
-    queued?.await.unwrap_or(Err(AppendError::NotLeader)).map_err(append_failure)
-}
-
-/// Confirms a rejection that the producer does not retry, and that a later leader might not repeat. `leader` is
-/// the term and the replica that the batch arrived at.
-async fn confirm_rejection(leader: Option<(u64, Arc<LivePartition>)>, rejection: Failure) -> Failure {
-    let depends_on_state = matches!(
-        rejection.error,
-        ResponseError::OutOfOrderSequenceNumber
-            | ResponseError::InvalidProducerEpoch
-            | ResponseError::InvalidTxnState
-            | ResponseError::PolicyViolation
-    );
-    match leader {
-        _ if !depends_on_state => rejection,
-        Some((term, partition)) if partition.confirm_leadership().await == Some(term) => rejection,
-        _ => append_failure(AppendError::NotLeader),
-    }
+/// The state of a batch in the response.
+enum Slot {
+    Pending(GroupId),
+    Done(ProduceOutcome),
 }
 
 fn failed(error: ResponseError, message: impl Into<String>) -> Failure {
@@ -102,41 +66,77 @@ impl Records {
     pub(crate) fn produce(
         self: &Arc<Self>,
         conn: &Arc<Pipeline>,
-        topic: &Arc<TopicInfo>,
-        partition: i32,
-        records: Bytes,
-        ProduceOptions { acks, timeout, transaction }: ProduceOptions,
-    ) -> BoxFuture<'static, ProduceOutcome> {
-        let Some(group) = self.context.group_of(&topic.id, partition) else {
-            let error = ResponseError::UnknownTopicOrPartition;
-            let e = failed(error, format!("{}-{partition} does not exist", topic.name));
-            return std::future::ready(ProduceOutcome { result: Err(e), leader: None }).boxed();
+        batches: Vec<ProduceBatch>,
+        options: ProduceOptions,
+    ) -> BoxFuture<'static, Vec<ProduceOutcome>> {
+        let mut submission = Submission::new(self, Some(conn));
+        let start = |batch| match self.route(conn, &mut submission, batch, &options) {
+            Ok(routed) => (Slot::Pending(routed.group), Some(routed)),
+            Err(e) => (Slot::Done(ProduceOutcome { result: Err(e), leader: None }), None),
         };
-        let header = BatchHeader::parse(&records).ok();
-        let writer = match writer_of(header, transaction.as_deref()) {
-            Ok(writer) => writer,
-            Err(e) => return std::future::ready(ProduceOutcome { result: Err(e), leader: None }).boxed(),
-        };
-        let sequenced = header.and_then(|header| header.sequenced());
-        let insists = sequenced.is_some_and(|batch| conn.arrives(group, &batch));
-        let offered = Offered { records, acks, insists, writer, conn: Some(conn.clone()) };
-        let outcome = self.append_anywhere(conn, group, offered, timeout);
-        let (records, conn) = (self.clone(), conn.clone());
+        let (mut slots, routed): (Vec<_>, Vec<_>) = batches.into_iter().map(start).unzip();
+        submission.finish();
+        let (records, conn, timeout) = (self.clone(), conn.clone(), options.timeout);
         async move {
-            let outcome = conn.overlap.track(outcome).await;
-            match sequenced.filter(|_| is_out_of_order(&outcome)) {
-                Some(batch) if conn.reports_out_of_order(group, batch) => outcome,
-                Some(_) => records.send_again(group),
-                None => {
+            let filling = slots.iter_mut().zip(routed).map(|(slot, routed)| {
+                OptionFuture::from(routed.map(|routed| records.complete(&conn, routed, slot)))
+            });
+            drop(tokio::time::timeout(timeout, conn.overlap.track(join_all(filling))).await);
+            let outcome = |slot| match slot {
+                Slot::Done(outcome) => outcome,
+                Slot::Pending(group) => {
                     conn.moves_on(group);
-                    outcome
+                    ProduceOutcome { result: Err(timed_out(timeout)), leader: None }
                 }
-            }
+            };
+            slots.into_iter().map(outcome).collect()
         }
         .boxed()
     }
 
-    fn append_anywhere(
+    fn route(
+        &self,
+        conn: &Pipeline,
+        submission: &mut Submission<'_>,
+        ProduceBatch { topic, partition, records }: ProduceBatch,
+        options: &ProduceOptions,
+    ) -> Result<Routed, Failure> {
+        let group = self.context.group_of(&topic.id, partition).ok_or_else(|| {
+            failed(
+                ResponseError::UnknownTopicOrPartition,
+                format!("{}-{partition} does not exist", topic.name),
+            )
+        })?;
+        let header = BatchHeader::parse(&records).ok();
+        let writer = writer_of(header, options.transaction.as_deref())?;
+        let sequenced = header.and_then(|header| header.sequenced());
+        let insists = sequenced.is_some_and(|batch| conn.arrives(group, &batch));
+        let offered = Offered { records, acks: options.acks, insists, writer };
+        let route = if self.context.leads(group) {
+            Route::Here(submission.add(group, offered))
+        } else {
+            Route::Elsewhere(self.forward_or_redirect(conn, group, offered, options.timeout))
+        };
+        Ok(Routed { group, sequenced, route })
+    }
+
+    /// Waits for the outcome of a batch, notes it for the connection, and puts it into `slot`.
+    async fn complete(&self, conn: &Pipeline, routed: Routed, slot: &mut Slot) {
+        let outcome = match routed.route {
+            Route::Here(submitted) => ProduceOutcome { result: submitted.result().await, leader: None },
+            Route::Elsewhere(outcome) => outcome.await,
+        };
+        *slot = Slot::Done(match routed.sequenced.filter(|_| is_out_of_order(&outcome)) {
+            Some(batch) if conn.reports_out_of_order(routed.group, batch) => outcome,
+            Some(_) => self.send_again(routed.group),
+            None => {
+                conn.moves_on(routed.group);
+                outcome
+            }
+        });
+    }
+
+    fn forward_or_redirect(
         &self,
         conn: &Pipeline,
         group: GroupId,
@@ -144,9 +144,6 @@ impl Records {
         timeout: Duration,
     ) -> BoxFuture<'static, ProduceOutcome> {
         let outcome = |result, leader| ProduceOutcome { result, leader };
-        if self.context.leads(group) {
-            return self.append_here(group, offered, timeout).map(move |r| outcome(r, None)).boxed();
-        }
         let hint = self.hint(group);
         match &hint {
             Some(leader) if self.reaches(leader.leader) && conn.may_forward(group) => {
@@ -187,78 +184,15 @@ impl Records {
         offered: Offered,
         timeout: Duration,
     ) -> BoxFuture<'static, Result<Appended, Failure>> {
-        let leader = self.context.partitions.get(group).and_then(|led| Some((led.group()?.leads()?, led)));
-        let arrival = match self.admit(group, offered) {
-            Ok(arrival) => arrival,
-            Err(rejected) => return confirm_rejection(leader, rejected).map(Err).boxed(),
-        };
-        let stamp = arrival.rules.stamp;
-        let appended = self.append_prepared(group, arrival);
-        let waiting = self.waiting.add(tokio::time::Instant::now());
+        let mut submission = Submission::new(self, None);
+        let submitted = submission.add(group, offered);
+        submission.finish();
         async move {
-            let appended = tokio::time::timeout(timeout, appended).await;
-            drop(waiting);
-            match appended {
-                Ok(Err(rejected)) => Err(confirm_rejection(leader, rejected).await),
-                Ok(Ok(at)) => Ok(Appended {
-                    base_offset: at.base_offset,
-                    log_append_time: stamp.map_or(-1, |now| at.original_timestamp.unwrap_or(now)),
-                    log_start_offset: at.log_start_offset,
-                    wait: CommitWait { flush: at.commit_time.flush, follower: at.commit_time.follower },
-                }),
-                Err(_) => Err(failed(
-                    ResponseError::RequestTimedOut,
-                    format!(
-                        "not on the disks of a quorum within {} ms; it may still be committed",
-                        timeout.as_millis()
-                    ),
-                )),
-            }
+            tokio::time::timeout(timeout, submitted.result())
+                .await
+                .unwrap_or_else(|_| Err(timed_out(timeout)))
         }
         .boxed()
-    }
-
-    /// Makes of the batch what its topic asks for, and appends it.
-    fn append_prepared(
-        &self,
-        group: GroupId,
-        arrival: Arrival,
-    ) -> impl Future<Output = Result<AppendedAt, Failure>> + Send + 'static {
-        let Arrival { partition, records, rules, insists, writer, conn } = arrival;
-        let source = (group, BatchHeader::parse(&records).map_or(-1, |header| header.producer_id));
-        // The commit of a transaction waits for its batches.
-        let is_pipelined = writer.is_none()
-            && conn.as_ref().is_some_and(|conn| conn.overlap.arrive(tokio::time::Instant::now()));
-        let newcomer = writer.filter(|writer| {
-            self.registrar.is_in_doubt(group, writer.producer.id)
-                || !partition.is_in_transaction(writer.producer)
-        });
-        let ready = match prepare_if_cheap(&records, &rules) {
-            Some(batch) if newcomer.is_none() && !self.preparing.is_busy(source) => {
-                return Either::Left(wait_for_commit(append(&partition, batch, insists, None, is_pipelined)));
-            }
-            ready => ready,
-        };
-        let Some(mut turn) = self.preparing.queue(source, records.len()) else {
-            return Either::Left(wait_for_commit(Err(append_failure(AppendError::Overloaded))));
-        };
-        let registering = newcomer.map(|writer| self.registrar.register(writer, group));
-        // A task of its own: the batch has its place in the partition, also if the producer does not wait for an answer.
-        let queued = tokio::spawn(async move {
-            let prepared = match ready {
-                None => turn.prepare(conn.as_deref(), records, rules).await,
-                ready => ready,
-            };
-            turn.wait().await;
-            let registered = OptionFuture::from(registering).await.transpose().map_err(not_registered)?;
-            let lost = || failed(ResponseError::UnknownServerError, "the batch could not be prepared");
-            prepared
-                .ok_or_else(lost)
-                .and_then(|batch| append(&partition, batch, insists, registered, is_pipelined))
-        });
-        Either::Right(queued.then(|queued| {
-            wait_for_commit(queued.unwrap_or_else(|_| Err(append_failure(AppendError::NotLeader))))
-        }))
     }
 
     /// Appends records that the brokers write to one of their own topics, here or at its leader.
@@ -268,7 +202,7 @@ impl Records {
         records: Bytes,
         timeout: Duration,
     ) -> Result<Appended, Failure> {
-        let offered = Offered { records, acks: 1, insists: false, writer: None, conn: None };
+        let offered = Offered { records, acks: 1, insists: false, writer: None };
         self.append_at_leader(group, offered, timeout).await
     }
 
@@ -280,7 +214,7 @@ impl Records {
         records: Bytes,
         timeout: Duration,
     ) -> Result<Appended, Failure> {
-        let offered = Offered { records, acks: -1, insists: true, writer: None, conn: None };
+        let offered = Offered { records, acks: -1, insists: true, writer: None };
         self.append_at_leader(group, offered, timeout).await
     }
 
@@ -299,9 +233,14 @@ impl Records {
         }
     }
 
-    /// Makes all checks that can reject a batch whatever is in it, and finds out what its topic asks for.
-    fn admit(&self, group: GroupId, offered: Offered) -> Result<Arrival, Failure> {
-        let Offered { records, acks, insists, writer, conn } = offered;
+    /// Makes all checks that can reject a batch whatever is in it. Returns its partition and its topic's rules, which
+    /// `last_rules` holds for the next batch of the request.
+    pub(super) fn admit(
+        &self,
+        group: GroupId,
+        acks: i16,
+        last_rules: &mut Option<(Uuid, Rules)>,
+    ) -> Result<(Arc<LivePartition>, Rules), Failure> {
         let image = self.context.metadata.image();
         let found = image.partition_of_group(group).and_then(|p| image.topic_by_id(&p.topic));
         let topic =
@@ -336,7 +275,7 @@ impl Records {
         if acks == -1 {
             let assigned = assigned.ok_or_else(|| append_failure(AppendError::NotLeader))?;
             let wanted = min_insync_replicas(topic, assigned, &self.context.topic_defaults());
-            let isr = self.context.leadership(group).map_or(0, |l| l.isr.len());
+            let isr = self.context.liveness.isr_size(group);
             if (isr as i32) < wanted {
                 return Err(failed(
                     ResponseError::NotEnoughReplicas,
@@ -346,7 +285,8 @@ impl Records {
                 ));
             }
         }
-        Ok(Arrival { partition, records, rules: self.rules(topic), insists, writer, conn })
+        last_rules.take_if(|(id, _)| *id != topic.id);
+        Ok((partition, last_rules.get_or_insert_with(|| (topic.id, self.rules(topic))).1.clone()))
     }
 
     /// What the topic asks of a batch that arrives now.
@@ -379,7 +319,7 @@ impl Records {
         offered: Offered,
         timeout: Duration,
     ) -> impl Future<Output = Result<Appended, Failure>> + Send + 'static {
-        let Offered { records, acks, insists, writer, .. } = offered;
+        let Offered { records, acks, insists, writer } = offered;
         let timeout_ms = timeout.as_millis() as u64;
         *self.forwarded_bytes.lock().entry((group, leader)).or_default() += records.len() as u64;
         let batch = ForwardedBatch { group, acks, timeout_ms, insists, writer, records };
@@ -408,7 +348,7 @@ impl Records {
     ) -> BoxFuture<'static, Result<ForwardedOutcome, String>> {
         let ForwardedBatch { group, acks, timeout_ms, insists, writer, records } = batch;
         let result = if self.context.leads(group) {
-            let offered = Offered { records, acks, insists, writer, conn: None };
+            let offered = Offered { records, acks, insists, writer };
             self.append_here(group, offered, Duration::from_millis(timeout_ms))
         } else {
             std::future::ready(Err(append_failure(AppendError::NotLeader))).boxed()
@@ -443,24 +383,17 @@ fn writer_of(
     }
 }
 
-fn not_registered(error: ResponseError) -> Failure {
-    match error {
-        // As in Kafka: every producer knows that it may send the batch again after this one.
-        ResponseError::CoordinatorNotAvailable => failed(
-            ResponseError::NotEnoughReplicas,
-            "the transaction coordinator is not available: nothing was appended",
-        ),
-        other => {
-            failed(other, "the coordinator has no such transaction for this partition: nothing was appended")
-        }
-    }
+fn timed_out(timeout: Duration) -> Failure {
+    let what =
+        format!("not on the disks of a quorum within {} ms; it may still be committed", timeout.as_millis());
+    failed(ResponseError::RequestTimedOut, what)
 }
 
 fn is_out_of_order(outcome: &ProduceOutcome) -> bool {
     matches!(&outcome.result, Err(Failure { error: ResponseError::OutOfOrderSequenceNumber, .. }))
 }
 
-fn append_failure(e: AppendError) -> Failure {
+pub(super) fn append_failure(e: AppendError) -> Failure {
     let error = match e {
         AppendError::NotLeader => ResponseError::NotLeaderOrFollower,
         AppendError::Overloaded | AppendError::TooManyProducers => ResponseError::RequestTimedOut,

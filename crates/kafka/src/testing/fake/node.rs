@@ -7,7 +7,6 @@ use std::{
     time::Duration,
 };
 
-use bytes::Bytes;
 use chronik_acl::{Authorizer, Binding, Filter};
 use chronik_quota::{QuotaChange, Quotas};
 use futures::future::ready;
@@ -195,32 +194,29 @@ impl Backend for Node {
     fn produce(
         &self,
         _conn: &Arc<()>,
-        topic: Arc<TopicInfo>,
-        partition: i32,
-        records: Bytes,
+        batches: Vec<ProduceBatch>,
         ProduceOptions { acks, .. }: ProduceOptions,
-    ) -> impl Future<Output = ProduceOutcome> + Send + 'static {
-        let noted = (topic.name.clone(), partition, acks, records.clone());
-        self.0.state.lock().produced.push(noted);
-        let failed = |error: ResponseError| ProduceOutcome { result: Err(error.into()), leader: None };
-        if partition == ELSEWHERE {
-            let leader = Some(LeaderHint { leader: 2, leader_epoch: 5 });
-            let result = Err(Failure::new(ResponseError::NotLeaderOrFollower, "broker 2 leads it"));
-            return ready(ProduceOutcome { result, leader });
-        }
-        if partition < 0 || partition as usize >= topic.partitions.len() {
-            return ready(failed(ResponseError::UnknownTopicOrPartition));
-        }
-        let base_offset = self.0.append_to(&topic.name, partition, records);
-        ready(ProduceOutcome {
-            result: Ok(Appended {
-                base_offset,
-                log_append_time: -1,
-                log_start_offset: 0,
-                wait: chronik_vitals::CommitWait::default(),
-            }),
-            leader: None,
-        })
+    ) -> impl Future<Output = Vec<ProduceOutcome>> + Send + 'static {
+        let append = |ProduceBatch { topic, partition, records }| {
+            let noted = (topic.name.clone(), partition, acks, records.clone());
+            self.0.state.lock().produced.push(noted);
+            if partition == ELSEWHERE {
+                let leader = Some(LeaderHint { leader: 2, leader_epoch: 5 });
+                let result = Err(Failure::new(ResponseError::NotLeaderOrFollower, "broker 2 leads it"));
+                return ProduceOutcome { result, leader };
+            }
+            if partition < 0 || partition as usize >= topic.partitions.len() {
+                return ProduceOutcome {
+                    result: Err(ResponseError::UnknownTopicOrPartition.into()),
+                    leader: None,
+                };
+            }
+            let base_offset = self.0.append_to(&topic.name, partition, records);
+            let wait = chronik_vitals::CommitWait::default();
+            let appended = Appended { base_offset, log_append_time: -1, log_start_offset: 0, wait };
+            ProduceOutcome { result: Ok(appended), leader: None }
+        };
+        ready(batches.into_iter().map(append).collect())
     }
 
     fn broker_id(&self) -> i32 {

@@ -14,7 +14,7 @@ use crate::test_node::{TEST_TIMEOUT, TestNode};
 use chronik_history::{Entry, Wanted};
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{
-    Addition, Identity, InTransaction, ProduceOptions, ProducerIdentity, TransactionApi,
+    Addition, Identity, InTransaction, ProduceBatch, ProduceOptions, ProducerIdentity, TransactionApi,
 };
 use chronik_log::{BatchBuilder, Limits, ProducerEpoch, validate_produce};
 use chronik_partition::{Isolation, NewBatch};
@@ -49,7 +49,8 @@ async fn produce(
 ) -> Result<i64, ResponseError> {
     let options = ProduceOptions { acks: -1, timeout: TEST_TIMEOUT, transaction: transaction.map(Arc::new) };
     let topic = alone.node().topic(topic).unwrap();
-    let outcome = alone.node().produce(&Arc::default(), topic, 0, batch(by), options).await;
+    let batches = vec![ProduceBatch { topic, partition: 0, records: batch(by) }];
+    let outcome = alone.node().produce(&Arc::default(), batches, options).await.remove(0);
     outcome.result.map(|appended| appended.base_offset).map_err(|failure| failure.error)
 }
 

@@ -51,7 +51,7 @@ struct Line {
 #[derive(Debug, Default)]
 pub struct Pipeline {
     lines: Mutex<HashMap<GroupId, Line>>,
-    /// Held by the batch of this connection that is next to be [prepared](super::preparing).
+    /// Held by the request of this connection that is next to be [prepared](super::preparing).
     pub(super) awaits_worker: tokio::sync::Mutex<()>,
     pub(super) overlap: Overlap,
 }

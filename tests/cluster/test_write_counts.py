@@ -1,0 +1,86 @@
+"""What a Produce request costs, in counts that do not depend on the speed of the machine."""
+
+import collections
+import gzip
+import struct
+import urllib.request
+
+import checker
+import pytest
+import wire
+from cluster import UNHURRIED, Cluster
+from waiting import until
+
+TOPIC = "orders"
+PARTITIONS = 150
+REQUESTS = 20
+HEADER_BYTES = 61
+# Each codec's number, and a function that wraps fewer than 256 bytes in its format.
+CODECS = {
+    "gzip": (1, gzip.compress),
+    "lz4": (3, lambda data: bytes.fromhex("04224d18604082") + struct.pack("<I", 1 << 31 | len(data)) + data + bytes(4)),
+    "zstd": (4, lambda data: bytes.fromhex("28b52ffd20") + bytes([len(data)]) + (len(data) << 3 | 1).to_bytes(3, "little") + data),
+}
+
+
+@pytest.fixture(scope="module", params=[2, 4], ids="threads={}".format)
+def nodes(request):
+    with Cluster(3, settings=UNHURRIED, threads=request.param) as cluster:
+        checker.create(cluster, TOPIC, PARTITIONS)
+        yield cluster
+
+
+def compressed_batch(codec):
+    number, compress = CODECS[codec]
+    plain = wire.record_batch([b"a small order"])
+    checked = struct.pack(">h", number) + plain[23:HEADER_BYTES] + compress(plain[HEADER_BYTES:])
+    return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, wire.crc32c(checked)) + checked
+
+
+def produce_to_all(connection, partitions, batch):
+    """Sends one request, and returns the error code of each partition."""
+    body = struct.pack(">hhii", -1, -1, 30_000, 1) + wire.string(TOPIC) + struct.pack(">i", len(partitions))
+    body += b"".join(struct.pack(">ii", partition, len(batch)) + batch for partition in partitions)
+    response = connection.call(wire.PRODUCE, 7, body)
+
+    def error_code():
+        _index, code, _offset, _time, _start = response.i32(), response.i16(), response.i64(), response.i64(), response.i64()
+        return code
+
+    ((_, codes),) = response.array(lambda: (response.string(), response.array(error_code)))
+    return codes
+
+
+def flushes(node):
+    with urllib.request.urlopen(f"http://{node.at('admin')}/metrics", timeout=30) as response:
+        lines = response.read().decode().splitlines()
+    return next(float(line.split()[-1]) for line in lines if line.startswith("chronik_wal_flushes_total"))
+
+
+def wait_for_count(measure, limit, unit):
+    """Repeats a measurement until it is within the limit. Warming up and background work can only add to it."""
+    counts = []
+
+    def is_within_limit():
+        counts.append(measure())
+        return counts[-1] is not None and counts[-1] <= limit
+
+    until(is_within_limit, lambda: f"at most {limit} {unit}; measured: {counts}", seconds=60)
+    print(f"{unit}: {counts}")
+
+
+@pytest.mark.parametrize("codec", CODECS)
+def test_the_batches_of_a_request_share_one_flush_on_each_node(nodes, codec):
+    batch = compressed_batch(codec)
+
+    def flushes_per_request():
+        leaders = {index: partition.leader for index, partition in nodes.wait_in_sync(TOPIC).items()}
+        ((busiest, _),) = collections.Counter(leaders.values()).most_common(1)
+        partitions = [index for index, leader in leaders.items() if leader == busiest]
+        before = [flushes(node) for node in nodes.nodes]
+        with wire.Connection(nodes.node(busiest).address, timeout=60) as connection:
+            if any(any(produce_to_all(connection, partitions, batch)) for _ in range(REQUESTS)):
+                return None
+        return max(flushes(node) - count for node, count in zip(nodes.nodes, before, strict=True)) / REQUESTS
+
+    wait_for_count(flushes_per_request, 1.1, "flushes per request")
