@@ -130,7 +130,7 @@ async fn the_partitions_of_a_share_request_need_their_round_trips_together() {
     let (mut connection, partitions) = (running.connect().await, PARTITIONS.collect::<Vec<_>>());
     // The first fetch also commits the start offsets.
     for (request, trips) in [(fetching(0, &partitions), 2), (fetching(1, &[]), 1)] {
-        let request = request.with_max_records(100).with_max_bytes(1 << 20);
+        let request = request.with_forgotten_topics_data(Vec::new());
         let response = within_round_trips(&running, trips, connection.call(1, &request)).await;
         assert_eq!(acquired(&response).len(), PARTITIONS.len());
         PARTITIONS.for_each(|partition| append(&running, partition));
@@ -146,7 +146,7 @@ async fn the_partitions_of_a_share_request_need_their_round_trips_together() {
 async fn a_share_fetch_withholds_only_the_records_of_an_unconfirmed_partition() {
     let running = with_backlog(1).await;
     running.node.shares.lock().deposed = Some(3);
-    let request = fetching(0, &[2, 3, 4]).with_max_records(100).with_max_bytes(1 << 20);
+    let request = fetching(0, &[2, 3, 4]);
     let response = running.connect().await.call(1, &request).await;
     assert_eq!(acquired(&response), [(2, 0), (4, 0)]);
     assert_eq!(errors(&response), [ResponseError::NotLeaderOrFollower.code()]);

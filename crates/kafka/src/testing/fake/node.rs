@@ -38,7 +38,8 @@ impl Node {
         let node = Arc::clone(&self.0);
         async move {
             node.confirmations.fetch_add(1, Ordering::Relaxed);
-            drop(node.quorum.lock().await);
+            // Unconstrained, so that a confirmation which is counted has its place in the queue.
+            drop(tokio::task::unconstrained(node.quorum.lock()).await);
             value
         }
     }
