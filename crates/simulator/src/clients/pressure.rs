@@ -13,7 +13,7 @@ use chronik_log::BatchBuilder;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
-use super::session::Session;
+use super::session::{Session, produce_batch};
 use crate::network::MachineId;
 use crate::system::date_ms;
 
@@ -30,7 +30,7 @@ pub async fn write(mut session: Session, name: &'static str, bytes: usize) -> Re
     batch.push(date_ms(), None, Some(&vec![b'x'; bytes]));
     let (batch, began) = (batch.finish().expect("it has a record"), Instant::now());
     let options = ProduceOptions { acks: -1, timeout: TIMEOUT, transaction: None };
-    let produce = async move |node: Node| node.produce(&connection, topic, 0, batch, options).await;
+    let produce = async move |node: Node| produce_batch(&node, &connection, topic, 0, batch, options).await;
     let result = match session.call(&endpoint, produce).await.map(|outcome| outcome.result) {
         Some(Ok(_)) => Ok(began.elapsed()),
         Some(Err(failure)) => Err(format!("a write to {name} has failed: {failure:?}")),

@@ -11,7 +11,7 @@ use chronik_log::BatchBuilder;
 use kafka_protocol::error::ResponseError;
 use rand::RngExt;
 
-use super::session::{Session, name_of};
+use super::session::{Session, name_of, produce_batch};
 use crate::activity;
 use crate::parts::Part;
 use crate::system::date_ms;
@@ -179,7 +179,8 @@ pub async fn send(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, 
     let Some((id, endpoint, connection)) = session.connect(leader) else { return SendOutcome::Perhaps };
     let acks = if session.random.random_bool(0.2) { 1 } else { -1 };
     let response = session.call(&endpoint, async move |node| {
-        node.produce(
+        produce_batch(
+            &node,
             &connection,
             topic,
             partition,

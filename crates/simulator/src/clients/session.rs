@@ -5,10 +5,11 @@ use std::fmt::Arguments;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use chronik_broker::Node;
 use chronik_checker::history::{Action, Name, Operation, Outcome};
 use chronik_kafka::Backend;
-use chronik_kafka::backend::{Identity, TopicInfo};
+use chronik_kafka::backend::{Identity, ProduceBatch, ProduceOptions, ProduceOutcome, TopicInfo};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::time::Instant;
@@ -24,6 +25,18 @@ pub const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The state that a node keeps for a connection.
 pub type Connection = Arc<<Node as Backend>::Connection>;
+
+/// Sends a Produce request with one batch.
+pub async fn produce_batch(
+    node: &Node,
+    connection: &Connection,
+    topic: Arc<TopicInfo>,
+    partition: i32,
+    records: Bytes,
+    options: ProduceOptions,
+) -> ProduceOutcome {
+    node.produce(connection, vec![ProduceBatch { topic, partition, records }], options).await.remove(0)
+}
 
 /// A change that was asked for: its place in the history.
 pub struct PendingChange(usize);

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_broker::Node;
-use chronik_kafka::Backend;
 use chronik_kafka::backend::{Coordinated, InTransaction, ProduceOptions, TransactionApi};
 use chronik_kafka::share_messages::{ShareAcknowledge, ShareFetch};
 use chronik_log::{BatchBuilder, ProducerEpoch};
@@ -20,7 +19,7 @@ use kafka_protocol::messages::{
 use tokio::time::sleep;
 
 use super::super::offsets::{call_coordinator, coordinator_of};
-use super::super::session::Session;
+use super::super::session::{Session, produce_batch};
 use super::super::shares::Acknowledgement::{Accept, Reject, Release};
 use super::super::shares::wire::Wire;
 use super::super::shares::{Acknowledgement, admin};
@@ -121,7 +120,8 @@ pub async fn open_transaction(session: &mut Session, id: &'static str, topic: &'
         let transaction = Some(Arc::new(InTransaction { id: id.into(), is_version_2: true }));
         let options = ProduceOptions { acks: -1, timeout: Duration::from_secs(10), transaction };
         let (_, endpoint, connection) = session.connect(partition.leader)?;
-        let produce = async move |node: Node| node.produce(&connection, topic, index, batch, options).await;
+        let produce =
+            async move |node: Node| produce_batch(&node, &connection, topic, index, batch, options).await;
         session.call(&endpoint, produce).await?.result.ok()?;
     }
     Some(())

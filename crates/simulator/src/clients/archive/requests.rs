@@ -22,7 +22,7 @@ use uuid::Uuid;
 
 use super::super::consumer::read_request;
 use super::super::offsets::coordinator_of;
-use super::super::session::{Connection, Session};
+use super::super::session::{Connection, Session, produce_batch};
 use super::model::{Record, Records};
 use crate::network::MachineId;
 
@@ -146,7 +146,7 @@ impl Session {
             transaction: transaction.map(Arc::new),
         };
         let produce = async move |node: Node, connection: Connection, topic| {
-            node.produce(&connection, topic, index, batch, options).await
+            produce_batch(&node, &connection, topic, index, batch, options).await
         };
         let outcome = self.call_leader_of(name, index, Some(id), produce).await?;
         Some(outcome.result.map(|appended| appended.base_offset).map_err(|failure| failure.error))

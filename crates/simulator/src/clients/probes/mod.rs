@@ -27,7 +27,7 @@ pub use self::client::{Client, Role};
 pub use self::progress::Progress;
 use super::consumer::read_request;
 use super::offsets::{self, commit_request, fetch_request};
-use super::session::{Connection, PATIENCE, Session};
+use super::session::{Connection, PATIENCE, Session, produce_batch};
 use super::transactions::producer::offset_request;
 use super::{Clients, table};
 use crate::cluster::Cluster;
@@ -143,7 +143,7 @@ impl Client {
         let options = ProduceOptions { acks: -1, timeout: PATIENCE, transaction: transaction.map(Arc::new) };
         let request = move |node: Node, connection: Connection, _| async move {
             let topic = node.topic(name).ok_or(ResponseError::UnknownTopicOrPartition)?;
-            node.produce(&connection, topic, partition, batch, options).await.result
+            produce_batch(&node, &connection, topic, partition, batch, options).await.result
         };
         self.retry(Role::PartitionLeader(partition), request).await.base_offset
     }

@@ -22,7 +22,7 @@ use rand::RngExt;
 use tokio::time::sleep;
 
 use super::super::offsets::{client, coordinator_of, text};
-use super::super::session::{Connection, Session};
+use super::super::session::{Connection, Session, produce_batch};
 use super::super::table::create;
 use super::{Involved, PARTITIONS, SharedNotes, Step, TOPIC, Trap, id_of, is_version_2, name_of};
 use crate::activity;
@@ -197,7 +197,7 @@ impl Producer {
         };
         let produce = move |node: Node, connection: Connection| async move {
             let topic = node.topic(TOPIC).ok_or(ResponseError::UnknownTopicOrPartition)?;
-            node.produce(&connection, topic, partition, batch, options)
+            produce_batch(&node, &connection, topic, partition, batch, options)
                 .await
                 .result
                 .map(drop)
