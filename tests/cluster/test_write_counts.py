@@ -2,8 +2,8 @@
 
 import collections
 import gzip
+import pathlib
 import struct
-import urllib.request
 
 import checker
 import pytest
@@ -14,6 +14,7 @@ from waiting import until
 TOPIC = "orders"
 PARTITIONS = 150
 REQUESTS = 20
+MB = 1_000_000
 HEADER_BYTES = 61
 # Each codec's number, and a function that wraps fewer than 256 bytes in its format.
 CODECS = {
@@ -52,8 +53,7 @@ def produce_to_all(connection, partitions, batch):
 
 
 def flushes(node):
-    with urllib.request.urlopen(f"http://{node.at('admin')}/metrics", timeout=30) as response:
-        lines = response.read().decode().splitlines()
+    lines = node.admin("/metrics", key=None, timeout=30).splitlines()
     return next(float(line.split()[-1]) for line in lines if line.startswith("chronik_wal_flushes_total"))
 
 
@@ -84,3 +84,28 @@ def test_the_batches_of_a_request_share_one_flush_on_each_node(nodes, codec):
         return max(flushes(node) - count for node, count in zip(nodes.nodes, before, strict=True)) / REQUESTS
 
     wait_for_count(flushes_per_request, 1.1, "flushes per request")
+
+
+def page_faults(node):
+    fields = pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return int(fields[7])
+
+
+def test_large_batches_arrive_in_reused_memory(monkeypatch):
+    # Otherwise the count would depend on how soon the allocator uses freed memory again.
+    monkeypatch.setenv("MIMALLOC_PURGE_DELAY", "0")
+    # A cache takes fresh memory until it is full. The scrub and sorting have buffers of their own.
+    quiet = {"leader_cache_bytes": 16 * MB, "scrub_interval_ms": 0, "cluster.storage": {"wal_segment_size": 128 << 20}}
+    batch = wire.record_batch([bytes(MB)])
+    with Cluster(3, settings=UNHURRIED | quiet) as cluster:
+        checker.create(cluster, TOPIC)
+
+        def faults_per_megabyte():
+            before = sum(map(page_faults, cluster.nodes))
+            with wire.Connection(cluster.leader(TOPIC).address, timeout=60) as connection:
+                if any(connection.produce(TOPIC, 0, batch, timeout_ms=30_000).error for _ in range(REQUESTS)):
+                    return None
+            return (sum(map(page_faults, cluster.nodes)) - before) / REQUESTS
+
+        # A megabyte of fresh memory takes 244 on each node.
+        wait_for_count(faults_per_megabyte, 120, "page faults per MB")

@@ -3,11 +3,13 @@
 //! Memory is taken as bytes arrive, never for an announced length. A small frame arrives in the buffer that
 //! its connection has anyway, and reserves memory from the node's budget once it is there. A larger frame
 //! reserves memory for every further step before it is read. So a connection that gets no memory stops
-//! reading, and TCP slows the client down.
+//! reading, and TCP slows the client down. While memory is ample, a frame that is at most four times as large as the
+//! last large one of its connection takes all steps at once, so that growing does not copy it.
 
 use std::{io, sync::Arc, time::Duration};
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use chronik_util::buffers;
 use tokio::{
     io::{AsyncRead, AsyncReadExt},
     task::coop::consume_budget,
@@ -22,6 +24,8 @@ const CHUNK: usize = 4 + SMALL;
 const BYTES_PER_TURN: usize = 1024 * 1024;
 /// The units of cooperative budget that tokio gives a task for one turn.
 const UNITS_PER_TURN: usize = 128;
+/// The largest frame that may take all its memory at once.
+const MAX_AT_ONCE: usize = 2 * 1024 * 1024;
 /// The slowest pace at which a frame may arrive, in bytes per second, while others wait for its budget.
 const MIN_BYTES_PER_SECOND: u32 = 256 * 1024;
 
@@ -55,13 +59,15 @@ pub(crate) struct FrameReader<R> {
     max: usize,
     max_pause: Duration,
     account: Arc<Account>,
+    /// The size of the last frame that did not fit into the buffer.
+    last_large: usize,
 }
 
 impl<R: AsyncRead + Unpin> FrameReader<R> {
     /// Creates a reader for frames of up to `max` bytes. `max_pause` is the longest pause within a frame,
     /// which must also arrive at a minimum pace while memory is short.
     pub(crate) fn new(socket: R, max: usize, max_pause: Duration, account: Arc<Account>) -> Self {
-        Self { socket, buffer: BytesMut::new(), max, max_pause, account }
+        Self { socket, buffer: BytesMut::new(), max, max_pause, account, last_large: 0 }
     }
 
     /// Sets the largest frame to accept from the next one on, in bytes.
@@ -112,11 +118,16 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         mut pace: Pace,
     ) -> Result<Bytes, FrameError> {
         self.buffer.advance(4);
+        let is_expected = size <= MAX_AT_ONCE.min(self.last_large.saturating_mul(4));
         let mut bytes = Vec::new();
         while bytes.len() < size {
             if bytes.len() >= reservation.bytes() {
                 pace.pause(self.account.grow(reservation)).await;
-                bytes.reserve_exact(reservation.bytes() - bytes.len());
+                if is_expected {
+                    reservation.try_complete();
+                }
+                let earlier = std::mem::replace(&mut bytes, buffers::with_capacity(reservation.bytes()));
+                bytes.extend_from_slice(&earlier);
                 // The buffer has the frame's beginning the first time, and is empty after that.
                 bytes.extend_from_slice(&self.buffer);
                 self.buffer.clear();
@@ -135,7 +146,8 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
                 }
             }
         }
-        Ok(bytes.into())
+        self.last_large = size;
+        Ok(buffers::share(bytes))
     }
 
     /// Reads once into the buffer, after making sure that it can hold at least `size` bytes. Returns 0 at the
@@ -271,6 +283,24 @@ mod tests {
         let account = Arc::new(Budget::new(512 << 20, 0, 10)).open([127, 0, 0, 1].into()).unwrap();
         let frame = FrameReader::new(far, 1_000_000, MAX_PAUSE, account).next().await;
         assert_eq!(frame.unwrap().unwrap().bytes.len(), 1_000_000);
+    }
+
+    #[tokio::test]
+    async fn only_a_connection_that_has_sent_a_large_frame_gets_the_next_one_at_once() {
+        const BUDGET: usize = 512 << 20;
+        let frame = |size: usize| [&(size as i32).to_be_bytes()[..], &content(size)].concat();
+        for (earlier, reserved) in [(5, 64 << 10), (200_000, 64 << 10), (250_000, 1_000_000)] {
+            let ((mut near, far), budget) =
+                (tokio::io::duplex(1 << 20), Arc::new(Budget::new(BUDGET, 0, 10)));
+            let account = budget.open([127, 0, 0, 1].into()).unwrap();
+            let mut reader = FrameReader::new(far, 1_000_000, MAX_PAUSE, account);
+            near.write_all(&frame(earlier)).await.unwrap();
+            near.write_all(&frame(1_000_000)[..20_000]).await.unwrap();
+            drop(reader.next().await.unwrap());
+            let mut reading = std::pin::pin!(tokio::task::unconstrained(reader.next()));
+            assert!(futures::poll!(&mut reading).is_pending());
+            assert_eq!(BUDGET - budget.frames_left(), reserved, "{earlier}");
+        }
     }
 
     #[tokio::test]

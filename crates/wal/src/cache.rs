@@ -1,8 +1,8 @@
 //! Decides how long durable entries stay in memory, where readers get them without a copy.
 //!
 //! Every entry first stays in the *window*, in the buffers in which it arrived. If a consumer of its group has
-//! lately lagged behind the window, the entry then moves to the *lag cache*. It is copied for that, because it may be
-//! a small part of its buffers. A part of the space that lagging consumers leave holds entries of the groups that this
+//! lately lagged behind the window, the entry then moves to the *lag cache*. It is copied for that, unless it fills
+//! most of its buffer. A part of the space that lagging consumers leave holds entries of the groups that this
 //! node leads, for consumers that are yet to come. A follower without consumers takes no memory there.
 //! Entries of *pinned* groups move to a third queue, and stay there at any age.
 //!

@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use bytes::Bytes;
-use chronik_util::invariant;
+use chronik_util::{buffers, invariant};
 use parking_lot::{Mutex, MutexGuard};
 
 use super::cache::{ENTRY_OVERHEAD, release_spare};
@@ -17,7 +17,7 @@ use super::extent::{Extent, Located};
 use super::frame::{FrameType, Header};
 use super::index::LogIndex;
 use super::states::{PurgeTime, StateRef};
-use super::{Entry, EntryHeader, GroupId, GroupState, LogId, Vote, WalError};
+use super::{Body, Entry, EntryHeader, GroupId, GroupState, LogId, Vote, WalError};
 
 impl GroupState {
     fn append(&mut self, id: LogId, base: u64, count: u32) {
@@ -450,8 +450,7 @@ impl Log {
         let (hot_first, mut bytes) = (self.hot_first(), 0);
         for index in self.window_first()..self.durable_end().min(upto + 1) {
             let body = &mut self.hot[(index - hot_first) as usize].body;
-            *body = Bytes::from(body.chunks().concat()).into();
-            bytes += body.len() as u64 + ENTRY_OVERHEAD;
+            bytes += isolate(body) as u64 + ENTRY_OVERHEAD;
             self.lag_cache_next = index + 1;
         }
         bytes
@@ -465,4 +464,21 @@ impl Log {
         }
         Ok(range.start..range.end.min(self.state.next_index()))
     }
+}
+
+/// Copies a body, unless it fills most of its buffer already. Returns the size of the memory that it holds then.
+fn isolate(body: &mut Body) -> usize {
+    let len = body.len();
+    if let [only] = body.chunks()
+        && let Some(capacity) = buffers::capacity_around(only).filter(|capacity| *capacity <= len + len / 4)
+    {
+        return capacity;
+    }
+    let mut copy = buffers::with_capacity(len);
+    for chunk in body.chunks() {
+        copy.extend_from_slice(chunk);
+    }
+    let capacity = copy.capacity();
+    *body = buffers::share(copy).into();
+    capacity
 }

@@ -61,6 +61,19 @@ impl Reservation {
         self.lane.steps.is_exhausted()
     }
 
+    /// Reserves the rest of the frame, if that much is free now and no other frame waits.
+    pub(crate) fn try_complete(&mut self) {
+        if self.is_contended() {
+            return;
+        }
+        let missing = self.size - self.bytes;
+        let rest = self.lane.steps.take_some(missing, &self.allowance);
+        if rest.amount() == missing {
+            self.bytes = self.size;
+            self.share.add(rest);
+        }
+    }
+
     /// Waits to reserve the next step, or the whole frame.
     ///
     /// A step at most quadruples the reservation, so that only bytes that arrive take much memory. Frames

@@ -111,3 +111,22 @@ fn a_pinned_log_stays_in_memory_at_any_age_up_to_its_limit() {
     write(40);
     assert!(!pinned.is_hot(0) && pinned.is_hot(40));
 }
+
+#[test]
+fn the_lag_cache_copies_a_large_entry_only_if_its_buffer_is_much_larger() {
+    const SIZE: usize = 140_000;
+    let options = Options { lag_cache_bytes: 1 << 20, leader_cache_bytes: 1 << 20, ..tiny() };
+    let options = Options { disk: Arc::new(MemoryDisk::default()), threads: Threads::None, ..options };
+    let wal = Wal::open(Path::new("/wal"), Options { file_size: 1 << 20, ..options }).unwrap().0;
+    let log = wal.group(1);
+    log.note_leadership();
+    for (index, (capacity, is_copied)) in (0..).zip([(SIZE + 100, false), (2 * SIZE, true)]) {
+        let body = chronik_util::buffers::share(vec![7; capacity]).slice(50..50 + SIZE);
+        log.append(vec![Entry { body: body.clone().into(), ..entry(1, index, 1, b"") }], Box::new(drop))
+            .unwrap();
+        while wal.step() {}
+        let cached = consume(&wal, 1, 1);
+        assert!(log.is_hot(index) && cached == body);
+        assert_eq!(cached.as_ptr() != body.as_ptr(), is_copied);
+    }
+}

@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes};
+use chronik_util::buffers;
 use futures::stream::{BoxStream, Stream, StreamExt};
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader, ReadHalf, WriteHalf};
@@ -128,7 +129,7 @@ impl Reader {
                 Header::Receipt(pieces) => return self.acknowledge(pieces).map(|()| Frame::default()),
             };
             if let Some((prefix, bytes)) = frame {
-                return layout::decode(prefix, bytes.into(), self.format);
+                return layout::decode(prefix, buffers::share(bytes), self.format);
             }
         }
     }
@@ -162,8 +163,10 @@ impl Reader {
         if size > missing {
             return Err(invalid("a piece extends beyond its frame"));
         }
-        // The WAL's cache counts only the entries, so their buffer has no spare capacity.
-        bytes.reserve_exact(missing);
+        if bytes.capacity() == 0 {
+            // The WAL's cache counts only the entries, so their buffer has little spare capacity.
+            *bytes = buffers::with_capacity(missing);
+        }
         self.turn.bytes += size;
         self.fill(bytes.limit(size)).await
     }
