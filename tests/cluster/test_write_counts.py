@@ -20,7 +20,7 @@ HEADER_BYTES = 61
 CODECS = {
     "gzip": (1, gzip.compress),
     "lz4": (3, lambda data: bytes.fromhex("04224d18604082") + struct.pack("<I", 1 << 31 | len(data)) + data + bytes(4)),
-    "zstd": (4, lambda data: bytes.fromhex("28b52ffd20") + bytes([len(data)]) + (len(data) << 3 | 1).to_bytes(3, "little") + data),
+    "zstd": (4, lambda data: bytes.fromhex(f"28b52ffd20{len(data):02x}") + (len(data) << 3 | 1).to_bytes(3, "little") + data),
 }
 
 

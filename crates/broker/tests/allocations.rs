@@ -31,7 +31,8 @@ use tokio::net::TcpStream;
 #[global_allocator]
 static ALLOCATOR: StatsAlloc<System> = StatsAlloc::system();
 
-const MAX_ALLOCATIONS_PER_ENTRY: usize = 35;
+/// About four of them belong to the disks in memory.
+const MAX_ALLOCATIONS_PER_ENTRY: usize = 40;
 const PARTITIONS: usize = 90;
 /// The requests to each node in one measurement.
 const REQUESTS: i32 = 10;
@@ -56,8 +57,9 @@ async fn start_cluster() -> (Vec<Running>, Vec<TcpStream>) {
     }
     let nodes = (1..).zip(&addresses).map(|(id, [.., admin])| {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let text =
-            format!("enabled = true\nnode_id = {id}\ndata_dir = '/data'\n[bind]\nadmin = '{admin}'\n{peers}");
+        // The first scrub would read every entry again.
+        let settings = format!("enabled = true\nnode_id = {id}\ndata_dir = '/data'\nscrub_interval_ms = 0");
+        let text = format!("{settings}\n[bind]\nadmin = '{admin}'\n{peers}");
         std::fs::write(&file, text).unwrap();
         let flags = Flags { config: Some(file.path().into()), ..Flags::default() };
         let environment =
