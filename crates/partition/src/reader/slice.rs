@@ -8,8 +8,8 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use chronik_log::batch::PREFIX_LEN;
-use chronik_log::{Aborted, BatchError, BatchHeader, batches, patched_prefix};
+use chronik_log::batch::{HEADER_LEN, LENGTH_OVERHEAD, MAGIC, PREFIX_LEN};
+use chronik_log::{Aborted, BatchError, BatchHeader, patched_prefix};
 use chronik_util::buffers;
 
 use super::{Isolation, Piece};
@@ -86,6 +86,20 @@ impl StoredBatch<'_> {
     }
 }
 
+/// Returns the size of the batch at the start of `bytes`, its number of offsets, and whether it has no records. `None`
+/// where [`BatchHeader::parse`] fails, which reads all fields and would take half the time of a fetch of small batches.
+#[inline]
+fn outline(bytes: &[u8]) -> Option<(usize, i64, bool)> {
+    const LENGTH_AT: usize = 8;
+    const LAST_OFFSET_DELTA_AT: usize = 23;
+    const COUNT_AT: usize = 57;
+    let header = bytes.first_chunk::<HEADER_LEN>().filter(|header| header[PREFIX_LEN] == MAGIC)?;
+    let field = |at: usize| i32::from_be_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]]);
+    let size = usize::try_from(field(LENGTH_AT)).ok()? + LENGTH_OVERHEAD;
+    let offsets = (i64::from(field(LAST_OFFSET_DELTA_AT)) + 1).max(0);
+    (HEADER_LEN..=bytes.len()).contains(&size).then_some((size, offsets, field(COUNT_AT) == 0))
+}
+
 impl Selection {
     /// Returns the size of the batches that it takes of these pieces, and the offset after them.
     pub(super) fn measure(&self, pieces: &[Piece]) -> (usize, i64) {
@@ -99,21 +113,21 @@ impl Selection {
         for &Piece { first, leader_epoch, ref body, .. } in pieces {
             let mut base = first;
             for chunk in body.chunks() {
-                for (header, range) in batches(chunk).flatten() {
-                    let offsets = base..base + header.offsets().map_or(0, i64::from);
-                    base = offsets.end;
+                let mut rest = &chunk[..];
+                while let Some((len, count, is_empty)) = outline(rest) {
+                    let (offsets, (bytes, after)) = (base..base + count, rest.split_at(len));
+                    (base, rest) = (offsets.end, after);
                     if offsets.start >= self.offsets.end {
                         return;
                     }
                     if offsets.end <= self.offsets.start {
                         continue;
                     }
-                    if size + range.len() > self.max_bytes && !(size == 0 && self.at_least_one) {
+                    if size + len > self.max_bytes && !(size == 0 && self.at_least_one) {
                         return;
                     }
-                    size += range.len();
-                    let is_empty = header.count == 0;
-                    visit(StoredBatch { offsets, leader_epoch, is_empty, chunk, bytes: &chunk[range] });
+                    size += len;
+                    visit(StoredBatch { offsets, leader_epoch, is_empty, chunk, bytes });
                 }
             }
         }
@@ -258,6 +272,20 @@ mod tests {
         assert!(
             batches.eq(served.iter().map(|batch| (BatchHeader::parse(batch).unwrap(), &batch[PREFIX_LEN..])))
         );
+    }
+
+    #[test]
+    fn an_outline_agrees_with_the_parsed_header_whichever_byte_is_changed() {
+        let (_, served) = entry(&[10]);
+        for (at, byte) in (0..HEADER_LEN).flat_map(|at| [0, 1, 2, 0x7f, 0xff].map(|byte| (at, byte))) {
+            let mut batch = served[0].clone();
+            batch[at] = byte;
+            for bytes in [&batch[..], &batch[..at]] {
+                let parsed = BatchHeader::parse(bytes).ok();
+                let parsed = parsed.map(|it| (it.size, it.offsets().map_or(0, i64::from), it.count == 0));
+                assert_eq!(outline(bytes), parsed, "{byte} at {at}");
+            }
+        }
     }
 
     #[test]
