@@ -81,7 +81,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} is rejecting records: its disk is nearly full"
-          next: "delete topics or records, shorten the retention of topics, or add disk space"
+          next: "add disk space or remove other files; otherwise shorten the retention of topics, or delete topics or records"
 
       - alert: ChronikDiskFull
         expr: chronik_disk_free_bytes / chronik_disk_total_bytes < 0.05

@@ -266,6 +266,9 @@ impl Shared {
     /// If the error is [`WalError::Corrupt`], remembers the corrupt entry, and logs it the first time.
     fn note_corruption(&self, error: &WalError) {
         let WalError::Corrupt { group: id, index, .. } = *error else { return };
+        if self.has_lost_volume() {
+            return;
+        }
         let group = self.groups.read().get(&id).cloned();
         let entry = group.and_then(|group| group.lock().held_id(index));
         if entry.is_some_and(|entry| self.corrupt_entries.note(id, entry)) {

@@ -254,7 +254,14 @@ fn clocks(nodes: &[NodeView], report: &HealthReport) -> Check {
 }
 
 fn disks(nodes: &[NodeView], report: &HealthReport) -> Check {
-    let faults = ["volume_failed", "volume_unmounted", "volume_stalled", "volume_read_only", "disk_stalled"];
+    let faults = [
+        "wal_volume_failed",
+        "volume_failed",
+        "volume_unmounted",
+        "volume_stalled",
+        "volume_read_only",
+        "disk_stalled",
+    ];
     if let Some(fault) = report.findings.iter().find(|finding| faults.contains(&finding.code.as_str())) {
         let found = format!("{}: {}", fault.code, fault.objects.join("; "));
         let outcome = outcome(report, &[&faults[..], &["records_refused", "disk_full"]].concat());
@@ -373,6 +380,8 @@ mod tests {
     fn a_faulty_volume_fails_the_check_of_the_disks_whatever_is_free() {
         let check = disks(&[node(1, 900, 0, "1")], &report(&[("volume_failed", Severity::Critical)]));
         assert!(matches!(check.outcome, Outcome::Fail));
+        let check = disks(&[node(1, 900, 0, "1")], &report(&[("wal_volume_failed", Severity::Warning)]));
+        assert!(matches!(check.outcome, Outcome::Warn));
     }
 
     fn report(findings: &[(&str, Severity)]) -> HealthReport {

@@ -5,7 +5,7 @@
 use chronik_admin_types::v1::{NodeView, Severity};
 use chronik_config::HealthLimits;
 use chronik_metadata::BrokerId;
-use chronik_raft::liveness::VolumeState;
+use chronik_raft::liveness::{VolumeHealth, VolumeState};
 
 use super::health::Findings;
 use crate::{ClusterSnapshot, VolumeReport};
@@ -45,12 +45,14 @@ pub(super) fn about_volume_faults(findings: &mut Findings, snapshot: &ClusterSna
             |n| format!("{n} with a segment volume that {state}, so {effect}: {remedy}"),
             "node list",
         );
+        // A file system may be unable to read the pages of a failed write until it is mounted again.
+        let remount = if state == VolumeState::Unmounted { "" } else { ", and mount the volume again" };
         let exited = snapshot.wal_faults.iter().filter(|(_, fault)| fault.state == state);
         findings.add_listed(
             "wal_volume_failed",
             Severity::Warning,
             exited.map(|(node, fault)| format!("node {node}: WAL volume {}", fault.path)).collect(),
-            |n| format!("{n} exited with a WAL volume that {state}: {remedy}, then start the node"),
+            |n| format!("{n} exited with a WAL volume that {state}: {remedy}{remount}, then start the node"),
             "node list",
         );
     }
@@ -61,14 +63,29 @@ pub(super) fn about_rejected_records(findings: &mut Findings, snapshot: &Cluster
         || snapshot.reports.iter().filter(|(_, known)| known.node.refuses_records).map(|(node, _)| *node);
     let has_fault =
         |node| snapshot.conditions.get(&node).is_some_and(|it| it.segments().state != VolumeState::Healthy);
+    let can_offload = |node| {
+        snapshot
+            .conditions
+            .get(&node)
+            .and_then(|it| it.segment_volume)
+            .is_some_and(VolumeHealth::accepts_data)
+    };
     // Even the space of a deleted topic is freed by copying its neighbours to the segment volume.
     let (remedy, command) = if rejecting().any(has_fault) {
         (
             "repair the segment volume first, since the WAL volume is freed by moving records there",
             "node list",
         )
+    } else if rejecting().all(can_offload) {
+        (
+            "records move to the segment volume; remove other files from the WAL volume, or enlarge it",
+            "node list -o wide",
+        )
     } else {
-        ("delete topics or records, shorten the retention, or enlarge the disk", "topic list")
+        (
+            "enlarge the disk or remove other files from it; otherwise shorten the retention, or delete topics or records",
+            "topic list",
+        )
     };
     findings.add(
         "records_refused",
@@ -105,7 +122,7 @@ pub(super) fn about_free_space(findings: &mut Findings, snapshot: &ClusterSnapsh
 
 #[cfg(test)]
 mod tests {
-    use chronik_raft::liveness::{Condition, VolumeHealth, WalFault};
+    use chronik_raft::liveness::{Condition, DiskSpaceLevel, WalFault};
 
     use super::*;
     use crate::samples::{change_known, cluster_snapshot};
@@ -151,12 +168,19 @@ mod tests {
     }
 
     #[test]
-    fn deleting_records_is_not_advised_while_the_segment_volume_has_a_fault() {
-        for state in [VolumeState::Healthy, VolumeState::ReadOnly] {
-            let mut full = snapshot(state, 1);
+    fn deleting_records_is_advised_only_if_the_segments_lack_space_too() {
+        let volume = |state, level| Some(VolumeHealth { state, level });
+        for (segment_volume, is_advised) in [
+            (None, true),
+            (volume(VolumeState::Healthy, DiskSpaceLevel::Full), true),
+            (volume(VolumeState::Healthy, DiskSpaceLevel::Ample), false),
+            (volume(VolumeState::ReadOnly, DiskSpaceLevel::Ample), false),
+        ] {
+            let mut full = snapshot(VolumeState::Healthy, 1);
+            full.conditions.insert(3, Condition { segment_volume, ..Condition::default() });
             change_known(&mut full, 3, |known| known.node.refuses_records = true);
             let report = format!("{:?}", health(&full, &nodes(&full), &partitions(&full), None));
-            assert_eq!(report.contains("delete topics"), state == VolumeState::Healthy, "{report}");
+            assert_eq!(report.contains("delete topics"), is_advised, "{report}");
         }
     }
 

@@ -80,6 +80,9 @@ impl Summaries {
     /// Writes what was added, and the summaries of these new segments. The file is first replaced if it is mostly outdated.
     pub fn append(&mut self, shared: &Shared, copied: &[Copied]) {
         self.records = HashMap::new();
+        if shared.fail_if_unmounted() {
+            return;
+        }
         for segment in copied {
             self.add(segment.name.group, &segment.file, &segment.index);
         }

@@ -61,6 +61,9 @@ impl Catalog {
 
     /// Makes sure that segments can be written.
     pub fn prepare(&mut self) -> Result<(), WalError> {
+        if self.shared.fail_if_unmounted() {
+            return Err(WalError::Closed);
+        }
         self.delete_failed_copies()?;
         let (disk, directory) = (&self.shared.options.disk, &self.shared.segment_dir);
         if !disk.metadata(directory).is_ok_and(|found| found.is_dir) {

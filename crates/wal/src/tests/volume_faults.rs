@@ -172,6 +172,15 @@ fn a_fault_of_the_own_volume_can_be_reported_before_the_wal_fails() {
 }
 
 #[test]
+fn a_read_from_a_dead_wal_volume_finds_no_corruption() {
+    let node = Node::new();
+    let index = node.append(2, 1000);
+    node.disk.set_volume(Path::new(WAL), Some(VolumeFault::Dead));
+    assert!(node.wal.group(2).examine(index..index + 1, 1).is_err());
+    assert_eq!(node.wal.damaged(), [0; 0]);
+}
+
+#[test]
 fn dead_wal_files_are_deleted_although_a_dead_segment_cannot_be() {
     let node = Node::new();
     node.disk.set_volume(Path::new(SEGMENTS), Some(VolumeFault::ReadOnly));

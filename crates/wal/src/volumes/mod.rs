@@ -21,7 +21,8 @@ pub use directory::{SegmentDir, claim};
 pub use guard::GuardedDisk;
 pub use segment_volume::SegmentVolume;
 
-use super::disk::DiskSpace;
+use super::disk::{Access, DiskSpace, is_unreadable};
+use super::file::file_name;
 use super::segment::is_segment;
 use super::{DiskSpaceLevel, FileKind, GroupLog, Shared, Wal};
 
@@ -162,6 +163,15 @@ impl Shared {
     /// The volume of the file with this number.
     pub(super) fn volume_of(&self, file: u64) -> VolumeKind {
         if self.segment_volume.is_some() && is_segment(file) { VolumeKind::Segments } else { VolumeKind::Wal }
+    }
+
+    /// Whether the WAL's whole volume has failed, so that a failed read shows no corruption. The writer finds a dead
+    /// volume with its next flush.
+    pub(super) fn has_lost_volume(&self) -> bool {
+        let tail = self.dir.join(file_name(self.tail_file()));
+        let is_dead =
+            || self.options.disk.open(&tail, Access::Read).is_err_and(|error| is_unreadable(&error));
+        self.fault.get().is_some() || is_dead()
     }
 
     /// Makes the writer fail if its directory now leads to another volume, where new files would be hidden by the next mount.

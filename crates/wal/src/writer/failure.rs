@@ -55,16 +55,16 @@ impl Writer {
         }
         let (fault, path) = (shared.fault.get().copied(), self.file.path.display());
         let cut = if is_fatal { self.cut_off() } else { Ok(()) };
-        let (cause, check) = if fault == Some(VolumeState::Unmounted) {
+        let (cause, remedy) = if fault == Some(VolumeState::Unmounted) {
             (format!("the volume of {} is not mounted", shared.dir.display()), "Mount it")
         } else {
             (format!("cannot write to {path}: {error}"), "Check the disk")
         };
-        let restart = cut.map_or_else(
-            |error| format!("the machine, because the unfinished write could not be truncated: {error}"),
-            |()| "the node".to_owned(),
-        );
-        let message = format!("WAL: {cause}; nothing more is acknowledged. {check}, then restart {restart}");
+        let remount = cut.err().map_or_else(String::new, |error| {
+            format!(", and mount it again or restart the machine, since the last write could not be truncated ({error})")
+        });
+        let message =
+            format!("WAL: {cause}; nothing more is acknowledged. {remedy}{remount}, then start the node");
         tracing::error!("{message}");
         let delay = fault.map_or(Duration::ZERO, |_| shared.options.fault_report_delay);
         Failure { message, is_fatal, ends_at: now + delay }

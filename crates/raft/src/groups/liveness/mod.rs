@@ -49,8 +49,7 @@ use crate::transport::{Class, PeerEvents};
 use crate::types::{GroupId, RaftNodeId};
 pub use crate::wire::Performance;
 use crate::wire::{self, Gossip, Hearsay};
-use chronik_wal::DiskSpaceLevel;
-pub use chronik_wal::{VolumeHealth, VolumeState, WalFault};
+pub use chronik_wal::{DiskSpaceLevel, VolumeHealth, VolumeState, WalFault};
 
 /// How many claims are copied while the gossip has to wait for their lock.
 const COPIED_AT_A_TIME: usize = 1024;
