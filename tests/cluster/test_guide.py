@@ -158,7 +158,7 @@ def test_every_finding_has_its_entry():
     files += ("leader_racks.rs", "tasks.rs", "tolerance.rs", "limits.rs", "starting.rs", "clocks.rs")
     source = "".join((views / page).read_text() for page in (*files, "progress.rs", "access.rs", "groups.rs", "automation.rs"))
     made = set(re.findall(r'\b(?:add\(|add_listed\(|report\(findings,)\s*"(\w+)"', source))
-    made |= set(re.findall(r'"((?:volume|disk|records)_\w+)"', (views / "volumes.rs").read_text()))
+    made |= set(re.findall(r'"((?:wal|volume|disk|records)_\w+)"', (views / "volumes.rs").read_text()))
     explained = re.findall(r"^\| `(\w+)` \| (?:critical|warning|info) \|", (DOCS / "diagnosis/troubleshooting.md").read_text(), re.M)
     assert made and made == promised == set(explained) and len(explained) == len(set(explained))
 
