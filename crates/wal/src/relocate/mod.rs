@@ -43,7 +43,8 @@ const BUFFER: usize = 1 << 20;
 /// The average buffer of a segment that is written in several steps, at least.
 const LEAST_SHARE: u64 = 16 << 10;
 
-/// A pass takes more memory than this only to give each of very many segments [`AMPLE_SHARE`].
+/// A pass takes more memory than this only to give each of very many segments [`AMPLE_SHARE`], or because they cannot
+/// all have an open file.
 const USUAL_BUFFERS: u64 = 32 << 20;
 const AMPLE_SHARE: u64 = 48 << 10;
 
@@ -99,8 +100,9 @@ pub fn passes(mut jobs: Vec<Job>, options: &Options) -> Vec<Vec<Job>> {
     let (mut passes, mut bytes): (Vec<Vec<Job>>, u64) = (Vec::new(), 0);
     for job in jobs {
         bytes += job.bytes();
+        let stays_in_memory = bytes <= options.relocation_bytes && job.bytes() < BUFFER as u64;
         match passes.last_mut() {
-            Some(pass) if pass.len() < max_open || bytes <= options.relocation_bytes => {
+            Some(pass) if pass.len() < max_open || stays_in_memory => {
                 pass.push(job);
             }
             _ => {
@@ -134,8 +136,7 @@ pub fn copy<'a>(
         let earlier = std::mem::replace(&mut reads, disk.thread_reads());
         pace(reads.since(earlier))
     };
-    let max_buffered =
-        shared.options.relocation_bytes.min(USUAL_BUFFERS.max(jobs.len() as u64 * AMPLE_SHARE));
+    let max_buffered = max_buffered(jobs.len(), &shared.options);
     let mut queue = Queue::new(shared, cursors)?;
     let mut outputs: Vec<_> = jobs.iter().map(|job| Output::new(shared, job, pace)).collect();
     let mut buffered: usize = outputs.iter().map(Output::buffered).sum();
@@ -174,6 +175,14 @@ pub fn copy<'a>(
     }
     outputs.retain(|output| !output.is_empty() && !output.claim.is_revoked());
     Ok(outputs)
+}
+
+/// The bytes in the buffers of a pass above which some are written, which opens their files.
+fn max_buffered(jobs: usize, options: &Options) -> u64 {
+    if jobs > options.open_segments {
+        return options.relocation_bytes;
+    }
+    options.relocation_bytes.min(USUAL_BUFFERS.max(jobs as u64 * AMPLE_SHARE))
 }
 
 /// Writes the buffers that have at least the average size, and returns the bytes in the others.

@@ -1,4 +1,4 @@
-//! Only the newest WAL files stay open.
+//! Only the newest WAL files stay open, and a bounded number of segments that are being written.
 
 use std::fs;
 use std::path::Path;
@@ -17,14 +17,54 @@ fn many_files(dir: &Path) -> Wal {
     wal
 }
 
+#[cfg(target_os = "linux")]
+fn descriptors_in(dir: &Path) -> usize {
+    let targets = fs::read_dir("/proc/self/fd").unwrap().flatten().flat_map(|it| fs::read_link(it.path()));
+    targets.filter(|target| target.starts_with(dir)).count()
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_pass_that_exceeds_the_usual_buffers_keeps_to_its_open_segments() {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+    const GROUPS: u64 = 36;
+    // The entries of one group are below the size of one write, and then above it.
+    for entry_bytes in [15_500, 17_000] {
+        let (dir, most) = (scratch(), Arc::new(AtomicUsize::new(0)));
+        let (segment_dir, counted) = (dir.path().join("segments"), most.clone());
+        let options = crate::Options {
+            file_size: 16 << 20,
+            queue_bytes: 64 << 20,
+            relocation_bytes: 64 << 20,
+            open_segments: 4,
+            threads: crate::Threads::Writer,
+            watch_reclaim: Some(Arc::new(move |_| {
+                counted.fetch_max(descriptors_in(&segment_dir), Relaxed);
+            })),
+            ..tiny()
+        };
+        let (wal, body) = (Wal::open(dir.path(), options).unwrap().0, vec![7; entry_bytes]);
+        for (index, group) in (0..64).flat_map(|index| (0..GROUPS).map(move |group| (index, group))) {
+            wal.group(group).append(vec![entry(1, index, 1, &body)], Box::new(drop)).unwrap();
+            wal.group(group).save_committed(id(1, index)).unwrap();
+        }
+        durably(|done| wal.group(0).settle(done));
+        seal(&wal);
+        request_sorting(&wal);
+        wal.reclaim().unwrap();
+        assert!(wal.stats().segments >= GROUPS);
+        assert!(most.load(Relaxed) <= 4, "{most:?} segments were open, with entries of {entry_bytes} bytes");
+    }
+}
+
 #[test]
 #[cfg(target_os = "linux")]
 fn descriptors_do_not_grow_with_the_number_of_files() {
     let dir = scratch();
     let assert_few = || {
-        let targets =
-            fs::read_dir("/proc/self/fd").unwrap().flatten().flat_map(|it| fs::read_link(it.path()));
-        let open = targets.filter(|target| target.starts_with(dir.path())).count();
+        let open = descriptors_in(dir.path());
         assert!(open <= OPEN_FILES + 8, "{open} descriptors");
     };
     let wal = many_files(dir.path());
