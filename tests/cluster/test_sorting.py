@@ -176,8 +176,10 @@ def test_a_new_coordinator_has_the_commits_in_memory(topic):
             cluster.wait_in_sync("__consumer_offsets")
             for offset in range(1, 51):
                 consumer.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
-            # These displace the commits from the cache of the newest records.
-            checker.filled(cluster, topic, 1, 48 * MIB)
+            # These displace the commits from the cache of the newest records. They need another topic, because
+            # the coordinator has the record at a committed offset read, to learn the age of the lag.
+            checker.create(cluster, f"{topic}-later")
+            checker.filled(cluster, f"{topic}-later", 1, 48 * MIB)
             follower, restarted = cluster.others(cluster.leader("__consumer_offsets"))
             assert takeover_cost(follower) == 0
             restarted.stop()
