@@ -52,6 +52,13 @@ def produce_to_all(connection, partitions, batch):
     return codes
 
 
+def busiest_leader(cluster):
+    """The node that leads the most partitions, and their indexes."""
+    leaders = {index: partition.leader for index, partition in cluster.wait_in_sync(TOPIC).items()}
+    ((busiest, _),) = collections.Counter(leaders.values()).most_common(1)
+    return cluster.node(busiest), [index for index, leader in leaders.items() if leader == busiest]
+
+
 def flushes(node):
     lines = node.admin("/metrics", key=None, timeout=30).splitlines()
     return next(float(line.split()[-1]) for line in lines if line.startswith("chronik_wal_flushes_total"))
@@ -74,11 +81,9 @@ def test_the_batches_of_a_request_share_one_flush_on_each_node(nodes, codec):
     batch = compressed_batch(codec)
 
     def flushes_per_request():
-        leaders = {index: partition.leader for index, partition in nodes.wait_in_sync(TOPIC).items()}
-        ((busiest, _),) = collections.Counter(leaders.values()).most_common(1)
-        partitions = [index for index, leader in leaders.items() if leader == busiest]
+        leader, partitions = busiest_leader(nodes)
         before = [flushes(node) for node in nodes.nodes]
-        with wire.Connection(nodes.node(busiest).address, timeout=60) as connection:
+        with wire.Connection(leader.address, timeout=60) as connection:
             if any(any(produce_to_all(connection, partitions, batch)) for _ in range(REQUESTS)):
                 return None
         return max(flushes(node) - count for node, count in zip(nodes.nodes, before, strict=True)) / REQUESTS
@@ -91,19 +96,21 @@ def page_faults(node):
     return int(fields[7])
 
 
-def test_large_batches_arrive_in_reused_memory(monkeypatch):
+@pytest.mark.parametrize("batches", [1, 5])
+def test_large_batches_arrive_in_reused_memory(monkeypatch, batches):
     # Otherwise the count would depend on how soon the allocator uses freed memory again.
     monkeypatch.setenv("MIMALLOC_PURGE_DELAY", "0")
     # A cache takes fresh memory until it is full. The scrub and sorting have buffers of their own.
     quiet = {"leader_cache_bytes": 16 * MB, "scrub_interval_ms": 0, "cluster.storage": {"wal_segment_size": 128 << 20}}
     batch = wire.record_batch([bytes(MB)])
     with Cluster(3, settings=UNHURRIED | quiet) as cluster:
-        checker.create(cluster, TOPIC)
+        checker.create(cluster, TOPIC, 3 * batches)
 
         def faults_per_megabyte():
+            leader, partitions = busiest_leader(cluster)
             before = sum(map(page_faults, cluster.nodes))
-            with wire.Connection(cluster.leader(TOPIC).address, timeout=60) as connection:
-                if any(connection.produce(TOPIC, 0, batch, timeout_ms=30_000).error for _ in range(REQUESTS)):
+            with wire.Connection(leader.address, timeout=60) as connection:
+                if any(any(produce_to_all(connection, partitions[:batches], batch)) for _ in range(REQUESTS // batches)):
                     return None
             return (sum(map(page_faults, cluster.nodes)) - before) / REQUESTS
 

@@ -25,7 +25,7 @@ const BYTES_PER_TURN: usize = 1024 * 1024;
 /// The units of cooperative budget that tokio gives a task for one turn.
 const UNITS_PER_TURN: usize = 128;
 /// The largest frame that may take all its memory at once.
-const MAX_AT_ONCE: usize = 2 * 1024 * 1024;
+const MAX_AT_ONCE: usize = 8 * 1024 * 1024;
 /// The slowest pace at which a frame may arrive, in bytes per second, while others wait for its budget.
 const MIN_BYTES_PER_SECOND: u32 = 256 * 1024;
 

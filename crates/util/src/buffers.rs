@@ -1,9 +1,9 @@
-//! Reuses the large buffers in which records arrive and are cached.
+//! Reuses the large buffers in which records arrive and are cached, and finds the buffer that a slice keeps alive.
 //!
 //! The allocator returns such a buffer to the kernel soon after it is freed, so each page of the next one
 //! costs a fault and is cleared.
 //!
-//! Must never: reuse a buffer while a slice of it exists, or expose its earlier content.
+//! Must never: reuse a buffer while a slice of it exists.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -15,7 +15,9 @@ use super::clock;
 use super::pool::Pool;
 
 /// The allocator reuses smaller buffers by itself, and larger ones are rare.
-const POOLED_BYTES: RangeInclusive<usize> = 128 << 10..=4 << 20;
+const POOLED_BYTES: RangeInclusive<usize> = 128 << 10..=8 << 20;
+/// [`filled_by`] does not find smaller buffers: copying their content costs about as much as registering them.
+const MIN_REGISTERED_BYTES: usize = 16 << 10;
 
 static IDLE: Pool<Vec<u8>> = Pool::new(16 << 20);
 /// The capacity of each [`SharedBuffer`], by its address.
@@ -23,9 +25,31 @@ static CAPACITIES: Mutex<BTreeMap<usize, usize>> = Mutex::new(BTreeMap::new());
 
 struct SharedBuffer(Vec<u8>);
 
+/// The memory of a buffer. Two buffers that exist at the same time have different ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Allocation {
+    address: usize,
+    /// Its size in bytes.
+    pub capacity: usize,
+}
+
 /// Returns an empty buffer with a capacity of `size` bytes, or up to an eighth more.
 pub fn with_capacity(size: usize) -> Vec<u8> {
-    if !is_pooled(size) {
+    let mut buffer = take(size);
+    buffer.clear();
+    buffer
+}
+
+/// Returns a buffer of `len` bytes without clearing it. It may contain other clients' records, so the caller must
+/// overwrite every byte that it passes on.
+pub fn for_overwriting(len: usize) -> Vec<u8> {
+    let mut buffer = take(len);
+    buffer.resize(len, 0);
+    buffer
+}
+
+fn take(size: usize) -> Vec<u8> {
+    if !POOLED_BYTES.contains(&size) || clock::is_simulated() {
         return Vec::with_capacity(size);
     }
     // Rounded up, so that the buffer also fits a slightly larger successor.
@@ -35,22 +59,29 @@ pub fn with_capacity(size: usize) -> Vec<u8> {
 
 /// Makes a buffer immutable. It is reused when its last slice is dropped.
 pub fn share(buffer: Vec<u8>) -> Bytes {
-    if !is_pooled(buffer.capacity()) {
+    if buffer.capacity() < MIN_REGISTERED_BYTES {
         return buffer.into();
     }
     capacities().insert(buffer.as_ptr().addr(), buffer.capacity());
     Bytes::from_owner(SharedBuffer(buffer))
 }
 
-/// The memory that a slice keeps alive, if the slice is large and its buffer came from [`share`].
-pub fn capacity_around(slice: &[u8]) -> Option<usize> {
-    let address = is_pooled(slice.len()).then(|| slice.as_ptr().addr())?;
-    let (&start, &capacity) = capacities().range(..=address).next_back()?;
-    (address < start + capacity).then_some(capacity)
+/// The buffer of a slice, if it is large, came from [`share`], and the slice fills at least `min_percent` of it.
+pub fn filled_by(slice: &[u8], min_percent: usize) -> Option<Allocation> {
+    let is_filled = |capacity: usize| 100 * slice.len() >= min_percent * capacity;
+    let start = is_filled(MIN_REGISTERED_BYTES).then(|| slice.as_ptr().addr())?;
+    let (&address, &capacity) = capacities().range(..=start).next_back()?;
+    (start < address + capacity && is_filled(capacity)).then_some(Allocation { address, capacity })
 }
 
-fn is_pooled(size: usize) -> bool {
-    POOLED_BYTES.contains(&size) && !clock::is_simulated()
+/// Sets the most bytes of idle buffers in this process.
+pub fn limit_idle(max_bytes: usize) {
+    IDLE.set_limit(max_bytes);
+}
+
+/// Frees the buffers that have been idle since the last call.
+pub fn free_unused() {
+    IDLE.free_unused();
 }
 
 fn capacities() -> MutexGuard<'static, BTreeMap<usize, usize>> {
@@ -65,11 +96,12 @@ impl AsRef<[u8]> for SharedBuffer {
 
 impl Drop for SharedBuffer {
     fn drop(&mut self) {
-        let mut buffer = std::mem::take(&mut self.0);
+        let buffer = std::mem::take(&mut self.0);
         let capacity = buffer.capacity();
         capacities().remove(&buffer.as_ptr().addr());
-        buffer.clear();
-        IDLE.put(buffer, capacity);
+        if POOLED_BYTES.contains(&capacity) {
+            IDLE.put(buffer, capacity);
+        }
     }
 }
 
@@ -84,7 +116,6 @@ mod tests {
         buffer.resize(SIZE, 7);
         let address = buffer.as_ptr();
         let slice = share(buffer).slice(SIZE / 2..);
-        assert_eq!((capacity_around(&slice), capacity_around(&vec![7; SIZE])), (Some(SIZE), None));
         let other = with_capacity(SIZE);
         assert_ne!(other.as_ptr(), address);
         drop(slice);
@@ -92,5 +123,26 @@ mod tests {
         assert_ne!(smaller.as_ptr(), address);
         let reused = with_capacity(SIZE - 1000);
         assert_eq!((reused.as_ptr(), reused.len()), (address, 0));
+    }
+
+    #[test]
+    fn a_buffer_for_overwriting_is_not_cleared_again() {
+        const SIZE: usize = 3 << 20;
+        let mut buffer = for_overwriting(SIZE - 10);
+        buffer.fill(7);
+        drop(share(buffer));
+        let reused = for_overwriting(SIZE);
+        assert_eq!((reused.len(), reused[0], reused[SIZE - 1]), (SIZE, 7, 0));
+    }
+
+    #[test]
+    fn a_large_slice_of_a_shared_buffer_leads_to_it() {
+        const SIZE: usize = 50_000;
+        let shared = share(vec![7; SIZE]);
+        let (first, last) = (filled_by(&shared[..5000], 10), filled_by(&shared[SIZE - 5000..], 10));
+        assert_eq!((first.map(|it| it.capacity), last), (Some(SIZE), first));
+        for other in [&vec![7; SIZE][..], &share(vec![7; 1000]), &shared[..4999]] {
+            assert_eq!(filled_by(other, 10), None);
+        }
     }
 }

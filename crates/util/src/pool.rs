@@ -10,7 +10,6 @@ use super::clock;
 /// Idle values, bounded in bytes. The oldest give way to new ones.
 #[derive(Debug)]
 pub struct Pool<T> {
-    max_bytes: usize,
     idle: Mutex<Idle<T>>,
 }
 
@@ -19,33 +18,57 @@ struct Idle<T> {
     /// Each value with its size, oldest first.
     values: VecDeque<(T, usize)>,
     bytes: usize,
+    max_bytes: usize,
+    /// How many of the oldest values have been idle since [`Pool::free_unused`] was last called.
+    unused: usize,
+}
+
+impl<T> Idle<T> {
+    fn remove(&mut self, at: usize) -> Option<T> {
+        let (value, bytes) = self.values.remove(at)?;
+        self.bytes -= bytes;
+        self.unused -= usize::from(at < self.unused);
+        Some(value)
+    }
+
+    fn keep_to_limit(&mut self) {
+        while self.bytes > self.max_bytes && self.remove(0).is_some() {}
+    }
 }
 
 impl<T> Pool<T> {
     /// Creates an empty pool.
     pub const fn new(max_bytes: usize) -> Self {
-        Self { max_bytes, idle: Mutex::new(Idle { values: VecDeque::new(), bytes: 0 }) }
+        Self { idle: Mutex::new(Idle { values: VecDeque::new(), bytes: 0, max_bytes, unused: 0 }) }
+    }
+
+    /// Replaces the limit.
+    pub fn set_limit(&self, max_bytes: usize) {
+        let Some(mut idle) = self.lock() else { return };
+        idle.max_bytes = max_bytes;
+        idle.keep_to_limit();
     }
 
     /// Takes the newest value that fits, since that is the most likely to be in the CPU's caches.
     pub fn take(&self, fits: impl Fn(&T) -> bool) -> Option<T> {
         let mut idle = self.lock()?;
         let at = idle.values.iter().rposition(|(value, _)| fits(value))?;
-        let (value, bytes) = idle.values.remove(at)?;
-        idle.bytes -= bytes;
-        Some(value)
+        idle.remove(at)
     }
 
     /// Adds a value that occupies this many bytes, or drops it if it exceeds the whole limit.
     pub fn put(&self, value: T, bytes: usize) {
-        let Some(mut idle) = self.lock().filter(|_| bytes <= self.max_bytes) else { return };
+        let Some(mut idle) = self.lock().filter(|idle| bytes <= idle.max_bytes) else { return };
         idle.values.push_back((value, bytes));
         idle.bytes += bytes;
-        while idle.bytes > self.max_bytes
-            && let Some((_, freed)) = idle.values.pop_front()
-        {
-            idle.bytes -= freed;
-        }
+        idle.keep_to_limit();
+    }
+
+    /// Drops the values that have been idle since the last call.
+    pub fn free_unused(&self) {
+        let Some(mut idle) = self.lock() else { return };
+        while idle.unused > 0 && idle.remove(0).is_some() {}
+        idle.unused = idle.values.len();
     }
 
     /// Returns `None` in a simulation.
@@ -67,5 +90,16 @@ mod tests {
         assert_eq!(pool.take(|value| *value == 'c'), Some('c'));
         pool.put('f', 30);
         assert_eq!(std::iter::from_fn(|| pool.take(|_| true)).collect::<String>(), "fdb");
+    }
+
+    #[test]
+    fn a_value_is_freed_after_a_whole_period_without_use() {
+        let pool = Pool::new(100);
+        "abc".chars().for_each(|value| pool.put(value, 10));
+        pool.free_unused();
+        pool.put(pool.take(|value| *value == 'b').unwrap(), 10);
+        pool.put('d', 10);
+        pool.free_unused();
+        assert_eq!(std::iter::from_fn(|| pool.take(|_| true)).collect::<String>(), "db");
     }
 }

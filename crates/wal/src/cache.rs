@@ -3,24 +3,32 @@
 //! Every entry first stays in the *window*, in the buffers in which it arrived. If a consumer of its group has
 //! lately lagged behind the window, the entry then moves to the *lag cache*. It is copied for that, unless it fills
 //! most of its buffer. A part of the space that lagging consumers leave holds entries of the groups that this
-//! node leads, for consumers that are yet to come. A follower without consumers takes no memory there.
+//! node leads, for consumers that are yet to come. These also stay in a buffer that they share with a few others, which
+//! counts once and in full. A follower without consumers takes no memory there.
 //! Entries of *pinned* groups move to a third queue, and stay there at any age.
 //!
 //! Must never: admit an entry that was read from the disk. A replay of old entries would displace the new ones.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use chronik_util::buffers::{self, Allocation};
 use chronik_util::invariant;
+use smallvec::SmallVec;
 
-use super::Options;
 use super::group::Group;
+use super::{Body, Options};
 
 /// How long a group's entries move to the lag cache after a lagging read, and how long they stay there at most.
 pub const MAX_LAG: Duration = Duration::from_mins(1);
 /// The approximate memory for an entry beside its body, in bytes.
 pub const ENTRY_OVERHEAD: u64 = 256;
+/// The share of its buffer that an entry must fill to stay there, if the rest may be of no use.
+const MIN_PERCENT_ALONE: usize = 80;
+/// The same if the rest of the request is cached for as long. A slow client's response keeps the whole buffer alive,
+/// although only the entry counts towards its budget.
+const MIN_PERCENT_LED: usize = 12;
 
 /// The durable entries that are in memory. The groups hold the entries; this has their order and size.
 #[derive(Default)]
@@ -35,6 +43,8 @@ pub struct Cache {
 #[derive(Default)]
 struct Fifo {
     appends: VecDeque<Append>,
+    /// The buffers that the appends share, each with the number of its uses.
+    shared: HashMap<Allocation, usize>,
     bytes: u64,
 }
 
@@ -42,14 +52,37 @@ struct Fifo {
 struct Append {
     group: Arc<Group>,
     upto: u64,
-    bytes: u64,
+    memory: Memory,
     added: Instant,
+}
+
+/// The memory that entries keep alive.
+#[derive(Default)]
+struct Memory {
+    own_bytes: u64,
+    shared: SmallVec<[Allocation; 1]>,
+}
+
+impl Memory {
+    /// Adds a body that leaves the window. It is copied, unless each of its chunks fills `min_percent` of its buffer.
+    fn add(&mut self, body: &mut Body, min_percent: usize) {
+        self.own_bytes += ENTRY_OVERHEAD;
+        let filled = body.chunks().iter().map(|chunk| buffers::filled_by(chunk, min_percent));
+        if let Some(filled) = filled.collect::<Option<SmallVec<[Allocation; 1]>>>() {
+            return self.shared.extend(filled);
+        }
+        let mut copy = buffers::with_capacity(body.len());
+        body.chunks().iter().for_each(|chunk| copy.extend_from_slice(chunk));
+        self.own_bytes += copy.capacity() as u64;
+        *body = buffers::share(copy).into();
+    }
 }
 
 impl Cache {
     /// Adds entries that have become durable.
     pub fn add(&mut self, group: Arc<Group>, upto: u64, bytes: u64, now: Instant) {
-        self.window.push(Append { group, upto, bytes, added: now });
+        let memory = Memory { own_bytes: bytes, ..Memory::default() };
+        self.window.push(Append { group, upto, memory, added: now });
     }
 
     /// The size that the limits apply to. It includes entries that their groups have dropped before their turn.
@@ -67,14 +100,17 @@ impl Cache {
             let lags = log.lagged_at.is_some_and(is_recent);
             let is_pinned = log.is_pinned;
             if is_pinned || lags || (log.led_at.is_some_and(is_recent) && options.leader_cache_bytes > 0) {
-                let bytes = log.move_to_lag_cache(oldest.upto).max(ENTRY_OVERHEAD);
+                let min_percent = if is_pinned || lags { MIN_PERCENT_ALONE } else { MIN_PERCENT_LED };
+                let mut memory = Memory::default();
+                log.move_to_lag_cache(oldest.upto, |body| memory.add(body, min_percent));
                 drop(log);
+                memory.own_bytes = memory.own_bytes.max(ENTRY_OVERHEAD);
                 let fifo = match () {
                     () if is_pinned => &mut self.pinned,
                     () if lags => &mut self.lag,
                     () => &mut self.led,
                 };
-                fifo.push(Append { bytes, added: now, ..oldest });
+                fifo.push(Append { memory, added: now, ..oldest });
             } else {
                 log.evict(oldest.upto);
             }
@@ -102,13 +138,31 @@ impl Fifo {
     }
 
     fn push(&mut self, append: Append) {
-        self.bytes += append.bytes;
+        self.bytes += append.memory.own_bytes;
+        for buffer in &append.memory.shared {
+            let uses = self.shared.entry(*buffer).or_default();
+            self.bytes += if *uses == 0 { buffer.capacity as u64 } else { 0 };
+            *uses += 1;
+        }
         self.appends.push_back(append);
     }
 
     fn pop(&mut self) -> Option<Append> {
         release_spare(&mut self.appends);
-        self.appends.pop_front().inspect(|oldest| self.bytes -= oldest.bytes)
+        let oldest = self.appends.pop_front()?;
+        self.bytes -= oldest.memory.own_bytes;
+        for buffer in &oldest.memory.shared {
+            if let Some(uses) = self.shared.get_mut(buffer).filter(|uses| **uses > 1) {
+                *uses -= 1;
+            } else {
+                self.shared.remove(buffer);
+                self.bytes -= buffer.capacity as u64;
+            }
+        }
+        if self.appends.is_empty() {
+            self.shared.shrink_to_fit();
+        }
+        Some(oldest)
     }
 }
 

@@ -324,9 +324,9 @@ impl WalFile {
         self.with(|file| file.read_vec_at(len, offset))
     }
 
-    /// Appends `len` bytes from `offset` to `buf`: see [`DiskFile::read_appending_at`].
-    pub fn read_appending(&self, buf: Vec<u8>, len: usize, offset: u64) -> io::Result<Vec<u8>> {
-        self.with(|file| file.read_appending_at(buf, len, offset))
+    /// Fills a part of `buf` from `offset` on: see [`DiskFile::read_part_at`].
+    pub fn read_part(&self, buf: Vec<u8>, part: Range<usize>, offset: u64) -> io::Result<Vec<u8>> {
+        self.with(|file| file.read_part_at(buf, part, offset))
     }
 
     /// Begins to load these bytes: see [`DiskFile::prefetch`].
@@ -340,7 +340,7 @@ impl WalFile {
 
     /// Reads `len` bytes from `offset` that no other reader needs soon: see [`DiskFile::read_once_at`].
     pub fn read_once(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
-        let mut buf = vec![0; len];
+        let mut buf = chronik_util::buffers::for_overwriting(len);
         self.with(|file| file.read_once_at(&mut buf, offset)).map(|()| buf)
     }
 

@@ -9,10 +9,10 @@ use std::ops::Range;
 use std::time::Instant;
 
 use bytes::Bytes;
-use chronik_util::{buffers, invariant};
+use chronik_util::invariant;
 use parking_lot::{Mutex, MutexGuard};
 
-use super::cache::{ENTRY_OVERHEAD, release_spare};
+use super::cache::release_spare;
 use super::extent::{Extent, Located};
 use super::frame::{FrameType, Header};
 use super::index::LogIndex;
@@ -445,15 +445,13 @@ impl Log {
         self.hot_first().max(self.lag_cache_next)
     }
 
-    /// Gives the durable entries of the window up to `upto` memory of their own. Returns its size.
-    pub fn move_to_lag_cache(&mut self, upto: u64) -> u64 {
-        let (hot_first, mut bytes) = (self.hot_first(), 0);
+    /// Ends the time in the window for the durable entries up to `upto`. `keep` may move each body to other memory.
+    pub fn move_to_lag_cache(&mut self, upto: u64, mut keep: impl FnMut(&mut Body)) {
+        let hot_first = self.hot_first();
         for index in self.window_first()..self.durable_end().min(upto + 1) {
-            let body = &mut self.hot[(index - hot_first) as usize].body;
-            bytes += isolate(body) as u64 + ENTRY_OVERHEAD;
+            keep(&mut self.hot[(index - hot_first) as usize].body);
             self.lag_cache_next = index + 1;
         }
-        bytes
     }
 
     /// Cuts `range` at the end of the log. The error is [`WalError::Purged`] if the range begins before the log does.
@@ -464,21 +462,4 @@ impl Log {
         }
         Ok(range.start..range.end.min(self.state.next_index()))
     }
-}
-
-/// Copies a body, unless it fills most of its buffer already. Returns the size of the memory that it holds then.
-fn isolate(body: &mut Body) -> usize {
-    let len = body.len();
-    if let [only] = body.chunks()
-        && let Some(capacity) = buffers::capacity_around(only).filter(|capacity| *capacity <= len + len / 4)
-    {
-        return capacity;
-    }
-    let mut copy = buffers::with_capacity(len);
-    for chunk in body.chunks() {
-        copy.extend_from_slice(chunk);
-    }
-    let capacity = copy.capacity();
-    *body = buffers::share(copy).into();
-    capacity
 }

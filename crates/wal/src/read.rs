@@ -169,16 +169,24 @@ impl Run {
         })
     }
 
-    /// Moves the entries of a sparse run together. The buffer ends with the run as it was read.
-    fn close_gaps(&self, buffer: &mut Vec<u8>) {
+    /// Moves the entries of a sparse run together. The buffer begins with the run as it was read.
+    fn close_gaps(&self, buffer: &mut [u8]) {
         if self.is_sparse() {
-            let first = buffer.len() - self.len();
             for (located, frame) in self.frames() {
-                let start = first + (located.offset - self.bytes.start) as usize;
-                buffer.copy_within(start..start + frame.len(), first + frame.start);
+                let start = (located.offset - self.bytes.start) as usize;
+                buffer.copy_within(start..start + frame.len(), frame.start);
             }
-            buffer.truncate(first + self.closed_len());
         }
+    }
+
+    /// Checks that the buffer begins with these entries, intact, as [`Self::close_gaps`] leaves them.
+    fn verify(&self, group: GroupId, buffer: &[u8]) -> Result<(), WalError> {
+        self.frames().try_for_each(|(located, frame)| {
+            let frame = &buffer[frame];
+            let body_crc = frame.get(header_len(located.is_short)..).map(crc32c::crc32c);
+            let is_intact = body_crc.is_some_and(|crc| located.has_header(frame, group, self.file.seed, crc));
+            if is_intact { Ok(()) } else { Err(located.corrupt(group, &self.file)) }
+        })
     }
 }
 
@@ -237,7 +245,7 @@ impl Reader<'_> {
             next = indexes.end;
             let runs = &self.runs[indexes.clone()];
             match self.fill(indexes)? {
-                Some(bytes) => self.verify(runs, &bytes, out)?,
+                Some(bytes) => slice(runs, &bytes, out),
                 None => self.find_lost(runs, out)?,
             }
         }
@@ -255,7 +263,8 @@ impl Reader<'_> {
         end
     }
 
-    /// Reads these runs into one buffer. Returns `None` if some of their bytes are lost.
+    /// Reads these runs into one buffer, and verifies each while it is in the CPU's cache. Returns `None` if some of
+    /// their bytes are lost.
     fn fill(&mut self, indexes: Range<usize>) -> Result<Option<Bytes>, Failed> {
         let runs = &self.runs[indexes.clone()];
         // An index that points beyond the file is corruption, not a reason to allocate.
@@ -265,38 +274,27 @@ impl Reader<'_> {
         let Reading::Cached(read_ahead) = self.reading else {
             let run = &runs[0];
             let read = unless_lost(run, run.file.read_once(run.len(), run.bytes.start))?;
-            return Ok(read.map(|mut buffer| {
-                run.close_gaps(&mut buffer);
-                buffer.into()
-            }));
+            let Some(mut buffer) = read else { return Ok(None) };
+            run.close_gaps(&mut buffer);
+            run.verify(self.group, &buffer)?;
+            return Ok(Some(buffers::share(buffer)));
         };
         let (_, needed) = runs.iter().fold((0, 0), |(filled, needed): (usize, usize), run| {
             (filled + run.closed_len(), needed.max(filled + run.len()))
         });
-        let mut buffer = buffers::with_capacity(needed);
+        let (mut buffer, mut start) = (buffers::for_overwriting(needed), 0);
         for (index, run) in indexes.zip(runs) {
             if index >= self.requested {
                 self.requested = index + read_ahead.request(self.runs[index..].iter().map(Run::place));
             }
-            let read = run.file.read_appending(buffer, run.len(), run.bytes.start);
+            let read = run.file.read_part(buffer, start..start + run.len(), run.bytes.start);
             let Some(read) = unless_lost(run, read)? else { return Ok(None) };
             buffer = read;
-            run.close_gaps(&mut buffer);
-        }
-        Ok(Some(buffers::share(buffer)))
-    }
-
-    fn verify(&self, runs: &[Run], bytes: &Bytes, out: &mut Vec<Entry>) -> Result<(), WalError> {
-        let mut start = 0;
-        for run in runs {
-            for (located, frame) in run.frames() {
-                let entry =
-                    verify(&run.file, self.group, located, bytes, start + frame.start..start + frame.end);
-                out.push(entry.ok_or_else(|| located.corrupt(self.group, &run.file))?);
-            }
+            run.close_gaps(&mut buffer[start..]);
+            run.verify(self.group, &buffer[start..])?;
             start += run.closed_len();
         }
-        Ok(())
+        Ok(Some(buffers::share(buffer)))
     }
 
     /// Reads each entry by itself, to find the one whose bytes are lost.
@@ -307,7 +305,7 @@ impl Reader<'_> {
                 let mut reader =
                     Reader { group: self.group, runs: alone, reading: self.reading, requested: 1 };
                 let bytes = reader.fill(0..1)?.ok_or_else(|| located.corrupt(self.group, &run.file))?;
-                reader.verify(alone, &bytes, out)?;
+                slice(alone, &bytes, out);
             }
         }
         Ok(())
@@ -324,23 +322,15 @@ fn unless_lost<T>(run: &Run, read: io::Result<T>) -> Result<Option<T>, Failed> {
     }
 }
 
-/// The entry whose frame is at `frame` in `bytes`, if it is intact and the one that is meant.
-fn verify(
-    file: &WalFile,
-    group: GroupId,
-    located: &Located,
-    bytes: &Bytes,
-    frame: Range<usize>,
-) -> Option<Entry> {
-    let EntryHeader { id, kind, base, count, body_len } = located.header;
-    let body = frame.start + header_len(located.is_short);
-    let body_crc = crc32c::crc32c(bytes.get(body..frame.end)?);
-    let is_intact = located.has_header(&bytes[frame], group, file.seed, body_crc);
-    is_intact.then(|| Entry {
-        id,
-        kind,
-        count,
-        base,
-        body: bytes.slice(body..body + body_len as usize).into(),
-    })
+/// Adds the entries of the runs that [`Reader::fill`] has put into `bytes`.
+fn slice(runs: &[Run], bytes: &Bytes, out: &mut Vec<Entry>) {
+    let mut start = 0;
+    for run in runs {
+        out.extend(run.frames().map(|(located, frame)| {
+            let EntryHeader { id, kind, base, count, body_len } = located.header;
+            let body = start + frame.start + header_len(located.is_short);
+            Entry { id, kind, count, base, body: bytes.slice(body..body + body_len as usize).into() }
+        }));
+        start += run.closed_len();
+    }
 }

@@ -37,12 +37,15 @@ use crate::base::partitions::worklist::Worklist;
 use crate::data::history::History;
 use chronik_cluster::loads::Loads;
 use chronik_partition::LivePartition;
+use chronik_util::buffers;
 
 pub(crate) use scrub::ScrubStates;
 use state_file::StateFile;
 
 /// How often the WAL's reclaimer is checked for an error, and retried after one.
 const RECLAIM_CHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// A reusable buffer is freed after a whole such interval without use.
+const IDLE_BUFFER_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The service that looks after this node's own replicas.
 pub(crate) struct Maintenance {
@@ -111,6 +114,7 @@ impl Maintenance {
         tasks.spawn("scrub", self, scrub::run);
         let wal = self.context.groups.wal();
         tasks.every("disk reclaim", RECLAIM_CHECK_INTERVAL, wal, async |wal| wal.retry_failed_reclaim());
+        tasks.every("idle buffers", IDLE_BUFFER_INTERVAL, &(), async |()| buffers::free_unused());
         retention::start_tasks(self);
         compaction::start_tasks(self);
         erasure::start_tasks(self);

@@ -70,6 +70,8 @@ impl Host {
         let new_id = Arc::new(Uuid::new_v4);
         let rest = Arc::new(|| REST);
         let resources = Resources::claim();
+        // The buffers in use vary by the requests that producers have in flight.
+        chronik_util::buffers::limit_idle(2 * resources.wal_cache() as usize);
         Ok(Self {
             wal: Options {
                 queue_bytes: resources.wal_queue(),

@@ -12,6 +12,7 @@ mod traffic;
 
 use std::fmt;
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::path::Path;
 
 use rustix::io::Errno;
@@ -154,15 +155,13 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
 
     /// Like [`read_exact_at`](Self::read_exact_at), into a new buffer of `len` bytes.
     fn read_vec_at(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
-        self.read_appending_at(Vec::new(), len, offset)
+        self.read_part_at(vec![0; len], 0..len, offset)
     }
 
-    /// Like [`read_exact_at`](Self::read_exact_at), into `len` further bytes of `buf`. It owns the buffer, so that
+    /// Like [`read_exact_at`](Self::read_exact_at), into a part of `buf`. It owns the buffer, so that
     /// another thread can fill it without a copy.
-    fn read_appending_at(&self, mut buf: Vec<u8>, len: usize, offset: u64) -> io::Result<Vec<u8>> {
-        let start = buf.len();
-        buf.resize(start + len, 0);
-        self.read_exact_at(&mut buf[start..], offset).map(|()| buf)
+    fn read_part_at(&self, mut buf: Vec<u8>, part: Range<usize>, offset: u64) -> io::Result<Vec<u8>> {
+        self.read_exact_at(&mut buf[part], offset).map(|()| buf)
     }
 
     /// Like [`read_exact_at`](Self::read_exact_at), for bytes that no other reader needs soon: they do not

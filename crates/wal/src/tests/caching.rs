@@ -112,21 +112,41 @@ fn a_pinned_log_stays_in_memory_at_any_age_up_to_its_limit() {
     assert!(!pinned.is_hot(0) && pinned.is_hot(40));
 }
 
-#[test]
-fn the_lag_cache_copies_a_large_entry_only_if_its_buffer_is_much_larger() {
-    const SIZE: usize = 140_000;
-    let options = Options { lag_cache_bytes: 1 << 20, leader_cache_bytes: 1 << 20, ..tiny() };
+/// Appends requests of equal parts to group 1, in a WAL without a window and with a cache of 1 MB. Returns the number
+/// of cached entries, and whether the last one was copied.
+fn cache_requests(parts: usize, cached_parts: usize, lags: bool) -> (usize, bool) {
+    const REQUEST_BYTES: usize = 240_000;
+    let options =
+        Options { lag_cache_bytes: 1_000_000, leader_cache_bytes: 1_000_000, cache_bytes: 0, ..tiny() };
     let options = Options { disk: Arc::new(MemoryDisk::default()), threads: Threads::None, ..options };
-    let wal = Wal::open(Path::new("/wal"), Options { file_size: 1 << 20, ..options }).unwrap().0;
-    let log = wal.group(1);
+    let wal = Wal::open(Path::new("/wal"), Options { file_size: 8 << 20, ..options }).unwrap().0;
+    let (log, size, mut last) = (wal.group(1), REQUEST_BYTES / parts, Bytes::new());
     log.note_leadership();
-    for (index, (capacity, is_copied)) in (0..).zip([(SIZE + 100, false), (2 * SIZE, true)]) {
-        let body = chronik_util::buffers::share(vec![7; capacity]).slice(50..50 + SIZE);
-        log.append(vec![Entry { body: body.clone().into(), ..entry(1, index, 1, b"") }], Box::new(drop))
-            .unwrap();
-        while wal.step() {}
-        let cached = consume(&wal, 1, 1);
-        assert!(log.is_hot(index) && cached == body);
-        assert_eq!(cached.as_ptr() != body.as_ptr(), is_copied);
+    for request in (0..10).map(|_| chronik_util::buffers::share(vec![7; REQUEST_BYTES])) {
+        for part in 0..cached_parts {
+            last = request.slice(part * size..(part + 1) * size);
+            let appended = Entry { body: last.clone().into(), ..entry(1, log.state().next_index(), 1, b"") };
+            log.append(vec![appended], Box::new(drop)).unwrap();
+            while wal.step() {}
+        }
+        if lags {
+            consume(&wal, 1, 1);
+        }
     }
+    let read = consume(&wal, 1, 1);
+    assert!(read == last);
+    (cached(&wal)[0], read.as_ptr() != last.as_ptr())
+}
+
+#[test]
+fn the_lag_cache_copies_a_large_entry_unless_it_fills_most_of_its_buffer() {
+    assert!(!cache_requests(1, 1, true).1);
+    assert!(cache_requests(2, 1, true).1);
+}
+
+#[test]
+fn a_leader_caches_the_buffer_of_a_few_entries_and_counts_it_once_and_in_full() {
+    assert_eq!(cache_requests(4, 4, false), (16, false));
+    assert_eq!(cache_requests(4, 1, false), (4, false));
+    assert_eq!(cache_requests(20, 1, false), (10, true));
 }

@@ -1,6 +1,7 @@
 //! A disk that passes every operation in the segments' directory through its [`SegmentVolume`].
 
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -154,8 +155,8 @@ impl DiskFile for GuardedFile {
         self.read_into(buf, move |file, buf| file.read_at(buf, offset))
     }
 
-    fn read_appending_at(&self, buf: Vec<u8>, len: usize, offset: u64) -> io::Result<Vec<u8>> {
-        self.read(move |file| file.read_appending_at(buf, len, offset))
+    fn read_part_at(&self, buf: Vec<u8>, part: Range<usize>, offset: u64) -> io::Result<Vec<u8>> {
+        self.read(move |file| file.read_part_at(buf, part, offset))
     }
 
     fn read_once_at(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {
