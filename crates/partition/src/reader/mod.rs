@@ -325,7 +325,8 @@ async fn read_entries(
                 return Ok(Vec::new());
             }
             let entries = read_log(log, indexes(first, last), max_bytes)?;
-            rest = entries.last().map(|entry| indexes(entry.id.index + 1, last));
+            // A reader of a single entry looks for a timestamp or an offset, and does not continue.
+            rest = entries.last().filter(|_| max_bytes > 1).map(|entry| indexes(entry.id.index + 1, last));
             Ok(entries)
         });
         // The disk loads the next entries while these are on their way to the reader.
