@@ -1,18 +1,20 @@
 //! Producers: half of them are idempotent, and send a batch again until they know what has become of it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use chronik_checker::history::{Action, Name, Outcome};
 use chronik_kafka::Backend;
-use chronik_kafka::backend::{ProduceOptions, ProducerIdentity, TopicInfo};
+use chronik_kafka::backend::{ProduceBatch, ProduceOptions, ProduceOutcome, ProducerIdentity, TopicInfo};
 use chronik_log::BatchBuilder;
 use kafka_protocol::error::ResponseError;
 use rand::RngExt;
 
-use super::session::{Session, name_of, produce_batch};
+use super::session::{Session, name_of};
 use crate::activity;
+use crate::network::MachineId;
 use crate::parts::Part;
 use crate::system::date_ms;
 
@@ -45,7 +47,13 @@ pub async fn run(mut session: Session, topics: usize, number: usize) {
         let values: Vec<u64> = (next..next + count).collect();
         next += count;
         if number.is_multiple_of(2) {
-            send_once(&mut session, topic, partition, values).await;
+            // Four values go to successive partitions, as a keyed producer's do.
+            let (mut by_partition, step) = (BTreeMap::<_, Vec<_>>::new(), usize::from(count == 4));
+            for (nth, value) in values.into_iter().enumerate() {
+                let partition = (partition as usize + step * nth) % topic.partitions.len();
+                by_partition.entry(partition as i32).or_default().push(value);
+            }
+            send_once(&mut session, topic, by_partition).await;
         } else {
             send_surely(&mut session, &mut producer, topic, partition, values).await;
         }
@@ -56,34 +64,40 @@ pub async fn run(mut session: Session, topics: usize, number: usize) {
 pub async fn prove_writable(session: &mut Session, topic: &str, partition: i32) -> bool {
     let Some(topic) = session.topic(topic).await else { return false };
     let value = session.now() + (1 << 62);
-    send_once(session, topic, partition, vec![value]).await
+    send_once(session, topic, [(partition, vec![value])].into()).await
 }
 
-async fn send_once(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, values: Vec<u64>) -> bool {
-    let batch = batch(session, &values, None);
-    let produced = Action::Produce {
-        topic: name_of(&topic),
-        partition: partition as u32,
-        values,
-        producer: None,
-        offset: None,
-    };
-    let begun = session.begin(produced);
-    let (outcome, offset) = match send(session, topic, partition, batch).await {
-        SendOutcome::Appended(offset) => (Outcome::Done, Some(offset as u64)),
-        SendOutcome::Refused => (Outcome::Refused, None),
-        SendOutcome::Perhaps | SendOutcome::OutOfSequence => (Outcome::Unknown, None),
-    };
-    session.end(begun, outcome, |action| set_offset(action, offset));
-    activity::note_if(outcome == Outcome::Done, Part::Records);
-    outcome == Outcome::Done
+/// Sends the values in one request, each to its partition, and returns whether all were appended.
+async fn send_once(session: &mut Session, topic: Arc<TopicInfo>, values: BTreeMap<i32, Vec<u64>>) -> bool {
+    let (mut batches, mut begun) = (Vec::new(), Vec::new());
+    for (partition, values) in values {
+        batches.push(ProduceBatch {
+            topic: topic.clone(),
+            partition,
+            records: batch(session, &values, None),
+        });
+        let (topic, partition) = (name_of(&topic), partition as u32);
+        begun.push(session.begin(Action::Produce { topic, partition, values, producer: None, offset: None }));
+    }
+    let mut are_appended = true;
+    for (begun, sent) in begun.into_iter().zip(send_together(session, batches).await) {
+        let (outcome, offset) = match sent {
+            SendOutcome::Appended(offset) => (Outcome::Done, Some(offset as u64)),
+            SendOutcome::Refused => (Outcome::Refused, None),
+            SendOutcome::Perhaps | SendOutcome::OutOfSequence => (Outcome::Unknown, None),
+        };
+        session.end(begun, outcome, |action| set_offset(action, offset));
+        activity::note_if(outcome == Outcome::Done, Part::Records);
+        are_appended &= outcome == Outcome::Done;
+    }
+    are_appended
 }
 
 /// An idempotent producer, which has one sequence for each partition.
 struct Idempotent {
     identity: ProducerIdentity,
     name: Name,
-    sequences: std::collections::BTreeMap<(Name, i32), i32>,
+    sequences: BTreeMap<(Name, i32), i32>,
 }
 
 async fn send_surely(
@@ -100,7 +114,7 @@ async fn send_surely(
             return;
         };
         let name = format!("{}-{}", identity.id, identity.epoch).into();
-        *producer = Some(Idempotent { identity, name, sequences: std::collections::BTreeMap::new() });
+        *producer = Some(Idempotent { identity, name, sequences: BTreeMap::new() });
     }
     let Some(Idempotent { identity, name, sequences }) = producer else { return };
     let topic_name = name_of(&topic);
@@ -173,26 +187,35 @@ fn set_offset(produced: &mut Action, reported: Option<u64>) {
     }
 }
 
-pub async fn send(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, batch: Bytes) -> SendOutcome {
+pub async fn send(
+    session: &mut Session,
+    topic: Arc<TopicInfo>,
+    partition: i32,
+    records: Bytes,
+) -> SendOutcome {
+    send_together(session, vec![ProduceBatch { topic, partition, records }]).await.remove(0)
+}
+
+/// Sends one request to the leader of its first partition, which forwards or rejects the batches of other leaders.
+async fn send_together(session: &mut Session, batches: Vec<ProduceBatch>) -> Vec<SendOutcome> {
+    let unknown = batches.iter().map(|_| SendOutcome::Perhaps).collect();
+    let leader = batches[0].topic.partitions[batches[0].partition as usize].leader;
     // Now and then a client asks the wrong node, as after a change that it has not heard of.
-    let leader = topic.partitions[partition as usize].leader.filter(|_| session.random.random_bool(0.9));
-    let Some((id, endpoint, connection)) = session.connect(leader) else { return SendOutcome::Perhaps };
+    let leader = leader.filter(|_| session.random.random_bool(0.9));
+    let Some((id, endpoint, connection)) = session.connect(leader) else { return unknown };
     let acks = if session.random.random_bool(0.2) { 1 } else { -1 };
-    let response = session.call(&endpoint, async move |node| {
-        produce_batch(
-            &node,
-            &connection,
-            topic,
-            partition,
-            batch,
-            ProduceOptions { acks, timeout: TIMEOUT, transaction: None },
-        )
-        .await
-    });
-    let Some(outcome) = response.await else {
+    let options = ProduceOptions { acks, timeout: TIMEOUT, transaction: None };
+    let response =
+        session.call(&endpoint, async move |node| node.produce(&connection, batches, options).await);
+    let Some(outcomes) = response.await else {
         session.disconnect(id);
-        return SendOutcome::Perhaps;
+        return unknown;
     };
+    assert_eq!(outcomes.len(), unknown.len(), "node {id} has not responded once for each batch");
+    outcomes.into_iter().map(|outcome| classify(id, outcome)).collect()
+}
+
+fn classify(id: MachineId, outcome: ProduceOutcome) -> SendOutcome {
     match outcome.result {
         Ok(appended) => {
             assert!(appended.base_offset >= 0, "node {id} has acknowledged a batch without an offset");
