@@ -1,9 +1,9 @@
 """What is measured, in the order of the table. Each scenario is a list of cases; what loads a cluster finds it warm."""
 
-from chronikbench.scenarios import active, aged, aged_node, archive, backlog, catch_up, compaction, compression, deletion, failover, floor, groups, idle, latency, moves, page, replay, resting, rounds, shares, silence, size, soak, startup, tail, throughput, transactions
+from chronikbench.scenarios import active, aged, aged_node, archive, backlog, catch_up, compaction, compression, deletion, failover, floor, groups, idle, latency, moves, page, replay, resting, rounds, shares, silence, size, soak, startup, tail, throughput, transactions, transfer_floor
 
 SCENARIOS = {
-    "floor": floor.CASES,
+    "floor": floor.CASES + transfer_floor.CASES,
     "startup": startup.CASES,
     "failover": failover.CASES,
     "silence": silence.CASES,
