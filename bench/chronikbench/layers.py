@@ -1,4 +1,4 @@
-"""From call chains to layers: which part of a Chronik node a sample of its processor time belongs to.
+"""From call chains to layers: which part of a Chronik node a sample of its processor time belongs to, and which operation.
 
 Pure: it gets the text that `perf script` prints and gives back numbers.
 """
@@ -22,15 +22,31 @@ LAYERS = {
 OTHER = "unknown"
 NAMES = (*LAYERS, OTHER)
 KNOWN = {name: re.compile(pattern) for name, pattern in LAYERS.items()}
+# A sample belongs to the first of these that is anywhere on its stack.
+OPERATIONS = {
+    "page faults": r"^asm_exc_page_fault",
+    "disk writes": r"^ext4_(file_write_iter|sync_file)",
+    "disk reads": r"^(ext4_file_read_iter|vfs_fadvise|generic_fadvise)",
+    "sockets": r"^tcp_(send|recv)msg",
+    "wake-ups and other kernel": r"^(do_syscall_64|entry_SYSCALL|asm_\w+)",
+    "copies": r"^__mem(move|cpy|set)",
+    "checksums": r"^<?(crc32c|twox_hash)",
+    "TLS and codecs": r"^<?(_?aesni|ring|gcm_|ZSTD_|lz4_flex|zlib_rs)",
+    "other user code": "",
+}
 # "    7f12ab symbol+0x12 (file)", or without the last two.
 CALL = re.compile(r"^\s+[0-9a-f]+ (.*)$")
 
 
-def shares(text):
-    """({layer: share of the samples}, how many samples): of what `perf script -F comm,ip,sym` prints."""
-    counted = collections.Counter(layer(calls) for calls in samples(text))
+def shares(text, by_operation=False):
+    """({layer or operation: share of the samples}, how many samples): of what `perf script -F comm,ip,sym` prints."""
+    counted = collections.Counter(map(operation if by_operation else layer, samples(text)))
     total = counted.total()
-    return {name: counted[name] / total if total else 0.0 for name in NAMES}, total
+    return {name: counted[name] / total if total else 0.0 for name in (OPERATIONS if by_operation else NAMES)}, total
+
+
+def operation(calls):
+    return next(name for name, pattern in OPERATIONS.items() if any(re.search(pattern, call) for call in calls))
 
 
 def samples(text):

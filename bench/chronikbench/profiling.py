@@ -13,13 +13,13 @@ import signal
 import subprocess
 import tempfile
 
-from chronikbench import layers, machine, settings
+from chronikbench import layers, machine, memory, settings
 from chronikbench.cli import listed, say, the_server
 from chronikbench.paths import BENCH
 from chronikbench.process import allow_many_files, output_of
 from chronikbench.runner import Run, reason
 from chronikbench.scenarios import SCENARIOS
-from chronikbench.systems.chronik import Chronik
+from chronikbench.systems import SYSTEMS
 
 PROFILED = [name for name in SCENARIOS if name not in ("floor", "startup", "failover", "silence", "size", "aged-node", "soak")]
 SAMPLES_PER_SECOND = 199
@@ -27,16 +27,17 @@ STACK_BYTES = 32 << 10  # of each sample: futures in futures are deep
 PRINT_SECONDS = 300
 
 
-class Profiled(Chronik):
-    """Chronik whose nodes are sampled while they are watched."""
+class Profiled:
+    """Makes a system sample its nodes while they are watched."""
 
     @contextlib.contextmanager
     def watched(self):
         pids = ",".join(str(node.process.pid) for node in self.nodes)
         recordings = self.options.recordings
-        recording = recordings / f"{len(list(recordings.iterdir()))}.data"
-        graph = f"dwarf,{STACK_BYTES}"
-        command = ["perf", "record", "-q", "-o", recording, "-F", str(SAMPLES_PER_SECOND), "--call-graph", graph, "-p", pids]
+        recording = recordings / f"{len(list(recordings.iterdir())):03}.data"
+        # An operation needs only the kernel's frames and the innermost other one, which are cheap to record.
+        graph, rate = ("fp", 5 * SAMPLES_PER_SECOND) if self.options.operations else (f"dwarf,{STACK_BYTES}", SAMPLES_PER_SECOND)
+        command = ["perf", "record", "-q", "-o", recording, "-F", str(rate), "--call-graph", graph, "-p", pids]
         perf = subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
             yield
@@ -54,6 +55,7 @@ class Stage:
     data_directory: pathlib.Path
     logs: pathlib.Path
     known: dict
+    filler: memory.PageCacheFiller
     warm = None  # Chronik has no JIT compiler
 
     def remark(self, text):
@@ -64,17 +66,17 @@ class ProfiledRun(Run):
     """A run whose Chronik is sampled."""
 
     def make_cluster(self, name):
-        if name != Chronik.name:
+        if name != self.system:
             return super().make_cluster(name)
-        return self.configure(Profiled(self.bench.data_directory, self.bench.options))
+        return self.configure(type(name, (Profiled, SYSTEMS[name]), {})(self.bench.data_directory, self.bench.options))
 
 
 def profile(case, stage):
-    """({layer: share}, samples) of one case."""
+    """({layer: share}, samples) of each measurement of one case."""
     with tempfile.TemporaryDirectory(dir=stage.data_directory) as directory:
         stage.options.recordings = pathlib.Path(directory)
-        case.run(ProfiledRun(stage, Chronik.name, f"profile, {case.scenario}, {case.name}", case.retention_check_ms))
-        return layers.shares("".join(printed(recording) for recording in sorted(stage.options.recordings.iterdir())))
+        case.run(ProfiledRun(stage, stage.options.system, f"profile, {case.scenario}, {case.name}", case.retention_check_ms))
+        return [layers.shares(printed(recording), stage.options.operations) for recording in sorted(stage.options.recordings.iterdir())]
 
 
 def printed(recording):
@@ -89,13 +91,15 @@ def main():
     parser.add_argument("--case", metavar="TEXT", default="", help="of these, only the cases whose name contains this")
     parser.add_argument("--data-dir", type=pathlib.Path, default=BENCH / "data", metavar="DIR", help="where the nodes keep their data")
     parser.add_argument("--server", type=pathlib.Path, metavar="PATH", help="this chronik-server, instead of CHRONIK_SERVER or a fresh build")
+    parser.add_argument("--system", choices=[name for name in SYSTEMS if name.startswith("chronik")], default="chronik")
+    parser.add_argument("--operations", action="store_true", help="divide the time by operation, such as sockets or copies, instead of by layer")
     parser.set_defaults(cgroup=None, cloud_disk=None)
     options = parser.parse_args()
     allow_many_files()
     directory = options.data_dir.absolute()
     directory.mkdir(parents=True, exist_ok=True)
     options.server = the_server(options.server, directory / f"chronik-server-profile-{os.getpid()}")
-    stage = Stage(settings.SHORT, options, directory, BENCH / "results" / "profile.logs", {})
+    stage = Stage(settings.SHORT, options, directory, BENCH / "results" / "profile.logs", {}, memory.PageCacheFiller(directory))
     rows, failed = [], []
     try:
         described = machine.describe(options.server, directory)
@@ -104,18 +108,19 @@ def main():
                 if options.case in case.name:
                     say(f"{scenario}, {case.name}")
                     try:
-                        rows.append((case, *profile(case, stage)))
+                        rows += [(case, *measured) for measured in profile(case, stage)]
                     except Exception as failure:  # noqa: BLE001  whatever it is: the next case runs
                         failed.append(f"{scenario}, {case.name}: {reason(failure)}")
     finally:
         options.server.unlink()
     for what, value in described.items():
         print(f"- {what}: {value}")
-    print("\nPercent of the processor time of all three nodes:\n")
-    print("| scenario | case | " + " | ".join(layers.NAMES) + " | samples |")
-    print("| --- | --- |" + " ---: |" * (len(layers.NAMES) + 1))
+    print("\nPercent of the processor time of all three nodes, in each measurement of a case:\n")
+    names = layers.OPERATIONS if options.operations else layers.NAMES
+    print("| scenario | case | " + " | ".join(names) + " | samples |")
+    print("| --- | --- |" + " ---: |" * (len(names) + 1))
     for case, shares, samples in rows:
-        cells = " | ".join(f"{100 * shares[name]:.0f}" for name in layers.NAMES)
+        cells = " | ".join(f"{100 * shares[name]:.0f}" for name in names)
         print(f"| {case.scenario} | {case.name} | {cells} | {samples} |", flush=True)
     for text in failed:
         print(f"\nFailed: {text}")

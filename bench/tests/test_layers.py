@@ -23,6 +23,20 @@ def test_each_sample_counts_for_the_innermost_layer_that_is_known():
     assert {name: round(share, 2) for name, share in shares.items() if share} == {"WAL": 0.33, "openraft": 0.33, "unknown": 0.33}
 
 
+@pytest.mark.parametrize(
+    ("calls", "name"),
+    [
+        (["clear_page", "asm_exc_page_fault", "tcp_recvmsg", "do_syscall_64"], "page faults"),
+        (["rep_movs_alternative", "tcp_sendmsg", "do_syscall_64"], "sockets"),
+        (["schedule", "do_syscall_64"], "wake-ups and other kernel"),
+        (["__memmove_evex_unaligned_erms"], "copies"),
+        (["chronik_log::batch::parse"], "other user code"),
+    ],
+)
+def test_each_sample_counts_for_one_operation(calls, name):
+    assert layers.operation(calls) == name
+
+
 def test_nothing_sampled_is_no_share_of_anything():
     assert layers.shares("") == (dict.fromkeys(layers.NAMES, 0.0), 0)
 
