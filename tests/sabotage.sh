@@ -57,11 +57,11 @@ read_patch() { # NAME
     fi
 }
 
-# The simulator is optimised, because its runs take longer than its build.
+# The simulator is optimised, because its runs take longer than its build. LTO would be repeated for every patch.
 build() (
     cd "$copy"
     if [[ $kind == simulator ]]; then
-        cargo build --quiet --locked --release --bin chronik-simulator
+        CARGO_PROFILE_RELEASE_LTO=off cargo build --quiet --locked --release --bin chronik-simulator
     else
         cargo build --quiet --locked --profile trial --workspace --bin chronik-server --bin chronikctl --test raft_integration \
             --message-format json-render-diagnostics >"$work/built"
