@@ -37,6 +37,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// How long the creation of the topic waits until there are as many nodes as the topic is to have replicas. The nodes of a new
 /// cluster join one by one.
 const FOR_NODES: Duration = Duration::from_mins(5);
+/// How long it waits for the other nodes of a cluster with racks. One of them may be the only node of its rack.
+const RACKS_TIMEOUT: Duration = Duration::from_secs(30);
 /// The topic's settings until an operator changes them: it keeps 90 days, or 1 GiB. Its batches may be larger than those of
 /// clients.
 const SETTINGS: [(&str, &str); 3] =
@@ -69,10 +71,26 @@ impl History {
     }
 }
 
+/// Whether the topic waits for further nodes than the `available` ones, of the `expected` ones.
+fn waits_for_nodes(
+    available: usize,
+    expected: usize,
+    replicas: usize,
+    has_racks: bool,
+    waited: Duration,
+) -> bool {
+    (available < replicas && waited < FOR_NODES)
+        || (has_racks && available < expected && waited < RACKS_TIMEOUT)
+}
+
+fn has_racks(image: &MetadataImage) -> bool {
+    image.brokers().values().any(|broker| broker.rack.is_some())
+}
+
 /// Places the topic on the last nodes, with the very last one leading. The first topics that users create are then placed as if
 /// this one did not exist. If nodes have racks, the placement is automatic.
 fn place(image: &MetadataImage, nodes: Vec<BrokerId>, replication_factor: i16) -> Assignment {
-    if image.brokers().values().any(|broker| broker.rack.is_some()) {
+    if has_racks(image) {
         return Assignment::Automatic { partitions: 1, replication_factor };
     }
     let others = nodes.len().saturating_sub(usize::try_from(replication_factor).unwrap_or(0));
@@ -170,10 +188,13 @@ impl History {
         let unavailable = self.context.unavailable();
         let nodes: Vec<BrokerId> =
             image.brokers().keys().filter(|b| !unavailable.contains(b)).copied().collect();
-        let count = i16::try_from(nodes.len()).unwrap_or(i16::MAX);
-        if count < wanted && self.started.elapsed() < FOR_NODES {
+        // A node that has bootstrapped the cluster is a voter before it registers.
+        let voters = self.context.groups.get(METADATA_GROUP).map_or(0, |group| group.voters().len());
+        let (expected, replicas) = (voters.max(image.brokers().len()), wanted.unsigned_abs().into());
+        if waits_for_nodes(nodes.len(), expected, replicas, has_racks(&image), self.started.elapsed()) {
             return;
         }
+        let count = i16::try_from(nodes.len()).unwrap_or(i16::MAX);
         let settings = SETTINGS.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let create = Command::CreateTopic {
             name: CLUSTER_HISTORY.to_owned(),
@@ -272,5 +293,19 @@ impl History {
             partitions: partition.map(touched).into_iter().collect(),
             ..Event::default()
         }));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn with_racks_the_topic_waits_briefly_for_the_last_node() {
+        assert!(waits_for_nodes(3, 4, 3, true, Duration::ZERO));
+        assert!(!waits_for_nodes(4, 4, 3, true, Duration::ZERO));
+        assert!(!waits_for_nodes(3, 4, 3, false, Duration::ZERO));
+        assert!(!waits_for_nodes(3, 4, 3, true, RACKS_TIMEOUT));
+        assert!(waits_for_nodes(2, 4, 3, true, RACKS_TIMEOUT));
     }
 }
