@@ -16,6 +16,7 @@ PARTITIONS = 150
 REQUESTS = 20
 MB = 1_000_000
 HEADER_BYTES = 61
+MESSAGE_TOO_LARGE = 10
 # Each codec's number, and a function that wraps fewer than 256 bytes in its format.
 CODECS = {
     "gzip": (1, gzip.compress),
@@ -39,9 +40,13 @@ def compressed_batch(codec):
 
 
 def produce_to_all(connection, partitions, batch):
-    """Sends one request, and returns the error code of each partition."""
-    body = struct.pack(">hhii", -1, -1, 30_000, 1) + wire.string(TOPIC) + struct.pack(">i", len(partitions))
-    body += b"".join(struct.pack(">ii", partition, len(batch)) + batch for partition in partitions)
+    return produce(connection, dict.fromkeys(partitions, batch))
+
+
+def produce(connection, batches):
+    """Sends one request with the batch of each partition, and returns their error codes."""
+    body = struct.pack(">hhii", -1, -1, 30_000, 1) + wire.string(TOPIC) + struct.pack(">i", len(batches))
+    body += b"".join(struct.pack(">ii", partition, len(batch)) + batch for partition, batch in batches.items())
     response = connection.call(wire.PRODUCE, 7, body)
 
     def error_code():
@@ -116,3 +121,20 @@ def test_large_batches_arrive_in_reused_memory(monkeypatch, batches):
 
         # A megabyte of fresh memory takes 244 on each node.
         wait_for_count(faults_per_megabyte, 120, "page faults per MB")
+
+
+def test_a_small_record_does_not_keep_its_large_request_in_memory():
+    def anonymous_bytes(node):
+        status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+        return 1024 * int(status.split("RssAnon:")[1].split()[0])
+
+    batches = {0: wire.record_batch([b"a small order"]), 1: wire.record_batch([bytes(2 * MB)])}
+    with Cluster(1) as cluster:
+        checker.create(cluster, TOPIC, 2, replication=1)
+        (node,) = cluster.nodes
+        before = anonymous_bytes(node)
+        with wire.Connection(node.address, timeout=60) as connection:
+            for _ in range(250):
+                assert produce(connection, batches) == [0, MESSAGE_TOO_LARGE]
+        # The requests have 500 MB. The newest records may take 32 MiB, and idle buffers 64 MiB.
+        assert anonymous_bytes(node) - before < 200 * MB

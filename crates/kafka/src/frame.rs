@@ -101,7 +101,10 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
             if size > 0 {
                 self.account.grow(&mut reservation).await;
             }
-            self.buffer.split_to(start).freeze().slice(4..)
+            // A cached record would otherwise keep the connection's whole buffer alive.
+            let bytes = buffers::share(self.buffer[4..start].to_vec());
+            self.buffer.advance(start);
+            bytes
         } else {
             self.larger(size, &mut reservation, pace).await?
         };

@@ -16,8 +16,8 @@ use super::pool::Pool;
 
 /// The allocator reuses smaller buffers by itself, and larger ones are rare.
 const POOLED_BYTES: RangeInclusive<usize> = 128 << 10..=8 << 20;
-/// [`filled_by`] does not find smaller buffers: copying their content costs about as much as registering them.
-const MIN_REGISTERED_BYTES: usize = 16 << 10;
+/// [`around`] does not find smaller buffers, which saves their registration.
+const MIN_REGISTERED_BYTES: usize = 4 << 10;
 
 static IDLE: Pool<Vec<u8>> = Pool::new(16 << 20);
 /// The capacity of each [`SharedBuffer`], by its address.
@@ -31,6 +31,13 @@ pub struct Allocation {
     address: usize,
     /// Its size in bytes.
     pub capacity: usize,
+}
+
+impl Allocation {
+    /// Whether the slice begins in this memory.
+    pub fn contains(self, slice: &[u8]) -> bool {
+        !slice.is_empty() && (self.address..self.address + self.capacity).contains(&slice.as_ptr().addr())
+    }
 }
 
 /// Returns an empty buffer with a capacity of `size` bytes, or up to an eighth more.
@@ -66,12 +73,20 @@ pub fn share(buffer: Vec<u8>) -> Bytes {
     Bytes::from_owner(SharedBuffer(buffer))
 }
 
-/// The buffer of a slice, if it is large, came from [`share`], and the slice fills at least `min_percent` of it.
-pub fn filled_by(slice: &[u8], min_percent: usize) -> Option<Allocation> {
-    let is_filled = |capacity: usize| 100 * slice.len() >= min_percent * capacity;
-    let start = is_filled(MIN_REGISTERED_BYTES).then(|| slice.as_ptr().addr())?;
-    let (&address, &capacity) = capacities().range(..=start).next_back()?;
-    (start < address + capacity && is_filled(capacity)).then_some(Allocation { address, capacity })
+/// Returns a copy of the chunks in one buffer, and the capacity of that buffer.
+pub fn gather(chunks: &[Bytes]) -> (Bytes, usize) {
+    let mut copy = with_capacity(chunks.iter().map(Bytes::len).sum());
+    for chunk in chunks {
+        copy.extend_from_slice(chunk);
+    }
+    let capacity = copy.capacity();
+    (if POOLED_BYTES.contains(&capacity) { share(copy) } else { copy.into() }, capacity)
+}
+
+/// The memory that a slice keeps alive, if its buffer came from [`share`] and is not small.
+pub fn around(slice: &[u8]) -> Option<Allocation> {
+    let (&address, &capacity) = capacities().range(..=slice.as_ptr().addr()).next_back()?;
+    Some(Allocation { address, capacity }).filter(|buffer| buffer.contains(slice))
 }
 
 /// Sets the most bytes of idle buffers in this process.
@@ -136,13 +151,13 @@ mod tests {
     }
 
     #[test]
-    fn a_large_slice_of_a_shared_buffer_leads_to_it() {
+    fn every_slice_of_a_large_shared_buffer_leads_to_it() {
         const SIZE: usize = 50_000;
         let shared = share(vec![7; SIZE]);
-        let (first, last) = (filled_by(&shared[..5000], 10), filled_by(&shared[SIZE - 5000..], 10));
+        let (first, last) = (around(&shared[..1]), around(&shared[SIZE - 1..]));
         assert_eq!((first.map(|it| it.capacity), last), (Some(SIZE), first));
-        for other in [&vec![7; SIZE][..], &share(vec![7; 1000]), &shared[..4999]] {
-            assert_eq!(filled_by(other, 10), None);
+        for other in [&vec![7; SIZE][..], &share(vec![7; 1000]), &shared[..0]] {
+            assert_eq!(around(other), None);
         }
     }
 }

@@ -3,9 +3,9 @@
 //! Every entry first stays in the *window*, in the buffers in which it arrived. If a consumer of its group has
 //! lately lagged behind the window, the entry then moves to the *lag cache*. It is copied for that, unless it fills
 //! most of its buffer. A part of the space that lagging consumers leave holds entries of the groups that this
-//! node leads, for consumers that are yet to come. These also stay in a buffer that they share with a few others, which
-//! counts once and in full. A follower without consumers takes no memory there.
-//! Entries of *pinned* groups move to a third queue, and stay there at any age.
+//! node leads, for consumers that are yet to come. These also stay in a buffer that they share with a few others.
+//! A follower without consumers takes no memory there.
+//! Entries of *pinned* groups move to a third queue, and stay there at any age. Each queue counts a buffer once and in full.
 //!
 //! Must never: admit an entry that was read from the disk. A replay of old entries would displace the new ones.
 
@@ -38,6 +38,8 @@ pub struct Cache {
     /// The entries that are in the lag cache only because this node leads their groups.
     led: Fifo,
     pinned: Fifo,
+    /// The buffer of the last entry of the present flush, which probably has the next one too.
+    last_buffer: Option<Allocation>,
 }
 
 #[derive(Default)]
@@ -65,23 +67,43 @@ struct Memory {
 
 impl Memory {
     /// Adds a body that leaves the window. It is copied, unless each of its chunks fills `min_percent` of its buffer.
-    fn add(&mut self, body: &mut Body, min_percent: usize) {
+    fn retain(&mut self, body: &mut Body, min_percent: usize) {
         self.own_bytes += ENTRY_OVERHEAD;
-        let filled = body.chunks().iter().map(|chunk| buffers::filled_by(chunk, min_percent));
+        let filled = body.chunks().iter().map(|chunk| {
+            buffers::around(chunk).filter(|buffer| 100 * chunk.len() >= min_percent * buffer.capacity)
+        });
         if let Some(filled) = filled.collect::<Option<SmallVec<[Allocation; 1]>>>() {
             return self.shared.extend(filled);
         }
-        let mut copy = buffers::with_capacity(body.len());
-        body.chunks().iter().for_each(|chunk| copy.extend_from_slice(chunk));
-        self.own_bytes += copy.capacity() as u64;
-        *body = buffers::share(copy).into();
+        let (copy, capacity) = buffers::gather(body.chunks());
+        self.own_bytes += capacity as u64;
+        *body = copy.into();
     }
 }
 
 impl Cache {
-    /// Adds entries that have become durable.
-    pub fn add(&mut self, group: Arc<Group>, upto: u64, bytes: u64, now: Instant) {
-        let memory = Memory { own_bytes: bytes, ..Memory::default() };
+    /// Adds the entries of a flush up to `upto`, which have become durable. The rest of their buffers counts too: it may
+    /// have batches that were rejected, forwarded or rewritten.
+    pub fn add<'a>(
+        &mut self,
+        group: Arc<Group>,
+        upto: u64,
+        bodies: impl Iterator<Item = &'a Body>,
+        now: Instant,
+    ) {
+        let mut memory = Memory::default();
+        for body in bodies {
+            memory.own_bytes += ENTRY_OVERHEAD;
+            for chunk in body.chunks() {
+                self.last_buffer =
+                    self.last_buffer.filter(|last| last.contains(chunk)).or_else(|| buffers::around(chunk));
+                match self.last_buffer {
+                    Some(buffer) if memory.shared.last() == Some(&buffer) => {}
+                    Some(buffer) => memory.shared.push(buffer),
+                    None => memory.own_bytes += chunk.len() as u64,
+                }
+            }
+        }
         self.window.push(Append { group, upto, memory, added: now });
     }
 
@@ -90,8 +112,9 @@ impl Cache {
         self.window.bytes + self.lag.bytes + self.led.bytes + self.pinned.bytes
     }
 
-    /// Drops the oldest entries from memory until the others are within the limits.
+    /// Ends a flush. Drops the oldest entries from memory until the others are within the limits.
     pub fn evict(&mut self, options: &Options, now: Instant) {
+        self.last_buffer = None;
         let is_recent = |time: Instant| now.duration_since(time) < MAX_LAG;
         while self.window.bytes > options.cache_bytes
             && let Some(oldest) = self.window.pop()
@@ -102,7 +125,7 @@ impl Cache {
             if is_pinned || lags || (log.led_at.is_some_and(is_recent) && options.leader_cache_bytes > 0) {
                 let min_percent = if is_pinned || lags { MIN_PERCENT_ALONE } else { MIN_PERCENT_LED };
                 let mut memory = Memory::default();
-                log.move_to_lag_cache(oldest.upto, |body| memory.add(body, min_percent));
+                log.move_to_lag_cache(oldest.upto, |body| memory.retain(body, min_percent));
                 drop(log);
                 memory.own_bytes = memory.own_bytes.max(ENTRY_OVERHEAD);
                 let fifo = match () {

@@ -150,3 +150,19 @@ fn a_leader_caches_the_buffer_of_a_few_entries_and_counts_it_once_and_in_full() 
     assert_eq!(cache_requests(4, 1, false), (4, false));
     assert_eq!(cache_requests(20, 1, false), (10, true));
 }
+
+#[test]
+fn the_window_counts_the_whole_buffers_of_its_entries() {
+    let options = Options { cache_bytes: 1_000_000, lag_cache_bytes: 0, ..tiny() };
+    let options = Options { disk: Arc::new(MemoryDisk::default()), threads: Threads::None, ..options };
+    let wal = Wal::open(Path::new("/wal"), options).unwrap().0;
+    for request in (0..10).map(|_| chronik_util::buffers::share(vec![7; 240_000])) {
+        for log in [wal.group(1), wal.group(2)] {
+            let small =
+                Entry { body: request.slice(..100).into(), ..entry(1, log.state().next_index(), 1, b"") };
+            log.append(vec![small], Box::new(drop)).unwrap();
+        }
+        while wal.step() {}
+    }
+    assert_eq!(cached(&wal), [4, 4]);
+}

@@ -74,5 +74,5 @@ fn scattered_entries_share_one_buffer_without_the_bytes_between_them() {
 fn a_large_read_fills_a_pooled_buffer_of_about_its_size() {
     let (wal, _) = interleaved(2, 200_000);
     let body = wal.group(2).read(0..5, usize::MAX).unwrap()[0].body.to_bytes();
-    assert!(matches!(buffers::filled_by(&body, 1).map(|buffer| buffer.capacity), Some(1_000_000..1_150_000)));
+    assert!(matches!(buffers::around(&body).map(|buffer| buffer.capacity), Some(1_000_000..1_150_000)));
 }

@@ -33,7 +33,7 @@ use self::failure::Failure;
 use self::rotation::Checkpoint;
 use super::appender::Appender;
 use super::batch::Batch;
-use super::cache::{Cache, ENTRY_OVERHEAD};
+use super::cache::Cache;
 use super::disk_pressure::is_out_of_space;
 use super::file::{PAGE, WalFile};
 use super::frame::{FrameType, Header};
@@ -351,9 +351,8 @@ impl Writer {
 
     /// Applies frames that have become durable to the durable state of their group.
     fn replay(&mut self, group: &Arc<Group>, frames: &[(u64, Header, Body)], version: Option<u64>) {
-        let mut entry_bytes = 0;
         let mut records = 0;
-        let mut upto = 0;
+        let mut upto = None;
         self.changes.note(group.id, frames.iter().map(|(_, header, _)| header.frame));
         let mut log = group.lock();
         for (offset, header, body) in frames {
@@ -370,9 +369,8 @@ impl Writer {
                     log.durable.set_app(body.to_bytes(), StateRef::to(header, self.file.seq, *offset));
                 }
                 FrameType::Entry => {
-                    entry_bytes += u64::from(header.len) + ENTRY_OVERHEAD;
                     records += u64::from(header.count);
-                    upto = header.index;
+                    upto = Some(header.index);
                 }
                 _ => {}
             }
@@ -382,9 +380,10 @@ impl Writer {
             log.flushed(version);
         }
         drop(log);
-        if entry_bytes > 0 {
+        if let Some(upto) = upto {
             self.shared.counters.records.fetch_add(records, Relaxed);
-            self.cache.add(group.clone(), upto, entry_bytes, self.flushed);
+            let entries = frames.iter().filter(|(_, header, _)| header.frame == FrameType::Entry);
+            self.cache.add(group.clone(), upto, entries.map(|(_, _, body)| body), self.flushed);
         }
     }
 
