@@ -114,10 +114,17 @@ impl Maintenance {
         tasks.spawn("scrub", self, scrub::run);
         let wal = self.context.groups.wal();
         tasks.every("disk reclaim", RECLAIM_CHECK_INTERVAL, wal, async |wal| wal.retry_failed_reclaim());
-        tasks.every("idle buffers", IDLE_BUFFER_INTERVAL, &(), async |()| buffers::free_unused());
+        tasks.every("idle buffers", IDLE_BUFFER_INTERVAL, &(), async |()| free_idle_memory());
         retention::start_tasks(self);
         compaction::start_tasks(self);
         erasure::start_tasks(self);
         repair::start_tasks(self);
     }
+}
+
+fn free_idle_memory() {
+    buffers::free_unused();
+    // mimalloc returns freed memory to the kernel only when it releases a later page, which an idle node may never do.
+    // A block of this size has a page of its own. Remove this when the crate has a safe form of `mi_collect`.
+    drop(std::hint::black_box(Vec::<u8>::with_capacity(1 << 20)));
 }
