@@ -18,6 +18,7 @@ from chronikbench.paths import BENCH, REPOSITORY
 from chronikbench.runner import Bench
 from chronikbench.scenarios import ALL, OF_THE_PAGE, SCENARIOS, floor
 from chronikbench.systems import SYSTEMS
+from chronikbench.systems.chronik import with_server
 
 from node import server_binary
 from waiting import Failed
@@ -44,7 +45,7 @@ def parse(arguments):
         help="a fresh cluster for every case, with no load before: quick, but unfair to Kafka, whose JIT compiler is at work",
     )
     parser.add_argument("--only", type=listed(SCENARIOS), metavar="SCENARIO,…", help="these scenarios only")
-    parser.add_argument("--case", metavar="TEXT", default="", help="of these, only the cases whose name contains this")
+    parser.add_argument("--case", metavar="TEXT", default="", help="of these, only the cases whose name contains this; | separates alternatives")
     parser.add_argument("--systems", type=listed(SYSTEMS), metavar="SYSTEM,…", help="these systems, in this order")
     parser.add_argument("--rounds", type=int, metavar="N", help="how often (--short: 1, others: 3)")
     parser.add_argument("--out", type=pathlib.Path, metavar="FILE", help="results as JSON lines (bench/results/DATE.jsonl)")
@@ -56,6 +57,9 @@ def parse(arguments):
         help="where the nodes keep their data while it runs: this disk is measured (bench/data)",
     )
     parser.add_argument("--server", type=pathlib.Path, metavar="PATH", help="this chronik-server, instead of CHRONIK_SERVER or a fresh build")
+    parser.add_argument(
+        "--compare", type=other_build, action="append", default=[], metavar="NAME=PATH", help="add the system chronik-NAME: this server with threads = 4"
+    )
     parser.add_argument("--report", type=pathlib.Path, metavar="FILE", help="only print the table of these results again")
     parser.add_argument(
         "--publish", type=pathlib.Path, metavar="FILE", help="only write these results of --page into docs/reference/performance.md"
@@ -83,6 +87,13 @@ def parse(arguments):
         if name in dict(options.set) and not options.disk_cgroup:
             parser.error(f"{name} needs --cloud-disk")
     return options
+
+
+def other_build(text):
+    name, _, path = text.partition("=")
+    if not name or f"chronik-{name}" in SYSTEMS or not pathlib.Path(path).is_file():
+        raise argparse.ArgumentTypeError(f"expected a new name and an existing file, such as 2.5.0=/tmp/chronik-server; got {text!r}")
+    return with_server(f"chronik-{name}", resolved(path))
 
 
 def resolved(text):
@@ -147,7 +158,8 @@ def measure(options):
         return 2
     scenarios = options.only or (OF_THE_PAGE if options.page else ALL)
     rounds = options.rounds or chosen.rounds
-    systems = options.systems or list(chosen.systems)
+    SYSTEMS.update({system.name: system for system in options.compare})
+    systems = [*(options.systems or chosen.systems), *(system.name for system in options.compare)]
     stamp = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%d-%H%M%S")
     output = (options.out or BENCH / "results" / f"{stamp}.jsonl").absolute()
     output.parent.mkdir(parents=True, exist_ok=True)
@@ -172,7 +184,7 @@ def measure(options):
     ended = 0
     try:
         for name in scenarios:
-            wanted = [case for case in SCENARIOS[name] if options.case in case.name]
+            wanted = [case for case in SCENARIOS[name] if any(text in case.name for text in options.case.split("|"))]
             bench.run_scenario(rounds, wanted, [floor.SYSTEM] if name == "floor" else systems)
     except KeyboardInterrupt:
         bench.remark("Interrupted: not everything was measured.")

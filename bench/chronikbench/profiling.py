@@ -88,7 +88,7 @@ def printed(recording):
 def main():
     parser = argparse.ArgumentParser(prog="bench/profile", description=__doc__, epilog=f"Scenarios: {', '.join(PROFILED)}.")
     parser.add_argument("--only", type=listed(PROFILED), metavar="SCENARIO,…", default=PROFILED, help="these scenarios only")
-    parser.add_argument("--case", metavar="TEXT", default="", help="of these, only the cases whose name contains this")
+    parser.add_argument("--case", metavar="TEXT", default="", help="of these, only the cases whose name contains this; | separates alternatives")
     parser.add_argument("--data-dir", type=pathlib.Path, default=BENCH / "data", metavar="DIR", help="where the nodes keep their data")
     parser.add_argument("--server", type=pathlib.Path, metavar="PATH", help="this chronik-server, instead of CHRONIK_SERVER or a fresh build")
     parser.add_argument("--system", choices=[name for name in SYSTEMS if name.startswith("chronik")], default="chronik")
@@ -105,7 +105,7 @@ def main():
         described = machine.describe(options.server, directory)
         for scenario in options.only:
             for case in SCENARIOS[scenario]:
-                if options.case in case.name:
+                if any(text in case.name for text in options.case.split("|")):
                     say(f"{scenario}, {case.name}")
                     try:
                         rows += [(case, *measured) for measured in profile(case, stage)]

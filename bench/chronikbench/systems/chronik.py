@@ -2,6 +2,7 @@
 
 import os
 
+from chronikbench import machine
 from chronikbench.systems.cluster import Cluster
 
 from node import Node
@@ -39,6 +40,18 @@ class ChronikThreads(Chronik):
     name = "chronik-threads"
     told = "as chronik, with threads = 4"
     node_class = ThreadedNode
+
+
+def with_server(name, server):
+    """A system like ChronikThreads that runs another build."""
+
+    def make_node(cluster, node_id):
+        node = ChronikThreads.make_node(cluster, node_id)
+        node.program = server
+        return node
+
+    told = f"as chronik-threads, with {machine.chronik(server).partition(';')[0]}"
+    return type(name, (ChronikThreads,), {"name": name, "told": told, "make_node": make_node})
 
 
 class PinnedNode(Node):
