@@ -71,7 +71,7 @@ impl Topics {
     /// The leader of a coordinator's partition. An isolated node does not learn it, and librdkafka may keep asking that
     /// node. So it names the other replicas in turn; one that does not lead responds with `NOT_COORDINATOR`.
     fn likely_leader(&self, partition: &Partition, turn: usize) -> Option<BrokerId> {
-        let known = self.context.leadership(partition.group).map(|leadership| leadership.leader);
+        let known = self.context.liveness.advertised_leadership(partition.group).map(|led| led.leader);
         if known.is_some() || self.context.metadata.hears_a_majority() {
             return known;
         }

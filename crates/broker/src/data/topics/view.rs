@@ -88,7 +88,7 @@ impl Topics {
         // seem to be out of range. In a standby they may read what is there.
         let is_standby = self.context.metadata.image().following().is_some();
         let is_served = partition.restoring.as_ref().is_none_or(|from| from.follows && is_standby);
-        match self.context.leadership(partition.group).filter(|_| is_served) {
+        match self.context.liveness.advertised_leadership(partition.group).filter(|_| is_served) {
             Some(l) => {
                 // In the order of assignment, as Kafka shows it.
                 let isr = replicas

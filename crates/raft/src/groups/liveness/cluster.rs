@@ -39,6 +39,8 @@ impl Cluster for Liveness {
     }
 
     fn renounces(&self, group: GroupId, term: u64) {
+        // The replica has voted in a later term, so a successor is about to claim the group.
+        self.inner.claims.write().keep_as_former(group, self.me(), term);
         self.renounces(group, term);
         if let Some(group) = self.groups().and_then(|groups| groups.get(group)) {
             group.discard_unsent();

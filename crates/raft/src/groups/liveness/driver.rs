@@ -108,6 +108,10 @@ impl Liveness {
                         quiesced.forget_contacts();
                         self.route_calls(&peers, peers.ids());
                     }
+                    let has_expired = self.inner.claims.write().expire_former(self.inner.timing.heartbeat);
+                    if has_expired {
+                        self.notify_changed();
+                    }
                     let due = schedule.next(self.reachable(&peers));
                     let due = if self.inner.progress.has_faults() { Due::All } else { due };
                     let changed = std::mem::take(&mut *self.inner.changed_voters.lock());

@@ -134,6 +134,21 @@ impl Liveness {
         found.filter(|l| self.is_alive(l.leader))
     }
 
+    /// The leadership to name to clients: the [present one](Self::leadership) or, until a successor claims the group, the
+    /// former one. Kafka goes from one leader to the next in a single step, and some clients fail their writes to a
+    /// partition without a leader. The former leader responds with an error that every client retries.
+    pub fn advertised_leadership(&self, group: GroupId) -> Option<Leadership> {
+        let (present, former) = {
+            let claims = self.inner.claims.read();
+            (claims.leadership(group).cloned(), claims.former_leadership(group).cloned())
+        };
+        let can_have_successor = |former: &Leadership| {
+            let alive = former.isr.iter().filter(|broker| self.is_alive(**broker)).count();
+            alive > 1 && alive >= chronik_util::majority(former.isr.len())
+        };
+        present.or_else(|| former.filter(can_have_successor)).filter(|l| self.is_alive(l.leader))
+    }
+
     /// The size of the ISR in the group's [leadership](Self::leadership), or 0 without one.
     pub fn isr_size(&self, group: GroupId) -> usize {
         let found = self.inner.claims.read().leadership(group).map(|l| (l.leader, l.isr.len()));

@@ -28,6 +28,24 @@ async fn time_passes_as_it_does_for_the_runtime() {
     assert!(!liveness.is_alive(PEER));
 }
 
+#[tokio::test(start_paused = true)]
+async fn clients_see_the_former_leader_while_it_is_alive_and_can_have_a_successor() {
+    let liveness = liveness(1);
+    let claim = |isr: &[u32]| {
+        let claim = wire::Leadership { group: 7, term: 4, isr: isr.to_vec(), read_isr: Vec::new() };
+        liveness.gossip(PEER, Gossip { leaderships: vec![claim], ..Gossip::default() });
+    };
+    let advertised = || liveness.advertised_leadership(7).map(|l| l.leader);
+    claim(&[2, 3]);
+    claim(&[]);
+    assert_eq!(advertised(), None, "node 3 is down");
+    claim(&[1, 2]);
+    claim(&[]);
+    assert_eq!((liveness.leadership(7), advertised()), (None, Some(PEER)));
+    liveness.session_ended(PEER);
+    assert_eq!(advertised(), None);
+}
+
 #[tokio::test]
 async fn chance_follows_from_the_seed() {
     let numbers = |seed| {

@@ -6,12 +6,19 @@
 //! If the link between two nodes is cut, a third node that reaches both relays each one's claims to the
 //! other. These relayed claims (`Hearsay`) are always complete.
 //!
+//! In a transfer, the old leader renounces the group before the new one claims it. The *former* leadership is kept for that
+//! time, so that clients need not see a group without a leader.
+//!
 //! Must never: do I/O, read a clock, or decide which nodes are alive.
 
 use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
 
 use crate::types::GroupId;
 use crate::wire::{self, Hearsay};
+
+/// How long a former leadership is kept if no successor claims the group.
+const FORMER_MAX_AGE: Duration = Duration::from_secs(5);
 
 /// The leader, term and ISR of a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,17 +59,43 @@ pub(crate) struct Claims {
     of: HashMap<GroupId, Claim>,
     /// This node's own claims by their version, so that news are found without a search through all claims.
     own: BTreeMap<u64, GroupId>,
+    /// The renounced leaderships that no claim of a later term has followed, and their ages.
+    former: BTreeMap<GroupId, (Leadership, Duration)>,
 }
 
 impl Claims {
     /// Creates the record of broker `me`, without any claims.
     pub(crate) fn new(me: i32) -> Self {
-        Self { me, version: 0, news_of: HashMap::new(), of: HashMap::new(), own: BTreeMap::new() }
+        let (own, former) = (BTreeMap::new(), BTreeMap::new());
+        Self { me, version: 0, news_of: HashMap::new(), of: HashMap::new(), own, former }
     }
 
     /// The leadership of the group by its standing claim; `None` if there is no claim, or if it was renounced.
     pub(crate) fn leadership(&self, group: GroupId) -> Option<&Leadership> {
         self.of.get(&group).map(|c| &c.leadership).filter(|l| !l.isr.is_empty())
+    }
+
+    /// The leadership that was renounced a short time ago, unless the group has a standing claim.
+    pub(crate) fn former_leadership(&self, group: GroupId) -> Option<&Leadership> {
+        self.former.get(&group).map(|(former, _)| former).filter(|_| self.leadership(group).is_none())
+    }
+
+    /// Keeps the standing claim as the former leadership, if it is the leader's and from that term or an earlier one.
+    pub(crate) fn keep_as_former(&mut self, group: GroupId, leader: i32, term: u64) {
+        if let Some(claim) = self.leadership(group).filter(|l| l.leader == leader && l.term <= term).cloned()
+        {
+            self.former.insert(group, (claim, Duration::ZERO));
+        }
+    }
+
+    /// Ages the former leaderships. Returns whether any has expired.
+    pub(crate) fn expire_former(&mut self, elapsed: Duration) -> bool {
+        let before = self.former.len();
+        self.former.retain(|_, (_, age)| {
+            *age += elapsed;
+            *age < FORMER_MAX_AGE
+        });
+        self.former.len() < before
     }
 
     /// All groups with a claim, including renounced ones.
@@ -88,6 +121,9 @@ impl Claims {
 
     /// Replaces the claim to a group.
     fn set(&mut self, group: GroupId, leadership: Leadership) {
+        if self.former.get(&group).is_some_and(|(former, _)| former.term < leadership.term) {
+            self.former.remove(&group);
+        }
         let mut version = 0;
         if leadership.leader == self.me {
             self.version += 1;
@@ -150,6 +186,7 @@ impl Claims {
             let known = self.of.get(&group).map(|c| &c.leadership);
             if isr.is_empty() {
                 if known.is_some_and(|l| l.leader == peer && l.term <= term) {
+                    self.keep_as_former(group, peer, term);
                     self.of.remove(&group);
                 }
             } else if known.is_none_or(|l| l.term <= term) {

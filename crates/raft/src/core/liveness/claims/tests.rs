@@ -82,6 +82,46 @@ fn an_empty_isr_renounces_the_peers_own_claim_of_that_term_or_an_earlier_one() {
     assert_eq!(leader(&after([claimed, (B, true, says(4, &[]))])), Some((A, 4)));
 }
 
+/// The former leader of [`GROUP`], and its term.
+fn former(claims: &Claims) -> Option<(i32, u64)> {
+    claims.former_leadership(GROUP).map(|l| (l.leader, l.term))
+}
+
+#[test]
+fn a_renounced_leadership_is_kept_until_a_successor_claims_the_group() {
+    let mut claims = after([(A, true, says(4, &[2, 3])), (A, false, says(4, &[]))]);
+    assert_eq!((leader(&claims), former(&claims)), (None, Some((A, 4))));
+    claims.merge(B, true, says(5, &[2, 3]));
+    assert_eq!((leader(&claims), former(&claims)), (Some((B, 5)), None));
+    claims.merge(B, true, nothing());
+    assert_eq!(former(&claims), None, "the successor has restarted");
+}
+
+#[test]
+fn a_former_leadership_without_a_successor_expires() {
+    let mut claims = after([(A, true, says(4, &[2, 3])), (A, false, says(4, &[]))]);
+    assert!(!claims.expire_former(FORMER_MAX_AGE / 2));
+    assert_eq!(former(&claims), Some((A, 4)));
+    assert!(claims.expire_former(FORMER_MAX_AGE / 2));
+    assert_eq!(former(&claims), None);
+}
+
+#[test]
+fn this_node_is_a_former_leader_after_a_transfer_but_not_after_stepping_down() {
+    let mut claims = Claims::new(ME);
+    claims.claim(GROUP, 4, vec![1, 2], Vec::new());
+    claims.renounce(GROUP, 4);
+    assert_eq!(former(&claims), None);
+    claims.claim(GROUP, 4, vec![1, 2], Vec::new());
+    claims.keep_as_former(GROUP, ME, 4);
+    // The driver may claim the old term once more, and then withdraws that claim.
+    for _ in 0..2 {
+        claims.claim(GROUP, 4, vec![1, 2], Vec::new());
+        claims.renounce(GROUP, 4);
+        assert_eq!(former(&claims), Some((ME, 4)));
+    }
+}
+
 #[test]
 fn a_peer_of_a_higher_term_takes_this_nodes_place_and_one_of_a_lower_term_does_not() {
     let mut claims = Claims::new(ME);

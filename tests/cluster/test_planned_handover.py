@@ -1,0 +1,58 @@
+"""Clients see a leader of every partition throughout planned maintenance."""
+
+import collections
+import concurrent.futures
+import contextlib
+import threading
+
+import checker
+import cluster as clusters
+import pytest
+import wire
+from waiting import until
+
+PARTITIONS = 24
+POLL_SECONDS = 0.002
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with clusters.Cluster(3, settings=clusters.UNHURRIED | {"leader_rebalance_after_ms": 0}) as running:
+        yield running
+
+
+@contextlib.contextmanager
+def reported_leaders(cluster, topic):
+    """Polls each node's Metadata, and counts how often each leader is named. A missing leader counts as -1."""
+    counts, stopping = collections.Counter(), threading.Event()
+
+    def poll(node):
+        leaders = collections.Counter()
+        while not stopping.wait(POLL_SECONDS):
+            with contextlib.suppress(OSError), wire.Connection(node.address) as connection:
+                while not stopping.wait(POLL_SECONDS):
+                    leaders.update(partition.leader for partition in connection.metadata(topic).partitions.values())
+        return leaders
+
+    with concurrent.futures.ThreadPoolExecutor(len(cluster.nodes)) as pool:
+        polls = [pool.submit(poll, node) for node in cluster.nodes]
+        try:
+            yield counts
+        finally:
+            stopping.set()
+        for done in polls:
+            counts.update(done.result())
+
+
+def wait_for_preferred_leaders(cluster, topic):
+    until(lambda: all(it.leader == it.replicas[0] for it in cluster.wait_in_sync(topic).values()), "preferred leaders", 60)
+
+
+def test_metadata_names_a_leader_throughout_a_drain(cluster, topic):
+    checker.create(cluster, topic, PARTITIONS)
+    with reported_leaders(cluster, topic) as leaders:
+        for verb in ("drain", "undrain"):
+            done = cluster.any_node().ctl("node", verb, 1, "--yes")
+            assert done.returncode == 0, done.stderr
+        wait_for_preferred_leaders(cluster, topic)
+    assert set(leaders) == set(cluster.ids), leaders
