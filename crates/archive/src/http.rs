@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use chronik_util::is_local_host;
 use futures::{Stream, StreamExt, TryStreamExt, stream};
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse,
@@ -34,6 +35,9 @@ const BUFFERED: usize = 4 << 20;
 const MIN_RATE: usize = 16 << 10;
 /// The services that give a machine its credentials. A proxy would reach those of its own machine.
 const NEVER_PROXIED: &str = "169.254.0.0/16,fd00:ec2::/32,metadata.google.internal";
+/// The variables whose proxy the HTTP library uses unless the options name one.
+const PROXY_VARIABLES: [&str; 6] =
+    ["HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"];
 
 /// The options of the clients. `variable` returns a variable of the provider, by its name without the prefix.
 pub(crate) fn options(endpoint: Option<&str>, variable: impl Fn(&str) -> Option<String>) -> ClientOptions {
@@ -61,10 +65,31 @@ pub(crate) struct Connector;
 
 impl HttpConnector for Connector {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
-        let others = ReqwestConnector::default().connect(options)?;
-        let uploads = upload_client(options)
-            .map_err(|error| object_store::Error::Generic { store: "HTTP client", source: error.into() })?;
-        Ok(HttpClient::new(Clients { uploads, others }))
+        let remote = Clients::new(options)?;
+        let inherits_proxy = options.get_config_value(&ClientConfigKey::ProxyUrl).is_none()
+            && PROXY_VARIABLES.iter().any(|name| std::env::var_os(name).is_some());
+        if !inherits_proxy {
+            return Ok(HttpClient::new(remote));
+        }
+        // The options cannot turn these variables off, except by naming a proxy that no host uses.
+        let direct = options.clone().with_proxy_url("http://proxy.invalid").with_proxy_excludes("*");
+        Ok(HttpClient::new(ProxyBypass { local: Clients::new(&direct)?, remote }))
+    }
+}
+
+/// Keeps the requests for this machine, with their tokens and records, away from the proxy of [`PROXY_VARIABLES`].
+#[derive(Debug)]
+struct ProxyBypass {
+    local: Clients,
+    remote: Clients,
+}
+
+#[async_trait]
+impl HttpService for ProxyBypass {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let is_local = request.uri().host().is_some_and(is_local_host);
+        let clients = if is_local { &self.local } else { &self.remote };
+        clients.call(request).await
     }
 }
 
@@ -89,6 +114,15 @@ fn upload_client(options: &ClientOptions) -> reqwest::Result<Client> {
 struct Clients {
     uploads: Client,
     others: HttpClient,
+}
+
+impl Clients {
+    fn new(options: &ClientOptions) -> object_store::Result<Self> {
+        let others = ReqwestConnector::default().connect(options)?;
+        let uploads = upload_client(options)
+            .map_err(|error| object_store::Error::Generic { store: "HTTP client", source: error.into() })?;
+        Ok(Self { uploads, others })
+    }
 }
 
 #[async_trait]

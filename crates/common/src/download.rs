@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use chronik_util::is_local_host;
 use reqwest::{Client, Url, redirect};
 
 use crate::admin::innermost;
@@ -18,12 +19,13 @@ pub async fn download(url: &Url, patience: Duration, largest: usize) -> Result<V
     // reqwest is built without a crypto provider. One that the process has installed already stays.
     #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
     let _ = rustls::crypto::ring::default_provider().install_default();
-    let client = Client::builder()
+    let builder = Client::builder()
         .timeout(patience)
         .redirect(redirect::Policy::limited(REDIRECTS))
         // An https address must not be redirected to one without TLS, where the response could be forged.
-        .https_only(url.scheme() == "https")
-        .build();
+        .https_only(url.scheme() == "https");
+    let builder = if url.host_str().is_some_and(is_local_host) { builder.no_proxy() } else { builder };
+    let client = builder.build();
     let response = client.map_err(|error| innermost(&error))?.get(url.clone()).send().await;
     let mut response = response.map_err(|error| innermost(&error))?;
     if !response.status().is_success() {

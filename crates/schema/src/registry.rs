@@ -7,9 +7,10 @@ use std::error::Error;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use chronik_util::is_local_host;
 use parking_lot::Mutex;
 use reqwest::header::ACCEPT;
-use reqwest::{Certificate, Client, StatusCode, Url, redirect};
+use reqwest::{Certificate, Client, ClientBuilder, StatusCode, Url, redirect};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -72,6 +73,8 @@ struct Reference {
 
 pub(crate) struct Registry {
     http: Client,
+    /// For the addresses of this machine, if there are any. It ignores `HTTP_PROXY`.
+    direct: Option<Client>,
     urls: Vec<Url>,
     credentials: Option<Credentials>,
     /// The last failure of all addresses, and its time.
@@ -98,29 +101,39 @@ fn parse_urls(urls: &str) -> Result<Vec<Url>, String> {
         .ok_or_else(|| "the schema registry URL is not valid; write it like https://registry:8081".into())
 }
 
+fn is_local(url: &Url) -> bool {
+    url.host_str().is_some_and(is_local_host)
+}
+
+fn client(config: &RegistryConfig, urls: &[Url], builder: ClientBuilder) -> Result<Client, String> {
+    // reqwest is built without a crypto provider. One that the process has installed already stays.
+    #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let mut builder = builder
+        .timeout(config.timeout)
+        .redirect(redirect::Policy::none())
+        .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")));
+    if let Some(path) = &config.ca_file {
+        let found = chronik_tls::pem::certificates(path).map_err(|error| error.to_string())?;
+        let roots: Result<Vec<_>, _> = found.iter().map(|der| Certificate::from_der(der)).collect();
+        builder =
+            builder.tls_certs_only(roots.map_err(|error| format!("{}: {}", path.display(), cause(&error)))?);
+    } else if urls.iter().all(|url| url.scheme() == "http") {
+        // A machine without CAs can still use plain HTTP.
+        builder = builder.tls_certs_only([]);
+    }
+    builder
+        .build()
+        .map_err(|error| format!("cannot set up TLS: {}; check --schema-registry-ca-file", cause(&error)))
+}
+
 impl Registry {
     pub fn new(config: RegistryConfig) -> Result<Self, String> {
         let urls = parse_urls(&config.urls)?;
-        // reqwest is built without a crypto provider. One that the process has installed already stays.
-        #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let mut builder = Client::builder()
-            .timeout(config.timeout)
-            .redirect(redirect::Policy::none())
-            .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")));
-        if let Some(path) = &config.ca_file {
-            let found = chronik_tls::pem::certificates(path).map_err(|error| error.to_string())?;
-            let roots: Result<Vec<_>, _> = found.iter().map(|der| Certificate::from_der(der)).collect();
-            builder = builder
-                .tls_certs_only(roots.map_err(|error| format!("{}: {}", path.display(), cause(&error)))?);
-        } else if urls.iter().all(|url| url.scheme() == "http") {
-            // A machine without CAs can still use plain HTTP.
-            builder = builder.tls_certs_only([]);
-        }
-        let http = builder.build().map_err(|error| {
-            format!("cannot set up TLS: {}; check --schema-registry-ca-file", cause(&error))
-        })?;
-        Ok(Self { http, urls, credentials: config.credentials, outage: Mutex::default() })
+        let http = client(&config, &urls, Client::builder())?;
+        let direct = urls.iter().any(is_local).then(|| client(&config, &urls, Client::builder().no_proxy()));
+        let direct = direct.transpose()?;
+        Ok(Self { http, direct, urls, credentials: config.credentials, outage: Mutex::default() })
     }
 
     /// Fetches a schema and those that it refers to. Each source follows its references, so the schema itself is the last.
@@ -230,8 +243,9 @@ impl Registry {
     }
 
     async fn request<T: DeserializeOwned>(&self, url: Url) -> Result<Option<T>, Failure> {
+        let http = self.direct.as_ref().filter(|_| is_local(&url)).unwrap_or(&self.http);
         let mut request =
-            self.http.get(url).header(ACCEPT, "application/vnd.schemaregistry.v1+json, application/json");
+            http.get(url).header(ACCEPT, "application/vnd.schemaregistry.v1+json, application/json");
         if let Some(Credentials { user, password }) = &self.credentials {
             request = request.basic_auth(user, Some(password));
         }

@@ -25,7 +25,7 @@ impl Call<'_> {
     /// this order.
     pub fn client(&self, common: &CommonArgs) -> Result<AdminClient, CommandError> {
         let environment = self.session.environment;
-        let mut client = common.client(environment)?;
+        let mut client = self.session.client(common)?;
         // A context also applies to nodes that flags or a variable name, and these may belong to another cluster.
         if let Some(InUse { name, context, .. }) = self.in_use
             && common.admin.is_empty()

@@ -8,13 +8,10 @@ use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
 
 use super::error::{AdminError, Attempt};
-use super::tls::Trust;
 use crate::admin::Problem;
 
 /// How long a node may take for a whole response.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a node may take to accept the connection.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The largest response that is read, in bytes.
 const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
@@ -30,27 +27,6 @@ pub(super) enum Reply<T> {
     Problem { url: String, problem: Box<Problem> },
     /// The response did not come from a Chronik node.
     Strange(AdminError),
-}
-
-/// Builds an HTTP client with the two time limits above.
-pub(super) fn http_client(trust: &Trust) -> Result<reqwest::Client, String> {
-    trust.apply(builder()).timeout(REQUEST_TIMEOUT).build().map_err(|error| innermost(&error))
-}
-
-/// Builds an HTTP client for streams: only connecting has a time limit.
-pub(super) fn stream_client(trust: &Trust) -> Result<reqwest::Client, String> {
-    trust.apply(builder()).build().map_err(|error| innermost(&error))
-}
-
-fn builder() -> reqwest::ClientBuilder {
-    // reqwest is built without a crypto provider. One that the process has installed already stays.
-    #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    reqwest::Client::builder()
-        .connect_timeout(CONNECT_TIMEOUT)
-        // A redirect would carry the key to wherever it points.
-        .redirect(reqwest::redirect::Policy::none())
-        .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")))
 }
 
 /// Sends a request. Returns its outcome, and the headers of the response.

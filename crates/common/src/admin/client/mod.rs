@@ -22,6 +22,7 @@ mod sse;
 mod steering;
 mod stream;
 mod tls;
+mod transport;
 mod undo;
 mod url;
 mod v1;
@@ -33,12 +34,14 @@ use chronik_admin_types::v1::{
     ADD_NODE, CANCEL_OPERATION, DESCRIBE_OPERATION, DESTRUCTIVE_HEADER, Hazards, LIST_OPERATIONS, MEMBERS,
     NODE_HEALTH, REBALANCE, REMOVE_NODE, STATUS, STORAGE, UNDO_HEADER,
 };
+use hyper_util::client::proxy::matcher::Matcher;
 use reqwest::RequestBuilder;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use self::endpoint::Target;
-use self::exchange::{Reply, exchange, http_client, stream_client};
+use self::exchange::{Reply, exchange};
+use self::transport::{Transport, proxy_warning};
 use super::API_KEY_HEADER;
 use crate::admin::Problem;
 use crate::admin::StorageReport;
@@ -66,9 +69,7 @@ const NOTHING_DONE: [&str; 3] = ["no_leader", "starting", "key_unknown"];
 /// Asks the nodes of one cluster.
 #[derive(Debug, Clone)]
 pub struct AdminClient {
-    http: reqwest::Client,
-    /// For streams: a client that sets no limit to the duration of a response.
-    streams: reqwest::Client,
+    transport: Transport,
     urls: Vec<AdminUrl>,
     key: Option<ApiKey>,
     /// Index of the node that responded last. It is asked first, so that a node that is down costs its
@@ -101,8 +102,7 @@ impl AdminClient {
     pub fn with_tls(urls: Vec<AdminUrl>, key: Option<ApiKey>, tls: &ClientTls) -> Result<Self, String> {
         let trust = tls.read(urls.iter().any(AdminUrl::is_tls))?;
         Ok(Self {
-            http: http_client(&trust)?,
-            streams: stream_client(&trust)?,
+            transport: Transport::new(&urls, &trust)?,
             urls,
             key,
             first: Arc::default(),
@@ -126,6 +126,11 @@ impl AdminClient {
             Some(name) => format!("context \"{}\" at {url}", crate::screen::visible(name)),
             None => url,
         }
+    }
+
+    /// Returns a warning if the proxy of this process can read the key.
+    pub(crate) fn proxy_warning(&self) -> Option<String> {
+        proxy_warning(&self.urls, &Matcher::from_system())
     }
 
     /// The state of the cluster.
@@ -254,7 +259,7 @@ impl AdminClient {
             Ok(route) => route,
             Err(cause) => return Reply::NotSent(Attempt { url: name, cause }),
         };
-        let mut request = request(&self.http, route);
+        let mut request = request(&self.transport.clients(url).requests, route);
         if let Some(key) = &self.key {
             request = request.header(API_KEY_HEADER, key.reveal());
         }

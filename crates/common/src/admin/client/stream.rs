@@ -196,7 +196,8 @@ impl<T: Understand> Stream<T> {
     async fn open(&self, url: &AdminUrl, name: &str) -> Result<reqwest::Response, AdminError> {
         let unreachable =
             |cause: String| AdminError::Unreachable(vec![Attempt { url: name.to_owned(), cause }]);
-        let mut request = self.client.streams.get(url.route(self.route).map_err(unreachable)?);
+        let route = url.route(self.route).map_err(unreachable)?;
+        let mut request = self.client.transport.clients(url).streams.get(route);
         request = request.header("accept", "text/event-stream");
         if let Some(key) = &self.client.key {
             request = request.header(API_KEY_HEADER, key.reveal());

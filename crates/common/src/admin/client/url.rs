@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use chronik_util::is_local_host;
 use reqwest::Url;
 
 use crate::HostPort;
@@ -23,6 +24,10 @@ impl AdminUrl {
     /// Whether the admin API uses TLS.
     pub fn is_tls(&self) -> bool {
         self.0.scheme() == "https"
+    }
+
+    pub(super) fn is_local(&self) -> bool {
+        self.0.host_str().is_some_and(is_local_host)
     }
 
     /// Returns the URL of a route, which is given without its leading slash.

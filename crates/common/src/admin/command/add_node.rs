@@ -54,7 +54,7 @@ impl AddNodeArgs {
     }
 
     pub(super) async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let response = self.common.client(session.environment)?.add_node(&self.request()).await?;
+        let response = session.client(&self.common)?.add_node(&self.request()).await?;
         let text = present(
             self.common.output,
             "NodeAdded",

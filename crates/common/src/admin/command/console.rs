@@ -4,8 +4,10 @@
 use std::future::Future;
 use std::io::{self, BufRead, IsTerminal, Write};
 use std::pin::Pin;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use super::Output;
 use crate::screen::{visible, visible_lines};
 
 /// How many columns a progress line may take: one less than the narrowest terminal in use, because a line that wraps
@@ -22,6 +24,10 @@ pub trait Console: Send + Sync {
     fn progress(&self, line: &str);
     /// Writes a line that later progress must not overwrite.
     fn note(&self, line: &str);
+    /// Warns of the connection of a command that has this output format.
+    fn warn_of_connection(&self, line: &str, _output: Output) {
+        self.note(line);
+    }
     /// Prompts the user, and waits for a line of input.
     ///
     /// # Errors If the input is closed.
@@ -37,6 +43,8 @@ pub struct Terminal {
     rewrites: bool,
     /// Whether a progress line is on the screen that has not been ended with a newline.
     unfinished: AtomicBool,
+    /// A command may create several clients, and warns once.
+    connection_warning: OnceLock<String>,
 }
 
 impl Terminal {
@@ -44,7 +52,14 @@ impl Terminal {
     pub fn of_process() -> Self {
         let rewrites = io::stderr().is_terminal();
         let attended = rewrites && io::stdin().is_terminal();
-        Self { attended, rewrites, unfinished: AtomicBool::new(false) }
+        Self { attended, rewrites, unfinished: AtomicBool::new(false), connection_warning: OnceLock::new() }
+    }
+
+    /// Writes the warning that was held back, because a script parses standard error after a failure.
+    pub(super) fn note_success(&self, output: Output) {
+        if let (Output::Json | Output::Yaml, Some(line)) = (output, self.connection_warning.get()) {
+            self.note(line);
+        }
     }
 
     /// Removes an unfinished progress line.
@@ -83,6 +98,13 @@ impl Console for Terminal {
     fn note(&self, line: &str) {
         self.clear();
         write(format_args!("{}\n", visible_lines(line)));
+    }
+
+    fn warn_of_connection(&self, line: &str, output: Output) {
+        let is_first = self.connection_warning.set(line.to_owned()).is_ok();
+        if is_first && !matches!(output, Output::Json | Output::Yaml) {
+            self.note(line);
+        }
     }
 
     fn ask(&self, question: &str) -> io::Result<String> {

@@ -23,6 +23,7 @@ use std::pin::Pin;
 use std::process::ExitCode;
 
 use crate::CommandLine;
+use crate::admin::client::AdminClient;
 use crate::config::{Environment, NODE_IDS};
 use clap::Subcommand;
 use clap::builder::RangedI64ValueParser;
@@ -104,6 +105,18 @@ pub struct Session<'s> {
 }
 
 impl Session<'_> {
+    /// Returns the client of [`CommonArgs::client`], and warns if a proxy can read its key.
+    ///
+    /// # Errors
+    /// As [`CommonArgs::client`].
+    pub fn client(&self, common: &CommonArgs) -> Result<AdminClient, CommandError> {
+        let client = common.client(self.environment)?;
+        if let Some(warning) = client.proxy_warning() {
+            self.console.warn_of_connection(&warning, common.output);
+        }
+        Ok(client)
+    }
+
     /// Returns a command line for the user to run next. It asks the same nodes as the command that was typed.
     pub fn command(&self, words: &str, common: &CommonArgs) -> String {
         let program = if self.program.starts_with(CHRONIKCTL) { self.program } else { CHRONIKCTL };
@@ -139,12 +152,10 @@ impl ClusterCommand {
             Self::Status(args) => Box::pin(async move { args.run(session).await }),
             Self::AddNode(args) => Box::pin(args.run(session)),
             Self::RemoveNode(args) => {
-                Box::pin(async move { args.run(&args.common.client(session.environment)?, session).await })
+                Box::pin(async move { args.run(&session.client(&args.common)?, session).await })
             }
             Self::Rebalance(args) => {
-                Box::pin(
-                    async move { args.run(&args.common.client(session.environment)?, session, false).await },
-                )
+                Box::pin(async move { args.run(&session.client(&args.common)?, session, false).await })
             }
             Self::Operation { command } => Box::pin(command.run(session)),
         }
@@ -182,7 +193,10 @@ pub fn deliver(
     terminal.clear();
     let name = program.split(' ').next().unwrap_or(program);
     match result {
-        Ok(report) => print(name, &report),
+        Ok(report) => {
+            terminal.note_success(output);
+            print(name, &report)
+        }
         Err(error) => {
             // If standard error is closed, there is nowhere left to report the error.
             let _ = io::stderr().write_all(error.render(name, output).as_bytes());

@@ -100,7 +100,7 @@ impl OperationCommand {
 
 impl ListArgs {
     async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let operations = self.common.client(session.environment)?.operations().await?;
+        let operations = session.client(&self.common)?.operations().await?;
         let text = present(
             self.common.output,
             "Operations",
@@ -117,14 +117,14 @@ impl ListArgs {
 
 impl ShowArgs {
     async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let view = self.common.client(session.environment)?.operation(self.id).await?;
+        let view = session.client(&self.common)?.operation(self.id).await?;
         Ok(Report { text: show(view, self.common.output, render_operation)?, exit_code: 0 })
     }
 }
 
 impl WatchArgs {
     async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let client = self.common.client(session.environment)?;
+        let client = session.client(&self.common)?;
         let view = client.operation(self.id).await?;
         watch(view, &client, self.timeout, &self.common, session).await
     }
@@ -132,7 +132,7 @@ impl WatchArgs {
 
 impl CancelArgs {
     async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let client = self.common.client(session.environment)?;
+        let client = session.client(&self.common)?;
         let view = client.cancel_operation(self.id, &CancelRequest { reason: self.reason }).await?;
         Ok(Report { text: show(view, self.common.output, render_operation)?, exit_code: 0 })
     }

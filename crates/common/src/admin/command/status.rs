@@ -31,7 +31,7 @@ struct ClusterStatus<'a> {
 
 impl StatusArgs {
     pub(super) async fn run(&self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let client = self.common.client(session.environment)?;
+        let client = session.client(&self.common)?;
         let status = client.status().await?;
         let lagging = if is_behind(&status) && self.common.output.is_for_people() {
             let worst = [("state", "under_replicated,under_min_isr"), ("sort", "lag")];

@@ -1,0 +1,114 @@
+"""The proxy of HTTP_PROXY gets no request for this machine, and chronikctl warns before it sends its key there."""
+
+import json
+import subprocess
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import checker
+import cluster as clusters
+import pytest
+import s3
+from confluent_kafka import Producer
+from schema_registry import PASSWORD, USER, Registry
+from waiting import until
+
+REMOTE = "http://node.test:10001"
+
+
+class Proxy(BaseHTTPRequestHandler):
+    """Forwards nothing. It records each request, and responds for REMOTE itself."""
+
+    def do_GET(self):
+        self.server.requests.append(self.path)
+        is_known = self.path == f"{REMOTE}/admin/v1/operations"
+        self.send_response(200 if is_known else 403)
+        self.end_headers()
+        self.wfile.write(b'{"operations": []}' if is_known else b"")
+
+    do_CONNECT = do_HEAD = do_POST = do_PUT = do_GET
+
+    def log_message(self, *_):
+        pass
+
+
+class ProxiedNode(clusters.Node):
+    """The node and its commands have the proxy's variables. The test's own requests do not."""
+
+    proxy = None
+
+    def environment(self):
+        others = {name: value for name, value in super().environment().items() if not name.lower().endswith("_proxy")}
+        return others | {"HTTP_PROXY": f"http://me:proxy-secret@127.0.0.1:{self.proxy.server_port}"}
+
+
+@pytest.fixture(scope="module")
+def store():
+    with s3.Store() as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def single(store):
+    with ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+        proxy.requests = []
+        threading.Thread(target=proxy.serve_forever, args=(0.02,), daemon=True).start()
+        node_class = type("Node", (ProxiedNode,), {"proxy": proxy})
+        with clusters.Cluster(1, node_class, store.settings) as running:
+            yield running
+        proxy.shutdown()
+
+
+def ctl(node, *arguments, **variables):
+    command, environment = [clusters.ctl_binary(), *arguments], node.environment() | variables
+    return subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+
+
+def local_requests(node):
+    return [path for path in node.proxy.requests if not path.startswith(REMOTE)]
+
+
+@pytest.mark.smoke
+def test_requests_and_streams_for_this_machine_bypass_the_proxy(single):
+    (node,) = single.nodes
+    for command in ("topic list", "top --once"):
+        done = node.ctl(*command.split())
+        assert done.returncode in (0, 10) and done.stdout and "proxy" not in done.stderr, done.stderr
+    assert node.cli("operation", "list").returncode == 0
+    mixed = ctl(node, "topic", "list", "--admin", f"{REMOTE},{node.at('admin')}")
+    assert mixed.returncode == 0, mixed.stderr
+    assert any(path.startswith(f"{REMOTE}/admin/v1/topics") for path in node.proxy.requests)
+    assert local_requests(node) == []
+
+
+@pytest.mark.parametrize("output", ["table", "json"])
+def test_plain_http_to_another_host_gets_one_warning(single, output):
+    (node,) = single.nodes
+    done = ctl(node, "operation", "list", "--admin", REMOTE, "-o", output)
+    assert done.returncode == 0, done.stderr
+    assert done.stderr.count(f"{REMOTE} goes in plaintext to the proxy 127.0.0.1:{node.proxy.server_port}") == 1
+    assert "proxy-secret" not in done.stderr
+
+
+def test_the_warning_leaves_an_error_in_json_readable(single):
+    done = ctl(single.nodes[0], "topic", "list", "--admin", REMOTE, "-o", "json")
+    assert json.loads(done.stderr)["exit_code"] == done.returncode == 1
+
+
+def test_a_schema_registry_on_this_machine_bypasses_the_proxy(single, topic):
+    (node,) = single.nodes
+    producer = Producer({"bootstrap.servers": single.bootstrap})
+    producer.produce(checker.create(single, topic, replication=1), b"\0\0\0\0\1\2a")
+    assert producer.flush(30) == 0
+    with Registry() as registry:
+        registry.register(f"{topic}-value", {"schema": '"string"'})
+        flags = ["--schema-registry", registry.url, "--schema-registry-user", USER, "--admin", node.at("admin")]
+        done = ctl(node, "topic", "consume", topic, *flags, CHRONIK_SCHEMA_REGISTRY_PASSWORD=PASSWORD)
+    assert done.returncode == 0 and registry.reads, done.stderr
+    assert local_requests(node) == []
+
+
+def test_an_object_store_on_this_machine_bypasses_the_proxy(single, store):
+    (node,) = single.nodes
+    until(lambda: store.uploads or local_requests(node), "the node uploads an object", 60)
+    assert local_requests(node) == []
