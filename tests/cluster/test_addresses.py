@@ -8,6 +8,7 @@ import subprocess
 import checker
 import cluster as clusters
 import pytest
+import wire
 from cluster import Node, until
 from security import Authority
 from server import free_ports
@@ -91,6 +92,41 @@ def test_all_nodes_move_at_once_and_then_take_each_others_addresses(topic, tmp_p
             cluster.wait_settled()
             checker.verify(load)
         assert not any("recover-metadata" in node.log_text() for node in cluster.nodes)
+
+
+class TwoListenerNode(Node):
+    """A node with an additional listener, whose configuration follows its ports."""
+
+    services = (*Node.services, "outside")
+
+    def write_config(self, peers):
+        self.settings = self.settings | {"listeners": [{"name": "outside", "bind": self.at("outside")}]}
+        super().write_config(peers)
+
+
+def test_an_additional_listener_follows_nodes_that_swap_addresses():
+    with clusters.Cluster(3, TwoListenerNode) as cluster:
+        one, two, three = cluster.nodes
+
+        def advertised():
+            with wire.Connection(one.at("outside")) as connection:
+                return connection.brokers()
+
+        def wait_until_advertised():
+            expected = {node.id: node.at("outside") for node in cluster.nodes}
+            until(lambda: advertised() == expected, lambda: f"the listener advertises {expected}, not {advertised()}", 60)
+
+        wait_until_advertised()
+        # In the second round, each node needs an address of the other's additional listener before it can register.
+        for swaps in ([("outside", "outside")], [("raft", "raft"), ("kafka", "outside"), ("outside", "kafka")]):
+            two.kill()
+            three.kill()
+            for of_two, of_three in swaps:
+                two.ports[of_two], three.ports[of_three] = three.ports[of_three], two.ports[of_two]
+            for node in (two, three):
+                node.write_config(cluster.nodes)
+            cluster.start()
+            wait_until_advertised()
 
 
 def test_a_copy_of_a_live_node_is_rejected(fresh_cluster, topic):

@@ -148,6 +148,11 @@ async fn register_endpoints(
                     let [kafka, wal, raft, admin] = [1, 2, 3, 4].map(nowhere);
                     propose_until_done(metadata, peers, registration(Endpoints { kafka, wal, raft, admin }))
                         .await?;
+                    if metadata.image().level() >= ACCESS_LEVEL {
+                        let release =
+                            Command::SetListeners { id: config.node_id, listeners: BTreeMap::new() };
+                        propose_until_done(metadata, peers, release).await?;
+                    }
                     is_released = true;
                 }
                 // Registrations that are rejected take space in the log too.
@@ -218,6 +223,9 @@ fn keep_admin_key(disk: &dyn Disk, config: &NodeConfig, key: &AdminKey) -> Resul
 
 /// Keeps this node's further listeners in the metadata equal to its configuration. That needs a feature level that older builds
 /// lack: while such nodes are in the cluster, clients of these listeners find no broker.
+///
+/// A listener whose address another node still has is withdrawn until that address is free. Its previous address is
+/// thereby released, so that nodes which have swapped addresses do not wait for each other.
 pub(super) async fn announce_listeners(context: Arc<Context>, task: Task) {
     let (config, metadata) = (&context.config, &context.metadata);
     let further = config.further_listeners.iter();
@@ -227,16 +235,23 @@ pub(super) async fn announce_listeners(context: Arc<Context>, task: Task) {
     loop {
         changes.mark_unchanged();
         let image = metadata.image();
-        let is_known = image.broker(config.node_id).is_none_or(|me| me.listeners == listeners);
+        let mut free = listeners.clone();
+        free.retain(|_, address| image.check_free(config.node_id, [&*address]).is_ok());
+        let is_known = image.broker(config.node_id).is_none_or(|me| me.listeners == free);
         if !is_known && image.level() >= ACCESS_LEVEL {
-            let command = Command::SetListeners { id: config.node_id, listeners: listeners.clone() };
+            let command = Command::SetListeners { id: config.node_id, listeners: free };
             if !task.record(metadata.propose(command, REGISTRATION_PATIENCE).await.map(drop)) {
                 backoff.pause().await;
                 continue;
             }
         }
-        task.succeed();
-        if changes.changed().await.is_err() {
+        let changed = if task.record(image.check_free(config.node_id, listeners.values())) {
+            changes.changed().await
+        } else {
+            // A conflict becomes a health finding only if it is recorded repeatedly.
+            tokio::time::timeout(REGISTRATION_PATIENCE, changes.changed()).await.unwrap_or(Ok(()))
+        };
+        if changed.is_err() {
             return;
         }
     }

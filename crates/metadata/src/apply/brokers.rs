@@ -206,7 +206,7 @@ impl MetadataImage {
     }
 
     /// Checks that no other registered broker has one of these addresses.
-    fn check_free<'a>(
+    pub fn check_free<'a>(
         &self,
         id: BrokerId,
         addresses: impl IntoIterator<Item = &'a HostPort>,
