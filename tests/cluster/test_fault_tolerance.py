@@ -1,12 +1,13 @@
 """The cluster survives the loss of any rack, or reports that it would not."""
 
+import contextlib
 import json
 
 import checker
 import cluster as clusters
 import pytest
 import wire
-from cluster import until
+from cluster import Failed, until
 
 SECONDS = 90
 UNSAFE = 10  # an exit code
@@ -45,6 +46,28 @@ def kill_rack(cluster, rack):
     for node in cluster.nodes:
         if node.rack == rack:
             node.kill()
+
+
+def test_the_only_node_of_a_rack_keeps_its_replicas_when_it_starts_slowly_with_an_empty_disk(topic):
+    with clusters.Cluster(4, in_racks("abca")) as cluster:
+        checker.create(cluster, topic, 4)
+        cluster.wait_settled()
+        wiped = cluster.node(3)
+        wiped.kill()
+        for node in cluster.others(wiped):
+            wait_for_output(node, "node list", "DOWN")
+        cluster.wipe(wiped)
+        wiped.start()
+        # The node stores its identity after it has registered, and before it connects to the others.
+        until((wiped.data / "identity.json").exists, "the node has registered", SECONDS, 0.001)
+        wiped.pause()
+        # On a busy machine the pause may come too late, and then the controller has no reason to wait.
+        with contextlib.suppress(Failed):
+            until(lambda: any("wait for it to start" in node.log_text() for node in cluster.nodes), "the controller waits", 5)
+        wiped.resume()
+        cluster.wait_ready(wiped)
+        cluster.wait_settled()
+        assert [wiped.id in partition.replicas for partition in cluster.wait_in_sync(topic).values()] == [True] * 4
 
 
 @pytest.mark.smoke

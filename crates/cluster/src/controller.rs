@@ -265,15 +265,19 @@ impl Controller {
             return Ok(());
         }
         let plan = self.plan(image, Goal::Repair, None).await;
-        if plan.moves.is_empty() {
+        let mut moves = requests(image, plan.moves);
+        let awaited = self.down_brokers.postpone(image, &mut moves, Instant::now());
+        if moves.is_empty() {
+            for node in awaited.iter().filter(|_| !is_unchanged) {
+                info!("the lost replicas of node {node} wait for it to start");
+            }
             for blocker in plan.blockers.iter().take(3).filter(|_| !is_unchanged) {
                 warn!(group = blocker.group, "a lost replica cannot be replaced now: {}", blocker.reason);
             }
             self.sound = Some((generation, alive));
             self.repair_retry = Some(Instant::now() + REPORT_MAX_AGE);
         }
-        let (mut moves, slots, is_urgent) =
-            (requests(image, plan.moves), self.move_slots(image), self.urgency(image));
+        let (slots, is_urgent) = (self.move_slots(image), self.urgency(image));
         moves.sort_by_cached_key(|request| !is_urgent(request.group));
         let urgent = moves.partition_point(|request| is_urgent(request.group));
         self.start(moves, slots.repairs.max(slots.urgent.min(urgent))).await
@@ -325,8 +329,10 @@ impl Controller {
         }
         if image.replicas_on(node).next().is_some() {
             let plan = self.plan(image, Goal::RemoveNode(node), None).await;
+            let mut moves = requests(image, plan.moves);
+            self.down_brokers.postpone(image, &mut moves, Instant::now());
             let room = self.move_slots(image).others;
-            return self.start_for(operation, requests(image, plan.moves), room).await;
+            return self.start_for(operation, moves, room).await;
         }
         let members = self.groups.get(METADATA_GROUP).map(|g| g.members()).unwrap_or_default();
         if members.voters().iter().any(|v| v.broker() == node) {

@@ -7,13 +7,15 @@
 //! A move to a node that remains down is cancelled and replanned to a live node. Only a move requested by an
 //! operator waits for the node.
 //!
+//! A node registers an empty disk before the others hear it. Its lost replicas wait for it as long as a move would.
+//!
 //! Must never: read a clock. The caller passes in the time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chronik_metadata::{
-    BrokerId, MetadataImage, Partition, RepairPhase, Replica, TopicDefaults, min_insync_replicas,
+    BrokerId, MetadataImage, MoveRequest, Partition, RepairPhase, Replica, TopicDefaults, min_insync_replicas,
 };
 use chronik_raft::GroupId;
 use chronik_raft::liveness::Leadership;
@@ -92,23 +94,47 @@ fn can_go_back(partition: &Partition) -> bool {
         && !partition.replicas.iter().map(newest).eq(partition.target().iter().copied())
 }
 
-/// Since when brokers have been down, as far as this controller has seen.
+/// Since when brokers have been down, as far as this controller has seen, each with its incarnation. A broker that has
+/// registered a new incarnation was running then, so its time starts again.
 #[derive(Debug, Default)]
-pub(super) struct DownBrokers(BTreeMap<BrokerId, Instant>);
+pub(super) struct DownBrokers(BTreeMap<BrokerId, (u32, Instant)>);
 
 impl DownBrokers {
     /// Notes which brokers are up.
     pub(super) fn note(&mut self, image: &MetadataImage, alive: &BTreeSet<BrokerId>, now: Instant) {
-        let is_away = |id: &BrokerId| image.registered(*id) && !alive.contains(id);
-        self.0.retain(|id, _| is_away(id));
-        for id in image.brokers().keys().filter(|id| is_away(id)) {
-            self.0.entry(*id).or_insert(now);
+        self.0.retain(|id, (incarnation, _)| {
+            !alive.contains(id) && image.broker(*id).is_some_and(|b| b.incarnation == *incarnation)
+        });
+        for broker in image.brokers().values().filter(|b| !alive.contains(&b.id)) {
+            self.0.entry(broker.id).or_insert((broker.incarnation, now));
         }
     }
 
     /// Returns how long the broker has been down; zero if it is up.
     pub(super) fn down_for(&self, broker: BrokerId, now: Instant) -> Duration {
-        self.0.get(&broker).map_or(Duration::ZERO, |since| now - *since)
+        self.0.get(&broker).map_or(Duration::ZERO, |(_, since)| now - *since)
+    }
+
+    /// Removes the moves that take a lost replica away from a broker that is probably starting, and returns such
+    /// brokers. The replica could otherwise leave its rack, and would be copied twice.
+    pub(super) fn postpone(
+        &self,
+        image: &MetadataImage,
+        moves: &mut Vec<MoveRequest>,
+        now: Instant,
+    ) -> BTreeSet<BrokerId> {
+        let is_starting = |id: BrokerId| {
+            image.broker(id).is_some_and(|b| !b.draining) && self.down_for(id, now) < STALL_TIMEOUT
+        };
+        let mut awaited = BTreeSet::new();
+        moves.retain(|request| {
+            let Some((_, _, partition)) = image.partition(request.group) else { return true };
+            let mut lost = partition.target().iter().filter(|r| image.is_lost(r)).map(|r| r.broker);
+            let starting = lost.find(|id| !request.replicas.contains(id) && is_starting(*id));
+            awaited.extend(starting);
+            starting.is_none()
+        });
+        awaited
     }
 
     /// Returns the moves to cancel: those that have waited long enough for a node that is down, and those whose
@@ -127,7 +153,7 @@ impl DownBrokers {
 
 #[cfg(test)]
 mod tests {
-    use chronik_metadata::{Assignment, Command, Endpoints, LEVELS, MoveRequest, Standing};
+    use chronik_metadata::{Assignment, Command, Endpoints, LEVELS, Standing};
     use chronik_util::HostPort;
     use uuid::Uuid;
 
@@ -230,6 +256,26 @@ mod tests {
             down_brokers.moves_to_cancel(&image, start + 2 * STALL_TIMEOUT).is_empty(),
             "there is nothing to go back to"
         );
+    }
+
+    #[test]
+    fn a_lost_replica_waits_for_a_broker_that_has_just_registered_an_empty_disk() {
+        let (mut image, mut down_brokers, start) = (cluster(), DownBrokers::default(), Instant::now());
+        let (without_2, returned) = (BTreeSet::from([1, 3, 4]), start + 2 * STALL_TIMEOUT);
+        down_brokers.note(&image, &without_2, start);
+        image.apply(register(2, 22, Standing::Member)).unwrap();
+        down_brokers.note(&image, &without_2, returned);
+
+        let awaited = |brokers: [BrokerId; 2], now| {
+            let mut moves = vec![MoveRequest::planned(image.partition(1).unwrap().2, brokers.to_vec())];
+            let awaited = down_brokers.postpone(&image, &mut moves, now);
+            assert_eq!(moves.len() + awaited.len(), 1);
+            awaited
+        };
+        assert_eq!(awaited([1, 3], returned), BTreeSet::from([2]));
+        assert_eq!(awaited([1, 2], returned), BTreeSet::new(), "it gets its replica again");
+        assert_eq!(awaited([3, 2], returned), BTreeSet::new(), "the replica of broker 1 is not lost");
+        assert_eq!(awaited([1, 3], returned + STALL_TIMEOUT), BTreeSet::new(), "it has not started");
     }
 
     #[test]
