@@ -8,7 +8,6 @@
 
 #[cfg(any(test, feature = "authority"))]
 pub mod authority;
-mod brokers;
 mod certificate;
 mod clients;
 mod formats;
@@ -16,6 +15,7 @@ mod nodes;
 pub mod pem;
 mod rejection;
 mod renewal;
+mod servers;
 mod subject;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
@@ -38,12 +38,12 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-pub use brokers::broker_verifier;
 pub use certificate::{Certificate, hosts};
 use clients::ClientVerifier;
 pub use nodes::{NodeStream, NodeTls, shown};
 pub use rejection::explain;
 use renewal::Renewed;
+pub use servers::broker_verifier;
 use validity::Validity;
 use version1::Version1;
 
