@@ -1,6 +1,7 @@
 """Planned changes of leader run no job twice, and jobs do not wait for a hung worker or fail in an outage."""
 
 import collections
+import concurrent.futures
 import contextlib
 import json
 import subprocess
@@ -64,6 +65,29 @@ def test_held_jobs_stay_with_their_worker_after_a_transfer_and_can_be_accepted(c
         holder.acknowledge(held, queues.AcknowledgeType.ACCEPT)
         assert not any(holder.commit_sync(SECONDS).values())
     until(lambda: describe(cluster, topic).get("lag") == 0, "both jobs are finished")
+
+
+def test_a_long_job_delays_a_transfer_but_does_not_stop_another_group(cluster, topic):
+    client, other = create(cluster, topic, NO_EXPIRY | {"share.transfer.timeout.ms": "60000"}), f"{topic}-other"
+    for node in cluster.nodes:
+        values = {"share.auto.offset.reset": "earliest", "share.transfer.timeout.ms": "0"}
+        node.admin(f"/admin/v1/groups/{other}", body={"config": values}, method="PATCH", timeout=SECONDS)
+    queues.produce(client, topic, ["long"])
+    with queues.member(client, topic, [topic]) as holder, queues.member(client, other, [topic]) as worker:
+        (held,) = until(lambda: list(holder.poll(0.1)), "a delivery", SECONDS)
+        assert queues.work(worker, 1) == ["long"]
+        leader = cluster.leader(topic)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            # The command may time out before the transfer ends.
+            pool.submit(leader.ctl, "partition", "transfer-leader", f"{topic}-0", "--to", cluster.others(leader)[0].id)
+            end = time.monotonic() + 3
+            while time.monotonic() < end:
+                queues.produce(client, topic, ["short"])
+                assert queues.work(worker, 1) == ["short"]
+            assert cluster.leader(topic) is leader, "the transfer still waits for the long job"
+            holder.acknowledge(held, queues.AcknowledgeType.ACCEPT)
+            assert not any(holder.commit_sync(SECONDS).values())
+        until(lambda: cluster.leader(topic) is not leader, "the transfer ends", SECONDS)
 
 
 def test_an_idle_worker_gets_the_partition_of_a_hung_one(cluster, topic):

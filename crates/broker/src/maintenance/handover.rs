@@ -33,9 +33,8 @@ impl Maintenance {
         let replicas = partitions.iter().filter_map(|group| self.context.partitions.get(group.id()));
         let suspensions: Vec<_> =
             replicas.filter_map(|it| it.suspend_deliveries(SHARE_MEMBERS_TIMEOUT)).collect();
-        for suspension in &suspensions {
-            suspension.wait_for_members().await;
-        }
+        futures::future::join_all(suspensions.iter().map(chronik_partition::Suspension::wait_for_members))
+            .await;
         let image = &self.context.metadata.image();
         let all = async {
             for groups in [partitions, metadata] {

@@ -151,7 +151,7 @@ impl Turn<'_> {
             if let Some((batches, slice)) = read.await? {
                 // The locks begin after the read, however long it took.
                 let mut inner = self.leader.inner.lock();
-                let is_suspended = inner.suspensions.is_some();
+                let is_suspended = inner.is_suspended(group);
                 let Some(share) = inner.core.group(group).ok().filter(|_| !is_suspended) else {
                     self.is_served = !is_suspended;
                     break;
@@ -172,7 +172,7 @@ impl Turn<'_> {
 
     fn next_read(&self) -> Option<Range<i64>> {
         let mut inner = self.leader.inner.lock();
-        if inner.suspensions.is_some() {
+        if inner.is_suspended(&self.fetch.group) {
             return None;
         }
         let share = inner.core.group(&self.fetch.group).ok()?;

@@ -130,7 +130,8 @@ impl Inner {
         let (now, mut next) = (Instant::now(), self.core.next_expiry().map(Instant::from_std));
         self.turns.retain(|group, turns| {
             let has_records = || {
-                let share = self.core.group(group).ok().filter(|_| self.suspensions.is_none());
+                let is_suspended = self.suspensions.as_ref().is_some_and(|all| all.covers(group));
+                let share = self.core.group(group).ok().filter(|_| !is_suspended);
                 share
                     .is_some_and(|share| share.next_read(partition.readable_with(&share.policy), 1).is_some())
             };

@@ -5,6 +5,7 @@
 //! - [`reader`]: reads the batches of a fetch;
 //! - [`gaps`]: finds the offsets without a record, so that counts omit them;
 //! - [`transfer`]: waits for held records before a leadership transfer, and passes the remaining locks on;
+//!   [`pauses`]: when each group stops getting records for it;
 //! - [`admin`]: reads and changes the state for coordinators and operators;
 //! - [`changed`]: reports changed partitions to the node's background tasks.
 
@@ -13,6 +14,7 @@ mod changed;
 mod delivery;
 mod gaps;
 mod leader;
+mod pauses;
 mod reader;
 mod transfer;
 mod turns;

@@ -1,7 +1,8 @@
 //! Keeps a planned change of leader from giving held records to a second member.
 //!
 //! 1. The leader suspends deliveries, and waits until the members have acknowledged their records or the group's
-//!    timeout has passed. This works with every client, and for a node that stops.
+//!    timeout has passed. This works with every client, and for a node that stops. Each group
+//!    [pauses](super::pauses) for at most its own timeout.
 //! 2. It commits these acknowledgements, and sends the remaining locks to the candidates, which keep them in memory.
 //! 3. The next leader adopts the locks. The old one forwards their acknowledgements.
 //!
@@ -17,7 +18,8 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout};
 
-use super::leader::{Leader, now};
+use super::leader::{Inner, Leader, now};
+use super::pauses::{GroupState, Pauses};
 use crate::LivePartition;
 
 /// How often a suspended leader checks for locks.
@@ -56,9 +58,35 @@ pub(super) struct Suspensions {
     count: usize,
     began: Instant,
     max_wait: Duration,
+    pauses: Pauses,
 }
 
-/// No record of the partition is acquired while this exists.
+impl Suspensions {
+    /// Whether the group may acquire no records.
+    pub(super) fn covers(&self, group: &str) -> bool {
+        self.pauses.is_paused(group)
+    }
+}
+
+impl Inner {
+    /// See [`Suspensions::covers`].
+    pub(super) fn is_suspended(&self, group: &str) -> bool {
+        self.suspensions.as_ref().is_some_and(|all| all.covers(group))
+    }
+
+    /// Pauses the groups that are due. Returns whether the transfer has to wait for a group.
+    fn advance_pauses(&mut self, partition: &LivePartition) -> bool {
+        let Some(all) = &mut self.suspensions else { return false };
+        let max_wait = all.max_wait;
+        let groups = self.core.groups().map(|(id, share)| {
+            let timeout = partition.share_policy(id).unwrap_or(share.policy).transfer_timeout.min(max_wait);
+            GroupState { id, timeout, has_locks: share.has_locks() }
+        });
+        !all.pauses.advance(groups.collect(), all.began.elapsed()).is_zero()
+    }
+}
+
+/// Once [`Self::wait_for_members`] has returned, no record of the partition is acquired while this exists.
 pub struct Suspension {
     partition: Arc<LivePartition>,
     leader: Arc<Leader>,
@@ -76,7 +104,8 @@ impl Drop for Suspension {
 }
 
 impl Suspension {
-    /// Waits until each group holds no records, or has had its time since the first suspension.
+    /// Waits until each group holds no records, or has been paused for its timeout. Groups with shorter timeouts are
+    /// paused only while this is polled.
     pub async fn wait_for_members(&self) {
         Backoff::fixed(CHECK_INTERVAL)
             .until(|| self.partition.ready_term() != Some(self.leader.term) || !self.has_reason_to_wait())
@@ -84,12 +113,7 @@ impl Suspension {
     }
 
     fn has_reason_to_wait(&self) -> bool {
-        let inner = self.leader.inner.lock();
-        let Some(Suspensions { began, max_wait, .. }) = inner.suspensions else { return false };
-        inner.core.groups().filter(|(_, share)| share.has_locks()).any(|(group, share)| {
-            let policy = self.partition.share_policy(group).unwrap_or(share.policy);
-            began.elapsed() < policy.transfer_timeout.min(max_wait)
-        })
+        self.leader.inner.lock().advance_pauses(&self.partition)
     }
 
     async fn send_locks(&self, brokers: Vec<i32>) {
@@ -113,8 +137,15 @@ impl LivePartition {
     pub fn suspend_deliveries(self: &Arc<Self>, max_wait: Duration) -> Option<Suspension> {
         let leader = self.share_leader_in_use()?;
         let mut inner = leader.inner.lock();
-        let all = inner.suspensions.get_or_insert(Suspensions { count: 0, began: Instant::now(), max_wait });
+        let pauses = Pauses::new(inner.core.groups().map(|(group, _)| group.clone()));
+        let all = inner.suspensions.get_or_insert(Suspensions {
+            count: 0,
+            began: Instant::now(),
+            max_wait,
+            pauses,
+        });
         (all.count, all.max_wait) = (all.count + 1, all.max_wait.min(max_wait));
+        inner.advance_pauses(self);
         drop(inner);
         Some(Suspension { partition: self.clone(), leader })
     }

@@ -221,3 +221,20 @@ async fn a_suspension_waits_for_held_records_and_delivers_nothing_until_it_ends(
     assert_eq!(node.acquire(fetch("b")).await, [(10..20, 1)]);
     soon(node.partition.suspend_deliveries(Duration::ZERO).unwrap().wait_for_members()).await;
 }
+
+#[tokio::test]
+async fn a_group_with_a_shorter_timeout_gets_records_while_a_transfer_waits_for_another() {
+    let node = Node::start().await;
+    let policy = SharePolicy { transfer_timeout: Duration::ZERO, ..POLICY };
+    let other = || ShareFetch { group: "other".into(), policy, ..fetch("b") };
+    node.append(&batch(10)).await.unwrap();
+    assert_eq!(node.acquire(fetch("a")).await, [(0..10, 1)]);
+    assert_eq!(node.acquire(other()).await, [(0..10, 1)]);
+    let suspension = node.partition.suspend_deliveries(Duration::MAX).unwrap();
+    node.append(&batch(10)).await.unwrap();
+    assert_eq!(node.acquire(other()).await, [(10..20, 1)]);
+    node.ack(0..10, Action::Accept).await.unwrap();
+    soon(suspension.wait_for_members()).await;
+    node.append(&batch(10)).await.unwrap();
+    assert_eq!(node.acquire(other()).await, []);
+}
