@@ -3,6 +3,7 @@
 //! A value comes from the first of these sources that sets it: flag, environment variable, file, default. The
 //! result is one [`NodeConfig`] in which every value is resolved, or one [`ConfigError`] that names the
 //! place, the mistake and the remedy. A key that would have no effect is rejected, never silently accepted.
+//! A variable that would have no effect is one of the [`NodeConfig::warnings`].
 //! Some settings can be overridden while the node runs: see [`live`].
 //!
 //! Only [`load`] reads files, and only [`Environment::of_process`] reads the environment; everything else
@@ -19,6 +20,7 @@ mod error;
 mod exposure;
 mod file;
 mod health;
+mod ignored_variables;
 mod layer;
 mod listener;
 pub mod live;
@@ -305,6 +307,8 @@ pub fn load(flags: &Flags, environment: &Environment) -> Result<NodeConfig, Conf
         in_file.zip(layer.data_dir.as_ref()).and_then(|(named, used)| data_dir::warning(&named, used));
     let mut config = resolve::resolve(layer)?;
     config.origins.data_dir_warning = warning;
+    let has_link_credentials = config.is_explicit(&settings::LINK_CREDENTIALS_FILE);
+    config.origins.variable_warnings = ignored_variables::warnings(environment, has_link_credentials);
     Ok(config)
 }
 

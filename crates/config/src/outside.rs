@@ -44,6 +44,11 @@ impl Environment {
         self.0.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
 
+    /// Returns the name and the value of each variable that is set, in the order of their names.
+    pub(super) fn variables(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.keys().filter_map(|name| Some((name.as_str(), self.get(name)?)))
+    }
+
     pub(super) fn setting(&self, name: &'static str) -> Setting<String> {
         let supplies = |file: &&str| file.strip_suffix("_FILE") == Some(name) && self.get(file).is_some();
         let origin = Origin::Variable(FILE_VARIABLES.into_iter().find(supplies).unwrap_or(name));

@@ -23,6 +23,7 @@ pub struct Origins {
     /// The origins of the values that were [set at run time](super::live), as the API shows them.
     pub(super) live: BTreeMap<&'static str, String>,
     pub(super) data_dir_warning: Option<String>,
+    pub(super) variable_warnings: Vec<String>,
 }
 
 impl Origins {
@@ -76,6 +77,11 @@ impl NodeConfig {
     /// Returns a warning if `data_dir` of the configuration file is not the directory in use.
     pub fn data_dir_warning(&self) -> Option<&str> {
         self.origins.data_dir_warning.as_deref()
+    }
+
+    /// Returns a warning for each variable or setting that the node ignores. None has the value of a secret.
+    pub fn warnings(&self) -> impl Iterator<Item = &str> {
+        self.origins.data_dir_warning.iter().chain(&self.origins.variable_warnings).map(String::as_str)
     }
 
     /// Returns every setting; secrets come without their value.

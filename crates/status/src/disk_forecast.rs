@@ -25,10 +25,12 @@ pub fn nodes(snapshot: &ClusterSnapshot) -> Vec<NodeInfo> {
         let report = snapshot.reports.get(&node.node_id);
         let growth = report.and_then(|report| report.node.disk_growth);
         let full_in = growth.and_then(|rate| node.disk_free_bytes?.checked_div(rate.try_into().ok()?));
+        let warnings = report.map(|report| report.node.configuration_warnings.clone());
         build!(NodeInfo {
             disk_growth_bytes_per_second: growth,
             disk_full_in_seconds: full_in,
             optimised: report.and_then(|report| report.node.is_optimised),
+            configuration_warnings: warnings.unwrap_or_default(),
             ..NodeInfo::new(node)
         })
     };

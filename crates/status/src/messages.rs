@@ -142,6 +142,9 @@ pub struct NodeReport {
     /// Whether the node's program was compiled with optimisation; absent up to 2.5.
     #[prost(bool, optional, tag = "152")]
     pub is_optimised: Option<bool>,
+    /// The variables and settings that the node ignores, each in words.
+    #[prost(string, repeated, tag = "180")]
+    pub configuration_warnings: Vec<String>,
     /// Whether the node does not serve Kafka clients yet.
     #[prost(bool, tag = "21")]
     pub is_starting: bool,

@@ -75,12 +75,21 @@ pub struct NodeInfo {
     /// Whether its program was compiled with optimisation; absent if the node does not report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub optimised: Option<bool>,
+    /// The first 50 variables and settings that it ignores, each in words; absent if it reports none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub configuration_warnings: Vec<String>,
 }
 
 impl NodeInfo {
     /// Describes a node without a forecast.
     pub fn new(node: NodeView) -> Self {
-        Self { node, disk_growth_bytes_per_second: None, disk_full_in_seconds: None, optimised: None }
+        Self {
+            node,
+            disk_growth_bytes_per_second: None,
+            disk_full_in_seconds: None,
+            optimised: None,
+            configuration_warnings: Vec::new(),
+        }
     }
 }
 

@@ -65,6 +65,8 @@ const STALE: Duration = Duration::from_secs(30);
 const APART: Duration = Duration::from_millis(300);
 /// How long a report waits for the lags of consumer groups. If they take longer, the next report has them.
 const LAGS_TIMEOUT: Duration = Duration::from_millis(300);
+/// The most warnings about its configuration in a node's report. Its log has all.
+const MAX_CONFIGURATION_WARNINGS: usize = 50;
 /// How long to wait for another node's report.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -319,6 +321,7 @@ impl StatusService {
             of_groups.disk_growth = disk_forecast::growth(&self.past.hour.lock().report(self.context.id()))
                 .filter(|_| self.past.fullest.lock().allows_forecast());
         }
+        let warnings = self.context.config.warnings().take(MAX_CONFIGURATION_WARNINGS);
         NodeReport {
             node: self.context.id(),
             now_ms: system_ms(),
@@ -348,6 +351,7 @@ impl StatusService {
             notices: self.notices(),
             failing_tasks: self.failing_tasks(),
             is_optimised: Some(crate::base::resources::IS_OPTIMISED),
+            configuration_warnings: warnings.map(str::to_owned).collect(),
             recent_panic: tasks::recent_panic(),
             violated_invariants: tasks::violated_invariants(),
             open_ports: self.context.config.open_ports().iter().map(ToString::to_string).collect(),

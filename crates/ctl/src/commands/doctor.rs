@@ -3,6 +3,7 @@
 //!
 //! The verdicts are pure functions of what was found. Nothing is changed.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{
@@ -117,7 +118,7 @@ impl DoctorArgs {
                 checks.push(check("admin API", Outcome::Fail, error.to_string(), remedy));
             }
             Ok(list) => {
-                let build = build(&list.nodes);
+                let (build, settings) = (build(&list.nodes), settings(&list.nodes));
                 let nodes: Vec<_> = list.nodes.into_iter().map(|info| info.node).collect();
                 checks.push(check("admin API", Outcome::Ok, "a node responds and accepts the key", ""));
                 checks.extend(quorum(&client));
@@ -125,6 +126,7 @@ impl DoctorArgs {
                 checks.extend(ports(&nodes).await);
                 checks.push(versions(&nodes));
                 checks.extend(build);
+                checks.extend(settings);
                 match client.health_report().await {
                     Ok(report) => checks.extend(judged(&nodes, &report, now_ms())),
                     Err(error) => {
@@ -210,6 +212,22 @@ fn build(nodes: &[NodeInfo]) -> Option<Check> {
     let found = format!("unoptimised, and therefore slow, on {noun} {}", ids(&slow));
     let remedy = "before you measure or deploy, run \"cargo build --release\" and restart the nodes";
     (!slow.is_empty()).then(|| check("build", Outcome::Warn, found, remedy))
+}
+
+/// Warns once of each variable or setting that nodes ignore.
+fn settings(nodes: &[NodeInfo]) -> Vec<Check> {
+    let mut by_warning: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
+    for info in nodes {
+        for warning in &info.configuration_warnings {
+            by_warning.entry(warning.as_str()).or_default().push(info.node.node_id);
+        }
+    }
+    let warn = |(warning, affected): (&str, Vec<i32>)| {
+        let noun = if affected.len() == 1 { "node" } else { "nodes" };
+        let remedy = "correct the environment or the configuration file, and restart the nodes one at a time";
+        check("settings", Outcome::Warn, format!("{noun} {}: {warning}", ids(&affected)), remedy)
+    };
+    by_warning.into_iter().map(warn).collect()
 }
 
 /// Makes the checks whose verdict comes from the cluster itself, by the limits that it is configured with.
@@ -382,6 +400,19 @@ mod tests {
         assert!(matches!(check.outcome, Outcome::Fail));
         let check = disks(&[node(1, 900, 0, "1")], &report(&[("wal_volume_failed", Severity::Warning)]));
         assert!(matches!(check.outcome, Outcome::Warn));
+    }
+
+    #[test]
+    fn each_ignored_variable_is_one_warning_with_its_nodes() {
+        let info = |id, warnings: &[&str]| {
+            let mut info = NodeInfo::new(node(id, 900, 0, "1"));
+            info.configuration_warnings = warnings.iter().map(|warning| (*warning).to_owned()).collect();
+            info
+        };
+        let checks = settings(&[info(1, &["a", "b"]), info(2, &[]), info(3, &["a"])]);
+        let found: Vec<_> = checks.iter().map(|check| (check.outcome, check.found.as_str())).collect();
+        assert_eq!(found, [(Outcome::Warn, "nodes 1,3: a"), (Outcome::Warn, "node 1: b")]);
+        assert!(settings(&[info(1, &[])]).is_empty());
     }
 
     fn report(findings: &[(&str, Severity)]) -> HealthReport {

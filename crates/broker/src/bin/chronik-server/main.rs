@@ -265,7 +265,7 @@ async fn serve(config: NodeConfig) -> ExitCode {
             "open to other hosts: {port}; if that is intended, set insecure = true; else see security.md in the guide"
         );
     }
-    if let Some(warning) = config.data_dir_warning() {
+    for warning in config.warnings() {
         warn!("{warning}");
     }
     if config.get(&settings::MAINTENANCE_NODE) == config.node_id {

@@ -1,0 +1,332 @@
+//! Warnings about `CHRONIK_` variables that no program reads, each with the setting that was probably meant.
+//!
+//! They do not stop the start, because a node that ran with such a variable must still run after an upgrade.
+//!
+//! Must never: apply such a variable, or show its value, which may be a secret.
+
+use chronik_util::nearest;
+
+use super::{Environment, settings};
+
+const PREFIX: &str = "CHRONIK_";
+/// The longest name that a warning quotes, in characters.
+const MAX_QUOTED: usize = 100;
+
+/// The settings without a declaration that have a variable.
+const UNDECLARED: &[(&str, &str)] = &[
+    ("admin_api_key", "CHRONIK_ADMIN_API_KEY"),
+    ("admin_tls.cert_file", "CHRONIK_ADMIN_TLS_CERT_FILE"),
+    ("admin_tls.client_ca_file", "CHRONIK_ADMIN_TLS_CLIENT_CA_FILE"),
+    ("admin_tls.key_file", "CHRONIK_ADMIN_TLS_KEY_FILE"),
+    ("advertise.kafka", "CHRONIK_ADVERTISE"),
+    ("bind.kafka", "CHRONIK_BIND"),
+    ("data_dir", "CHRONIK_DATA_DIR"),
+    ("log_format", "CHRONIK_LOG_FORMAT"),
+    ("min_insync_replicas", "CHRONIK_MIN_INSYNC_REPLICAS"),
+    ("node_id", "CHRONIK_NODE_ID"),
+    ("object_store.access_key", "S3_ACCESS_KEY"),
+    ("object_store.backend", "OBJECT_STORE_BACKEND"),
+    ("object_store.bucket", "S3_BUCKET"),
+    ("object_store.cache_bytes", "OBJECT_STORE_CACHE_BYTES"),
+    ("object_store.endpoint", "S3_ENDPOINT"),
+    ("object_store.keep_deleted_ms", "OBJECT_STORE_KEEP_DELETED_MS"),
+    ("object_store.path_style", "S3_PATH_STYLE"),
+    ("object_store.prefix", "S3_PREFIX"),
+    ("object_store.region", "S3_REGION"),
+    ("object_store.secret_key", "S3_SECRET_KEY"),
+    ("peers", "CHRONIK_CLUSTER_PEERS"),
+    ("replication_factor", "CHRONIK_REPLICATION_FACTOR"),
+];
+
+/// The settings without a variable of their own.
+const FILE_ONLY: &[&str] = &[
+    "acl.allow_everyone_if_no_acl_found",
+    "acl.enabled",
+    "acl.super_users",
+    "advertise.admin",
+    "advertise.raft",
+    "advertise.wal",
+    "bind.admin",
+    "bind.raft",
+    "bind.wal",
+    "cluster.seed_nodes",
+    "cluster.storage.wal_dir",
+    "health.disk_full_percent",
+    "health.disk_low_percent",
+    "listeners",
+    "node_tls.ca_file",
+    "node_tls.cert_file",
+    "node_tls.key_file",
+    "node_tls.required",
+    "oauthbearer.expected_audience",
+    "oauthbearer.expected_issuer",
+    "oauthbearer.jwks_endpoint_url",
+    "oauthbearer.sub_claim_name",
+];
+
+/// The variables that a node reads beside those of settings.
+const NODE_VARIABLES: &[&str] = &[
+    "CHRONIK_ADMIN_API_KEY_FILE",
+    "CHRONIK_ADVERTISE_FILE",
+    "CHRONIK_CONFIG",
+    "CHRONIK_CONFIG_TOML",
+    "CHRONIK_DEFAULT_DATA_DIR",
+    "CHRONIK_JOIN_SECRET_FILE",
+    "CHRONIK_NEWEST_FEATURE_LEVEL",
+    "S3_ACCESS_KEY_FILE",
+    "S3_SECRET_KEY_FILE",
+];
+
+/// The variables of programs that share a shell or a container with a node, without the prefix.
+const TOOL_VARIABLES: &[&str] = &[
+    // chronikctl
+    "ADMIN_CA_FILE",
+    "ADMIN_CERT_FILE",
+    "ADMIN_KEY_FILE",
+    "ADMIN_URL",
+    "ASSUMED_NODES",
+    "CONTEXT",
+    "DEPLOYED_NODES",
+    "KAFKA_PASSWORD",
+    "SCHEMA_REGISTRY_CA_FILE",
+    "SCHEMA_REGISTRY_PASSWORD",
+    "SCHEMA_REGISTRY_PASSWORD_FILE",
+    "SCHEMA_REGISTRY_TIMEOUT",
+    "SCHEMA_REGISTRY_URL",
+    "SCHEMA_REGISTRY_USER",
+    // The build, and the scripts in `tests`
+    "BUILD_COMMIT",
+    "CHECK",
+    "CTL",
+    "PROFILE",
+    "SERVER",
+    "SIMULATOR",
+    "TEST_LOGS",
+];
+
+/// Kafka's names and likely guesses, each with the variable or the setting that replaces it.
+const ALIASES: &[(&str, &str)] = &[
+    ("advertised.listeners", "CHRONIK_ADVERTISE"),
+    ("allow.everyone.if.no.acl.found", "acl.allow_everyone_if_no_acl_found"),
+    ("authorizer.class.name", "acl.enabled"),
+    ("auto.create.topics", "CHRONIK_AUTO_CREATE_TOPICS_ENABLE"),
+    ("broker.id", "CHRONIK_NODE_ID"),
+    ("config.file", "CHRONIK_CONFIG"),
+    ("controller.quorum.voters", "CHRONIK_CLUSTER_PEERS"),
+    ("default.replication.factor", "CHRONIK_REPLICATION_FACTOR"),
+    ("kafka.port", "CHRONIK_BIND"),
+    ("listener.security.protocol.map", "listeners"),
+    ("log.dirs", "CHRONIK_DATA_DIR"),
+    ("log.retention.hours", "CHRONIK_LOG_RETENTION_MS"),
+    ("log.retention.minutes", "CHRONIK_LOG_RETENTION_MS"),
+    ("port", "CHRONIK_BIND"),
+    ("sasl.enabled.mechanisms", "listeners"),
+    ("seed.nodes", "cluster.seed_nodes"),
+    ("ssl.client.auth", "listeners"),
+    ("ssl.keystore.location", "listeners"),
+    ("ssl.truststore.location", "listeners"),
+    ("super.users", "acl.super_users"),
+    ("wal.dir", "cluster.storage.wal_dir"),
+];
+
+/// Returns a warning for each variable that has the prefix and no effect, in the order of their names. A file
+/// with the credentials of links can name any variable.
+pub(super) fn warnings(environment: &Environment, has_link_credentials: bool) -> Vec<String> {
+    environment
+        .variables()
+        .filter(|(name, _)| name.to_ascii_uppercase().starts_with(PREFIX))
+        .filter(|(name, value)| !is_read(name) && !is_service_link(name, value))
+        .map(|(name, _)| warning(name, has_link_credentials))
+        .collect()
+}
+
+fn warning(name: &str, has_link_credentials: bool) -> String {
+    let remedy = match suggestion(name) {
+        Some(setting) if FILE_ONLY.contains(&setting) => {
+            format!("did you mean {setting} in the configuration file?")
+        }
+        // A retention of 168 hours would otherwise become one of 168 ms.
+        Some(variable) if variable.ends_with("_MS") && !name.ends_with("_MS") => {
+            format!("did you mean {variable}, which takes milliseconds or a duration such as 12h?")
+        }
+        Some(variable) => format!("did you mean {variable}?"),
+        None if has_link_credentials => "remove it, unless link_credentials_file names it".to_owned(),
+        None => "remove it, or find the setting in configuration.md in the guide".to_owned(),
+    };
+    // A malformed line such as `NAME: secret=` puts its value into the name.
+    let is_plain = |letter: &char| letter.is_ascii_alphanumeric() || "_.-".contains(*letter);
+    let quoted: String = name.chars().take_while(is_plain).take(MAX_QUOTED).collect();
+    let cut = if quoted.len() < name.len() { "…" } else { "" };
+    format!("the variable {quoted}{cut} is not a setting, and is ignored; {remedy}")
+}
+
+/// Returns each setting that has a variable, with that variable.
+fn settings_with_variables() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let declared = settings::ALL.iter().map(|setting| (setting.name, setting.variable));
+    declared.chain(UNDECLARED.iter().copied())
+}
+
+fn is_read(name: &str) -> bool {
+    settings_with_variables().any(|(_, variable)| variable == name)
+        || NODE_VARIABLES.contains(&name)
+        || name.strip_prefix(PREFIX).is_some_and(|rest| TOOL_VARIABLES.contains(&rest))
+}
+
+/// Whether Kubernetes sets such a variable for a service whose name begins with `chronik`.
+fn is_service_link(name: &str, value: &str) -> bool {
+    let words: Vec<&str> = name.split('_').collect();
+    let is_of_port = |window: &[&str]| matches!(window, ["PORT", port, "TCP" | "UDP" | "SCTP"] if port.parse::<u16>().is_ok());
+    words.windows(2).any(|pair| matches!(pair, ["SERVICE", "HOST" | "PORT"]))
+        || words.windows(3).any(is_of_port)
+        || (name.ends_with("_PORT") && matches!(value.split_once("://"), Some(("tcp" | "udp" | "sctp", _))))
+}
+
+/// Returns the variable, or else the setting of the file, that `name` resembles most.
+fn suggestion(name: &str) -> Option<&'static str> {
+    let candidates: Vec<(String, &'static str)> = settings_with_variables()
+        .flat_map(|(setting, variable)| [(variable, variable), (setting, variable)])
+        .chain(NODE_VARIABLES.iter().chain(FILE_ONLY).map(|own| (*own, *own)))
+        .chain(ALIASES.iter().copied())
+        .map(|(alias, meant)| (spelling(alias), meant))
+        .collect();
+    let spellings: Vec<&str> = candidates.iter().map(|(spelt, _)| spelt.as_str()).collect();
+    let similar = nearest(&spelling(name), &spellings)?;
+    candidates.iter().find(|(spelt, _)| spelt == similar).map(|(_, meant)| *meant)
+}
+
+/// Spells a name like a variable without the prefix, which would make all names look similar.
+fn spelling(name: &str) -> String {
+    let name = name.to_ascii_uppercase().replace(['.', '-'], "_");
+    name.strip_prefix(PREFIX).unwrap_or(&name).to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::path::{Path, PathBuf};
+
+    use super::*;
+    use crate::{Flags, load};
+
+    fn warnings_of(variables: &[(&str, &str)]) -> Vec<String> {
+        let config = load(&Flags::default(), &variables.iter().copied().collect()).unwrap();
+        config.warnings().map(str::to_owned).collect()
+    }
+
+    fn repository() -> PathBuf {
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+    }
+
+    fn files(path: PathBuf) -> Vec<PathBuf> {
+        if path.is_dir() {
+            return fs::read_dir(path).unwrap().flat_map(|entry| files(entry.unwrap().path())).collect();
+        }
+        vec![path]
+    }
+
+    #[test]
+    fn a_warning_names_the_replacement_and_never_the_value() {
+        for (name, remedy) in [
+            ("CHRONIK_ACL_ENABLED", "mean acl.enabled in the configuration file?"),
+            ("chronik_acl_enable", "mean acl.enabled in the configuration file?"),
+            ("CHRONIK_SUPER_USERS", "mean acl.super_users in the configuration file?"),
+            ("CHRONIK_LOG_RETENTION_HOURS", "mean CHRONIK_LOG_RETENTION_MS, which takes milliseconds"),
+            ("CHRONIK_LOG_RETENTON_MS", "mean CHRONIK_LOG_RETENTION_MS?"),
+            ("CHRONIK_BROKER_RACK", "mean CHRONIK_RACK?"),
+            ("CHRONIK_S3_SECRET_KEY", "mean S3_SECRET_KEY?"),
+            ("CHRONIK_PORT", "mean CHRONIK_BIND?"),
+            ("CHRONIK_COLOUR", "find the setting in configuration.md"),
+        ] {
+            let [warning]: [String; 1] = warnings_of(&[(name, "hunter2")]).try_into().unwrap();
+            assert!(warning.contains(name) && warning.contains(remedy), "{warning}");
+            assert!(!warning.contains("hunter2"), "{warning}");
+        }
+    }
+
+    #[test]
+    fn an_ignored_variable_is_not_applied() {
+        let variables = [("CHRONIK_ACL_ENABLED", "true"), ("CHRONIK_LOG_RETENTION_HOURS", "-1")];
+        let config = load(&Flags::default(), &variables.into_iter().collect()).unwrap();
+        assert_eq!(config.view(), load(&Flags::default(), &Environment::default()).unwrap().view());
+    }
+
+    #[test]
+    fn a_malformed_name_is_cut() {
+        let long = format!("{PREFIX}{}", "A".repeat(100_000));
+        for name in ["CHRONIK_JOIN_SECRET: hunter2", "CHRONIK_\u{1b}[2Jhunter2", "CHRONIK_é", long.as_str()]
+        {
+            let [warning]: [String; 1] = warnings_of(&[(name, "1")]).try_into().unwrap();
+            assert!(warning.contains("… is not") && !warning.contains("hunter2"), "{warning}");
+            assert!(warning.len() < 300, "{warning}");
+        }
+    }
+
+    #[test]
+    fn a_variable_that_a_link_may_need_is_not_simply_to_be_removed() {
+        let warnings = warnings_of(&[("CHRONIK_LINK_CREDENTIALS_FILE", "f"), ("CHRONIK_MSK_TOKEN", "t")]);
+        assert!(warnings[0].ends_with("unless link_credentials_file names it"), "{warnings:?}");
+    }
+
+    #[test]
+    fn service_links_and_empty_or_foreign_variables_are_no_mistakes() {
+        let warnings = warnings_of(&[
+            ("CHRONIK_SERVICE_HOST", "10.0.0.9"),
+            ("CHRONIK_SERVICE_PORT", "9092"),
+            ("CHRONIK_SERVICE_PORT_KAFKA_TLS", "9093"),
+            ("CHRONIK_PORT", "tcp://10.0.0.9:9092"),
+            ("CHRONIK_PORT_9092_TCP", "tcp://10.0.0.9:9092"),
+            ("CHRONIK_PORT_9092_TCP_ADDR", "10.0.0.9"),
+            ("CHRONIK_PORT_9092_TCP_PORT", "9092"),
+            ("CHRONIK_PORT_9092_TCP_PROTO", "tcp"),
+            ("CHRONIK_0_EXTERNAL_PORT", "tcp://10.0.0.8:9094"),
+            ("CHRONIK_0_EXTERNAL_SERVICE_HOST", "10.0.0.8"),
+            ("CHRONIK_ACL_ENABLED", ""),
+            ("KAFKA_HEAP_OPTS", "-Xmx1g"),
+        ]);
+        assert!(warnings.is_empty(), "{warnings:?}");
+    }
+
+    #[test]
+    fn every_setting_of_the_reference_is_suggested_for_its_name() {
+        let page = fs::read_to_string(repository().join("docs/reference/configuration.md")).unwrap();
+        let table = page.split("<!--").nth(1).unwrap();
+        let rows: Vec<_> = table.lines().filter(|line| line.starts_with("| `")).collect();
+        assert!(rows.len() > 100);
+        for row in rows {
+            let cells: Vec<_> = row.split('|').map(|cell| cell.trim_matches([' ', '`'])).collect();
+            let (setting, variable) = (cells[1], cells[4]);
+            let suggested = suggestion(setting).unwrap_or_default();
+            let is_right = FILE_ONLY.contains(&setting) && suggested == setting || suggested == variable;
+            assert!(is_right && !suggested.is_empty(), "add {setting} to UNDECLARED or FILE_ONLY");
+        }
+    }
+
+    #[test]
+    fn every_alias_leads_to_a_variable_or_a_setting() {
+        for (alias, meant) in ALIASES {
+            assert!(is_read(meant) || FILE_ONLY.contains(meant), "{alias}");
+        }
+    }
+
+    #[test]
+    fn the_variables_of_the_programs_and_the_deployments_are_no_mistakes() {
+        let places = [
+            "crates/common/src",
+            "crates/config/src",
+            "crates/ctl/src",
+            "deploy/helm/chronik/templates/statefulset.yaml",
+            "deploy/image",
+            "deploy/systemd",
+            "tests/cluster/start.sh",
+        ];
+        let paths = places.into_iter().flat_map(|place| files(repository().join(place)));
+        for path in paths.filter(|path| !path.ends_with("ignored_variables.rs")) {
+            let bytes = fs::read(&path).unwrap();
+            for rest in String::from_utf8_lossy(&bytes).split(PREFIX).skip(1) {
+                let stem = rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next().unwrap();
+                let name = format!("{PREFIX}{stem}");
+                assert!(name.ends_with('_') || is_read(&name), "list {name} of {}", path.display());
+            }
+        }
+    }
+}
