@@ -253,7 +253,8 @@ declare! {
     /// not wait this long.
     SLEEP_AFTER: Duration = ("cluster.raft.sleep_after_ms", "CHRONIK_SLEEP_AFTER_MS", integer(10, DAY_MS, 10_000));
 
-    /// Size of a write-ahead log file, in bytes; at most 1/32 of the disk. Space for 3.5 files is kept free.
+    /// Size of a write-ahead log file, in bytes; at least twice `broker.message_max_bytes`, so 2097176 with its
+    /// default. At most 1/32 of the disk is used for one file. Space for 3.5 files is kept free.
     WAL_FILE_SIZE: u64 = ("cluster.storage.wal_segment_size", "CHRONIK_WAL_SEGMENT_SIZE", integer(1 << 20, 4 << 30, 256 << 20));
 
     /// The directory of the records that have left the WAL files, if it is not `segments` in `wal_dir`. See storage.md.
