@@ -12,26 +12,27 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::time::Instant;
 use tracing::debug;
 
 use super::MetadataLog;
 use super::live_config::LiveConfig;
+use super::transfer_pace::TransferPace;
 use super::view::raft_id;
 use chronik_metadata::{BrokerId, MetadataImage, OperationKind, Partition, brokers_of};
-use chronik_planner::{Leadership, leadership_moves};
+use chronik_planner::{Handover, Leadership, leadership_moves};
 use chronik_raft::liveness::{Impairment, Liveness};
 use chronik_raft::{Group, GroupId, Groups, METADATA_GROUP, RaftNodeId};
 use chronik_wal::DiskSpaceLevel;
 
 const TICK_INTERVAL: Duration = Duration::from_secs(1);
-/// How many leaderships are handed back at a time. While one changes hands, the partition takes no writes for a
-/// moment.
-const MAX_AT_ONCE: usize = 16;
-/// The additional limit for quiesced partitions, where a transfer affects no client.
-const MAX_QUIESCED_AT_ONCE: usize = 256;
-/// How many leaderships a drained node transfers at a time. The limit is higher because an operator is
-/// waiting to stop the node.
-const MAX_DRAINED_AT_ONCE: usize = 64;
+/// How many leaderships of busy partitions are handed back in one tick. While one changes hands, the partition takes no
+/// writes for a moment.
+const MAX_BUSY_PER_TICK: usize = 16;
+/// The additional limit for quiesced partitions. It is more than the pace lets begin in one tick.
+const MAX_QUIESCED_PER_TICK: usize = 128;
+/// How many leaderships a node that should not lead transfers in one tick. The next tick follows at once.
+const MAX_DRAINED_PER_TICK: usize = 64;
 
 /// Hands the leaderships of this node to the brokers that should have them.
 pub struct Leaders {
@@ -42,12 +43,15 @@ pub struct Leaders {
     config: Arc<LiveConfig>,
     /// The metadata and liveness generations in which this node led no partition that prefers one of these brokers.
     at_rest: Option<((u64, u64), Vec<BrokerId>)>,
+    /// The quiesced group whose return has begun last. The next tick continues after it, so that transfers which keep
+    /// failing do not hold back the others.
+    last_returned: GroupId,
 }
 
 impl Leaders {
     /// Creates the task's state.
     pub fn new(metadata: MetadataLog, groups: Groups, liveness: Liveness, config: Arc<LiveConfig>) -> Self {
-        Self { metadata, groups, liveness, config, at_rest: None }
+        Self { metadata, groups, liveness, config, at_rest: None, last_returned: METADATA_GROUP }
     }
 
     /// Transfers some of the leaderships that this node should not have. Returns the time from this tick to the next.
@@ -93,6 +97,7 @@ impl Leaders {
         let led = self.groups.all().into_iter().filter(|g| g.leads().is_some());
         let (metadata, partitions): (Vec<_>, Vec<_>) = led.partition(|g| g.id() == METADATA_GROUP);
         let own = suitability(image, &self.liveness, self.liveness.me());
+        let pace = if own == Suitability::Drained { TransferPace::PLANNED } else { TransferPace::URGENT };
         for groups in [partitions, metadata] {
             let transfers = groups.into_iter().filter_map(|group| {
                 let mut transfer_targets = transfer_targets(&group, image, &self.liveness);
@@ -103,7 +108,8 @@ impl Leaders {
                 (!transfer_targets.is_empty())
                     .then_some(async move { group.hand_over(&transfer_targets).await })
             });
-            let handed = futures::future::join_all(transfers.take(MAX_DRAINED_AT_ONCE)).await;
+            let transfers: Vec<_> = transfers.take(MAX_DRAINED_PER_TICK).collect();
+            let handed = pace.run(transfers, None).await;
             if handed.contains(&true) {
                 debug!(count = handed.len(), "transferred leaderships: this node should not lead");
                 return true;
@@ -150,37 +156,57 @@ impl Leaders {
         partitions.filter(may_go_back).filter_map(|partition| self.seen(partition)).collect()
     }
 
+    /// Hands leaderships back to their preferred leaders for one tick, those of busy partitions first.
     async fn restore(
-        &self,
+        &mut self,
         image: &MetadataImage,
         non_preferred_leaders: &[MisplacedLeader],
         up_for: &BTreeMap<BrokerId, Duration>,
         settled: Duration,
     ) {
-        let moves = [(false, MAX_AT_ONCE), (true, MAX_QUIESCED_AT_ONCE)].map(|(is_quiesced, limit)| {
-            let partitions = non_preferred_leaders.iter().filter(|s| s.is_quiesced == is_quiesced).map(|s| {
-                Leadership { group: s.group, leader: Some(s.leader), replicas: &s.replicas, isr: &s.isr }
+        let [busy, mut quiesced] =
+            [(false, MAX_BUSY_PER_TICK), (true, usize::MAX)].map(|(is_quiesced, limit)| {
+                let partitions =
+                    non_preferred_leaders.iter().filter(|s| s.is_quiesced == is_quiesced).map(|s| {
+                        Leadership {
+                            group: s.group,
+                            leader: Some(s.leader),
+                            replicas: &s.replicas,
+                            isr: &s.isr,
+                        }
+                    });
+                leadership_moves(partitions, up_for, settled, limit)
             });
-            leadership_moves(partitions, up_for, settled, limit)
-        });
-        let handing = moves.into_iter().flatten().map(|handover| async move {
-            let replica = image.partition(handover.group)?.2.replica_on(handover.to)?;
-            let group = self.groups.get(handover.group).filter(|g| !g.is_damaged(raft_id(replica)))?;
-            // Once leadership has been offered, this leader takes no more writes: so the other node has to answer
-            // first.
-            if !group.is_acknowledged_by(raft_id(replica)).await {
-                return None;
-            }
-            let gone = group.hand_over(&[raft_id(replica)]).await;
-            debug!(
-                group = handover.group,
-                to = handover.to,
-                gone,
-                "transferred leadership to the preferred leader"
-            );
-            Some(())
-        });
-        futures::future::join_all(handing).await;
+        let next = quiesced.partition_point(|handover| handover.group <= self.last_returned);
+        quiesced.rotate_left(next);
+        quiesced.truncate(MAX_QUIESCED_PER_TICK);
+        let transfers: Vec<_> =
+            busy.iter().chain(&quiesced).map(|handover| self.hand_back(image, *handover)).collect();
+        let pace = TransferPace::of_returns(image.brokers().len());
+        let begun = pace.run(transfers, Some(Instant::now() + TICK_INTERVAL)).await.len();
+        quiesced.truncate(begun.saturating_sub(busy.len()));
+        if let Some(last) = quiesced.last() {
+            self.last_returned = last.group;
+        }
+    }
+
+    /// Returns `None` if the preferred leader cannot take over.
+    async fn hand_back(&self, image: &MetadataImage, handover: Handover) -> Option<()> {
+        let target = raft_id(image.partition(handover.group)?.2.replica_on(handover.to)?);
+        let group = self.groups.get(handover.group).filter(|g| !g.is_damaged(target))?;
+        // Once leadership has been offered, this leader takes no more writes: so the other node has to answer
+        // first.
+        if !group.is_acknowledged_by(target).await {
+            return None;
+        }
+        let gone = group.hand_over(&[target]).await;
+        debug!(
+            group = handover.group,
+            to = handover.to,
+            gone,
+            "transferred leadership to the preferred leader"
+        );
+        Some(())
     }
 
     /// The partition, if this node leads it.

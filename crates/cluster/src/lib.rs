@@ -19,7 +19,7 @@
 //! - [`controller`]: decides on the metadata leader which replicas move. The planner works on a [`view`] of the
 //!   cluster, made from the metadata, the nodes' [`reports`] and the [`loads`] of what they lead.
 //! - [`mover`]: carries these moves out, on each partition's leader; [`leaders`]: hands leaderships to preferred
-//!   leaders.
+//!   leaders, at a [`transfer_pace`].
 //! - `repair`: decides on automatic repairs, from the nodes' presence and [`disk_usage`].
 //! - [`automation`]: the notices and records of automatic actions.
 //!
@@ -54,6 +54,7 @@ pub mod reports;
 pub mod retirement;
 pub mod snapshots;
 pub mod time_bound;
+pub mod transfer_pace;
 pub mod view;
 pub mod voters;
 pub mod wait_reasons;
