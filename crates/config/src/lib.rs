@@ -21,6 +21,7 @@ mod exposure;
 mod file;
 mod health;
 mod ignored_variables;
+pub mod kafka_settings;
 mod layer;
 mod listener;
 pub mod live;

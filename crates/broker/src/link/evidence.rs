@@ -121,6 +121,11 @@ impl Links {
         gauge: &Gauge,
     ) -> Result<Evidence, String> {
         let survey = self.survey(link, gauge).await?;
+        let mut rest = Evidence::default();
+        if purpose != Purpose::Health {
+            // First, so that it does not delay the promotion after the last check.
+            rest.warnings = survey.compare_broker_settings(&self.context.live_config.get()).await;
+        }
         let (first, gathered) = tokio::join!(survey.bounds(&candidates.topics), self.gather(link.id));
         let known_idle = first.iter().filter_map(|(group, bounds)| {
             let end = Some(bounds.as_ref().ok()?.log_end);
@@ -135,7 +140,6 @@ impl Links {
             return Ok(evidence);
         }
         let applies = purpose == Purpose::ForcedPromotion || (purpose == Purpose::Promotion && is_ready);
-        let mut rest = Evidence::default();
         if applies {
             self.copy_configuration(&survey, candidates, &mut rest).await;
         }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_acl::{Binding, ResourceType};
+use chronik_config::{NodeConfig, kafka_settings};
 use chronik_link::selection::is_selected;
 use chronik_link::shown;
 use chronik_link::source::{Bounds, Place, Source, SourceError, SourceGroup, Topology, Which};
@@ -17,7 +18,8 @@ use chronik_metadata::link::Link;
 use chronik_metadata::{CONSUMER_OFFSETS, Topic};
 use chronik_raft::GroupId;
 use chronik_util::retry::Backoff;
-use tokio::time::Instant;
+use futures::future::join_all;
+use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
 use super::offsets::{self, Committed};
@@ -32,6 +34,8 @@ pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a new leader or coordinator may take to be ready, and how often the source's groups are listed meanwhile.
 pub(super) const ELECTED_WITHIN: Duration = Duration::from_secs(4);
 const LIST_INTERVAL: Duration = Duration::from_millis(500);
+/// How long a broker may take to report its settings. They cause only warnings, so they must not hold up a promotion.
+const BROKER_SETTINGS_TIMEOUT: Duration = Duration::from_secs(3);
 /// The most entries in a list of a response.
 const MAX_LISTED: usize = 200;
 
@@ -97,6 +101,32 @@ impl Links {
 impl Survey<'_> {
     pub(super) fn source(&self) -> &Source {
         &self.remote.source
+    }
+
+    /// Returns a warning for each setting of the source's brokers that applications would miss on a node with this
+    /// configuration, and one if a broker's settings are unknown.
+    pub(super) async fn compare_broker_settings(&self, config: &NodeConfig) -> Vec<String> {
+        let names = kafka_settings::names();
+        let mut requests = Vec::new();
+        for &broker in &self.topology.brokers {
+            requests.push(timeout(BROKER_SETTINGS_TIMEOUT, self.source().broker_settings(broker, &names)));
+        }
+        let (mut differences, mut failure) = (BTreeSet::new(), None);
+        for response in join_all(requests).await {
+            match response {
+                Ok(Ok(settings)) => differences.extend(kafka_settings::differences(&settings, Some(config))),
+                Ok(Err(error)) if error.is_denied => {
+                    failure = Some("the link's user lacks DescribeConfigs on the cluster".to_owned());
+                }
+                Ok(Err(error)) => failure = Some(error.message),
+                Err(_) => failure = Some("a broker did not respond in time".to_owned()),
+            }
+        }
+        let unknown = failure.map(|cause| {
+            format!("not all settings of the source's brokers were compared with those here: {cause}")
+        });
+        let link = &self.link.name;
+        differences.into_iter().chain(unknown).map(|warning| format!("link {link}: {warning}")).collect()
     }
 
     /// Looks up all partitions of these topics, each of which has its id at the source.

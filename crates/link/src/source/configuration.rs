@@ -1,4 +1,4 @@
-//! Reads the source's topic settings, ACLs, quotas and user names.
+//! Reads the source's topic and broker settings, ACLs, quotas and user names.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +18,8 @@ use crate::omission::{Omission, Resource};
 /// The resource type of topics in `DescribeConfigs`, and the source of a setting that is made on the topic.
 const TOPIC: i8 = 2;
 const SET_ON_TOPIC: i8 = 1;
+/// The resource type of brokers.
+const BROKER: i8 = 4;
 /// Matches everything, in filters for ACLs.
 const ANY: i8 = 1;
 
@@ -61,6 +63,29 @@ impl Source {
                 described.insert(result.resource_name.to_string(), settings.collect());
             }
             Ok(described)
+        })
+    }
+
+    /// Returns the values of those of these settings that a broker reports.
+    pub fn broker_settings<'a>(
+        &'a self,
+        broker: i32,
+        names: &'a [&'a str],
+    ) -> SourceFuture<'a, BTreeMap<String, String>> {
+        Box::pin(async move {
+            let resource = DescribeConfigsResource::default()
+                .with_resource_type(BROKER)
+                .with_resource_name(text(&broker.to_string()))
+                .with_configuration_keys(Some(names.iter().copied().map(text).collect()));
+            let request = DescribeConfigsRequest::default().with_resources(vec![resource]);
+            let response = self.call(broker, |version| (version, request.clone())).await?;
+            let result = response.results.first().ok_or_else(|| SourceError::new("the response is empty"))?;
+            SourceError::check(result.error_code)?;
+            let settings = result
+                .configs
+                .iter()
+                .filter_map(|config| Some((config.name.to_string(), config.value.as_ref()?.to_string())));
+            Ok(settings.collect())
         })
     }
 

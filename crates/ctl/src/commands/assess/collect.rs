@@ -72,6 +72,7 @@ pub async fn collect(address: &str, security: &Security) -> Result<Facts, Failur
         acls: acls(&mut first).await.map_err(String::from),
         quotas: quotas(&mut first).await.map_err(String::from),
         listeners: Ok(Vec::new()),
+        broker_settings: Vec::new(),
     };
     facts.topics.sort_by(|a, b| a.name.cmp(&b.name));
     settings(&mut first, &mut facts).await?;
@@ -171,16 +172,20 @@ struct Share {
     groups: Result<Vec<Group>, Failure>,
     transactional_ids: Result<Vec<String>, Failure>,
     listeners: Result<Vec<Listener>, Failure>,
+    settings: Option<Settings>,
 }
 
 async fn one_broker(address: &str, id: i32, topics: &[Topic], security: &Security) -> Result<Share, Failure> {
     let mut broker = Broker::greet(address, security, CALLER).await?;
-    Ok(Share {
-        bytes: sizes(&mut broker, topics).await,
-        groups: groups(&mut broker).await,
-        transactional_ids: transactional_ids(&mut broker).await,
-        listeners: listeners(&mut broker, id).await,
-    })
+    let bytes = sizes(&mut broker, topics).await;
+    let groups = groups(&mut broker).await;
+    let transactional_ids = transactional_ids(&mut broker).await;
+    let reported = broker_settings(&mut broker, id).await;
+    let settings = reported.as_ref().ok().map(|reported| set(reported, |_| true));
+    let listeners = reported.map(|reported| {
+        listeners::listeners(&set(&reported, |_| true), &set(&reported, |source| source != DEFAULT))
+    });
+    Ok(Share { bytes, groups, transactional_ids, listeners, settings })
 }
 
 impl Share {
@@ -189,6 +194,7 @@ impl Share {
         gather(&mut facts.groups, self.groups, Extend::extend);
         gather(&mut facts.transactional_ids, self.transactional_ids, Extend::extend);
         gather(&mut facts.listeners, self.listeners, Extend::extend);
+        facts.broker_settings.extend(self.settings);
     }
 }
 
@@ -240,11 +246,11 @@ async fn transactional_ids(broker: &mut Broker) -> Result<Vec<String>, Failure> 
     Ok(response.transaction_states.iter().map(|state| state.transactional_id.to_string()).collect())
 }
 
-async fn listeners(broker: &mut Broker, id: i32) -> Result<Vec<Listener>, Failure> {
+async fn broker_settings(broker: &mut Broker, id: i32) -> Result<DescribeConfigsResult, Failure> {
     let resources = vec![resource(BROKER, &id.to_string())];
     let response = broker.request(&DescribeConfigsRequest::default().with_resources(resources)).await?;
-    let reported =
-        response.results.first().ok_or_else(|| Failure::Refused("the broker returned no settings".into()))?;
+    let reported = response.results.into_iter().next();
+    let reported = reported.ok_or_else(|| Failure::Refused("the broker returned no settings".into()))?;
     checked(reported.error_code)?;
-    Ok(listeners::listeners(&set(reported, |_| true), &set(reported, |source| source != DEFAULT)))
+    Ok(reported)
 }

@@ -35,6 +35,8 @@ pub struct Facts {
     pub acls: Fact<usize>,
     pub quotas: Fact<usize>,
     pub listeners: Fact<Vec<Listener>>,
+    /// The settings of each broker that reported them. If one refused, `listeners` has the reason.
+    pub broker_settings: Vec<Settings>,
 }
 
 /// A listener for clients.

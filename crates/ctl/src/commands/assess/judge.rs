@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 
+use chronik_config::kafka_settings::differences;
 use chronik_kafka::served_versions;
 use kafka_protocol::messages::ApiKey;
 use serde::Serialize;
@@ -62,6 +63,7 @@ pub fn assess(facts: &Facts) -> Assessment {
     findings.extend(security(facts));
     findings.extend(two_replicas(facts));
     findings.extend(defaults(facts));
+    findings.extend(broker_settings(facts));
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.verdict));
     Assessment {
         bootstrap: facts.bootstrap.clone(),
@@ -167,6 +169,14 @@ fn two_replicas(facts: &Facts) -> Option<Finding> {
         .then(|| finding.about("topics", topics).instead("use three replicas, which tolerates one failure"))
 }
 
+/// Compares the brokers' settings with a node's defaults. The brokers do not report whether an application needs
+/// a value, so a difference is only a note.
+fn broker_settings(facts: &Facts) -> Vec<Finding> {
+    let distinct: BTreeSet<_> =
+        facts.broker_settings.iter().flat_map(|broker| differences(broker, None)).collect();
+    distinct.into_iter().map(|difference| Finding::new(Verdict::Note, difference)).collect()
+}
+
 fn unseen(facts: &Facts) -> Vec<Unseen> {
     let mut unseen = Vec::from_iter(clients(facts).map(|why| Unseen { what: "client versions", why }));
     let silent = facts.silent.iter().cloned();
@@ -182,6 +192,7 @@ fn unseen(facts: &Facts) -> Vec<Unseen> {
     add("ACLs", facts.acls.as_ref().err());
     add("quotas", facts.quotas.as_ref().err());
     add("listeners", facts.listeners.as_ref().err());
+    add("broker settings", facts.listeners.as_ref().err());
     unseen
 }
 

@@ -30,6 +30,7 @@ fn plain() -> Facts {
         acls: Ok(0),
         quotas: Ok(0),
         listeners: Ok(listeners(&[("listeners", "PLAINTEXT://:1")])),
+        broker_settings: vec![],
     }
 }
 
@@ -119,6 +120,19 @@ fn a_topic_without_a_policy_has_that_of_the_brokers() {
     let facts = Facts { defaults: compacted, topics: vec![said, silent], ..plain() };
     let page = render(&assess(&facts), None);
     assert!(page.contains("ignores\n           settings: segment.bytes\n"), "{page}");
+}
+
+#[test]
+fn a_setting_of_the_brokers_that_applications_would_miss_is_noted_once() {
+    let usual = settings(&[("offsets.retention.minutes", "10080")]);
+    let raised = settings(&[("offsets.retention.minutes", "43200")]);
+    let assessment = assess(&Facts { broker_settings: vec![usual, raised.clone(), raised], ..plain() });
+    let [finding] = &assessment.findings[..] else { panic!("{:?}", assessment.findings) };
+    assert!(finding.message.contains("set broker.offsets_retention_minutes = 43200"));
+    assert!(assessment.is_clear());
+
+    let refused = assess(&Facts { listeners: Err("ClusterAuthorizationFailed".into()), ..plain() });
+    assert!(refused.unseen.iter().any(|unseen| unseen.what == "broker settings"));
 }
 
 fn listeners(broker: &[(&str, &str)]) -> Vec<super::facts::Listener> {
