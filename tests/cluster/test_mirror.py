@@ -1,6 +1,7 @@
-"""MirrorMaker 2 brings the topics of an Apache Kafka into Chronik: records, settings, and the places of consumer groups."""
+"""MirrorMaker 2 copies records, settings and group offsets from Apache Kafka to Chronik, and topics back to Kafka."""
 
 import os
+import re
 
 import clients
 import pytest
@@ -8,6 +9,7 @@ import server
 from apache_kafka import RUN, ApacheKafka
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic, ResourceType
+from node import REPOSITORY
 from waiting import until
 
 SECONDS = 120
@@ -33,6 +35,11 @@ sync.group.offsets.interval.seconds=1
 offset.lag.max=0
 offset.flush.interval.ms=1000
 """
+# For a target with one broker.
+ONE_REPLICA = "".join(
+    f"{prefix}replication.factor=1\n"
+    for prefix in ("", "config.storage.", "offset.storage.", "status.storage.", "checkpoints.topic.", "heartbeats.topic.")
+)
 
 
 class MirrorMaker(server.Server):
@@ -40,10 +47,10 @@ class MirrorMaker(server.Server):
 
     services = ()
 
-    def __init__(self, directory, old, new, topic):
+    def __init__(self, directory, old, new, topic, properties=""):
         super().__init__(1, directory)
         self.config = directory / "mirror.properties"
-        self.config.write_text(PROPERTIES.format(old=old.bootstrap, new=new.bootstrap, topic=topic))
+        self.config.write_text(PROPERTIES.format(old=old.bootstrap, new=new.bootstrap, topic=topic) + properties)
 
     def command(self):
         return [RUN, "org.apache.kafka.connect.mirror.MirrorMaker", self.config]
@@ -107,3 +114,16 @@ def test_what_is_in_kafka_comes_into_chronik(cluster, old, topic, tmp_path):
         assert settings(cluster, topic) == SETTINGS
     in_order = lambda records: sorted(records, key=lambda record: (record["partition"], record["offset"]))
     assert in_order(clients.CONFLUENT.consume(cluster, topic, 1000)) == in_order(clients.CONFLUENT.consume(old, topic, 1000))
+
+
+def test_the_exclusions_of_the_manual_bring_a_topic_with_our_own_settings_back_to_kafka(cluster, old, topic, tmp_path):
+    manual = (REPOSITORY / "docs/applications/programs.md").read_text()
+    (exclusions,) = re.findall(r"^source->target\.(config\.properties\.exclude=.*)", manual, re.M)
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
+    admin.create_topics([NewTopic(topic, PARTITIONS, 3, config=SETTINGS | {"leader.preferred.racks": "a"})])[topic].result(SECONDS)
+    write(cluster, topic, 0, 100)
+    kafka = AdminClient({"bootstrap.servers": old.bootstrap})
+    with MirrorMaker(tmp_path, cluster, old, topic, f"{ONE_REPLICA}old->new.{exclusions}\n") as mirror:
+        until(lambda: topic in kafka.list_topics(timeout=SECONDS).topics, lambda: f"Kafka has the topic\n{mirror.log_tail()}", SECONDS, 0.2)
+        until(lambda: ends(old, topic) == ends(cluster, topic), lambda: f"all records arrive\n{mirror.log_tail()}", SECONDS)
+        assert settings(old, topic) == SETTINGS

@@ -102,3 +102,18 @@ fn of_node(name: &str, defaults: &TopicDefaults) -> Option<String> {
         _ => None,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::EXTENSIONS;
+
+    /// Tools copy the overrides that are described, and Kafka rejects a topic with an unknown one.
+    #[test]
+    fn the_manual_excludes_every_extension_from_a_copy_to_kafka() {
+        let page = include_str!("../../../../docs/applications/programs.md");
+        let (_, list) = page.lines().find_map(|line| line.split_once("config.properties.exclude=")).unwrap();
+        for extension in &EXTENSIONS {
+            assert!(list.split(',').any(|excluded| excluded == extension.name), "{}", extension.name);
+        }
+    }
+}
