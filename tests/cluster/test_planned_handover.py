@@ -1,8 +1,9 @@
-"""Clients see a leader of every partition throughout planned maintenance."""
+"""Clients see a leader of every partition throughout planned maintenance, and a clean stop is recorded as one."""
 
 import collections
 import concurrent.futures
 import contextlib
+import json
 import threading
 
 import checker
@@ -56,3 +57,31 @@ def test_metadata_names_a_leader_throughout_a_drain(cluster, topic):
             assert done.returncode == 0, done.stderr
         wait_for_preferred_leaders(cluster, topic)
     assert set(leaders) == set(cluster.ids), leaders
+
+
+def departures(cluster, node):
+    done = cluster.others(node)[0].ctl("events", "--kind", "node_down", "-o", "json")
+    events = json.loads(done.stdout)["events"] if done.returncode == 0 else []
+    return {event["message"] for event in events if event["object"] == f"node {node.id}"}
+
+
+@pytest.mark.kills
+def test_a_clean_stop_leaves_no_partition_without_a_leader_and_is_no_loss_of_contact(cluster, topic):
+    checker.create(cluster, topic, PARTITIONS)
+    wait_for_preferred_leaders(cluster, topic)
+    node = cluster.others(cluster.metadata_leader())[0]
+    stopped, lost = f"node {node.id} has stopped", f"lost contact with node {node.id}"
+    with reported_leaders(cluster, topic) as leaders:
+        node.stop()
+        until(lambda: stopped in departures(cluster, node), lambda: f"the stop is recorded: {departures(cluster, node)}")
+        node.start()
+        cluster.wait_ready(node)
+        wait_for_preferred_leaders(cluster, topic)
+    assert set(leaders) == set(cluster.ids), leaders
+    assert departures(cluster, node) == {stopped}
+    assert "a node has stopped" in cluster.others(node)[0].log_text()
+
+    node.kill()
+    until(lambda: lost in departures(cluster, node), "the crash is recorded")
+    node.start()
+    cluster.wait_ready(node)

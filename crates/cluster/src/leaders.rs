@@ -60,6 +60,10 @@ impl Leaders {
         if self.liveness.impairment(self.liveness.me()).is_some_and(Impairment::is_stall) {
             return TICK_INTERVAL;
         }
+        // The stop makes its own transfers.
+        if self.liveness.is_stopping(self.liveness.me()) {
+            return TICK_INTERVAL;
+        }
         let generations = (self.metadata.generation(), self.liveness.generation());
         let image = self.metadata.image();
         self.reconnect_metadata(&image).await;
@@ -231,7 +235,7 @@ pub fn is_drained(image: &MetadataImage, broker: BrokerId) -> bool {
     image.broker(broker).is_some_and(|b| b.drained)
 }
 
-/// Whether the broker should lead: it is not drained or demoted, it is fit, and its disk has space for records.
+/// Whether the broker should lead: it is not drained, demoted or stopping, it is fit, and its disk has space for records.
 pub fn may_lead(image: &MetadataImage, liveness: &Liveness, broker: BrokerId) -> bool {
     suitability(image, liveness, broker) == Suitability::Suitable
 }
@@ -247,7 +251,10 @@ enum Suitability {
 }
 
 fn suitability(image: &MetadataImage, liveness: &Liveness, broker: BrokerId) -> Suitability {
-    if !liveness.is_fit(broker) || liveness.room(broker) != DiskSpaceLevel::Ample {
+    if liveness.is_stopping(broker)
+        || !liveness.is_fit(broker)
+        || liveness.room(broker) != DiskSpaceLevel::Ample
+    {
         Suitability::Impaired
     } else if is_drained(image, broker) {
         Suitability::Drained

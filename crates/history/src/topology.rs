@@ -22,6 +22,8 @@ pub struct TopologySnapshot {
     pub leaderships: HashMap<GroupId, Leadership>,
     /// How often each other node has come or gone. Odd while the node is alive.
     pub passages: HashMap<BrokerId, u64>,
+    /// The nodes that had announced a stop when they last went.
+    pub stopped: BTreeSet<BrokerId>,
     /// The leader of the metadata group.
     pub leader: Option<BrokerId>,
 }
@@ -137,6 +139,8 @@ fn nodes(before: &TopologySnapshot, after: &TopologySnapshot, observations: &mut
         for is_up in passages(before, after, *id) {
             let (kind, message) = if is_up {
                 (EventKind::NodeUp, format!("node {id} is up"))
+            } else if after.stopped.contains(id) {
+                (EventKind::NodeDown, format!("node {id} has stopped"))
             } else {
                 (EventKind::NodeDown, format!("lost contact with node {id}"))
             };

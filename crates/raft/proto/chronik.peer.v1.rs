@@ -443,6 +443,9 @@ pub struct Gossip {
     /// Absent from builds without this field.
     #[prost(message, optional, tag = "11")]
     pub condition: ::core::option::Option<Condition>,
+    /// Whether the sender is about to stop. Builds without this field announce no stop.
+    #[prost(bool, tag = "12")]
+    pub is_stopping: bool,
 }
 /// What a node has measured of its own disk, threads and streams. `liveness::Condition` describes the fields.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

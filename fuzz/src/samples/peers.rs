@@ -88,6 +88,7 @@ fn gossip(sent_at: u64, hears: Vec<u32>) -> Vec<u8> {
         hearsay,
         room: 1,
         condition,
+        is_stopping: false,
     })])
 }
 

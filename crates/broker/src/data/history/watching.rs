@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::tasks::Task;
-use chronik_admin_types::v1::{Event, numbers};
+use chronik_admin_types::v1::{Event, EventKind, numbers};
 use tokio::time::Instant;
 
 use super::History;
@@ -67,6 +67,7 @@ impl History {
             image: self.context.metadata.image(),
             leaderships: self.context.liveness.leaderships(),
             passages: self.context.liveness.reachability_changes(),
+            stopped: self.context.liveness.stopped_peers(),
             leader: self.context.metadata.leader(),
         }
     }
@@ -141,7 +142,10 @@ fn is_same(one: &Event, other: &Event) -> bool {
         |(topic, ranges): (&String, &String)| numbers(ranges).any(|index| other.touches(topic, Some(index)));
     one.kind == other.kind
         && (one.at_ms - other.at_ms).abs() <= TOGETHER_MS
-        && if one.partitions.is_empty() {
+        && if one.kind == EventKind::NodeDown {
+            // Only one of the two may have received the announcement of a stop.
+            one.object == other.object
+        } else if one.partitions.is_empty() {
             one.message == other.message
         } else {
             one.partitions.iter().any(shares)

@@ -135,6 +135,9 @@ impl Liveness {
         for change in &changes {
             match (change.reachable, change.contact) {
                 (true, _) => info!(peer = change.peer, "in contact with a node"),
+                (false, _) if self.is_stopping(change.peer) => {
+                    info!(peer = change.peer, "a node has stopped")
+                }
                 (false, Contact::Good) => {
                     warn!(peer = change.peer, "Raft election timeout: lost contact with a node");
                 }
@@ -188,6 +191,7 @@ impl Liveness {
             hearsay: unheard.into_iter().map(|of| claims.hearsay(of)).collect(),
             room: room_to_wire(self.room(self.inner.me)).into(),
             condition: self.inner.progress.report_of(self.inner.me),
+            is_stopping: self.is_stopping(self.inner.me),
         }
     }
 

@@ -18,9 +18,10 @@ mod cluster;
 mod disk_pressure;
 mod driver;
 mod progress;
+mod restarts;
 
 use std::collections::{HashMap, HashSet};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -84,6 +85,8 @@ struct Inner {
     /// Counts the changes that [`Liveness::changed`] reports.
     generation: AtomicU64,
     elections_won: AtomicU64,
+    /// Whether this node's gossip announces a stop.
+    is_stopping: AtomicBool,
     /// The last peer that has rejected this node because its data directory is retired, and the reason.
     retired: watch::Sender<Option<(i32, String)>>,
 }
@@ -109,6 +112,7 @@ impl Liveness {
             changed: Notify::new(),
             generation: AtomicU64::new(0),
             elections_won: AtomicU64::new(0),
+            is_stopping: AtomicBool::new(false),
             retired: watch::Sender::new(None),
         };
         Self { inner: Arc::new(inner) }
@@ -388,7 +392,8 @@ impl PeerEvents for Liveness {
 
     fn gossip(&self, peer: i32, gossip: Gossip) {
         let new_room = self.inner.disk_pressure.note(peer, gossip.room());
-        let Gossip { leaderships, hears, sent_at, acked_sent_at, hearsay, room: _, condition } = gossip;
+        let Gossip { leaderships, hears, sent_at, acked_sent_at, hearsay, room: _, condition, is_stopping } =
+            gossip;
         self.inner.progress.note_report(peer, condition);
         let hears: Vec<i32> = hears.into_iter().map(|broker| broker as i32).collect();
         let now = Instant::now();
@@ -406,7 +411,8 @@ impl PeerEvents for Liveness {
                 contacts.resend_all_claims(peer, now);
             }
             let hears_others = contacts.hears(peer) != Some(&*hears);
-            (contacts.heard(peer, PeerContacts { hears, acked_sent_at, sent_at }, now), hears_others)
+            let said = PeerContacts { hears, acked_sent_at, sent_at, is_stopping };
+            (contacts.heard(peer, said, now), hears_others)
         };
         let is_news = first_of_session || !leaderships.is_empty();
         if is_news {

@@ -178,7 +178,8 @@ impl Liveness {
 
     /// Whether a transfer of the group's leadership from this node to the broker would let the group continue.
     pub fn can_take_over(&self, group: &Group, broker: i32) -> bool {
-        !self.is_obstructed(group, broker)
+        !self.is_stopping(broker)
+            && !self.is_obstructed(group, broker)
             && !self.must_yield(group, broker)
             && (group.id() == METADATA_GROUP || self.can_read_segments(broker))
     }

@@ -11,7 +11,7 @@
 
 mod delays;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -48,6 +48,8 @@ pub(crate) struct PeerContacts {
     pub(crate) acked_sent_at: Option<Instant>,
     /// When the peer sent this gossip, by its own clock. This node's next gossip returns the value as a confirmation.
     pub(crate) sent_at: u64,
+    /// Whether the peer is about to stop.
+    pub(crate) is_stopping: bool,
 }
 
 /// The contact with every peer.
@@ -85,6 +87,10 @@ struct PeerContact {
     relayed_versions: HashMap<i32, u64>,
     /// How often [`Contacts::changes`] has reported the peer: odd while the peer is reachable.
     reachability_changes: u64,
+    /// Whether the peer's last gossip has announced a stop.
+    is_stopping: bool,
+    /// Whether that was so when [`Contacts::changes`] last reported the peer as unreachable.
+    has_stopped: bool,
 }
 
 impl PeerContact {
@@ -102,6 +108,8 @@ impl PeerContact {
             sent_at: 0,
             relayed_versions: HashMap::new(),
             reachability_changes: 0,
+            is_stopping: false,
+            has_stopped: false,
         }
     }
 
@@ -228,7 +236,7 @@ impl Contacts {
 
     /// Takes in a gossip of the peer. Returns whether it is the first of its session.
     pub(crate) fn heard(&mut self, peer: i32, said: PeerContacts, now: Instant) -> bool {
-        let PeerContacts { hears, acked_sent_at, sent_at } = said;
+        let PeerContacts { hears, acked_sent_at, sent_at, is_stopping } = said;
         let (election, round_trip) = (self.election, self.round_trip);
         let heard = self.of(peer, now);
         let first_of_session = std::mem::take(&mut heard.fresh_session);
@@ -245,7 +253,23 @@ impl Contacts {
         heard.contact = Contact::Good;
         heard.hears = hears;
         heard.sent_at = sent_at;
+        heard.is_stopping = is_stopping;
         first_of_session
+    }
+
+    /// Whether the peer's last gossip has announced a stop.
+    pub(crate) fn is_stopping(&self, peer: i32) -> bool {
+        self.peers.get(&peer).is_some_and(|heard| heard.is_stopping)
+    }
+
+    /// The peers that had announced a stop when they were last reported as unreachable.
+    pub(crate) fn stopped(&self) -> BTreeSet<i32> {
+        self.peers.iter().filter(|(_, heard)| heard.has_stopped).map(|(peer, _)| *peer).collect()
+    }
+
+    /// Whether every reachable peer has confirmed a gossip that this node sent after `since`.
+    pub(crate) fn all_confirm_after(&self, since: Instant, now: Instant) -> bool {
+        self.peers.iter().all(|(peer, heard)| heard.confirmed_at > since || !self.is_reachable(*peer, now))
     }
 
     /// The brokers that the peer hears, as its last gossip said.
@@ -298,6 +322,9 @@ impl Contacts {
             let reachable = reachable.contains(peer);
             if reachable == heard.reachability_changes.is_multiple_of(2) {
                 heard.reachability_changes += 1;
+                if !reachable {
+                    heard.has_stopped = heard.is_stopping;
+                }
                 changes.push(Change { peer: *peer, reachable, contact: heard.contact });
             }
         }
@@ -317,6 +344,7 @@ impl Contacts {
             let reachability_changes = heard.reachability_changes.next_multiple_of(2);
             *heard = PeerContact {
                 fresh_session: heard.fresh_session,
+                has_stopped: heard.is_stopping,
                 reachability_changes,
                 ..PeerContact::never(now)
             };

@@ -13,7 +13,7 @@ fn no_peer_heard() -> (Contacts, Instant) {
 
 /// The gossip of a peer that hears `peers`, and that confirms a gossip which this node sent at `now`.
 fn hears(peers: &[i32], now: Instant) -> PeerContacts {
-    PeerContacts { hears: peers.to_vec(), acked_sent_at: Some(now), sent_at: 1 }
+    PeerContacts { hears: peers.to_vec(), acked_sent_at: Some(now), sent_at: 1, is_stopping: false }
 }
 
 fn peer_heard() -> (Contacts, Instant) {
@@ -241,6 +241,32 @@ fn a_change_is_reported_once() {
     assert_eq!(contacts.changes(now), []);
     assert_eq!(contacts.changes(now + ELECTION), [Change { reachable: false, ..lives }]);
     assert_eq!(contacts.changes(now + ELECTION), []);
+}
+
+#[test]
+fn a_departure_is_a_stop_only_if_the_peer_has_announced_it() {
+    let (mut contacts, now) = peer_heard();
+    for is_stopping in [true, false] {
+        contacts.heard(PEER, PeerContacts { is_stopping, ..hears(&[], now) }, now);
+        contacts.changes(now);
+        assert_eq!(contacts.is_stopping(PEER), is_stopping);
+        contacts.session_ended(PEER, now);
+        contacts.changes(now);
+        assert_eq!(contacts.stopped().contains(&PEER), is_stopping);
+        contacts.heard(PEER, hears(&[], now), now);
+        contacts.changes(now);
+        assert!(!contacts.is_stopping(PEER));
+        assert_eq!(contacts.stopped().contains(&PEER), is_stopping, "until the next departure");
+    }
+}
+
+#[test]
+fn an_announcement_waits_only_for_the_reachable_peers() {
+    let (mut contacts, now) = peer_heard();
+    assert!(!contacts.all_confirm_after(now, now + MOMENT));
+    assert!(contacts.all_confirm_after(now, now + ELECTION));
+    contacts.heard(PEER, hears(&[], now + MOMENT), now + MOMENT);
+    assert!(contacts.all_confirm_after(now, now + MOMENT));
 }
 
 #[test]

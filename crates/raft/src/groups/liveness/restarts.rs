@@ -1,0 +1,48 @@
+//! The part of the driver that makes a planned restart known to the peers.
+//!
+//! A node announces its stop in its gossip. Its peers then give it no leaderships, and report its departure as a stop
+//! and not as a failure. Nodes up to 2.5 ignore the announcement.
+//!
+//! Must never: let a stop wait long for a peer.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use chronik_util::retry::Backoff;
+use tokio::time::Instant;
+
+use super::Liveness;
+
+/// The longest wait for the peers' gossip.
+const GOSSIP_TIMEOUT: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_millis(5);
+/// The time of a gossip is rounded up by at most this much.
+const ROUNDING: Duration = Duration::from_millis(1);
+
+impl Liveness {
+    /// Announces that this node is about to stop, and waits until the reachable peers have received that.
+    pub async fn announce_stop(&self) {
+        self.inner.is_stopping.store(true, Ordering::SeqCst);
+        let announced = Instant::now() + ROUNDING;
+        wait_briefly(|| self.inner.contacts.lock().all_confirm_after(announced, Instant::now())).await;
+    }
+
+    /// Whether the broker, which may be this one, has announced a stop and has not been heard since a new start.
+    pub fn is_stopping(&self, broker: i32) -> bool {
+        if broker == self.inner.me {
+            self.inner.is_stopping.load(Ordering::SeqCst)
+        } else {
+            self.inner.contacts.lock().is_stopping(broker)
+        }
+    }
+
+    /// The peers that had announced a stop when they last became unreachable.
+    pub fn stopped_peers(&self) -> BTreeSet<i32> {
+        self.inner.contacts.lock().stopped()
+    }
+}
+
+async fn wait_briefly(condition: impl FnMut() -> bool) {
+    drop(tokio::time::timeout(GOSSIP_TIMEOUT, Backoff::fixed(CHECK_INTERVAL).until(condition)).await);
+}
