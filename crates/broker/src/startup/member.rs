@@ -196,6 +196,8 @@ impl Member {
             announced.formed();
         }
         metadata.has_started();
+        let brokers: Vec<_> = metadata.image().brokers().keys().copied().collect();
+        liveness.wait_for_first_gossip(&brokers).await;
         Ok((metadata, group, duplicate))
     }
 

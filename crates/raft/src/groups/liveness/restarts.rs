@@ -1,9 +1,10 @@
-//! The part of the driver that makes a planned restart known to the peers.
+//! The part of the driver that keeps a planned restart from looking like a failure.
 //!
 //! A node announces its stop in its gossip. Its peers then give it no leaderships, and report its departure as a stop
-//! and not as a failure. Nodes up to 2.5 ignore the announcement.
+//! and not as a failure. Nodes up to 2.5 ignore the announcement. After its start, the node waits for its peers'
+//! first gossip, so that it does not report their partitions as leaderless.
 //!
-//! Must never: let a stop wait long for a peer.
+//! Must never: let a start or a stop wait long for a peer.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -21,6 +22,13 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 const ROUNDING: Duration = Duration::from_millis(1);
 
 impl Liveness {
+    /// Waits until each of these brokers has sent its claims, or has refused a connection.
+    pub async fn wait_for_first_gossip(&self, brokers: &[i32]) {
+        let is_awaited =
+            |broker: i32| broker != self.inner.me && self.inner.contacts.lock().awaits_first_gossip(broker);
+        wait_briefly(|| !brokers.iter().any(|broker| is_awaited(*broker))).await;
+    }
+
     /// Announces that this node is about to stop, and waits until the reachable peers have received that.
     pub async fn announce_stop(&self) {
         self.inner.is_stopping.store(true, Ordering::SeqCst);

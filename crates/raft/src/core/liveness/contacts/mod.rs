@@ -257,6 +257,11 @@ impl Contacts {
         first_of_session
     }
 
+    /// Whether the peer has never been heard, and has not refused a connection either.
+    pub(crate) fn awaits_first_gossip(&self, peer: i32) -> bool {
+        self.peers.get(&peer).is_none_or(|heard| heard.at.is_none() && heard.contact != Contact::Refused)
+    }
+
     /// Whether the peer's last gossip has announced a stop.
     pub(crate) fn is_stopping(&self, peer: i32) -> bool {
         self.peers.get(&peer).is_some_and(|heard| heard.is_stopping)

@@ -261,6 +261,17 @@ fn a_departure_is_a_stop_only_if_the_peer_has_announced_it() {
 }
 
 #[test]
+fn a_first_gossip_is_awaited_unless_the_peer_refuses_connections() {
+    let (mut contacts, now) = no_peer_heard();
+    assert!(contacts.awaits_first_gossip(PEER));
+    contacts.link_changed(PEER, LinkState::Up, now);
+    assert!(contacts.awaits_first_gossip(PEER));
+    contacts.link_changed(PEER, LinkState::Refused, now);
+    assert!(!contacts.awaits_first_gossip(PEER));
+    assert!(!peer_heard().0.awaits_first_gossip(PEER));
+}
+
+#[test]
 fn an_announcement_waits_only_for_the_reachable_peers() {
     let (mut contacts, now) = peer_heard();
     assert!(!contacts.all_confirm_after(now, now + MOMENT));
