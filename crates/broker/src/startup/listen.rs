@@ -12,8 +12,9 @@ use tracing::warn;
 
 use super::StartError;
 
-/// As in [`TcpListener::bind`].
-const BACKLOG: u32 = 1024;
+/// Connections that wait to be accepted. A client beyond them repeats its attempt only after a second or
+/// more. The kernel lowers this to `net.core.somaxconn`.
+const BACKLOG: u16 = u16::MAX;
 /// How long the start waits for the addresses of this node's own name.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -28,7 +29,14 @@ pub(super) async fn bind(address: &HostPort, purpose: &'static str) -> Result<Tc
         },
         host => TcpListener::bind((host, address.port)).await,
     };
+    let bound = bound.and_then(with_backlog);
     bound.map_err(|source| StartError::Bind { address: address.clone(), purpose, source })
+}
+
+/// [`TcpListener::bind`] has a backlog of 128. Listening again changes it.
+fn with_backlog(listener: TcpListener) -> io::Result<TcpListener> {
+    rustix::net::listen(&listener, BACKLOG.into())?;
+    Ok(listener)
 }
 
 fn dual_stack(port: u16) -> io::Result<TcpListener> {
@@ -36,7 +44,7 @@ fn dual_stack(port: u16) -> io::Result<TcpListener> {
     rustix::net::sockopt::set_ipv6_v6only(&socket, false)?;
     socket.set_reuseaddr(true)?;
     socket.bind((Ipv6Addr::UNSPECIFIED, port).into())?;
-    socket.listen(BACKLOG)
+    socket.listen(BACKLOG.into())
 }
 
 /// Binds a listener whose connections are served by that runtime.
