@@ -16,6 +16,7 @@ use chronik_admin_types::v1::{Access, AclFilter, Right, Role};
 use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_history::Recorder;
 use chronik_history::entry::{READ_RECORDS, WRITE_RECORDS};
+use chronik_util::unauthenticated::ConnectionHandle;
 use parking_lot::Mutex;
 use subtle::ConstantTimeEq;
 use tokio::time::Instant;
@@ -29,7 +30,6 @@ use super::keys::{FirstKey, StoredKey, by_secret, id_of};
 use super::limiter::FailureLimiter;
 use super::records::AccessLog;
 use super::rejected_requests::RejectedRequests;
-use super::unauthenticated::ConnectionHandle;
 
 /// The address that a request comes from. It is one of the request's extensions.
 #[derive(Debug, Clone, Copy)]

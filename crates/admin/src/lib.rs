@@ -47,7 +47,6 @@ mod status;
 #[cfg(test)]
 mod tests;
 mod traffic;
-mod unauthenticated;
 mod users;
 mod v1;
 

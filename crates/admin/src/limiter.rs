@@ -6,9 +6,10 @@
 //! Must never: grow beyond [`MAX_ADDRESSES`] entries.
 
 use std::collections::HashMap;
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::time::Duration;
 
+use chronik_util::unauthenticated::network;
 use tokio::time::Instant;
 
 /// Wrong keys in a row that are answered with 401.
@@ -54,18 +55,6 @@ impl FailureLimiter {
         if self.full_at.len() >= MAX_ADDRESSES {
             self.full_at.clear();
         }
-    }
-}
-
-/// Returns the /64 network of an IPv6 address, because a client usually has a whole network. IPv4 addresses stay as
-/// they are.
-pub(super) fn network(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(address) => {
-            let [a, b, c, d, ..] = address.segments();
-            Ipv6Addr::new(a, b, c, d, 0, 0, 0, 0).into()
-        }
-        address @ IpAddr::V4(_) => address,
     }
 }
 

@@ -2,7 +2,7 @@
 //! for the TLS handshake, and the size of the request head. Only routes that change something read a body, of
 //! at most [`MAX_BODY`](super::body::MAX_BODY) bytes and within the lifetime of the connection. When the
 //! maximum number of connections is reached, one of the [`Unauthenticated`] connections is evicted. Writes of
-//! [records](super::records) have a larger limit of their own.
+//! [records](super::records) have a larger limit of their own. TLS handshakes take one thread of their own.
 
 use std::io;
 use std::net::IpAddr;
@@ -12,6 +12,8 @@ use std::time::Duration;
 
 use axum::Router;
 use chronik_tls::Tls;
+use chronik_util::login_queue::{LoginQueue, Ticket};
+use chronik_util::unauthenticated::{ConnectionHandle, Unauthenticated};
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -25,7 +27,6 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::auth::PeerAddress;
-use super::unauthenticated::{ConnectionHandle, Unauthenticated};
 use super::v1::Endless;
 
 /// Largest request head, in bytes.
@@ -56,7 +57,7 @@ pub(super) async fn serve_within(
     router: impl Fn() -> Router,
     stop: CancellationToken,
 ) {
-    let unauthenticated = Unauthenticated::default();
+    let (unauthenticated, handshakes) = (Unauthenticated::default(), LoginQueue::new(1));
     let mut connections = JoinSet::new();
     loop {
         let (stream, peer) = tokio::select! {
@@ -72,14 +73,15 @@ pub(super) async fn serve_within(
         };
         while connections.try_join_next().is_some() {}
         while connections.len() >= limits.connections {
-            unauthenticated.evict_one();
+            unauthenticated.evict_one(&handshakes);
             tokio::select! {
                 () = stop.cancelled() => return,
                 _ = connections.join_next() => {}
             }
         }
         let handle = unauthenticated.register(peer.ip());
-        let serving = serve_one(stream, peer.ip(), handle.clone(), tls.clone(), router(), limits);
+        let tls = tls.clone().map(|tls| (tls, handshakes.ticket()));
+        let serving = serve_one(stream, peer.ip(), handle.clone(), tls, router(), limits);
         connections.spawn(async move {
             tokio::select! {
                 () = serving => {}
@@ -104,12 +106,17 @@ async fn serve_one(
     stream: TcpStream,
     peer: IpAddr,
     handle: Arc<ConnectionHandle>,
-    tls: Option<Arc<Tls>>,
+    tls: Option<(Arc<Tls>, Ticket)>,
     router: Router,
     limits: Limits,
 ) {
-    let Some(tls) = tls else { return respond(stream, peer, handle, router, limits).await };
-    match timeout(limits.head, tls.accept(stream)).await {
+    let Some((tls, ticket)) = tls else { return respond(stream, peer, handle, router, limits).await };
+    let handshake = async move {
+        // A silent connection stays out of the queue.
+        stream.readable().await?;
+        ticket.handshake(Box::pin(tls.accept(stream))).await
+    };
+    match timeout(limits.head, handshake).await {
         Ok(Ok(stream)) => respond(stream, peer, handle, router, limits).await,
         Ok(Err(error)) => tracing::debug!(%peer, %error, "TLS handshake with an admin API client failed"),
         Err(_) => tracing::debug!(%peer, "TLS handshake with an admin API client timed out"),

@@ -6,7 +6,7 @@
 //! are running or a quota makes the client wait, and it never awaits one event without also watching all
 //! others.
 
-use std::{io, pin::pin, sync::Arc};
+use std::{io, pin::pin, sync::Arc, time::Duration};
 
 use futures::{
     FutureExt, StreamExt,
@@ -28,7 +28,7 @@ use super::{
     connection_stats::ConnectionStats,
     frame::{FrameError, FrameReader},
     listener::Limits,
-    login::{self, AuthenticationFailed},
+    login::AuthenticationFailed,
     offload::{self, Started},
     outbox::Outbox,
     request::Incoming,
@@ -62,8 +62,11 @@ pub(crate) enum Closed {
     #[error("the subject of the client's certificate cannot be read")]
     Unreadable,
     /// The client did not log in in time.
-    #[error("not authenticated within {} seconds", login::TIME.as_secs())]
-    NoLogIn,
+    #[error("not authenticated within {} seconds", .0.as_secs())]
+    NoLogIn(Duration),
+    /// The client was slow to log in while others needed its connection.
+    #[error("not authenticated within {} seconds, while connections are scarce", .0.as_secs())]
+    SlowLogIn(Duration),
     /// Authentication failed.
     #[error("{0}")]
     LogIn(AuthenticationFailed),

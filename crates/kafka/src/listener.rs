@@ -1,18 +1,19 @@
 //! Accepts connections, up to a limit, and ends them when the node stops.
 
-use std::{convert::Infallible, io, net::SocketAddr, sync::Arc, time::Duration};
+use std::{convert::Infallible, future, io, net::SocketAddr, sync::Arc, time::Duration};
 
 use chronik_config::PrincipalMapping;
 use chronik_quota::{Client, Key, Meters};
 use chronik_sasl::Mechanism;
 use chronik_tls::{Certificate, Tls, client_certificate};
+use chronik_util::login_queue::Ticket;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::{
     io::{AsyncRead, AsyncWrite, AsyncWriteExt, split},
     net::{TcpListener, TcpStream},
     sync::Semaphore,
     task::JoinSet,
-    time::{Instant, timeout},
+    time::{Instant, sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
 
@@ -24,7 +25,10 @@ use super::{
     connection_stats::ConnectionStats,
     frame::FrameReader,
     log_rate_limiter::LogRateLimiter,
-    login::{self, Authenticator, LoggedIn},
+    login::{
+        self, Authenticator, LoggedIn,
+        pending::{PendingLogin, PendingLogins},
+    },
     request::Incoming,
     schema::Malformed,
     session::{ANONYMOUS, Session},
@@ -33,8 +37,11 @@ use super::{
     traffic::Traffic,
 };
 
-/// Time limit for a TLS handshake, and for closing a TLS connection.
-const HANDSHAKE: Duration = Duration::from_secs(10);
+/// Time limit for closing a TLS connection.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Until then the first bytes of a client are read even if it has hung up, so that its error is reported.
+const ABANDONED_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The longest that a new connection is held back because its address opens too many. Clients give up a
 /// connection that gets no response for 30 seconds.
@@ -42,9 +49,6 @@ const MAX_CONNECTION_DELAY: Duration = Duration::from_secs(10);
 
 /// How long a connection is held before it is rejected for that reason, as in Kafka.
 const REJECTION_DELAY: Duration = Duration::from_secs(1);
-
-/// See [`Server::hashing`].
-const HASHING: usize = 2;
 
 /// A socket on which clients connect.
 pub struct Listener<S = TcpListener> {
@@ -79,7 +83,7 @@ pub struct Limits {
     /// The longest pause within a frame. While other frames wait for memory, the whole frame may take this long,
     /// plus one second for every 256 KiB that has arrived.
     pub frame_timeout: Duration,
-    /// `connections.max.idle.ms`.
+    /// `connections.max.idle.ms`. It also limits the total time of a login.
     pub idle_timeout: Duration,
     /// `connections.max.reauth.ms`: how long a SASL session lasts before the client has to re-authenticate.
     /// `None`: as long as the connection.
@@ -111,6 +115,7 @@ struct UnauthenticatedClient {
     account: Arc<Account>,
     /// The certificate that the client presented over TLS.
     certificate: Option<Certificate>,
+    pending: PendingLogin,
     /// Ends the connection.
     shutdown: CancellationToken,
 }
@@ -122,9 +127,7 @@ pub struct Server<B> {
     limits: Limits,
     budget: Arc<Budget>,
     connections: Arc<Semaphore>,
-    /// Limits how many passwords are hashed at the same time, and so how much an unauthenticated client can
-    /// make this node compute.
-    hashing: Arc<Semaphore>,
+    logins: Arc<PendingLogins>,
     traffic: Arc<Traffic>,
     /// What clients have used of their quotas.
     meters: Arc<Meters>,
@@ -137,12 +140,13 @@ impl<B: Backend> Server<B> {
         let budget = Budget::new(limits.request_budget, limits.response_budget, limits.max_connections);
         let budget = Arc::new(budget.with_address_connections(limits.max_connections_per_ip));
         drop(traffic.budget.set(Arc::clone(&budget)));
+        let connections = Arc::new(Semaphore::new(limits.max_connections.min(Semaphore::MAX_PERMITS)));
         Arc::new(Self {
             meters: node.quota_meters(),
             node,
             budget,
-            connections: Arc::new(Semaphore::new(limits.max_connections.min(Semaphore::MAX_PERMITS))),
-            hashing: Arc::new(Semaphore::new(HASHING)),
+            logins: PendingLogins::new(Arc::clone(&connections), limits.idle_timeout),
+            connections,
             limits,
             traffic,
             log: LogRateLimiter::default(),
@@ -187,8 +191,8 @@ impl<B: Backend> Server<B> {
         let (principal_mapping, sasl) = Default::default();
         let listener = Listener { name: name.into(), socket: (), tls: None, principal_mapping, sasl };
         let stats = self.traffic.open.insert(ConnectionStats::new(Arc::clone(&listener.name), peer));
-        let shutdown = CancellationToken::new();
-        let accepted = UnauthenticatedClient { peer, account, certificate: None, shutdown };
+        let (pending, shutdown) = (self.logins.begin(), CancellationToken::new());
+        let accepted = UnauthenticatedClient { peer, account, certificate: None, pending, shutdown };
         let ((reading, mut writing), socket) = (split(stream), Socket::simulated(Arc::clone(&stats)));
         let Err(closed) = self.converse(&listener, reading, &mut writing, &socket, accepted).await;
         tracing::debug!(%peer, reason = %closed, "connection closed");
@@ -209,7 +213,7 @@ impl<B: Backend> Server<B> {
                 self.log_limited(|held_back| tracing::warn!(%error, held_back, "cannot accept a connection"));
                 if out_of_descriptors(&error) {
                     // Trying again at once would spin until someone closes a file.
-                    tokio::time::sleep(Duration::from_millis(100)).await;
+                    sleep(Duration::from_millis(100)).await;
                 }
                 None
             }
@@ -227,6 +231,7 @@ impl<B: Backend> Server<B> {
             tracing::debug!(%peer, %error, "connection closed: cannot set socket options");
             return;
         }
+        let pending = self.logins.begin();
         let Some(account) = self.budget.open(peer.ip()) else {
             let log =
                 |held_back| tracing::warn!(%peer, held_back, "connection closed: its address has too many");
@@ -242,8 +247,8 @@ impl<B: Backend> Server<B> {
             }
         }
         let stats = self.traffic.open.insert(ConnectionStats::new(Arc::clone(&listener.name), peer));
-        let accepted =
-            UnauthenticatedClient { peer, account, certificate: None, shutdown: shutdown.child_token() };
+        let shutdown = shutdown.child_token();
+        let accepted = UnauthenticatedClient { peer, account, certificate: None, pending, shutdown };
         let mut socket = Socket::new(stream, Arc::clone(&stats));
         let closed = match &listener.tls {
             None => {
@@ -280,7 +285,7 @@ impl<B: Backend> Server<B> {
             self.meters.allowance(&quotas, Key::ConnectionCreationRate, Client::At(peer.ip()), now);
         let Some(allowance) = allowance else { return true };
         let wait = allowance.reserve(1.0, MAX_CONNECTION_DELAY, now);
-        tokio::time::sleep(wait.unwrap_or(REJECTION_DELAY)).await;
+        sleep(wait.unwrap_or(REJECTION_DELAY)).await;
         wait.is_some()
     }
 
@@ -293,19 +298,20 @@ impl<B: Backend> Server<B> {
     ) -> Closed {
         let agreed = tokio::select! {
             () = accepted.shutdown.cancelled() => return Closed::Shutdown,
-            agreed = timeout(HANDSHAKE, Arc::clone(tls).accept(socket.clone())) => agreed,
+            closed = accepted.pending.overdue(Some(&*accepted.account)) => return closed,
+            () = abandoned(socket) => return Closed::ByClient,
+            agreed = accepted.pending.ticket.handshake(Box::pin(Arc::clone(tls).accept(socket.clone()))) => agreed,
         };
         let stream = match agreed {
-            Ok(Ok(stream)) => stream,
-            Ok(Err(error)) => return Closed::Handshake(error),
-            Err(_) => return Closed::Handshake(io::ErrorKind::TimedOut.into()),
+            Ok(stream) => stream,
+            Err(error) => return Closed::Handshake(error),
         };
         let accepted = UnauthenticatedClient { certificate: client_certificate(&stream), ..accepted };
         let (reading, mut writing) = split(stream);
         let Err(closed) = self.converse(listener, reading, &mut writing, socket, accepted).await;
         // Clients take a TLS connection that ends without `close_notify` for an attack, or log it as one. If
         // it cannot be sent, the client has already gone.
-        let _ = timeout(HANDSHAKE, writing.shutdown()).await;
+        let _ = timeout(CLOSE_TIMEOUT, writing.shutdown()).await;
         closed
     }
 
@@ -318,13 +324,18 @@ impl<B: Backend> Server<B> {
         socket: &Socket,
         accepted: UnauthenticatedClient,
     ) -> Result<Infallible, Closed> {
-        let UnauthenticatedClient { peer, account, certificate, shutdown } = accepted;
+        let UnauthenticatedClient { peer, account, certificate, pending, shutdown } = accepted;
         let Limits { max_request_bytes, frame_timeout, .. } = self.limits;
         let mut reader = FrameReader::new(reading, max_request_bytes, frame_timeout, Arc::clone(&account));
         let mut login = None;
         if !listener.sasl.is_empty() {
-            login = Some(self.log_in(listener, &mut reader, writing, socket, &shutdown, None).await?);
+            login = Some(tokio::select! {
+                () = shutdown.cancelled() => return Err(Closed::Shutdown),
+                closed = pending.overdue(Some(&*account)) => return Err(closed),
+                logged_in = self.log_in(listener, &mut reader, writing, socket, &pending.ticket, None) => logged_in?,
+            });
         }
+        drop(pending);
         let user = match (&login, certificate) {
             (Some(login), _) => login.user.clone(),
             (None, Some(certificate)) => {
@@ -338,6 +349,8 @@ impl<B: Backend> Server<B> {
         let session = Arc::new(Session::new(node, stats, &user, peer, account, shutdown, throttle));
         socket.stats.set_principal(&session.identity.principal);
         loop {
+            // Taken now, so that the client's next login goes before those of clients that connect later.
+            let ticket = self.logins.ticket();
             let until = login.as_ref().and_then(|login| login.until);
             let serving =
                 connection::serve(reader, writing, socket, &session, until, &self.limits, &self.traffic);
@@ -352,38 +365,33 @@ impl<B: Backend> Server<B> {
             })?;
             reader = back;
             let again = login.map(|login| (handshake, login));
-            login =
-                Some(self.log_in(listener, &mut reader, writing, socket, &session.shutdown, again).await?);
+            let time = self.limits.idle_timeout;
+            let log_in = self.log_in(listener, &mut reader, writing, socket, &ticket, again);
+            let logged_in = session.shutdown.run_until_cancelled(timeout(time, log_in)).await;
+            login = Some(logged_in.ok_or(Closed::Shutdown)?.map_err(|_| Closed::NoLogIn(time))??);
         }
     }
 
-    /// Lets a client log in, with small frames and a time limit. `again`: see [`login::log_in`].
+    /// Lets a client log in, with small frames. The caller limits the time. `again`: see [`login::log_in`].
     async fn log_in<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
         &self,
         listener: &Listener<impl Sync>,
         reader: &mut FrameReader<R>,
         writing: &mut W,
         socket: &Socket,
-        shutdown: &CancellationToken,
+        ticket: &Ticket,
         again: Option<(Incoming, LoggedIn)>,
     ) -> Result<LoggedIn, Closed> {
         let authenticator = Authenticator {
             users: &*self.node,
             mechanisms: &listener.sasl,
-            hashing: &self.hashing,
+            ticket,
             lifetime: self.limits.max_reauth,
             stats: &socket.stats,
         };
-        // A client that logs in again may be busy with records that it has fetched, and is served nothing
-        // else meanwhile.
-        let time = if again.is_some() { self.limits.idle_timeout } else { login::TIME };
         reader.allow(login::MAX_FRAME);
         // Boxed, so that the connection's own future does not reserve memory for authentication.
-        let log_in = Box::pin(login::log_in(reader, writing, &authenticator, again));
-        let logged_in = tokio::select! {
-            () = shutdown.cancelled() => return Err(Closed::Shutdown),
-            logged_in = timeout(time, log_in) => logged_in.unwrap_or(Err(Closed::NoLogIn))?,
-        };
+        let logged_in = Box::pin(login::log_in(reader, writing, &authenticator, again)).await?;
         reader.allow(self.limits.max_request_bytes);
         Ok(logged_in)
     }
@@ -402,6 +410,16 @@ impl<B: Backend> Server<B> {
     #[cfg(test)]
     pub(crate) fn open_connections(&self) -> usize {
         self.limits.max_connections - self.connections.available_permits()
+    }
+}
+
+/// Waits until the client gives up a handshake that is still queued. Signing it would delay the clients that
+/// wait, until these give up too.
+async fn abandoned(socket: &Socket) {
+    sleep(ABANDONED_HANDSHAKE_TIMEOUT).await;
+    // After the node's response, the client may have sent an alert that names its reason.
+    if socket.hung_up().await.is_err() || socket.stats.sent_bytes() > 0 {
+        future::pending::<()>().await;
     }
 }
 

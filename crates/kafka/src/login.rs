@@ -1,8 +1,8 @@
 //! SASL authentication, before a connection is served (KIP-43, KIP-152).
 //!
 //! A client that has not logged in may send only `ApiVersions`, `SaslHandshake` and `SaslAuthenticate`: one
-//! after the other, in small frames and within a short time. After a handshake of version 0, which old
-//! clients send, the messages of the mechanism come without a request around them.
+//! after the other, in small frames and within [a limited time](pending). After a handshake of version 0,
+//! which old clients send, the messages of the mechanism come without a request around them.
 //!
 //! A SASL session may expire, and the response then says when. Before that the client re-authenticates on the
 //! same connection (KIP-368), with the same mechanism and as the same user. Its earlier requests are
@@ -11,11 +11,13 @@
 //! Must never: serve anything else to a client that has not authenticated, or reveal which users exist.
 
 mod exchange;
+pub(crate) mod pending;
 
-use std::{fmt, io, slice, sync::Arc, time::Duration};
+use std::{fmt, io, slice, time::Duration};
 
 use bytes::Bytes;
 use chronik_sasl::{MAX_TOKEN_MESSAGE_BYTES, Mechanism};
+use chronik_util::login_queue::Ticket;
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -26,7 +28,6 @@ use kafka_protocol::{
 };
 use tokio::{
     io::{AsyncRead, AsyncWrite, AsyncWriteExt},
-    sync::Semaphore,
     time::{Instant, sleep},
 };
 
@@ -44,8 +45,8 @@ use exchange::{Exchange, Step};
 
 /// The largest frame of a client that has not logged in, in bytes. A token comes on top of that.
 pub(crate) const MAX_FRAME: usize = 64 * 1024;
-/// The time within which a client has to log in.
-pub(crate) const TIME: Duration = Duration::from_secs(10);
+/// The most `ApiVersions` requests before a login. A client sends one, or two if its version is too new.
+pub(crate) const MAX_VERSION_REQUESTS: usize = 16;
 /// How long an authentication failure is delayed (`connection.failed.authentication.delay.ms`), so that
 /// guessing passwords takes long.
 const DELAY: Duration = Duration::from_millis(100);
@@ -85,8 +86,8 @@ impl fmt::Display for AuthenticationFailed {
 pub(crate) struct Authenticator<'a, U> {
     pub(crate) users: &'a U,
     pub(crate) mechanisms: &'a [Mechanism],
-    /// Limits how many passwords are hashed at the same time.
-    pub(crate) hashing: &'a Arc<Semaphore>,
+    /// The login's position in the queue for password checks.
+    pub(crate) ticket: &'a Ticket,
     /// How long a SASL session lasts; `None`: as long as the connection.
     pub(crate) lifetime: Option<Duration>,
     /// Counts the requests of the connection.
@@ -137,7 +138,7 @@ pub(crate) async fn log_in<U: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unp
             }
             (request.decode::<SaslAuthenticateRequest>()?.auth_bytes, Some(request.envelope))
         };
-        match exchange.step(authenticator.users, &message, authenticator.hashing).await {
+        match exchange.step(authenticator.users, &message, authenticator.ticket).await {
             Ok(Step::Next(next, message)) => {
                 exchange = next;
                 reply(writer, envelope, message, Duration::ZERO).await?;
@@ -164,20 +165,25 @@ pub(crate) async fn log_in<U: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unp
     }
 }
 
-/// Serves any number of `ApiVersions` requests, and returns its first request of another API.
+/// Serves `ApiVersions` requests, and returns the first request of another API.
 async fn after_versions<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
     reader: &mut FrameReader<R>,
     writer: &mut W,
     node: &impl Backend,
     stats: &ConnectionStats,
 ) -> Result<Request, Closed> {
+    let mut count = 0;
     loop {
         let incoming = Incoming::parse(next_frame(reader).await?)?;
         stats.record(&incoming, Instant::now());
-        match api::versions(node, &incoming)? {
-            Some(response) => write(writer, response).await?,
-            None => return served(incoming),
+        let Some(response) = api::versions(node, &incoming)? else { return served(incoming) };
+        count += 1;
+        if count > MAX_VERSION_REQUESTS {
+            return Err(AuthenticationFailed::without_user(format!(
+                "the client sent more than {MAX_VERSION_REQUESTS} ApiVersions requests before authenticating"
+            )));
         }
+        write(writer, response).await?;
     }
 }
 

@@ -3,16 +3,12 @@
 //! A handler may need a fraction of a second between two awaits if its request has hundreds of thousands of
 //! elements, or its response is large. On a serving thread, that would delay every other client.
 
-use std::{
-    sync::Arc,
-    task::{Context, Poll, Wake, Waker},
-    time::Duration,
-};
+use std::{sync::Arc, task::Poll, time::Duration};
 
 use bytes::Bytes;
-use chronik_util::blocking;
+use chronik_util::{blocking, offload};
 use futures::FutureExt;
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::oneshot;
 
 use super::{
     api::{self, Pending},
@@ -26,46 +22,22 @@ use super::{
 };
 
 /// A handler that is polled on the blocking pool. It occupies no thread while it waits.
-pub(crate) struct Offloaded {
-    /// `None` after a panic.
-    handler: Option<Pending>,
-    woken: Arc<Woken>,
-}
-
-#[derive(Default)]
-struct Woken(Notify);
-
-impl Wake for Woken {
-    fn wake(self: Arc<Self>) {
-        self.0.notify_one();
-    }
-}
+pub(crate) struct Offloaded(offload::Offloaded<Response>);
 
 impl Offloaded {
     pub(crate) fn new(handler: Pending) -> Self {
-        Self { handler: Some(handler), woken: Arc::default() }
+        Self(offload::Offloaded::new(handler))
     }
 
     /// Polls the handler once, and returns the CPU time that it took. `thread` is held until the poll ends,
     /// even if the caller is dropped.
     pub(crate) async fn poll(&mut self, thread: Share) -> (Poll<Response>, Duration) {
-        let (handler, waker) = (self.handler.take(), Waker::from(Arc::clone(&self.woken)));
-        let poll = move || {
-            let _thread = thread;
-            let mut handler = handler?;
-            let polled = handler.poll_unpin(&mut Context::from_waker(&waker));
-            Some((polled.is_pending().then_some(handler), polled))
-        };
-        let Some((Some((handler, polled)), spent)) = blocking::compute(poll).await else {
-            return (Poll::Ready(Response::Close), Duration::ZERO);
-        };
-        self.handler = handler;
-        (polled, spent)
+        self.0.poll(thread).await.unwrap_or((Poll::Ready(Response::Close), Duration::ZERO))
     }
 
     /// Waits until the handler can make progress.
     pub(crate) async fn woken(&mut self) {
-        self.woken.0.notified().await;
+        self.0.woken().await;
     }
 }
 

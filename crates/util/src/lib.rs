@@ -13,6 +13,8 @@ pub mod input;
 pub mod invariants;
 mod latency;
 pub mod limits;
+pub mod login_queue;
+pub mod offload;
 pub mod panics;
 pub mod pool;
 mod record_bytes;
@@ -24,6 +26,7 @@ mod suggest;
 pub mod text_file;
 mod tolerance;
 mod topic_name;
+pub mod unauthenticated;
 pub mod units;
 mod versions;
 

@@ -14,12 +14,12 @@ mod usage;
 
 use std::{
     collections::HashMap,
-    net::{IpAddr, Ipv6Addr},
+    net::IpAddr,
     sync::{Arc, Weak},
     thread::available_parallelism,
 };
 
-use chronik_util::limits::LastRejection;
+use chronik_util::{limits::LastRejection, unauthenticated::network};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -168,15 +168,6 @@ impl Budget {
     }
 }
 
-/// Returns the address whose allowance counts. An IPv6 address shares it with its whole /64 network, because
-/// a single machine has 2^64 addresses.
-fn network(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(address) => IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() >> 64 << 64)),
-        address @ IpAddr::V4(_) => address,
-    }
-}
-
 /// The budget as one connection sees it.
 #[derive(Debug)]
 pub(crate) struct Account {
@@ -198,6 +189,11 @@ pub(crate) struct Held {
 }
 
 impl Account {
+    /// Returns how many further connections this address may open, and its limit.
+    pub(crate) fn free_connections(&self) -> (usize, usize) {
+        (self.address.connections.available_permits(), self.budget.address_connections)
+    }
+
     /// Returns the reservation of a frame of `size` bytes, which is empty until [`Reservation::grow`] is called.
     pub(crate) fn reservation(&self, size: usize) -> Reservation {
         let [small, usual, large] = &self.budget.lanes;

@@ -1,6 +1,6 @@
 //! The messages of one SASL exchange, independent of how they are sent.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use chronik_sasl::{
     Mechanism, PasswordId, RANDOM_BYTES, SaslError, ScramMechanism,
@@ -8,8 +8,7 @@ use chronik_sasl::{
     plain,
     scram::{Challenge, ClientFirst},
 };
-use chronik_util::now_ms;
-use tokio::{sync::Semaphore, task::spawn_blocking};
+use chronik_util::{login_queue::Ticket, now_ms};
 
 use super::{
     super::{backend::Users, recent_uses::LoginSecret},
@@ -51,10 +50,10 @@ impl Exchange {
         self,
         users: &U,
         message: &[u8],
-        hashing: &Arc<Semaphore>,
+        ticket: &Ticket,
     ) -> Result<Step, AuthenticationFailed> {
         match self {
-            Self::Begun(Mechanism::Plain) => by_password(users, message, hashing).await,
+            Self::Begun(Mechanism::Plain) => by_password(users, message, ticket).await,
             Self::Begun(Mechanism::OAuthBearer) => by_token(users, message).await,
             Self::Begun(Mechanism::Scram(mechanism)) => {
                 let first = ClientFirst::parse(mechanism, message).map_err(|error| rejected(None, &error))?;
@@ -74,12 +73,11 @@ impl Exchange {
     }
 }
 
-/// Checks a password. That takes thousands of rounds of hashing, so only a few passwords are checked at a
-/// time, on threads that serve no connections.
+/// Checks a password. That takes thousands of rounds of hashing, so it runs in the login queue.
 async fn by_password<U: Users>(
     users: &U,
     message: &[u8],
-    hashing: &Arc<Semaphore>,
+    ticket: &Ticket,
 ) -> Result<Step, AuthenticationFailed> {
     let login = plain::Login::parse(message).map_err(|error| rejected(None, &error))?;
     let user = login.user().to_owned();
@@ -93,11 +91,7 @@ async fn by_password<U: Users>(
     }
     let credential = ScramMechanism::ALL.into_iter().find_map(|mechanism| users.credential(&user, mechanism));
     let unknown_users = users.unknown_users();
-    let turn = Arc::clone(hashing).acquire_owned().await;
-    let verified = spawn_blocking(move || {
-        let _turn = turn;
-        login.verify(credential.as_ref(), &unknown_users, now_ms())
-    });
+    let verified = ticket.run(move || login.verify(credential.as_ref(), &unknown_users, now_ms()));
     let verified = verified.await.unwrap_or(Err(SaslError::InvalidCredentials(Mechanism::Plain)));
     let password = verified.map_err(|error| rejected(Some(&user), &error))?;
     Ok(done(user, String::new(), password))

@@ -15,7 +15,7 @@ use super::{
     fake::Fake,
     samples::*,
 };
-use crate::Limits;
+use crate::{Limits, login::MAX_VERSION_REQUESTS};
 
 const SECRET: &str = "\0alice\0wonderland";
 
@@ -121,13 +121,25 @@ async fn an_unauthenticated_client_gets_nothing_else() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_unauthenticated_client_is_disconnected_soon() {
+async fn a_silent_unauthenticated_client_is_disconnected_after_the_idle_timeout() {
     let running = guarded().await;
     let mut silent = running.connect().await;
     let started = tokio::time::Instant::now();
     let mut bytes = Vec::new();
     silent.stream.read_to_end(&mut bytes).await.unwrap();
-    assert!(bytes.is_empty() && started.elapsed() <= Duration::from_secs(11), "{:?}", started.elapsed());
+    let seconds = started.elapsed().as_secs();
+    assert!(bytes.is_empty() && (570..630).contains(&seconds), "{seconds}");
+}
+
+#[tokio::test]
+async fn an_unauthenticated_client_cannot_send_requests_without_end() {
+    let running = guarded().await;
+    let mut connection = running.connect().await;
+    for _ in 0..MAX_VERSION_REQUESTS {
+        assert_eq!(connection.call(3, &api_versions(3)).await.error_code, 0);
+    }
+    connection.send(3, &api_versions(3)).await;
+    assert!(connection.is_closed().await);
 }
 
 /// A listener on which a SASL session lasts this long.

@@ -1,6 +1,6 @@
 //! Clients that fail to log in with random messages leave nothing behind in memory.
 
-use std::{net::Ipv4Addr, sync::Arc};
+use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use bytes::{Bytes, BytesMut};
 use chronik_sasl::{Mechanism, ScramMechanism};
@@ -8,10 +8,10 @@ use chronik_tls::{
     Tls,
     testing::{Authority, Folder},
 };
+use chronik_util::login_queue::LoginQueue;
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex},
-    sync::Semaphore,
     time::timeout,
 };
 
@@ -32,12 +32,13 @@ const VISITS: u64 = 2_000;
 /// How much the memory may grow after the first tenth of the clients, in bytes.
 const GROWTH: usize = 4 << 20;
 const BUDGET: usize = 1 << 20;
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What a node needs to authenticate clients.
 struct Authenticator {
     node: Arc<Node>,
     budget: Arc<Budget>,
-    hashing: Arc<Semaphore>,
+    queue: Arc<LoginQueue>,
     tls: Arc<Tls>,
 }
 
@@ -46,16 +47,16 @@ impl Authenticator {
     async fn authenticates(&self, client: DuplexStream) -> bool {
         let (reading, mut writing) = tokio::io::split(client);
         let account = self.budget.open(Ipv4Addr::LOCALHOST.into()).unwrap();
-        let mut reader = FrameReader::new(reading, login::MAX_FRAME, login::TIME, account);
+        let mut reader = FrameReader::new(reading, login::MAX_FRAME, LOGIN_TIMEOUT, account);
         let authenticator = login::Authenticator {
             users: &*self.node,
             mechanisms: &Mechanism::ALL,
-            hashing: &self.hashing,
+            ticket: &self.queue.ticket(),
             lifetime: None,
             stats: &crate::ConnectionStats::new("test".into(), (Ipv4Addr::LOCALHOST, 1).into()),
         };
         let log_in = log_in(&mut reader, &mut writing, &authenticator, None);
-        matches!(timeout(login::TIME, log_in).await, Ok(Ok(_)))
+        matches!(timeout(LOGIN_TIMEOUT, log_in).await, Ok(Ok(_)))
     }
 }
 
@@ -136,7 +137,7 @@ async fn failed_authentications_leak_no_memory() {
     let authenticator = Authenticator {
         node: Arc::new(Node(Arc::clone(&fake))),
         budget: Arc::new(Budget::new(BUDGET, BUDGET, 1)),
-        hashing: Arc::new(Semaphore::new(1)),
+        queue: LoginQueue::new(1),
         tls: Arc::new(Tls::open("a test", folder.node(&authority), &[]).unwrap()),
     };
     let hello = client_hello(&authority).await;

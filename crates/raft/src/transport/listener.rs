@@ -1,23 +1,25 @@
 //! Accepts the connections of other nodes, with or without TLS. The first byte distinguishes gRPC from a
 //! direct stream.
 //!
-//! Must never: let silent unauthenticated connections delay a node or exhaust the file descriptors, or accept
-//! a connection that [`NodeTls`] rejects.
+//! Must never: let unauthenticated connections delay a node or exhaust the file descriptors, or accept a
+//! connection that [`NodeTls`] rejects.
 
-use std::collections::VecDeque;
 use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use chronik_tls::{Certificate, NodeTls};
+use chronik_util::login_queue::LoginQueue;
 use chronik_util::retry::Backoff;
+use chronik_util::unauthenticated::Unauthenticated;
 use futures::future::BoxFuture;
 use futures::stream::{BoxStream, Stream, StreamExt};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::net::TcpListener;
-use tokio::task::{AbortHandle, JoinSet};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 use tonic::Request;
 use tonic::metadata::MetadataMap;
@@ -29,13 +31,15 @@ use super::peer_network::PeerStream;
 
 /// How long a handshake may take. The connecting side gives up earlier.
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// The most handshakes in flight. One more aborts the oldest: a node's handshake takes milliseconds, whereas
+/// The most handshakes in flight. One more evicts another: a node's handshake takes milliseconds, whereas
 /// an unauthenticated connection may stay silent.
 const HANDSHAKES: usize = 64;
 /// At most one refused connection is logged in this time.
 const LOG_PAUSE: Duration = Duration::from_secs(10);
 /// How long the listener waits when it cannot accept connections, for example for lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// The origin of a connection on a simulated network.
+const SIMULATED: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
 
 /// Where connections come from.
 pub(super) enum Source {
@@ -46,22 +50,25 @@ pub(super) enum Source {
 type Handshake = BoxFuture<'static, io::Result<Connection>>;
 
 impl Source {
-    /// Returns the origin of the next connection, and its handshake.
-    async fn accept(&mut self) -> io::Result<(String, Handshake)> {
+    /// Returns the origin of the next connection, and its handshake, whose TLS part runs in `queue`.
+    async fn accept(&mut self, queue: &Arc<LoginQueue>) -> io::Result<(SocketAddr, Handshake)> {
         match self {
             Self::Tcp(socket, tls) => {
                 let ((stream, from), tls) = (socket.accept().await?, tls.clone());
+                let ticket = queue.ticket();
                 let handshake = async move {
                     stream.set_nodelay(true)?;
                     let Some(tls) = tls else { return Connection::open(PeerStream::new(stream), None).await };
-                    let stream = tls.accept(stream).await?;
+                    // A silent connection stays out of the queue.
+                    stream.readable().await?;
+                    let stream = ticket.handshake(Box::pin(async move { tls.accept(stream).await })).await?;
                     let certificate = chronik_tls::shown(&stream);
                     Connection::open(PeerStream::new(stream), certificate).await
                 };
-                Ok((from.to_string(), Box::pin(handshake)))
+                Ok((from, Box::pin(handshake)))
             }
             Self::Network(streams) => match streams.next().await {
-                Some(stream) => Ok(("simulated".into(), Box::pin(Connection::open(stream?, None)))),
+                Some(stream) => Ok((SIMULATED, Box::pin(Connection::open(stream?, None)))),
                 None => std::future::pending().await,
             },
         }
@@ -104,7 +111,8 @@ pub(super) fn connections(source: Source) -> impl Stream<Item = Connection> {
     let listener = Listener {
         source,
         handshakes: JoinSet::new(),
-        oldest_first: VecDeque::new(),
+        unfinished: Unauthenticated::default(),
+        queue: LoginQueue::new(1),
         logged: None,
         unlogged: 0,
     };
@@ -113,8 +121,11 @@ pub(super) fn connections(source: Source) -> impl Stream<Item = Connection> {
 
 struct Listener {
     source: Source,
-    handshakes: JoinSet<Result<Connection, (String, io::Error)>>,
-    oldest_first: VecDeque<AbortHandle>,
+    /// Each ends with its origin and its result, or with `None` if it was evicted.
+    handshakes: JoinSet<Option<(SocketAddr, io::Result<Connection>)>>,
+    unfinished: Unauthenticated,
+    /// Keeps the cryptography off this thread, which may also send the node's heartbeats.
+    queue: Arc<LoginQueue>,
     /// When a refused connection was last logged.
     logged: Option<Instant>,
     /// How many connections were rejected since then.
@@ -126,7 +137,7 @@ impl Listener {
         let mut backoff = Backoff::fixed(ACCEPT_PAUSE);
         loop {
             tokio::select! {
-                accepted = self.source.accept() => match accepted {
+                accepted = self.source.accept(&self.queue) => match accepted {
                     Ok((from, handshake)) => self.begin(from, handshake),
                     Err(error) => {
                         warn!(%error, "cannot accept a connection from another node");
@@ -134,28 +145,30 @@ impl Listener {
                     }
                 },
                 Some(ended) = self.handshakes.join_next() => match ended {
-                    Ok(Ok(connection)) => return connection,
-                    Ok(Err((from, error))) => self.log(&from, &error),
-                    // The handshake was aborted to make room for another one.
-                    Err(_) => {}
+                    Ok(Some((_, Ok(connection)))) => return connection,
+                    Ok(Some((from, Err(error)))) => self.log(from, &error),
+                    Ok(None) | Err(_) => {}
                 },
             }
         }
     }
 
-    fn begin(&mut self, from: String, handshake: Handshake) {
-        self.oldest_first.retain(|handshake| !handshake.is_finished());
-        if self.oldest_first.len() >= HANDSHAKES
-            && let Some(oldest) = self.oldest_first.pop_front()
-        {
-            oldest.abort();
+    fn begin(&mut self, from: SocketAddr, handshake: Handshake) {
+        if self.unfinished.count() >= HANDSHAKES {
+            self.unfinished.evict_one(&self.queue);
         }
+        let handle = self.unfinished.register(from.ip());
         let handshake = async move { timeout(TIMEOUT, handshake).await? };
-        let handshake = async move { handshake.await.map_err(|error| (from, error)) };
-        self.oldest_first.push_back(self.handshakes.spawn(handshake));
+        self.handshakes.spawn(async move {
+            tokio::select! {
+                biased;
+                () = handle.evicted() => None,
+                result = handshake => Some((from, result)),
+            }
+        });
     }
 
-    fn log(&mut self, from: &str, error: &io::Error) {
+    fn log(&mut self, from: SocketAddr, error: &io::Error) {
         // The other side hung up by itself, as a mere check of the port does.
         if error.kind() == io::ErrorKind::UnexpectedEof {
             return;

@@ -30,7 +30,7 @@ const FILE_INTERVAL: Duration = Duration::from_secs(1);
 const ADDRESS_INTERVAL: Duration = Duration::from_hours(1);
 /// The least time between two attempts, however many tokens with unknown keys clients send.
 const PAUSE: Duration = Duration::from_secs(10);
-/// How long a token with an unknown key waits for new keys. A client has ten seconds to log in.
+/// How long a token with an unknown key waits for new keys. Under pressure, a login may take only ten seconds.
 const REFRESH_WAIT: Duration = Duration::from_secs(5);
 
 /// Checks tokens.
