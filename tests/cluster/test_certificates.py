@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 import security
-from cluster import Cluster, until
+from cluster import Cluster, Node, until
 
 API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
 P256 = "ec -pkeyopt ec_paramgen_curve:P-256"
@@ -120,3 +120,35 @@ def test_a_p521_key_is_named_as_the_cause(node):
     error = " ".join(node.ctl("health", "--cert-file", f"{own}.pem", "--key-file", f"{own}.key").stderr.split())
     assert "a P-521 key is unsupported" in error
     shell(node, error.partition(" with: ")[2] + " -subj /CN=curve")
+
+
+class PinnedNode(Node):
+    """One listener has a self-signed certificate that is not a CA, and another a certificate that this one has signed."""
+
+    services = (*Node.services, "pinned", "issued")
+
+    def __init__(self, node_id, directory):
+        super().__init__(node_id, directory)
+        self.authority = security.Authority(self.directory.parent / "tls")
+        extensions = "-addext basicConstraints=critical,CA:FALSE -addext subjectAltName=IP:127.0.0.1"
+        listeners = []
+        for name, issuer in (("pinned", ""), ("issued", "-CA pinned.pem -CAkey pinned.key")):
+            own = f"-subj /CN={name} -keyout {name}.key -out {name}.pem"
+            shell(self, f"openssl req -x509 -newkey {P256} -nodes {own} {extensions} {issuer}")
+            stem = self.authority.directory / name
+            files = {"cert_file": f"{stem}.pem", "key_file": f"{stem}.key"}
+            listeners.append({"name": name, "bind": self.at(name), "tls": files})
+        self.settings = {"listeners": listeners}
+
+
+def test_a_pinned_certificate_authenticates_only_itself_to_a_link():
+    with Cluster(1, PinnedNode) as cluster:
+        source = cluster.node(1)
+
+        def create_link(listener):
+            trusted = source.authority.directory / "pinned.pem"
+            done = source.ctl("link", "create", "old", "--bootstrap", source.at(listener), "--source-ca-file", trusted)
+            return " ".join(done.stderr.split())
+
+        assert "an issuer of the certificate is not a CA" in create_link("issued")
+        assert "TLS handshake failed" not in create_link("pinned")

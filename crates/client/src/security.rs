@@ -15,10 +15,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 use ring::rand::{SecureRandom, SystemRandom};
-use rustls::ClientConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use rustls_platform_verifier::BuilderVerifierExt;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 
@@ -86,26 +84,7 @@ impl Tls {
         authorities: Option<Vec<CertificateDer<'static>>>,
         identity: Option<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>)>,
     ) -> Result<Self, String> {
-        #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
-        let builder = builder.map_err(|error| error.to_string())?;
-        let builder = match authorities {
-            Some(trusted) => {
-                let verifier = chronik_tls::broker_verifier(trusted);
-                let verifier = verifier.map_err(|error| format!("the CA certificate is invalid: {error}"))?;
-                builder.dangerous().with_custom_certificate_verifier(verifier)
-            }
-            None => builder
-                .with_platform_verifier()
-                .map_err(|error| format!("the system's CA certificates: {error}"))?,
-        };
-        let config = match identity {
-            Some((chain, key)) => {
-                builder.with_client_auth_cert(chain, key).map_err(|error| error.to_string())?
-            }
-            None => builder.with_no_client_auth(),
-        };
+        let config = chronik_tls::broker_config(authorities, identity)?;
         Ok(Self(Arc::new(config).into()))
     }
 

@@ -1,7 +1,7 @@
 //! TLS for the ports of a node. Certificates can be renewed while the node runs.
 //!
 //! - [`Tls`]: for the admin API and Kafka clients. [`NodeTls`]: between nodes.
-//! - [`broker_verifier`]: for connections to another cluster's brokers.
+//! - [`broker_config`]: for connections to another cluster's brokers. [`https_config`]: for HTTP clients.
 //! - `authority`: creates certificates for users without their own CA. Nodes never do that.
 //!
 //! Must never: fall back to a connection without TLS, or accept clients without a certificate where one is required.
@@ -11,6 +11,7 @@ pub mod authority;
 mod certificate;
 mod clients;
 mod formats;
+mod issuers;
 mod nodes;
 pub mod pem;
 mod rejection;
@@ -21,11 +22,11 @@ mod subject;
 pub mod testing;
 #[cfg(test)]
 mod tests;
+mod trust;
 mod validity;
 mod version1;
 
 use std::io;
-use std::path::Path;
 use std::sync::Arc;
 
 use crate::pem::PemError;
@@ -33,7 +34,7 @@ use chronik_config::TlsFiles;
 use rustls::crypto::CryptoProvider;
 use rustls::server::NoServerSessionStorage;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{CertificateError, InvalidMessage, RootCertStore, ServerConfig};
+use rustls::{CertificateError, InvalidMessage, ServerConfig};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
@@ -43,7 +44,7 @@ use clients::ClientVerifier;
 pub use nodes::{NodeStream, NodeTls, shown};
 pub use rejection::explain;
 use renewal::Renewed;
-pub use servers::broker_verifier;
+pub use servers::{broker_config, https_config};
 use validity::Validity;
 use version1::Version1;
 
@@ -199,13 +200,4 @@ fn acceptor(files: &TlsFiles, protocols: &[&str], identity: CertifiedKey) -> Res
     }
     config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
     Ok(TlsAcceptor::from(Arc::new(config)))
-}
-
-fn authorities(path: &Path) -> Result<RootCertStore, TlsError> {
-    let mut roots = RootCertStore::empty();
-    for certificate in pem::certificates(path)? {
-        let added = roots.add(certificate);
-        added.map_err(|error| TlsError::Ca { path: path.display().to_string(), cause: error.to_string() })?;
-    }
-    Ok(roots)
 }

@@ -14,11 +14,12 @@ use crate::pem;
 use chronik_config::NodeTlsConfig;
 use chronik_util::HostPort;
 use parking_lot::Mutex;
-use rustls::client::{Resumption, WebPkiServerVerifier};
+use rustls::client::Resumption;
+use rustls::client::danger::ServerCertVerifier;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::server::NoServerSessionStorage;
 use rustls::server::danger::ClientCertVerifier;
-use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
-use rustls::{ClientConfig, InvalidMessage, RootCertStore, ServerConfig};
+use rustls::{ClientConfig, InvalidMessage, ServerConfig};
 use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
@@ -26,10 +27,13 @@ use tokio_util::either::Either;
 use x509_cert::Certificate as Parsed;
 use x509_cert::der::Decode;
 
+use super::clients::ClientVerifier;
 use super::rejection::explain;
 use super::renewal::Renewed;
+use super::servers::ServerVerifier;
+use super::trust::{Rules, Trusted};
 use super::validity::Validity;
-use super::{Certificate, TlsError, authorities};
+use super::{Certificate, TlsError};
 use crate::default_provider;
 
 /// The application protocol between nodes (ALPN, RFC 9113).
@@ -152,15 +156,16 @@ fn read(config: &NodeTlsConfig, hosts: &[String]) -> Result<Sides, TlsError> {
     };
     let (chain, key) = pem::pair(cert_file, key_file)?;
     let validity = Validity::of(&chain).map_err(|cause| unusable(&cause))?;
-    let (roots, provider) = (Arc::new(authorities(ca_file)?), Arc::new(default_provider()));
-    let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider).build();
-    let clients = clients.map_err(|cause| unusable(&cause))?;
-    check(&chain, hosts, &roots, &*clients).map_err(|cause| TlsError::Refused {
+    let trusted = Arc::new(Trusted::read(ca_file, Rules::Strict)?);
+    let servers = ServerVerifier::trusting(trusted.clone());
+    let clients =
+        ClientVerifier::new(trusted, default_provider(), false).map_err(|cause| unusable(&cause))?;
+    check(&chain, hosts, &servers, &clients).map_err(|cause| TlsError::Refused {
         cert: cert_file.display().to_string(),
         ca: ca_file.display().to_string(),
         cause: explain(&cause),
     })?;
-    let (acceptor, connector) = sides(chain, key, roots, clients).map_err(|cause| unusable(&cause))?;
+    let (acceptor, connector) = sides(chain, key, servers, clients).map_err(|cause| unusable(&cause))?;
     Ok(Sides { acceptor, connector, validity })
 }
 
@@ -168,8 +173,8 @@ fn read(config: &NodeTlsConfig, hosts: &[String]) -> Result<Sides, TlsError> {
 fn check(
     chain: &[CertificateDer<'_>],
     hosts: &[String],
-    roots: &Arc<RootCertStore>,
-    clients: &dyn ClientCertVerifier,
+    servers: &ServerVerifier,
+    clients: &ClientVerifier,
 ) -> Result<(), rustls::Error> {
     let Some((own, between)) = chain.split_first() else { return Ok(()) };
     // The CA's clock may be ahead, so a certificate that is not valid yet is accepted here.
@@ -177,20 +182,10 @@ fn check(
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let now = UnixTime::since_unix_epoch(now.max(begins.unwrap_or(Duration::ZERO)));
     clients.verify_client_cert(own, between, now)?;
-    let provider = Arc::new(default_provider());
-    let servers = WebPkiServerVerifier::builder_with_provider(roots.clone(), provider).build();
-    let servers = servers.map_err(|error| rustls::Error::General(error.to_string()))?;
     for host in hosts {
         let name =
             ServerName::try_from(&**host).map_err(|error| rustls::Error::General(error.to_string()))?;
-        rustls::client::danger::ServerCertVerifier::verify_server_cert(
-            &*servers,
-            own,
-            between,
-            &name,
-            &[],
-            now,
-        )?;
+        servers.verify_server_cert(own, between, &name, &[], now)?;
     }
     Ok(())
 }
@@ -199,19 +194,20 @@ fn check(
 fn sides(
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
-    roots: Arc<RootCertStore>,
-    clients: Arc<dyn ClientCertVerifier>,
+    servers: ServerVerifier,
+    clients: ClientVerifier,
 ) -> Result<(TlsAcceptor, TlsConnector), rustls::Error> {
     let provider = Arc::new(default_provider());
     let mut server = ServerConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()?
-        .with_client_cert_verifier(clients)
+        .with_client_cert_verifier(Arc::new(clients))
         .with_single_cert(chain.clone(), key.clone_key())?;
     server.session_storage = Arc::new(NoServerSessionStorage {});
     server.send_tls13_tickets = 0;
     let mut client = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(servers))
         .with_client_auth_cert(chain, key)?;
     client.resumption = Resumption::disabled();
     server.alpn_protocols = vec![HTTP2.to_vec()];

@@ -40,6 +40,10 @@ fn of_certificate(error: &CertificateError) -> Option<&'static str> {
                 "the certificate is marked as a CA, as by openssl req -x509; have a trusted CA issue one, or add it \
                  to the file of trusted certificates, such as client_ca_file"
             }
+            webpki::Error::EndEntityUsedAsCa => {
+                "an issuer of the certificate is not a CA; issue that one again with basicConstraints=CA:TRUE and \
+                 keyUsage=keyCertSign, or have a trusted CA sign the certificate"
+            }
             webpki::Error::UnsupportedCertVersion => {
                 "the chain has an issuer of X.509 version 1; issue that certificate again with basicConstraints=CA:TRUE"
             }

@@ -1,5 +1,6 @@
-//! Verifies the certificates of Kafka brokers against a file of trusted ones. Like Kafka's clients, and unlike rustls
-//! alone, it accepts version 1 certificates, certificates that are themselves trusted, and a host name in the common name.
+//! Verifies the certificates of servers, and configures the clients that connect to them.
+//!
+//! Under Kafka's rules, which apply to brokers, the common name of a certificate can be its host name.
 //!
 //! Must never: skip the check of the host name, or use the common name of a certificate that has DNS names or whose
 //! chain constrains names.
@@ -7,11 +8,11 @@
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::client::verify_server_name;
 use rustls::crypto::{self, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 use webpki::KeyUsage;
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
@@ -19,54 +20,111 @@ use x509_cert::der::asn1::ObjectIdentifier;
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::ext::pkix::{NameConstraints, SubjectAltName};
 
-use crate::validity::check_dates;
-use crate::version1::{Version1, parsable};
+use crate::default_provider;
+use crate::issuers::may_issue;
+use crate::pem::Pair;
+use crate::trust::{Rules, Trusted};
+use crate::version1::parsable;
 
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 
+/// Configures a client of Kafka brokers. It trusts these certificates, or else the system's CAs, and presents the
+/// client certificate if there is one.
+///
+/// # Errors
+/// A certificate or the key is invalid, or the system has no CAs.
+pub fn broker_config(
+    trusted: Option<Vec<CertificateDer<'static>>>,
+    identity: Option<Pair>,
+) -> Result<ClientConfig, String> {
+    client_config(trusted, identity, Rules::Kafka)
+}
+
+/// Like [`broker_config`], for an HTTP client. The server needs a certificate of version 3 with alternative names.
+///
+/// # Errors
+/// As for [`broker_config`].
+pub fn https_config(
+    trusted: Option<Vec<CertificateDer<'static>>>,
+    identity: Option<Pair>,
+) -> Result<ClientConfig, String> {
+    let mut config = client_config(trusted, identity, Rules::Strict)?;
+    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    Ok(config)
+}
+
+fn client_config(
+    trusted: Option<Vec<CertificateDer<'static>>>,
+    identity: Option<Pair>,
+    rules: Rules,
+) -> Result<ClientConfig, String> {
+    let provider = Arc::new(default_provider());
+    let verifier = if let Some(certificates) = trusted {
+        let trusted = Trusted::new(certificates, rules)
+            .map_err(|error| format!("the CA certificate is invalid: {error}"))?;
+        ServerVerifier::trusting(Arc::new(trusted))
+    } else {
+        let system = rustls_platform_verifier::Verifier::new(provider.clone())
+            .map_err(|error| format!("the system's CA certificates: {error}"))?;
+        ServerVerifier::new(Anchors::System(Arc::new(system)))
+    };
+    let builder = ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .map_err(|error| error.to_string())?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier));
+    let Some((chain, key)) = identity else { return Ok(builder.with_no_client_auth()) };
+    builder.with_client_auth_cert(chain, key).map_err(|error| error.to_string())
+}
+
 #[derive(Debug)]
-struct BrokerVerifier {
-    trusted: Vec<CertificateDer<'static>>,
-    roots: RootCertStore,
+enum Anchors {
+    File(Arc<Trusted>),
+    System(Arc<dyn ServerCertVerifier>),
+}
+
+#[derive(Debug)]
+pub(crate) struct ServerVerifier {
+    anchors: Anchors,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
-/// Returns a verifier of brokers that trusts these certificates.
-///
-/// # Errors
-/// One of them is invalid.
-pub fn broker_verifier(trusted: Vec<CertificateDer<'static>>) -> Result<Arc<dyn ServerCertVerifier>, Error> {
-    let mut roots = RootCertStore::empty();
-    trusted.iter().try_for_each(|certificate| roots.add(certificate.clone()))?;
-    let algorithms = crate::default_provider().signature_verification_algorithms;
-    Ok(Arc::new(BrokerVerifier { trusted, roots, algorithms }))
+impl ServerVerifier {
+    pub fn trusting(trusted: Arc<Trusted>) -> Self {
+        Self::new(Anchors::File(trusted))
+    }
+
+    fn new(anchors: Anchors) -> Self {
+        Self { anchors, algorithms: default_provider().signature_verification_algorithms }
+    }
 }
 
-impl ServerCertVerifier for BrokerVerifier {
+impl ServerCertVerifier for ServerVerifier {
     fn verify_server_cert(
         &self,
         own: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         host: &ServerName<'_>,
-        _ocsp_response: &[u8],
+        ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
+        let trusted = match &self.anchors {
+            Anchors::File(trusted) => trusted,
+            Anchors::System(system) => {
+                let issuers: Vec<_> = intermediates.iter().filter(|it| may_issue(it)).cloned().collect();
+                return system.verify_server_cert(own, &issuers, host, ocsp_response, now);
+            }
+        };
+        trusted.verify(own, intermediates, KeyUsage::server_auth(), self.algorithms.all, now)?;
         let copy = parsable(own);
-        let (parsed, algorithms) = (ParsedCertificate::try_from(&copy)?, self.algorithms.all);
-        if self.trusted.contains(own) {
-            check_dates(own, now)?;
-        } else if let Some(old) = Version1::parse(own) {
-            old.verify(KeyUsage::server_auth(), intermediates, &self.roots, algorithms, now)?;
-        } else {
-            verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, intermediates, now, algorithms)?;
-        }
+        let parsed = ParsedCertificate::try_from(&copy)?;
         // Name constraints are checked only against the alternative names.
         let is_unconstrained = || {
-            self.roots.roots.iter().all(|root| root.name_constraints.is_none())
+            trusted.roots.roots.iter().all(|root| root.name_constraints.is_none())
                 && intermediates.iter().all(allows_all_names)
         };
         match verify_server_name(&parsed, host) {
-            Err(_) if has_common_name(&copy, host) && is_unconstrained() => {
+            Err(_) if trusted.rules == Rules::Kafka && has_common_name(&copy, host) && is_unconstrained() => {
                 Ok(ServerCertVerified::assertion())
             }
             result => result.map(|()| ServerCertVerified::assertion()),
@@ -128,8 +186,9 @@ fn has_common_name(certificate: &CertificateDer<'_>, host: &ServerName<'_>) -> b
 mod tests {
     use rcgen::{
         BasicConstraints, CertificateParams, CertifiedIssuer, DnType, GeneralSubtree, IsCa, KeyPair,
-        date_time_ymd,
+        KeyUsagePurpose, date_time_ymd,
     };
+    use rustls::client::WebPkiServerVerifier;
 
     use super::*;
 
@@ -145,8 +204,19 @@ mod tests {
         CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap()
     }
 
+    fn trusting(certificate: &CertificateDer<'static>, rules: Rules) -> ServerVerifier {
+        ServerVerifier::trusting(Arc::new(Trusted::new(vec![certificate.clone()], rules).unwrap()))
+    }
+
+    /// Verifies a chain for the host `kafka.test`.
+    fn verify(verifier: &ServerVerifier, chain: &[CertificateDer<'_>]) -> Result<(), String> {
+        let host = ServerName::try_from("kafka.test").unwrap();
+        let verified = verifier.verify_server_cert(&chain[0], &chain[1..], &host, &[], UnixTime::now());
+        verified.map(drop).map_err(|error| crate::explain(&error))
+    }
+
     fn accepts(trusted: &CertificateDer<'static>, own: &CertificateDer<'_>, host: &str) -> bool {
-        let (verifier, host) = (broker_verifier(vec![trusted.clone()]).unwrap(), host.try_into().unwrap());
+        let (verifier, host) = (trusting(trusted, Rules::Kafka), host.try_into().unwrap());
         verifier.verify_server_cert(own, &[], &host, &[], UnixTime::now()).is_ok()
     }
 
@@ -169,6 +239,49 @@ mod tests {
             let own =
                 params(name, alternatives, false).signed_by(&KeyPair::generate().unwrap(), issuer).unwrap();
             assert_eq!(accepts(issuer.der(), own.der(), host), expected, "{name} for {host}");
+        }
+    }
+
+    #[test]
+    fn only_a_ca_issues_certificates_whether_it_is_trusted_or_an_intermediate() {
+        use KeyUsagePurpose::{DigitalSignature, KeyCertSign};
+        let (root, ca) = (self_signed(params("root", &[], true)), IsCa::Ca(BasicConstraints::Constrained(0)));
+        let roots = Trusted::new(vec![root.der().clone()], Rules::Strict).unwrap().roots;
+        let system = WebPkiServerVerifier::builder_with_provider(roots, Arc::new(default_provider()));
+        let system: Arc<WebPkiServerVerifier> = system.build().unwrap();
+        let system = ServerVerifier::new(Anchors::System(system));
+        for (is_ca, key_usages, as_anchor, as_intermediate) in [
+            (ca, vec![], true, true),
+            (ca, vec![DigitalSignature, KeyCertSign], true, true),
+            (ca, vec![DigitalSignature], false, false),
+            (IsCa::ExplicitNoCa, vec![], false, false),
+            (IsCa::ExplicitNoCa, vec![KeyCertSign], false, false),
+            (IsCa::NoCa, vec![], false, false),
+            (IsCa::NoCa, vec![KeyCertSign], true, false),
+        ] {
+            let case = format!("{is_ca:?} {key_usages:?}");
+            let mut issuer = params("issuer", &["other.test"], false);
+            (issuer.is_ca, issuer.key_usages) = (is_ca, key_usages);
+            let issuer = CertifiedIssuer::signed_by(issuer, KeyPair::generate().unwrap(), &root).unwrap();
+            let own = params("own", &["kafka.test"], false).signed_by(&KeyPair::generate().unwrap(), &issuer);
+            let chain = [own.unwrap().der().clone(), issuer.der().clone()];
+            assert_eq!(verify(&system, &chain).is_ok(), as_intermediate, "{case}");
+            for rules in [Rules::Strict, Rules::Kafka] {
+                for (trusted, sent, expected) in [(&issuer, 1, as_anchor), (&root, 2, as_intermediate)] {
+                    let error = verify(&trusting(trusted.der(), rules), &chain[..sent]).err();
+                    assert_eq!(error.is_none(), expected, "{case}: {error:?}");
+                    assert!(error.is_none_or(|error| error.contains("is not a CA")), "{case}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn the_strict_rules_accept_a_pinned_certificate_but_no_common_name() {
+        for (alternatives, expected) in [(&["kafka.test"][..], true), (&[][..], false)] {
+            let chain = [self_signed(params("kafka.test", alternatives, false)).der().clone()];
+            assert_eq!(verify(&trusting(&chain[0], Rules::Kafka), &chain), Ok(()));
+            assert_eq!(verify(&trusting(&chain[0], Rules::Strict), &chain).is_ok(), expected);
         }
     }
 

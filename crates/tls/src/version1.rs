@@ -6,13 +6,9 @@
 //!
 //! Must never: change anything but the version, or convert an intermediate, which could not be marked as a CA.
 
-use std::sync::Arc;
-
 use rustls::pki_types::{
-    AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm, UnixTime,
+    AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm,
 };
-use rustls::{CertificateError, OtherError, RootCertStore};
-use webpki::{EndEntityCert, KeyUsage};
 use x509_cert::der::asn1::AnyRef;
 use x509_cert::der::{Decode, Encode, Tag, Tagged};
 
@@ -45,29 +41,17 @@ impl Version1 {
         Some(Self { signed, converted, copy })
     }
 
-    /// Validates the chain.
-    pub fn verify(
+    /// Calls `validate` with the copy, and with algorithms that verify its signature over the original bytes.
+    pub fn verify<T>(
         &self,
-        usage: KeyUsage,
-        intermediates: &[CertificateDer<'_>],
-        roots: &RootCertStore,
         algorithms: &[&dyn SignatureVerificationAlgorithm],
-        now: UnixTime,
-    ) -> Result<(), CertificateError> {
+        validate: impl FnOnce(&CertificateDer<'_>, &[&dyn SignatureVerificationAlgorithm]) -> T,
+    ) -> T {
         let adapters: Vec<_> =
             algorithms.iter().map(|&algorithm| OverOriginal { algorithm, of: self }).collect();
         let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
             adapters.iter().map(|it| it as _).collect();
-        let verified = EndEntityCert::try_from(&self.copy).and_then(|own| {
-            own.verify_for_usage(&algorithms, &roots.roots, intermediates, now, usage, None, None).map(drop)
-        });
-        verified.map_err(|error| match error {
-            webpki::Error::UnknownIssuer => CertificateError::UnknownIssuer,
-            webpki::Error::InvalidSignatureForPublicKey => CertificateError::BadSignature,
-            webpki::Error::CertExpired { .. } => CertificateError::Expired,
-            webpki::Error::CertNotValidYet { .. } => CertificateError::NotValidYet,
-            other => CertificateError::Other(OtherError(Arc::new(other))),
-        })
+        validate(&self.copy, &algorithms)
     }
 }
 

@@ -8,7 +8,10 @@ use std::time::Duration;
 
 use percent_encoding::utf8_percent_encode;
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
-use reqwest::{Certificate, Client, StatusCode, redirect};
+use reqwest::{Client, StatusCode, redirect};
+use rustls::ClientConfig;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
@@ -74,7 +77,8 @@ impl OAuthClient {
             let causes = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
             format!("the request to the token endpoint failed: {}", causes.last().unwrap_or(&error))
         };
-        let mut response = self.build().map_err(failed)?.send().await.map_err(failed)?;
+        let request = self.build(self.tls()?).map_err(failed)?;
+        let mut response = request.send().await.map_err(failed)?;
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(failed)? {
             body.extend_from_slice(&chunk);
@@ -85,14 +89,19 @@ impl OAuthClient {
         grant(response.status(), &body)
     }
 
-    fn build(&self) -> reqwest::Result<reqwest::RequestBuilder> {
-        // reqwest is built without a crypto provider. One that the process has installed already stays.
-        #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let mut client = Client::builder().timeout(TIMEOUT).redirect(redirect::Policy::none());
-        if let Some(pem) = &self.ca {
-            client = client.tls_certs_only(Certificate::from_pem_bundle(pem.as_bytes())?);
-        }
+    fn tls(&self) -> Result<ClientConfig, String> {
+        let trusted: Option<Result<Vec<_>, _>> =
+            self.ca.as_ref().map(|pem| CertificateDer::pem_slice_iter(pem.as_bytes()).collect());
+        let trusted = trusted.transpose().map_err(|_| "token_ca is not in PEM format".to_owned())?;
+        chronik_tls::https_config(trusted, None)
+            .map_err(|cause| format!("cannot set up TLS for the token endpoint: {cause}; check token_ca"))
+    }
+
+    fn build(&self, tls: ClientConfig) -> reqwest::Result<reqwest::RequestBuilder> {
+        let mut client = Client::builder()
+            .timeout(TIMEOUT)
+            .redirect(redirect::Policy::none())
+            .tls_backend_preconfigured(tls);
         if is_loopback(&self.endpoint) {
             client = client.no_proxy();
         }

@@ -1,5 +1,5 @@
-//! Verifies the certificates of clients. Like Kafka, and unlike rustls alone, it accepts version 1
-//! certificates, and certificates that are themselves in the file of trusted ones.
+//! Verifies the certificates of clients. Ports for Kafka and admin clients follow Kafka's rules, and ports
+//! for other nodes the strict ones.
 //!
 //! Must never: accept an expired certificate, or a client that has not proved that it has the private key.
 
@@ -11,21 +11,21 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rustls::client::danger::HandshakeSignatureValid;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, SignatureVerificationAlgorithm, UnixTime};
-use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
+use rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
+use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 use webpki::KeyUsage;
 
-use crate::validity::check_dates;
-use crate::version1::{Version1, parsable};
-use crate::{TlsError, authorities, pem};
+use crate::TlsError;
+use crate::trust::{Rules, Trusted};
+use crate::version1::parsable;
 
 #[derive(Debug)]
 pub(crate) struct ClientVerifier {
     standard: Arc<dyn ClientCertVerifier>,
-    trusted: Vec<CertificateDer<'static>>,
-    roots: Arc<RootCertStore>,
+    trusted: Arc<Trusted>,
     algorithms: &'static [&'static dyn SignatureVerificationAlgorithm],
 }
 
@@ -33,14 +33,19 @@ impl ClientVerifier {
     /// Trusts the certificates of a file. If certificates are optional, clients without one are accepted, but
     /// not clients with an untrusted one.
     pub fn open(path: &Path, is_optional: bool) -> Result<Self, TlsError> {
-        let (roots, provider) = (Arc::new(authorities(path)?), Arc::new(algorithms::provider()));
+        Self::new(Arc::new(Trusted::read(path, Rules::Kafka)?), algorithms::provider(), is_optional)
+            .map_err(|error| TlsError::Ca { path: path.display().to_string(), cause: error.to_string() })
+    }
+
+    pub fn new(
+        trusted: Arc<Trusted>,
+        provider: CryptoProvider,
+        is_optional: bool,
+    ) -> Result<Self, VerifierBuilderError> {
         let algorithms = provider.signature_verification_algorithms.all;
-        let builder = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider);
+        let builder = WebPkiClientVerifier::builder_with_provider(trusted.roots.clone(), Arc::new(provider));
         let builder = if is_optional { builder.allow_unauthenticated() } else { builder };
-        let standard = builder
-            .build()
-            .map_err(|error| TlsError::Ca { path: path.display().to_string(), cause: error.to_string() })?;
-        Ok(Self { standard, trusted: pem::certificates(path)?, roots, algorithms })
+        Ok(Self { standard: builder.build()?, trusted, algorithms })
     }
 }
 
@@ -51,13 +56,7 @@ impl ClientCertVerifier for ClientVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        if self.trusted.contains(own) {
-            check_dates(own, now)?;
-        } else if let Some(old) = Version1::parse(own) {
-            old.verify(KeyUsage::client_auth(), intermediates, &self.roots, self.algorithms, now)?;
-        } else {
-            self.standard.verify_client_cert(own, intermediates, now)?;
-        }
+        self.trusted.verify(own, intermediates, KeyUsage::client_auth(), self.algorithms, now)?;
         Ok(ClientCertVerified::assertion())
     }
 

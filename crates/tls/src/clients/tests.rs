@@ -54,11 +54,12 @@ async fn check(trusted: &Issuer, chain: &[&CertificateDer<'static>], key: &KeyPa
         Arc::new(Tls::open("a test", TlsFiles { client_ca_file, ..folder.node(&server_ca) }, &[]).unwrap());
     let key = provider.key_provider.load_private_key(PrivateKeyDer::Pkcs8(key.serialize_der().into()));
     let identity = CertifiedKey::new(chain.iter().copied().cloned().collect(), key.unwrap());
+    let roots = Trusted::read(&folder.write("ca.pem", &server_ca.pem()), Rules::Strict).unwrap().roots;
     for version in rustls::ALL_VERSIONS {
         let config = ClientConfig::builder_with_provider(provider.clone())
             .with_protocol_versions(&[version])
             .unwrap()
-            .with_root_certificates(authorities(&folder.write("ca.pem", &server_ca.pem())).unwrap())
+            .with_root_certificates(roots.clone())
             .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity.clone())));
         let (near, far) = tokio::io::duplex(1 << 16);
         let client =
@@ -84,7 +85,7 @@ async fn a_version_1_certificate_needs_a_trusted_issuer_and_its_own_key() {
 #[tokio::test]
 async fn only_a_ca_of_version_3_is_an_intermediate() {
     let (ca, key) = (self_signed("ca"), new_key());
-    for (is_ca, expected) in [(CA, "CN=alice"), (IsCa::NoCa, "EndEntityUsedAsCa")] {
+    for (is_ca, expected) in [(CA, "CN=alice"), (IsCa::NoCa, "is not a CA")] {
         let team = Issuer::signed_by(params("team", is_ca), new_key(), &ca).unwrap();
         let alice = version_1(&params("alice", IsCa::NoCa), &key, &team);
         check(&ca, &[&alice, team.der()], &key, expected).await;
@@ -113,6 +114,24 @@ async fn a_self_signed_certificate_is_accepted_if_it_is_itself_trusted() {
     check(&alice, &[alice.der()], alice.key(), "CN=alice").await;
     check(&alice, &[alice.der()], namesake.key(), "signature").await;
     check(&alice, &[namesake.der(), alice.der()], namesake.key(), "marked as a CA").await;
+}
+
+#[tokio::test]
+async fn a_trusted_client_cannot_issue_a_certificate_for_another_principal() {
+    let alice = Issuer::self_signed(params("alice", IsCa::ExplicitNoCa), new_key()).unwrap();
+    check(&alice, &[alice.der()], alice.key(), "CN=alice").await;
+    let (admin, key) = (params("admin", IsCa::NoCa), new_key());
+    check(&alice, &[admin.signed_by(&key, &alice).unwrap().der()], &key, "is not a CA").await;
+    check(&alice, &[&version_1(&admin, &key, &alice)], &key, "is not a CA").await;
+}
+
+#[test]
+fn a_trusted_certificate_of_version_1_may_issue_others() {
+    let ca = self_signed("ca");
+    let trusted = Trusted::new(vec![version_1(&params("ca", CA), ca.key(), &ca)], Rules::Kafka).unwrap();
+    let verifier = ClientVerifier::new(Arc::new(trusted), default_provider(), false).unwrap();
+    let alice = params("alice", IsCa::NoCa).signed_by(&new_key(), &ca).unwrap();
+    assert!(verifier.verify_client_cert(alice.der(), &[], UnixTime::now()).is_ok());
 }
 
 #[tokio::test]

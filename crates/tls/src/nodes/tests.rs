@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use rcgen::{CertificateParams, CertifiedIssuer, KeyPair};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
@@ -195,4 +196,22 @@ fn a_certificate_that_the_others_would_refuse_is_reported_at_the_start() {
     let ca_file = folder.write("other.pem", &Authority::default().pem());
     let refused = error_of(&NodeTlsConfig { ca_file, ..config }, "node1");
     assert!(refused.contains("the certificate is signed by an untrusted CA"), "{refused}");
+}
+
+#[tokio::test]
+async fn nodes_may_share_a_self_signed_certificate_which_cannot_issue_others() {
+    let (folder, other_key) = (Folder::default(), KeyPair::generate().unwrap());
+    let params = CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
+    let shared = CertifiedIssuer::self_signed(params.clone(), KeyPair::generate().unwrap()).unwrap();
+    let config = |cert: &str, key: &KeyPair| NodeTlsConfig {
+        cert_file: folder.write("node.pem", cert),
+        key_file: folder.write("node.key", &key.serialize_pem()),
+        ca_file: folder.write("ca.pem", &shared.pem()),
+        required: true,
+    };
+    let tls = node(&config(&shared.pem(), shared.key()));
+    assert!(meet(&tls, &tls).await.iter().all(Result::is_ok));
+    let issued = config(&params.signed_by(&other_key, &shared).unwrap().pem(), &other_key);
+    let error = NodeTls::open(&issued, Vec::new()).err().unwrap().to_string();
+    assert!(error.contains("an issuer of the certificate is not a CA"), "{error}");
 }

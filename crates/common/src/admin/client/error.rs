@@ -57,7 +57,7 @@ pub enum AdminError {
 }
 
 /// Parts of the messages of rustls and hyper, each with what it means and what to do. The first match applies.
-const TLS_FAILURES: [(&[&str], &str, &str); 7] = [
+const TLS_FAILURES: [(&[&str], &str, &str); 8] = [
     (
         // A bad signature comes from a CA that has the same name as a trusted one.
         &["certificate: UnknownIssuer", "certificate: BadSignature"],
@@ -73,6 +73,11 @@ const TLS_FAILURES: [(&[&str], &str, &str); 7] = [
         &["UnsupportedCertVersion", "CaUsedAsEndEntity"],
         "the node's certificate has X.509 version 1 or is marked as a CA",
         "give the admin API a server certificate with a subjectAltName, such as one from \"cert create\"",
+    ),
+    (
+        &["EndEntityUsedAsCa"],
+        "an issuer of the node's certificate is not a CA",
+        "have a CA with basicConstraints=CA:TRUE and keyUsage=keyCertSign sign it, as \"cert create\" does",
     ),
     (
         &["invalid peer certificate"],

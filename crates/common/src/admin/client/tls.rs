@@ -1,8 +1,9 @@
 //! The certificates that a client of the admin API trusts, and the one that it presents.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use reqwest::{Certificate, ClientBuilder, Identity};
+use reqwest::ClientBuilder;
+use rustls::ClientConfig;
 
 use crate::pem;
 
@@ -18,22 +19,19 @@ pub struct ClientTls {
 }
 
 /// The contents of the files, checked.
-pub(super) struct Trust {
-    roots: Option<Vec<Certificate>>,
-    identity: Option<Identity>,
-}
+pub(super) struct Trust(ClientConfig);
 
 impl ClientTls {
     /// Reads the files. The system's CAs are looked for only if there is an https address: a machine that has
     /// none can still speak plain HTTP.
     pub(super) fn read(&self, https: bool) -> Result<Trust, String> {
         let roots = match &self.ca_file {
-            Some(path) => Some(roots(path)?),
+            Some(path) => Some(pem::certificates(path).map_err(|error| error.to_string())?),
             None if https => None,
             None => Some(Vec::new()),
         };
         let identity = match (&self.cert_file, &self.key_file) {
-            (Some(cert), Some(key)) => Some(identity(cert, key)?),
+            (Some(cert), Some(key)) => Some(pem::pair(cert, key).map_err(|error| error.to_string())?),
             (None, None) => None,
             (Some(cert), None) => {
                 return Err(format!("{} has no private key; specify one with --key-file", cert.display()));
@@ -42,32 +40,14 @@ impl ClientTls {
                 return Err(format!("{} has no certificate; specify one with --cert-file", key.display()));
             }
         };
-        Ok(Trust { roots, identity })
+        chronik_tls::https_config(roots, identity)
+            .map(Trust)
+            .map_err(|cause| format!("{cause}; check --ca-file"))
     }
 }
 
 impl Trust {
-    pub(super) fn apply(&self, mut builder: ClientBuilder) -> ClientBuilder {
-        if let Some(roots) = &self.roots {
-            builder = builder.tls_certs_only(roots.clone());
-        }
-        match &self.identity {
-            Some(identity) => builder.identity(identity.clone()),
-            None => builder,
-        }
+    pub(super) fn apply(&self, builder: ClientBuilder) -> ClientBuilder {
+        builder.tls_backend_preconfigured(self.0.clone())
     }
-}
-
-fn roots(path: &Path) -> Result<Vec<Certificate>, String> {
-    let found = pem::certificates(path).map_err(|error| error.to_string())?;
-    let unusable =
-        |error: reqwest::Error| format!("{}: {}", path.display(), super::exchange::innermost(&error));
-    found.iter().map(|der| Certificate::from_der(der).map_err(unusable)).collect()
-}
-
-fn identity(cert: &Path, key: &Path) -> Result<Identity, String> {
-    pem::pair(cert, key).map_err(|error| error.to_string())?;
-    let read = |path: &Path| pem::read(path).map_err(|error| error.to_string());
-    let text = [read(cert)?, read(key)?].join(&b'\n');
-    Identity::from_pem(&text).map_err(|error| format!("{}: {error}", cert.display()))
 }
