@@ -18,11 +18,13 @@ static CREDENTIAL: LazyLock<ScramCredential> = LazyLock::new(|| {
         .expect("a sound credential")
 });
 
-/// The first byte says who sends the rest: a client that may do everything or little, pushes metrics, or logs in.
+/// The first byte says who sends the rest: a proxy, or a client that may do everything or little, pushes metrics,
+/// or logs in.
 pub fn kafka(input: &[u8]) {
     let mut input = Input::new(input);
     match input.byte() % 8 {
-        0..=3 => drop(run(send(input.rest(), None))),
+        0..=2 => drop(run(send(input.rest(), None))),
+        3 => drop(chronik_kafka::proxy_protocol::parse(input.rest())),
         4 => drop(chronik_kafka::telemetry::decode((input.byte() % 2) as i8, input.rest())),
         5 => drop(run(send(input.rest(), Some("READ TOPIC topic, DESCRIBE GROUP group")))),
         6 => by_password(&mut input),

@@ -27,8 +27,7 @@ impl ClientRacks {
             let Some((range, rack)) = parts.filter(|(_, rack)| !rack.is_empty()) else {
                 return Err(format!("{:?} names no rack", item.trim()));
             };
-            let parsed = range.parse().or_else(|_| range.parse::<IpAddr>().map(IpNet::from));
-            let range = parsed.map_err(|_| format!("{range:?} is not an IP address or range"))?.trunc();
+            let range = parse_range(range)?;
             if ranges.iter().any(|(other, _)| *other == range) {
                 return Err(format!("{range} is listed twice"));
             }
@@ -37,6 +36,12 @@ impl ClientRacks {
         ranges.sort_by_key(|(range, _)| Reverse(range.prefix_len()));
         Ok(Self(ranges))
     }
+}
+
+/// Reads an address range, or a single address.
+pub(super) fn parse_range(text: &str) -> Result<IpNet, String> {
+    let parsed = text.parse::<IpNet>().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
+    Ok(parsed.map_err(|_| format!("{text:?} is not an IP address or range"))?.trunc())
 }
 
 impl FromValue for ClientRacks {

@@ -4,7 +4,7 @@
 //! the listener to which they have connected. So clients inside and outside a container network, or with and without
 //! TLS, each stay on their own listener.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use chronik_sasl::Mechanism;
@@ -16,7 +16,7 @@ use super::layer::{Layer, Located, Origin, Setting};
 use super::section::{Section, parse};
 use super::shown::at;
 use super::tls::{TlsFiles, TlsSettings};
-use crate::PrincipalMapping;
+use crate::{PrincipalMapping, TrustedProxies};
 use chronik_util::{DEFAULT_LISTENER, HostPort};
 
 /// The longest name of a listener, in bytes.
@@ -74,6 +74,7 @@ pub(super) struct ListenerSettings {
     tls: TlsSettings,
     certificates: CertificateSettings,
     sasl: Vec<Mechanism>,
+    proxies: TrustedProxies,
 }
 
 /// What the `tls` of a listener can say about client certificates, beside the files that every port with TLS has.
@@ -144,8 +145,9 @@ impl ListenerSettings {
                 sasl.push(known);
             }
         }
+        let proxies = TrustedProxies::from_section(&mut section)?;
         section.finish()?;
-        Ok(Self { name, bind, advertise, tls, certificates, sasl })
+        Ok(Self { name, bind, advertise, tls, certificates, sasl, proxies })
     }
 
     pub(super) fn is_default(&self) -> bool {
@@ -165,7 +167,7 @@ pub(super) fn listeners(
 ) -> Result<(Protection, Vec<KafkaListener>), ConfigError> {
     let (mut names, mut default, mut further) = (BTreeSet::new(), Protection::default(), Vec::new());
     for settings in &layer.listeners {
-        let ListenerSettings { name, bind, advertise: configured, tls, certificates, sasl } =
+        let ListenerSettings { name, bind, advertise: configured, tls, certificates, sasl, .. } =
             settings.clone();
         if !names.insert(name.value.clone()) {
             let problem = format!("two listeners are named {}", name.value);
@@ -216,7 +218,27 @@ pub(super) fn listeners(
     Ok((default, further))
 }
 
+/// Returns the proxies of the listeners that have any, by the listener's name.
+pub(super) fn proxies(layer: &Layer) -> BTreeMap<String, TrustedProxies> {
+    let proxied = layer.listeners.iter().filter(|listener| !listener.proxies.is_empty());
+    proxied.map(|listener| (listener.name.value.clone(), listener.proxies.clone())).collect()
+}
+
 impl NodeConfig {
+    /// Returns the proxies from which the listener of this name accepts the PROXY protocol.
+    pub fn trusted_proxies(&self, listener: &str) -> TrustedProxies {
+        self.origins.proxies.get(listener).cloned().unwrap_or_default()
+    }
+
+    /// Describes each listener for operators.
+    pub(super) fn describe_listeners(&self) -> Vec<String> {
+        let describe = |listener: &KafkaListener| match self.origins.proxies.get(&listener.name) {
+            Some(proxies) => format!("{listener}, PROXY protocol from {proxies}"),
+            None => listener.to_string(),
+        };
+        self.kafka_listeners().iter().map(describe).collect()
+    }
+
     /// Returns all listeners for Kafka clients, the default one first.
     pub fn kafka_listeners(&self) -> Vec<KafkaListener> {
         let default = KafkaListener {

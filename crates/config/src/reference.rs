@@ -111,7 +111,7 @@ const SETTINGS: [Setting; 44] = [
     by("`./data`; under systemd, the service's `StateDirectory`", setting("data_dir", Takes::Text, Some("CHRONIK_DATA_DIR"), "\"/var/lib/chronik\"", "Directory for all of the node's data.")),
     setting("health.disk_full_percent", Takes::Number(0, 100), None, "3", "The cluster is critical when a node has less free disk space than this, in percent."),
     setting("health.disk_low_percent", Takes::Number(0, 100), None, "10", "The cluster is degraded when a node has less free disk space than this, in percent; 0 disables the check."),
-    by("one: `default`, at `bind.kafka`", setting("listeners", Takes::List, None, "", "Additional Kafka listeners and their security: `[[listeners]]` tables with `name`, `bind`, `advertise`, `tls` (which may request client certificates), `sasl`. See security.md.")),
+    by("one: `default`, at `bind.kafka`", setting("listeners", Takes::List, None, "", "Additional Kafka listeners and their security: `[[listeners]]` tables with `name`, `bind`, `advertise`, `tls` (which may request client certificates), `sasl`, `proxy_protocol_from`. See security.md and load-balancers.md.")),
     setting("log_format", Takes::Format, Some("CHRONIK_LOG_FORMAT"), "\"json\"", "`text` (human-readable) or `json` (one object per line)."),
     by("a majority of `replication_factor`", setting("min_insync_replicas", Takes::Number(1, 255), Some("CHRONIK_MIN_INSYNC_REPLICAS"), "1", "Writes with acks=all are rejected when fewer replicas are in sync, for topics without an override.")),
     by("1 alone", setting("node_id", Takes::Number(1, 255), Some("CHRONIK_NODE_ID"), "1", "The id of this node, or `\"{ordinal+1}\"` to take it from the host name.")),

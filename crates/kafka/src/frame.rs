@@ -16,7 +16,10 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-use super::budget::{Account, Reservation, SMALL};
+use super::{
+    budget::{Account, Reservation, SMALL},
+    proxy_protocol,
+};
 
 /// Capacity of a connection's buffer: a small frame with its length, or several smaller ones.
 const CHUNK: usize = 4 + SMALL;
@@ -36,6 +39,8 @@ pub(crate) enum FrameError {
     Length { length: i32, max: usize },
     #[error("the client uses TLS (security.protocol=SSL or SASL_SSL), but this listener does not")]
     Tls,
+    #[error("a PROXY header from an address that is not in the listener's proxy_protocol_from")]
+    UnexpectedProxy,
     #[error("closed in the middle of a frame")]
     Cut,
     #[error("a frame of {length} bytes did not arrive in time")]
@@ -88,8 +93,15 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
                 return if self.buffer.is_empty() { Ok(None) } else { Err(FrameError::Cut) };
             }
         };
-        let rejected =
-            || if is_tls(length) { FrameError::Tls } else { FrameError::Length { length, max: self.max } };
+        let rejected = || {
+            if is_tls(length) {
+                FrameError::Tls
+            } else if proxy_protocol::begins_header(length.to_be_bytes()) {
+                FrameError::UnexpectedProxy
+            } else {
+                FrameError::Length { length, max: self.max }
+            }
+        };
         let size = usize::try_from(length).ok().filter(|size| *size <= self.max).ok_or_else(rejected)?;
         let mut pace = Pace::new(size, self.max_pause);
         let start = CHUNK.min(4 + size);

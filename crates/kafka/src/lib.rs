@@ -24,6 +24,7 @@ mod log_rate_limiter;
 pub(crate) mod login;
 mod offload;
 pub(crate) mod outbox;
+pub mod proxy_protocol;
 pub(crate) mod recent_uses;
 mod record_bytes;
 mod request;

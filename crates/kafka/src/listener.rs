@@ -2,7 +2,7 @@
 
 use std::{convert::Infallible, future, io, net::SocketAddr, sync::Arc, time::Duration};
 
-use chronik_config::PrincipalMapping;
+use chronik_config::{PrincipalMapping, TrustedProxies};
 use chronik_quota::{Client, Key, Meters};
 use chronik_sasl::Mechanism;
 use chronik_tls::{Certificate, Tls, client_certificate};
@@ -29,6 +29,7 @@ use super::{
         self, Authenticator, LoggedIn,
         pending::{PendingLogin, PendingLogins},
     },
+    proxy_protocol::{self, HeaderError},
     request::Incoming,
     schema::Malformed,
     session::{ANONYMOUS, Session},
@@ -63,6 +64,8 @@ pub struct Listener<S = TcpListener> {
     pub principal_mapping: PrincipalMapping,
     /// The enabled SASL mechanisms. If there are none, clients do not authenticate by SASL.
     pub sasl: Vec<Mechanism>,
+    /// The addresses whose connections begin with a PROXY header, which has the address of the client.
+    pub proxies: TrustedProxies,
 }
 
 /// Limits on what clients may take. Each one bounds memory or time.
@@ -188,8 +191,9 @@ impl<B: Backend> Server<B> {
     /// Serves a simulated connection of the listener `name` until it ends, without TLS and authentication.
     pub async fn serve_stream(&self, name: &str, stream: impl AsyncRead + AsyncWrite, peer: SocketAddr) {
         let Some(account) = self.budget.open(peer.ip()) else { return };
-        let (principal_mapping, sasl) = Default::default();
-        let listener = Listener { name: name.into(), socket: (), tls: None, principal_mapping, sasl };
+        let (principal_mapping, sasl, proxies) = Default::default();
+        let listener =
+            Listener { name: name.into(), socket: (), tls: None, principal_mapping, sasl, proxies };
         let stats = self.traffic.open.insert(ConnectionStats::new(Arc::clone(&listener.name), peer));
         let (pending, shutdown) = (self.logins.begin(), CancellationToken::new());
         let accepted = UnauthenticatedClient { peer, account, certificate: None, pending, shutdown };
@@ -223,7 +227,7 @@ impl<B: Backend> Server<B> {
     async fn connection(
         &self,
         listener: &Listener,
-        stream: TcpStream,
+        mut stream: TcpStream,
         peer: SocketAddr,
         shutdown: CancellationToken,
     ) {
@@ -232,6 +236,8 @@ impl<B: Backend> Server<B> {
             return;
         }
         let pending = self.logins.begin();
+        let client = self.client_address(listener, &mut stream, peer, &pending);
+        let Some(Some(peer)) = shutdown.run_until_cancelled(client).await else { return };
         let Some(account) = self.budget.open(peer.ip()) else {
             let log =
                 |held_back| tracing::warn!(%peer, held_back, "connection closed: its address has too many");
@@ -275,6 +281,33 @@ impl<B: Backend> Server<B> {
                 );
             }
         }
+    }
+
+    /// Returns `peer`, or the client that `peer` reports if it is a trusted proxy. `None` ends the connection.
+    async fn client_address(
+        &self,
+        listener: &Listener,
+        stream: &mut TcpStream,
+        peer: SocketAddr,
+        pending: &PendingLogin,
+    ) -> Option<SocketAddr> {
+        if !listener.proxies.contains(peer.ip()) {
+            return Some(peer);
+        }
+        let reason = tokio::select! {
+            closed = pending.overdue(None) => format!("no PROXY header: {closed}"),
+            header = proxy_protocol::read(stream) => match header {
+                Ok(client) => return Some(client.unwrap_or(peer)),
+                // A health check may close or reset its connection without a header.
+                Err(HeaderError::Io(_)) => return None,
+                Err(error) => error.to_string(),
+            },
+        };
+        let listener = &*listener.name;
+        self.log_limited(|held_back| {
+            tracing::warn!(%peer, listener, %reason, held_back, "connection from a proxy closed");
+        });
+        None
     }
 
     /// Holds a connection back until its address may open another one. If too many wait already, the

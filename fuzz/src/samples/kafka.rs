@@ -22,6 +22,8 @@ pub fn kafka() -> Vec<Vec<u8>> {
     // Several on one connection, which see what the earlier ones have changed.
     samples.extend(requests.chunks(16).map(|some| of(0, &some.concat())));
     samples.extend(requests.iter().rev().step_by(5).map(|request| of(5, request)));
+    samples.push(of(3, b"PROXY TCP4 192.0.2.7 10.0.0.1 12345 9092\r\n"));
+    samples.push(of(3, b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c\xc0\0\x02\x07\x0a\0\0\x01\x30\x39\x23\x84"));
     samples.push(of(4, METRICS));
     samples.push(of(6, &piece(b"\0alice\0wonderland")));
     for name in ["alice", "bob"] {

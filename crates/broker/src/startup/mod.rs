@@ -301,7 +301,8 @@ async fn serve_clients(
         }
         let socket = bind_on(serving, listener.bind.clone(), "Kafka clients").await?;
         let KafkaListener { name, principal_mapping, sasl, .. } = listener;
-        open.push(Listener { name: name.into(), socket, tls, principal_mapping, sasl });
+        let proxies = config.trusted_proxies(&name);
+        open.push(Listener { name: name.into(), socket, tls, principal_mapping, sasl, proxies });
     }
     for listener in open {
         let name = format!("Kafka listener {}", listener.name);

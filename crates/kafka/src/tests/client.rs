@@ -3,6 +3,7 @@
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use chronik_config::TrustedProxies;
 use chronik_sasl::Mechanism;
 use chronik_tls::{
     Tls,
@@ -91,7 +92,9 @@ impl Running {
         let server = Server::new(Arc::new(Node(Arc::clone(&node))), limits, Arc::clone(&traffic));
         let shutdown = CancellationToken::new();
         let principal_mapping = "RULE:^CN=(.*?),OU=people$/$1/,RULE:.*OU=.*/$0/".parse().unwrap();
-        let listener = Listener { name: name.into(), socket: listener, tls, principal_mapping, sasl };
+        let proxies = TrustedProxies::default();
+        let listener =
+            Listener { name: name.into(), socket: listener, tls, principal_mapping, sasl, proxies };
         let serving = tokio::spawn(Arc::clone(&server).serve(listener, shutdown.clone()));
         Self { node, server, traffic, shutdown, serving, address }
     }
