@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Installs what the tests of real clients need, by package name and only what is missing:
 # Debian packages, and in tests/ a Python environment, kafkajs, franz-go, and Kafka's own tools and programs.
-# install.sh --all: also Kafka 3.9, old clients, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, MinIO, packaging
-# and container tools and Kubernetes, for the slow tests.
+# install.sh --all: also Kafka 3.9, old clients, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, nginx, haproxy,
+# MinIO, packaging and container tools and Kubernetes, for the slow tests.
+# install.sh maintenance: like install.sh, and also all other client libraries, nginx and haproxy; --all includes them.
 # install.sh kafka-suites: only Apache Kafka's integration tests and their adapter; --all includes them.
 # install.sh python: only the Python environment and openssl, which the first tier of tests/run.sh needs.
 # install.sh release: only the tools of deploy/release.sh and tests/lint-project.sh; --all includes them.
@@ -115,11 +116,22 @@ other_go_clients() {
 }
 
 # Unpacked and not installed, so that no service is started.
-unpacked_package() { # PACKAGE
+unpacked_package() { # PACKAGE [DEPENDENCY...]
     rm -rf ".deps/$1"
     mkdir ".deps/$1"
     if [ "$EUID" -eq 0 ]; then apt-get update -qq; fi
-    (cd ".deps/$1" && apt-get download -qq "$1" 2>/dev/null && dpkg-deb --extract "$1"_*.deb .)
+    (
+        cd ".deps/$1"
+        apt-get download -qq "$@" 2>/dev/null
+        for file in ./*.deb; do dpkg-deb --extract "$file" .; done
+    )
+}
+
+unpacked_with_libraries() { # PACKAGE
+    local libraries
+    if [ "$EUID" -eq 0 ]; then apt-get update -qq; fi
+    mapfile -t libraries < <(apt-get install --simulate --no-install-recommends "$1" | awk '$1 == "Inst" && $2 ~ /^lib/ { print $2 }')
+    unpacked_package "$1" "${libraries[@]}"
 }
 
 conda_packages() { # TARGET PACKAGE...
@@ -226,18 +238,22 @@ once .deps/load clients/go/load/*.go clients/go/go.mod clients/go/go.sum -- go_b
 once .deps/share-worker clients/go/shareworker/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go share-worker ./shareworker
 java_packages clients/java/pom.xml .deps/kafka
 once .deps/kafka.jsa clients/java/pom.xml clients/java/run -- class_archive
+if [ "${1:-}" = --all ] || [ "${1:-}" = maintenance ]; then
+    java_packages clients/java/kafka3/pom.xml .deps/kafka3
+    once .deps/sarama-1.38 clients/go/others/{*.mod,*.sum,*/*.go} -- other_go_clients
+    once .deps/old-clients clients/old-versions.txt -- old_clients
+    once .deps/faust clients/faust/requirements.txt -- faust
+    once .deps/nginx install.sh -- unpacked_with_libraries nginx
+    once .deps/haproxy install.sh -- unpacked_with_libraries haproxy
+fi
 if [ "${1:-}" = --all ]; then
     java_packages clients/java/connect/pom.xml .deps/connect
     java_packages clients/java/flink/pom.xml .deps/flink
-    java_packages clients/java/kafka3/pom.xml .deps/kafka3
     kafka_suites
-    once .deps/sarama-1.38 clients/go/others/{*.mod,*.sum,*/*.go} -- other_go_clients
     once .deps/burrow install.sh -- unpacked_package burrow
     once .deps/prometheus install.sh -- unpacked_package prometheus
     once .deps/operations install.sh -- conda_packages .deps/operations consul kubernetes-client
     once .deps/minio install.sh -- conda_packages .deps/minio minio-server
     once .deps/kubernetes install.sh -- conda_packages .deps/kubernetes docker-compose etcd kubernetes-helm kubernetes-server
-    once .deps/old-clients clients/old-versions.txt -- old_clients
-    once .deps/faust clients/faust/requirements.txt -- faust
     release_tools
 fi

@@ -239,6 +239,7 @@ impl Reader {
         let mut reader = Self { stream, read: String::new() };
         let head = reader.until("\r\n\r\n").await;
         assert!(head.contains("200 OK") && head.contains("text/event-stream"), "{head}");
+        assert!(head.contains("x-accel-buffering: no"), "{head}");
         reader
     }
 

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
+use axum::http::HeaderName;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::Problem;
@@ -28,6 +29,8 @@ pub(super) const MAX_STREAMS: usize = 64;
 const WAITING: usize = 4;
 /// A stream is closed if its reader has accepted nothing for this long.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Unless this header is `no`, nginx holds messages back until they fill a buffer.
+const PROXY_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
 
 /// Marks a response as a stream, so that its connection may exceed the usual lifetime. It is one of the
 /// request's extensions.
@@ -138,6 +141,6 @@ pub(super) fn open(
     let over = endless.over.clone().drop_guard();
     let (messages, receiver) = mpsc::channel(WAITING);
     let body = Body::from_stream(ReceiverStream::new(receiver).map(Ok::<_, Infallible>));
-    let headers = [(CONTENT_TYPE, "text/event-stream"), (CACHE_CONTROL, "no-store")];
+    let headers = [(CONTENT_TYPE, "text/event-stream"), (CACHE_CONTROL, "no-store"), (PROXY_BUFFERING, "no")];
     ((headers, body).into_response(), Sink { messages, right, _place: place, _over: over })
 }

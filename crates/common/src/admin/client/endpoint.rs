@@ -3,7 +3,10 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{Endpoint, HttpMethod};
+use chronik_admin_types::v1::{
+    ADD_NODE, DRAIN_NODE, Endpoint, HttpMethod, MOVE_REPLICAS, REBALANCE, REMOVE_NODE, REPLACE_NODE,
+    UNDRAIN_NODE, VERIFY_LINK,
+};
 use reqwest::Method;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -13,6 +16,17 @@ use super::{AdminClient, AdminError, REQUEST_TIMEOUT};
 
 /// How long a node may take for a slow change.
 const SLOW_TIMEOUT: Duration = Duration::from_secs(30);
+/// The `POST` requests of waiting commands that name a target state or poll, so that a repetition changes nothing.
+const IDEMPOTENT_PATHS: [&str; 8] = [
+    ADD_NODE.path,
+    DRAIN_NODE.path,
+    MOVE_REPLICAS.path,
+    REBALANCE.path,
+    REMOVE_NODE.path,
+    REPLACE_NODE.path,
+    UNDRAIN_NODE.path,
+    VERIFY_LINK.path,
+];
 
 /// An endpoint with its parameters filled in.
 pub(super) struct Target {
@@ -20,6 +34,8 @@ pub(super) struct Target {
     /// The path and the query.
     pub path: String,
     pub timeout: Duration,
+    /// Whether this change may be repeated after an error of a load balancer.
+    pub is_idempotent: bool,
 }
 
 impl Target {
@@ -36,7 +52,8 @@ impl Target {
             HttpMethod::Delete => Method::DELETE,
         };
         let timeout = if endpoint.is_slow { SLOW_TIMEOUT } else { REQUEST_TIMEOUT };
-        Self { method, path: with_query(&path(endpoint, names), query), timeout }
+        let is_idempotent = endpoint.method == HttpMethod::Post && IDEMPOTENT_PATHS.contains(&endpoint.path);
+        Self { method, path: with_query(&path(endpoint, names), query), timeout, is_idempotent }
     }
 }
 

@@ -8,7 +8,7 @@ use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
 
 use super::error::{AdminError, Attempt};
-use crate::admin::Problem;
+use crate::admin::{Health, Problem};
 
 /// How long a node may take for a whole response.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -23,6 +23,8 @@ pub(super) enum Reply<T> {
     NotSent(Attempt),
     /// The node may have seen the request; its response did not arrive.
     Lost(Attempt),
+    /// A proxy or load balancer got no response from a node, which may have seen the request.
+    GatewayError(Attempt),
     /// The node returned a problem.
     Problem { url: String, problem: Box<Problem> },
     /// The response did not come from a Chronik node.
@@ -80,6 +82,7 @@ pub(super) async fn open(url: String, request: RequestBuilder) -> Result<reqwest
         .map_err(|cause| AdminError::Unreachable(vec![Attempt { url: url.clone(), cause }]))?;
     Err(match problem(status, &body) {
         Some(problem) => super::refusal(url, problem),
+        None if is_gateway_error(status) => AdminError::Unreachable(vec![gateway_error(url, status)]),
         None => AdminError::BadAnswer { url, reason: format!("HTTP status {status}") },
     })
 }
@@ -97,10 +100,11 @@ async fn read(mut response: reqwest::Response) -> Result<Vec<u8>, String> {
 
 fn understand<T: DeserializeOwned>(url: String, status: StatusCode, body: &[u8]) -> Reply<T> {
     let parsed = serde_json::from_slice::<T>(if status == StatusCode::NO_CONTENT { b"null" } else { body });
-    // An unhealthy node says so with 503 and a body of the expected type. A problem would also pass for any type
-    // whose fields are all optional.
-    let is_unhealthy =
-        status == StatusCode::SERVICE_UNAVAILABLE && parsed.is_ok() && problem(status, body).is_none();
+    // An unhealthy node says so with 503 and its health. A problem, or the JSON of a load balancer, would also pass
+    // for any type whose fields are all optional.
+    let is_unhealthy = status == StatusCode::SERVICE_UNAVAILABLE
+        && parsed.is_ok()
+        && serde_json::from_slice::<Health>(body).is_ok();
     if status.is_success() || is_unhealthy {
         return match parsed {
             Ok(response) => Reply::Received(response),
@@ -109,8 +113,24 @@ fn understand<T: DeserializeOwned>(url: String, status: StatusCode, body: &[u8])
     }
     match problem(status, body) {
         Some(problem) => Reply::Problem { url, problem },
+        None if is_gateway_error(status) => Reply::GatewayError(gateway_error(url, status)),
+        None if status == StatusCode::PAYLOAD_TOO_LARGE => {
+            let detail = "a proxy or load balancer limits the size of requests";
+            let hint = "raise its limit, which nginx calls client_max_body_size";
+            let problem = Box::new(Problem::new(413, "proxy_limit", "Request too large", detail, hint));
+            Reply::Problem { url, problem }
+        }
         None => Reply::Strange(AdminError::BadAnswer { url, reason: format!("HTTP status {status}") }),
     }
+}
+
+/// Whether this is the status of a proxy that has no node to forward to. A node sends it only with a problem.
+fn is_gateway_error(status: StatusCode) -> bool {
+    matches!(status.as_u16(), 502..=504)
+}
+
+fn gateway_error(url: String, status: StatusCode) -> Attempt {
+    Attempt { url, cause: format!("a proxy or load balancer returned {status}") }
 }
 
 fn problem(status: StatusCode, body: &[u8]) -> Option<Box<Problem>> {

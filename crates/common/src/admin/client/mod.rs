@@ -16,6 +16,7 @@ mod exchange;
 mod link;
 mod records;
 mod replacement;
+mod rounds;
 mod settings;
 mod share;
 mod sse;
@@ -41,6 +42,7 @@ use serde::de::DeserializeOwned;
 
 use self::endpoint::Target;
 use self::exchange::{Reply, exchange};
+use self::rounds::Rounds;
 use self::transport::{Transport, proxy_warning};
 use super::API_KEY_HEADER;
 use crate::admin::Problem;
@@ -190,20 +192,27 @@ impl AdminClient {
     /// Tries one node after another until one responds. If none succeeds, an error that a node returned is
     /// preferred to the list of unreachable nodes.
     async fn question<T: DeserializeOwned>(&self, Target { path, .. }: &Target) -> Result<T, AdminError> {
-        let mut unreachable = Vec::new();
-        let mut refused = None;
-        for (index, url) in self.in_order() {
-            match self.request(url, path, reqwest::Client::get).await {
-                Reply::Received(response) => return Ok(self.note_response(index, response)),
-                Reply::NotSent(attempt) | Reply::Lost(attempt) => unreachable.push(attempt),
-                Reply::Problem { url, problem } if problem.status >= 500 => {
-                    refused = Some(AdminError::Refused { url, problem }.or_earlier(refused));
+        let mut rounds = Rounds::new();
+        loop {
+            let mut unreachable = Vec::new();
+            let mut refused = None;
+            for (index, url) in self.in_order() {
+                match self.request(url, path, reqwest::Client::get, &mut rounds).await {
+                    Reply::Received(response) => return Ok(self.note_response(index, response)),
+                    Reply::NotSent(attempt) | Reply::Lost(attempt) | Reply::GatewayError(attempt) => {
+                        unreachable.push(attempt);
+                    }
+                    Reply::Problem { url, problem } if problem.status >= 500 => {
+                        refused = Some(AdminError::Refused { url, problem }.or_earlier(refused));
+                    }
+                    Reply::Problem { url, problem } => return Err(refusal(url, problem)),
+                    Reply::Strange(error) => refused = Some(error.or_earlier(refused)),
                 }
-                Reply::Problem { url, problem } => return Err(refusal(url, problem)),
-                Reply::Strange(error) => refused = Some(error.or_earlier(refused)),
+            }
+            if !rounds.pause_before_next().await {
+                return Err(refused.unwrap_or(AdminError::Unreachable(unreachable)));
             }
         }
-        Err(refused.unwrap_or(AdminError::Unreachable(unreachable)))
     }
 
     /// Sends a change to one node after the other. The next node is tried if this one cannot have made the
@@ -213,39 +222,55 @@ impl AdminClient {
     /// invite the same node again, or to ask for the same operation again, returns what exists), so one more
     /// node is tried. If that fails too, its error may be a consequence of the first try ("no such node",
     /// because it has been removed), so the error reports both.
+    ///
+    /// The error of a load balancer leaves the outcome unknown too. Only a change that is known to be idempotent
+    /// is then repeated, for several [`Rounds`].
     async fn change<B: Serialize + Sync, T: DeserializeOwned>(
         &self,
-        Target { method, path, timeout }: &Target,
+        Target { method, path, timeout, is_idempotent }: &Target,
         body: &B,
     ) -> Result<T, AdminError> {
         let request =
             |http: &reqwest::Client, url| http.request(method.clone(), url).timeout(*timeout).json(body);
-        let mut unreachable = Vec::new();
-        let mut refused = None;
+        let mut rounds = Rounds::new();
         let mut lost: Option<Attempt> = None;
-        for (index, url) in self.in_order() {
-            let error = match self.request(url, path, request).await {
-                Reply::Received(response) => return Ok(self.note_response(index, response)),
-                Reply::NotSent(attempt) => {
-                    unreachable.push(attempt);
-                    continue;
-                }
-                Reply::Problem { url, problem } if did_nothing(&problem) => {
-                    refused = Some(AdminError::Refused { url, problem }.or_earlier(refused));
-                    continue;
-                }
-                Reply::Lost(attempt) if lost.is_none() => {
-                    lost = Some(attempt);
-                    continue;
-                }
-                Reply::Lost(attempt) => AdminError::Unreachable(vec![attempt]),
-                Reply::Problem { url, problem } => refusal(url, problem),
-                Reply::Strange(error) => error,
-            };
-            return Err(after(lost, Some(error)));
+        loop {
+            let mut unreachable = Vec::new();
+            let mut refused = None;
+            for (index, url) in self.in_order() {
+                let error = match self.request(url, path, request, &mut rounds).await {
+                    Reply::Received(response) => return Ok(self.note_response(index, response)),
+                    Reply::NotSent(attempt) => {
+                        unreachable.push(attempt);
+                        continue;
+                    }
+                    Reply::Problem { url, problem } if did_nothing(&problem) => {
+                        refused = Some(AdminError::Refused { url, problem }.or_earlier(refused));
+                        continue;
+                    }
+                    Reply::GatewayError(attempt) if *is_idempotent => {
+                        lost = lost.or(Some(attempt));
+                        continue;
+                    }
+                    Reply::GatewayError(attempt) if lost.is_none() => return Err(after(Some(attempt), None)),
+                    Reply::Lost(attempt) if lost.is_none() => {
+                        lost = Some(attempt);
+                        continue;
+                    }
+                    Reply::Lost(attempt) | Reply::GatewayError(attempt) => {
+                        AdminError::Unreachable(vec![attempt])
+                    }
+                    Reply::Problem { url, problem } => refusal(url, problem),
+                    Reply::Strange(error) => error,
+                };
+                return Err(after(lost, Some(error)));
+            }
+            let may_repeat = *is_idempotent || lost.is_none();
+            if !(may_repeat && rounds.pause_before_next().await) {
+                let unreachable = (!unreachable.is_empty()).then_some(AdminError::Unreachable(unreachable));
+                return Err(after(lost, refused.or(unreachable)));
+            }
         }
-        let unreachable = (!unreachable.is_empty()).then_some(AdminError::Unreachable(unreachable));
-        Err(after(lost, refused.or(unreachable)))
     }
 
     async fn request<T: DeserializeOwned>(
@@ -253,6 +278,7 @@ impl AdminClient {
         url: &AdminUrl,
         path: &str,
         request: impl FnOnce(&reqwest::Client, reqwest::Url) -> RequestBuilder,
+        rounds: &mut Rounds,
     ) -> Reply<T> {
         let name = url.to_string();
         let route = match url.route(path) {
@@ -264,6 +290,7 @@ impl AdminClient {
             request = request.header(API_KEY_HEADER, key.reveal());
         }
         let (reply, headers) = exchange(name, request).await;
+        rounds.note(&reply, &headers);
         let header = |name| headers.get(name)?.to_str().ok();
         if let Some(ids) = header(UNDO_HEADER) {
             self.note_undoable(ids);

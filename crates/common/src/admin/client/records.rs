@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 
 use super::endpoint::path;
 use super::exchange::Reply;
+use super::rounds::Rounds;
 use super::{AdminClient, AdminError, refusal};
 
 /// How long a node may take for a lookup. It waits up to 3 s for each leader.
@@ -76,40 +77,50 @@ impl AdminClient {
     ) -> Result<T, AdminError> {
         let path = path(endpoint, [topic]);
         let request = |http: &reqwest::Client, url| http.post(url).timeout(timeout).json(body);
-        let (mut unreachable, mut refused, mut outdated) = (Vec::new(), None, None);
-        for (index, url) in self.in_order() {
-            let uncertain = match self.request(url, &path, request).await {
-                Reply::Received(response) => return Ok(self.note_response(index, response)),
-                Reply::NotSent(attempt) => {
-                    unreachable.push(attempt);
-                    continue;
+        let mut rounds = Rounds::new();
+        loop {
+            let (mut unreachable, mut refused, mut outdated) = (Vec::new(), None, None);
+            for (index, url) in self.in_order() {
+                let uncertain = match self.request(url, &path, request, &mut rounds).await {
+                    Reply::Received(response) => return Ok(self.note_response(index, response)),
+                    Reply::NotSent(attempt) => {
+                        unreachable.push(attempt);
+                        continue;
+                    }
+                    Reply::Lost(attempt) | Reply::GatewayError(attempt) if retry == Retry::Always => {
+                        unreachable.push(attempt);
+                        continue;
+                    }
+                    Reply::Problem { url, mut problem } if problem.code == "not_found" => {
+                        problem.detail = "this node's version cannot read or write records".into();
+                        problem.hint = "upgrade it, or use another node".into();
+                        outdated = outdated.or(Some(AdminError::Refused { url, problem }));
+                        continue;
+                    }
+                    Reply::Problem { url, problem } if problem.status < 500 => {
+                        return Err(refusal(url, problem));
+                    }
+                    Reply::Problem { url, problem } if problem.status != 504 => {
+                        refused = Some(AdminError::Refused { url, problem }.or_earlier(refused));
+                        continue;
+                    }
+                    Reply::Problem { url, problem } => AdminError::Refused { url, problem },
+                    Reply::Lost(lost) | Reply::GatewayError(lost) => {
+                        AdminError::AnswerLost { lost, retry: None }
+                    }
+                    Reply::Strange(error) => error,
+                };
+                if retry == Retry::IfNotExecuted {
+                    // The caller's next attempt begins with another node.
+                    self.first.store(index + 1, Ordering::Relaxed);
+                    return Err(uncertain);
                 }
-                Reply::Lost(attempt) if retry == Retry::Always => {
-                    unreachable.push(attempt);
-                    continue;
-                }
-                Reply::Problem { url, mut problem } if problem.code == "not_found" => {
-                    problem.detail = "this node's version cannot read or write records".into();
-                    problem.hint = "upgrade it, or use another node".into();
-                    outdated = outdated.or(Some(AdminError::Refused { url, problem }));
-                    continue;
-                }
-                Reply::Problem { url, problem } if problem.status < 500 => return Err(refusal(url, problem)),
-                Reply::Problem { url, problem } if problem.status != 504 => {
-                    refused = Some(AdminError::Refused { url, problem }.or_earlier(refused));
-                    continue;
-                }
-                Reply::Problem { url, problem } => AdminError::Refused { url, problem },
-                Reply::Lost(lost) => AdminError::AnswerLost { lost, retry: None },
-                Reply::Strange(error) => error,
-            };
-            if retry == Retry::IfNotExecuted {
-                // The caller's next attempt begins with another node.
-                self.first.store(index + 1, Ordering::Relaxed);
-                return Err(uncertain);
+                refused = Some(uncertain.or_earlier(refused));
             }
-            refused = Some(uncertain.or_earlier(refused));
+            // The caller of a write has its own timeout.
+            if !(retry == Retry::Always && rounds.pause_before_next().await) {
+                return Err(refused.or(outdated).unwrap_or(AdminError::Unreachable(unreachable)));
+            }
         }
-        Err(refused.or(outdated).unwrap_or(AdminError::Unreachable(unreachable)))
     }
 }

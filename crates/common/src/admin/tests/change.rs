@@ -290,7 +290,7 @@ async fn a_change_is_not_sent_on_after_any_other_error() {
         Reply::problem(409, "operation_running"),
         Reply::problem(401, "unauthorized"),
         Reply::Respond(200, "<html>".into()),
-        Reply::Respond(502, "<html>".into()),
+        Reply::Respond(500, "<html>".into()),
     ] {
         let (bad, other) = (FakeNode::with(vec![bad]).await, FakeNode::serving(&removed()).await);
         let (result, _) = run_on("rebalance", &[&bad, &other], &FakeConsole::log()).await;

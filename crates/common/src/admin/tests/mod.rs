@@ -2,6 +2,7 @@
 
 mod change;
 mod fake;
+mod gateway;
 mod question;
 mod render;
 mod status;
