@@ -4,7 +4,7 @@ import contextlib
 import os
 import pathlib
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import wire
@@ -34,17 +34,22 @@ class Broker(Server):
     def environment(self) -> dict[str, str]:
         return os.environ | {"PACKAGES": "kafka"}
 
-    def format(self, voters: str) -> None:
+    def more_properties(self) -> str:
+        """They override the usual ones."""
+        return ""
+
+    def format(self, voters: str, options: Sequence[str]) -> None:
         self.directory.mkdir()
         config = self.directory / "server.properties"
-        config.write_text(PROPERTIES.format(id=self.id, voters=voters, data=self.data, **self.ports))
+        config.write_text(PROPERTIES.format(id=self.id, voters=voters, data=self.data, **self.ports) + self.more_properties())
         arguments = ["kafka.tools.StorageTool", "format", "--cluster-id", "cluster-of-the-tests--", "--config", str(config)]
-        subprocess.run([RUN, *arguments], check=True, capture_output=True, timeout=READY_SECONDS, env=self.environment())
+        command = [RUN, *arguments, *options]
+        subprocess.run(command, check=True, capture_output=True, timeout=READY_SECONDS, env=self.environment())
 
 
 class KafkaCluster:
-    def __init__(self, directory: pathlib.Path) -> None:
-        self.nodes = [Broker(number, directory / f"kafka-{number}") for number in (1, 2, 3)]
+    def __init__(self, directory: pathlib.Path, node_class: type[Broker]) -> None:
+        self.nodes = [node_class(number, directory / f"kafka-{number}") for number in (1, 2, 3)]
         self.bootstrap = ",".join(node.address for node in self.nodes)
 
     def partitions(self, topic: str) -> Any:
@@ -67,11 +72,13 @@ class KafkaCluster:
 
 
 @contextlib.contextmanager
-def running_kafka(directory: pathlib.Path) -> Iterator[KafkaCluster]:
-    kafka = KafkaCluster(directory)
+def running_kafka(
+    directory: pathlib.Path, node_class: type[Broker] = Broker, format_options: Sequence[str] = ()
+) -> Iterator[KafkaCluster]:
+    kafka = KafkaCluster(directory, node_class)
     with contextlib.ExitStack() as stack:
         for node in kafka.nodes:
-            node.format(",".join(f"{voter.id}@{voter.at('controller')}" for voter in kafka.nodes))
+            node.format(",".join(f"{voter.id}@{voter.at('controller')}" for voter in kafka.nodes), format_options)
         for node in kafka.nodes:
             node.start()
             stack.callback(node.kill)

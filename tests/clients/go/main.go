@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -54,10 +55,10 @@ func main() {
 	check(json.Unmarshal([]byte(os.Args[3]), &args))
 	commands := map[string]func(context.Context, []kgo.Opt, arguments) error{
 		"create": create, "delete": remove, "produce": produce, "consume": consume, "offset": offset, "join": join,
-		"version": version,
+		"version": version, "stream": stream,
 	}
 	ctx := context.Background()
-	if command != "join" {
+	if command != "join" && command != "stream" {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
@@ -141,6 +142,23 @@ func produce(ctx context.Context, common []kgo.Opt, args arguments) error {
 		records = append(records, one)
 	}
 	return client.ProduceSync(ctx, records...).FirstErr()
+}
+
+func stream(ctx context.Context, common []kgo.Opt, args arguments) error {
+	client, err := kgo.NewClient(common...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	lines := bufio.NewScanner(os.Stdin)
+	for lines.Scan() {
+		client.Produce(ctx, &kgo.Record{Topic: args.Topic, Value: []byte(lines.Text())}, func(_ *kgo.Record, err error) {
+			if err != nil {
+				say(map[string]any{"error": err.Error()})
+			}
+		})
+	}
+	return client.Flush(ctx)
 }
 
 func consume(ctx context.Context, common []kgo.Opt, args arguments) error {

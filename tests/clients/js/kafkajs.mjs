@@ -56,6 +56,17 @@ const commands = {
     await producer.disconnect();
   },
 
+  async stream({ topic }) {
+    const producer = kafka.producer();
+    await producer.connect();
+    const sends = [];
+    for await (const value of readline.createInterface({ input: process.stdin })) {
+      sends.push(producer.send({ topic, messages: [{ value }] }).catch((error) => say({ error: String(error) })));
+    }
+    await Promise.all(sends);
+    await producer.disconnect();
+  },
+
   async transact({ topic, transactions }) {
     const producer = kafka.producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 });
     await producer.connect();

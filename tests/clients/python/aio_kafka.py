@@ -6,7 +6,8 @@ import sys
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
 from aiokafka.admin import AIOKafkaAdminClient, NewTopic
-from driver import SECONDS, main, say, too_few
+from aiokafka.errors import KafkaError
+from driver import SECONDS, main, python_login, say, too_few
 
 
 def command(function):
@@ -73,6 +74,20 @@ async def feed(bootstrap, topic):
         while line := await read(None, sys.stdin.readline):
             sent.append(await producer.send(topic, line.rstrip("\n").encode()))
         await asyncio.wait_for(asyncio.gather(*sent), SECONDS)
+
+
+@command
+async def stream(bootstrap, topic, login):
+    async def send(value):
+        try:
+            await producer.send_and_wait(topic, value)
+        except KafkaError as error:
+            say(error=repr(error))
+
+    read = asyncio.get_running_loop().run_in_executor
+    async with AIOKafkaProducer(bootstrap_servers=bootstrap, **python_login(login)) as producer, asyncio.TaskGroup() as sends:
+        while line := await read(None, sys.stdin.readline):
+            sends.create_task(send(line.rstrip("\n").encode()))
 
 
 @command
@@ -144,4 +159,4 @@ async def join(bootstrap, topic, group):
             await consumer.getmany(timeout_ms=200)
 
 
-main(create, delete, produce, feed, transact, consume, offset, join)
+main(create, delete, produce, feed, stream, transact, consume, offset, join)

@@ -5,8 +5,8 @@ import threading
 import time
 
 from confluent_kafka import Consumer, OFFSET_BEGINNING, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
-from driver import SECONDS, main, say, too_few
+from confluent_kafka.admin import AdminClient, NewTopic
+from driver import SECONDS, librdkafka_login, main, say, too_few
 
 
 def create(bootstrap, topic, partitions, replication):
@@ -30,6 +30,15 @@ def produce(bootstrap, topic, records, acks, idempotent, codec):
 
 def feed(bootstrap, topic):
     deliver(bootstrap, topic, ((None, line.rstrip("\n")) for line in sys.stdin), {"enable.idempotence": True})
+
+
+def stream(bootstrap, topic, login):
+    producer = Producer({"bootstrap.servers": bootstrap, **librdkafka_login(login)})
+    for line in sys.stdin:
+        producer.produce(topic, line.rstrip("\n"), on_delivery=lambda error, _: error and say(error=str(error)))
+        producer.poll(0)
+    if left := producer.flush(SECONDS):
+        sys.exit(f"{left} records have no outcome")
 
 
 def deliver(bootstrap, topic, records, options):
@@ -79,6 +88,8 @@ def consume(bootstrap, topic, count, group):
 
 
 def offset(bootstrap, topic, partition, at):
+    from confluent_kafka.admin import OffsetSpec  # releases before 2.3 lack it
+
     specs = {"earliest": OffsetSpec.earliest, "latest": OffsetSpec.latest}
     spec = specs[at]() if at in specs else OffsetSpec.for_timestamp(at)
     where = TopicPartition(topic, partition)
@@ -96,4 +107,4 @@ def join(bootstrap, topic, group):
     consumer.close()
 
 
-main(create, delete, topics, produce, feed, consume, offset, join)
+main(create, delete, topics, produce, feed, stream, consume, offset, join)

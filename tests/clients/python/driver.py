@@ -7,13 +7,16 @@
     topics                                        prints {topics}, all of them; confluent-kafka alone
     produce topic records acks idempotent codec   records: [{key, value}]
     feed    topic                                 sends each line of stdin as it comes, idempotently, until stdin ends
+    stream  topic login                           sends each line of stdin as it comes, with the client's default settings and
+                                                  without waiting; prints {error} for each record that fails
     transact topic transactions                   transactions: [{value, offset, commit}]; id and group are named as the topic;
                                                   kafka-python, aiokafka and kafkajs alone
     consume topic count group                     prints {partition, offset, key, value}; commits if group
     offset  topic partition at                    at: "earliest", "latest" or ms; prints {offset}
     join    topic group                           prints {assigned: [partition]} at each change until stdin ends
 
-With login {authority, mechanism, user, password} among the arguments, kafkajs and franz-go speak TLS and log in.
+With login {authority, mechanism, user, password} among the arguments, kafkajs and franz-go speak TLS and log in. The
+others do so only in `stream`.
 
 A driver is thin: it hands the arguments to the unmodified client, and any error ends it with a non-zero code.
 The same commands are spoken by kafkajs.mjs and by the Go program for franz-go. Two clients have no `feed`: kcat, which
@@ -21,6 +24,7 @@ reads its input in blocks, and franz-go.
 """
 
 import json
+import ssl
 import subprocess
 import sys
 
@@ -43,6 +47,27 @@ def tool(command, stdin=""):
     if done.returncode:
         sys.exit(f"{' '.join(command)} ended with {done.returncode}\n{done.stdout}{done.stderr}")
     return done.stdout
+
+
+def librdkafka_login(login):
+    return {
+        "security.protocol": "SASL_SSL",
+        "ssl.ca.location": login["authority"],
+        "sasl.mechanism": login["mechanism"],
+        "sasl.username": login["user"],
+        "sasl.password": login["password"],
+    }
+
+
+def python_login(login):
+    """The settings of kafka-python and aiokafka."""
+    return {
+        "security_protocol": "SASL_SSL",
+        "ssl_context": ssl.create_default_context(cafile=login["authority"]),
+        "sasl_mechanism": login["mechanism"],
+        "sasl_plain_username": login["user"],
+        "sasl_plain_password": login["password"],
+    }
 
 
 def too_few(got, count):

@@ -4,7 +4,7 @@ import sys
 import threading
 import time
 
-from driver import SECONDS, main, say, too_few
+from driver import SECONDS, main, python_login, say, too_few
 from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.admin import KafkaAdminClient, NewTopic
 from kafka.structs import OffsetAndMetadata
@@ -42,6 +42,14 @@ def feed(bootstrap, topic):
     sent = [producer.send(topic, line.rstrip("\n").encode()) for line in sys.stdin]
     for future in sent:
         future.get(SECONDS)
+    producer.close()
+
+
+def stream(bootstrap, topic, login):
+    producer = KafkaProducer(bootstrap_servers=bootstrap, **python_login(login))
+    for line in sys.stdin:
+        producer.send(topic, line.rstrip("\n").encode()).add_errback(lambda error: say(error=repr(error)))
+    producer.flush(SECONDS)
     producer.close()
 
 
@@ -121,4 +129,4 @@ def join(bootstrap, topic, group):
     consumer.close()
 
 
-main(create, delete, produce, feed, transact, consume, offset, join)
+main(create, delete, produce, feed, stream, transact, consume, offset, join)

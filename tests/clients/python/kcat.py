@@ -6,7 +6,7 @@ import subprocess
 import sys
 import threading
 
-from driver import SECONDS, main, say, tool, too_few
+from driver import SECONDS, librdkafka_login, main, say, tool, too_few
 
 
 def produce(bootstrap, topic, records, acks, idempotent, codec):
@@ -21,6 +21,21 @@ def produce(bootstrap, topic, records, acks, idempotent, codec):
             options = ["-X", f"acks={acks}", "-X", f"enable.idempotence={str(idempotent).lower()}", "-z", codec]
             key = ["-K", "\t"] if keyed else []
             tool(["kcat", "-P", "-b", bootstrap, "-t", topic, *options, *key], "\n".join(lines) + "\n")
+
+
+def stream(bootstrap, topic, login):
+    """Without -E, kcat exits at errors from which its library recovers."""
+    options = [f"-X{name}={value}" for name, value in librdkafka_login(login).items()]
+    with subprocess.Popen(["kcat", "-P", "-E", "-b", bootstrap, "-t", topic, *options], stderr=subprocess.PIPE, text=True) as kcat:
+        has_failures = False
+        for line in kcat.stderr:
+            if "Delivery failed" in line:
+                has_failures = True
+                say(error=line.strip())
+            else:
+                sys.stderr.write(line)
+    # A failed record sets the exit code too.
+    sys.exit(0 if has_failures else kcat.returncode)
 
 
 def consume(bootstrap, topic, count, group):
@@ -56,4 +71,4 @@ def join(bootstrap, topic, group):
     kcat.wait()
 
 
-main(produce, consume, offset, join)
+main(produce, stream, consume, offset, join)

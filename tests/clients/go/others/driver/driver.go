@@ -37,6 +37,9 @@ type Arguments struct {
 	At          any
 	// The Kafka version that sarama assumes; empty for its default.
 	Version string
+	// "all" overrides kafka-go's default in stream, which is no acknowledgement.
+	Acks  string
+	Login Login
 }
 
 type Command func(context.Context, Arguments) error

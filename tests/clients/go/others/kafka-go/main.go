@@ -2,16 +2,21 @@
 package main
 
 import (
+	"bufio"
 	"context"
+	"os"
+	"sync"
 	"time"
 
 	"chronik-tests/others/driver"
 	"github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/sasl"
 )
 
 func main() {
 	driver.Main(map[string]driver.Command{
 		"create": create, "delete": remove, "topics": topics, "produce": produce, "consume": consume, "offset": offset,
+		"stream": stream,
 	})
 }
 
@@ -57,6 +62,43 @@ func produce(ctx context.Context, args driver.Arguments) error {
 	}
 	_, err = conn.WriteCompressedMessages(codec.Codec(), messages...)
 	return err
+}
+
+// The library's own SCRAM package would add three modules.
+type mechanism struct{ login driver.Login }
+type exchange struct{ scram driver.Scram }
+
+func (mechanism) Name() string { return "SCRAM-SHA-512" }
+
+func (m mechanism) Start(context.Context) (sasl.StateMachine, []byte, error) {
+	started := &exchange{}
+	driver.Check(started.scram.Begin(m.login.User, m.login.Password, ""))
+	first, err := started.scram.Step("")
+	return started, []byte(first), err
+}
+
+func (e *exchange) Next(_ context.Context, challenge []byte) (bool, []byte, error) {
+	response, err := e.scram.Step(string(challenge))
+	return e.scram.Done(), []byte(response), err
+}
+
+func stream(_ context.Context, args driver.Arguments) error {
+	transport := &kafka.Transport{TLS: args.Login.TLS(), SASL: mechanism{args.Login}}
+	writer := &kafka.Writer{Addr: kafka.TCP(args.Brokers...), Topic: args.Topic, Transport: transport}
+	if args.Acks == "all" {
+		writer.RequiredAcks = kafka.RequireAll
+	}
+	var writes sync.WaitGroup
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		message := kafka.Message{Value: []byte(lines.Text())}
+		writes.Go(func() {
+			if err := writer.WriteMessages(context.Background(), message); err != nil {
+				driver.Say(map[string]any{"error": err.Error()})
+			}
+		})
+	}
+	writes.Wait()
+	return writer.Close()
 }
 
 func consume(ctx context.Context, args driver.Arguments) error {

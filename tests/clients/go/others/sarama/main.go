@@ -2,7 +2,9 @@
 package main
 
 import (
+	"bufio"
 	"context"
+	"os"
 	"time"
 
 	"chronik-tests/others/driver"
@@ -12,6 +14,7 @@ import (
 func main() {
 	driver.Main(map[string]driver.Command{
 		"create": create, "delete": remove, "topics": topics, "produce": produce, "consume": consume, "offset": offset,
+		"stream": stream,
 	})
 }
 
@@ -72,6 +75,26 @@ func produce(_ context.Context, args driver.Arguments) error {
 		messages = append(messages, &message)
 	}
 	return producer.SendMessages(messages)
+}
+
+func stream(_ context.Context, args driver.Arguments) error {
+	config := sarama.NewConfig()
+	config.Net.TLS.Enable, config.Net.TLS.Config = true, args.Login.TLS()
+	config.Net.SASL.Enable, config.Net.SASL.Mechanism = true, sarama.SASLTypeSCRAMSHA512
+	config.Net.SASL.User, config.Net.SASL.Password = args.Login.User, args.Login.Password
+	config.Net.SASL.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return &driver.Scram{} }
+	producer, err := sarama.NewAsyncProducer(args.Brokers, config)
+	driver.Check(err)
+	go func() {
+		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+			producer.Input() <- &sarama.ProducerMessage{Topic: args.Topic, Value: sarama.StringEncoder(lines.Text())}
+		}
+		producer.AsyncClose()
+	}()
+	for failure := range producer.Errors() {
+		driver.Say(map[string]any{"error": failure.Err.Error()})
+	}
+	return nil
 }
 
 // A member of a group that reads a number of records from a topic with one partition.
