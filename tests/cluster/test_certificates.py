@@ -114,6 +114,31 @@ def test_the_suggested_command_converts_the_file(node, command, certificate, key
     convert(node, certificate, key, cause)
 
 
+def test_a_java_keystore_with_an_entry_for_the_ca_is_converted_and_served(node):
+    node.authority.certify("stored")
+    passwords = "-noprompt -srcstorepass secret -deststorepass secret"
+    shell(node, "openssl pkcs12 -export -in stored.pem -inkey stored.key -name localhost -passout pass:secret -out stored.p12")
+    shell(node, f"keytool -importkeystore {passwords} -srckeystore stored.p12 -destkeystore stored.jks -deststoretype JKS")
+    shell(node, "keytool -importcert -noprompt -keystore stored.jks -storepass secret -alias CARoot -file ca.pem")
+    files = dict.fromkeys(("pem", "key"), node.authority.directory / "stored.jks")
+
+    def advice():
+        error = node.ctl("health", "--cert-file", files["pem"], "--key-file", files["key"]).stderr
+        return " ".join(error.split())
+
+    # The certificate, the key, and then the key again, because Java may omit the public part of an EC key.
+    for _ in range(3):
+        if command := advice().partition(" with: ")[2]:
+            shell(node, command.replace("-importkeystore", f"-importkeystore {passwords}"))
+            ending = command[-3:]
+            files[ending] = node.authority.directory / f"exported.{ending}"
+            (node.authority.directory / f"converted.{ending}").rename(files[ending])
+    assert not advice()
+    for ending, file in files.items():
+        shutil.copy(file, node.authority.directory / f"node1.{ending}")
+    until(lambda: served_by(node, "stored") == "stored", "the node serves the certificate")
+
+
 def test_a_p521_key_is_named_as_the_cause(node):
     issue(node, "curve", "ec -pkeyopt ec_paramgen_curve:P-521")
     own = node.authority.directory / "curve"

@@ -9,6 +9,7 @@
 #[cfg(any(test, feature = "authority"))]
 pub mod authority;
 mod certificate;
+mod chain;
 mod clients;
 mod formats;
 mod issuers;

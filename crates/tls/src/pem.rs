@@ -3,16 +3,16 @@
 //! Must never: put what a file holds into an error.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use chronik_util::text_file::{self, BOM};
-use rustls::sign::{CertifiedKey, SigningKey};
+use rustls::sign::CertifiedKey;
 use rustls_pki_types::pem::{Error, PemObject};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 
-use crate::default_provider;
 use crate::formats::{self, Content};
-use crate::version1::{Version1, parsable};
+use crate::issuers::is_marked_as_ca;
+use crate::version1::Version1;
+use crate::{chain, default_provider};
 
 /// The largest file that is read, in bytes. All CAs of the world would fit many times over.
 const LARGEST_FILE: u64 = 16 << 20;
@@ -46,7 +46,7 @@ pub enum PemError {
     },
     /// The certificate and the private key do not belong together.
     #[error(
-        "the private key in {} does not match the certificate in {}: {cause}; the node's or client's own certificate must come first in its file, and the key must belong to it",
+        "the private key in {} does not match the certificate in {}: {cause}; use the key with which the certificate was requested",
         key.display(), cert.display()
     )]
     Unfit {
@@ -62,13 +62,13 @@ pub enum PemError {
 /// A certificate with the intermediate certificates up to its CA, and its private key.
 pub type Pair = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
 
-/// Reads a certificate and its private key, and checks that they belong together.
+/// Reads a private key and its certificate, which may be anywhere in its file. The chain begins with that certificate.
 ///
 /// # Errors
 /// If a file cannot be used, or if the key does not belong to the certificate.
 pub fn pair(cert: &Path, key: &Path) -> Result<Pair, PemError> {
-    let (chain, secret) = (certificates(cert)?, private_key(key)?);
-    signer(&chain[0], secret.clone_key(), cert, key)?;
+    let (found, secret) = (certificates(cert)?, private_key(key)?);
+    let chain = identity(&found, secret.clone_key(), cert, key)?.cert;
     if Version1::parse(&chain[0]).is_some() {
         return Err(PemError::Unreadable { path: cert.to_owned(), cause: formats::version_1(cert, key) });
     }
@@ -77,32 +77,36 @@ pub fn pair(cert: &Path, key: &Path) -> Result<Pair, PemError> {
 
 /// Like [`pair`], for a port that serves clients. Its certificate may have version 1.
 pub(crate) fn server_identity(cert: &Path, key: &Path) -> Result<CertifiedKey, PemError> {
-    let chain = certificates(cert)?;
-    let signer = signer(&chain[0], private_key(key)?, cert, key)?;
-    Ok(CertifiedKey::new(chain, signer))
+    identity(&certificates(cert)?, private_key(key)?, cert, key)
 }
 
-/// Loads a private key, and checks that it belongs to the certificate. An error names the file at fault.
-fn signer(
-    own: &CertificateDer<'static>,
+/// Loads a private key, and finds its chain among the certificates. An error names the file at fault.
+fn identity(
+    found: &[CertificateDer<'static>],
     secret: PrivateKeyDer<'static>,
     cert: &Path,
     key: &Path,
-) -> Result<Arc<dyn SigningKey>, PemError> {
+) -> Result<CertifiedKey, PemError> {
+    // Errors are explained by the certificate that was probably meant.
+    let own = found.iter().find(|it| !is_marked_as_ca(it)).unwrap_or(&found[0]);
     let signer = default_provider()
         .key_provider
         .load_private_key(secret)
         .map_err(|_| PemError::Unreadable { path: key.to_owned(), cause: formats::unusable_key(own, key) })?;
-    match CertifiedKey::new(vec![parsable(own)], signer.clone()).keys_match() {
-        Ok(()) => Ok(signer),
-        Err(rustls::Error::InvalidCertificate(cause)) => Err(PemError::Unreadable {
+    if let Some(chain) = chain::of_key(found, &signer) {
+        return Ok(CertifiedKey::new(chain, signer));
+    }
+    Err(match chain::check_key(own, &signer) {
+        Err(rustls::Error::InvalidCertificate(cause)) => PemError::Unreadable {
             path: cert.to_owned(),
             cause: format!("the certificate is malformed or unsupported ({cause}); have it issued again"),
-        }),
-        Err(error) => {
-            Err(PemError::Unfit { cert: cert.to_owned(), key: key.to_owned(), cause: error.to_string() })
-        }
-    }
+        },
+        _ => PemError::Unfit {
+            cert: cert.to_owned(),
+            key: key.to_owned(),
+            cause: "no certificate in that file has its public key".into(),
+        },
+    })
 }
 
 /// Reads all certificates of a file, in their order; there is at least one.

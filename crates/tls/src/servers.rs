@@ -20,11 +20,11 @@ use x509_cert::der::asn1::ObjectIdentifier;
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::ext::pkix::{NameConstraints, SubjectAltName};
 
-use crate::default_provider;
 use crate::issuers::may_issue;
 use crate::pem::Pair;
 use crate::trust::{Rules, Trusted};
 use crate::version1::parsable;
+use crate::{chain, default_provider};
 
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 
@@ -68,12 +68,15 @@ fn client_config(
             .map_err(|error| format!("the system's CA certificates: {error}"))?;
         ServerVerifier::new(Anchors::System(Arc::new(system)))
     };
-    let builder = ClientConfig::builder_with_provider(provider)
+    let builder = ClientConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
-    let Some((chain, key)) = identity else { return Ok(builder.with_no_client_auth()) };
+    let Some((file, key)) = identity else { return Ok(builder.with_no_client_auth()) };
+    let signer =
+        provider.key_provider.load_private_key(key.clone_key()).map_err(|error| error.to_string())?;
+    let chain = chain::of_key(&file, &signer).unwrap_or(file);
     builder.with_client_auth_cert(chain, key).map_err(|error| error.to_string())
 }
 
