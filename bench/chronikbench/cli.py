@@ -175,6 +175,7 @@ def measure(options):
         command=shlex.join(["bench/run", *sys.argv[1:]]),
         settings=dataclasses.asdict(chosen),
         systems={name: SYSTEMS[name].told for name in systems},
+        other_builds=[system.name for system in options.compare],
         memory=describe_memory(chosen, options),
         **disk_limit,
         is_cold=options.cold,

@@ -60,16 +60,31 @@ ROWS = {
     (START.name, "until acks=all is accepted"): "**Start** of three empty nodes, until the first record, s",
     (START.name, "memory of all nodes"): "Memory of all nodes, MB",
 }
+# The rows of the table that compares builds.
+CPU_ROWS = {
+    **{(case.name, page.CPU.name): case.name for case in (*page.PRODUCING, page.AT_RATE)},
+    (READING, page.RECENT_CPU.name): "Reading recent records",
+    (READING, page.CACHED_CPU.name): "Older records, from the page cache",
+    (READING, page.UNCACHED_CPU.name): "Older records, from the disk",
+    (page.SINGLE.name, page.READ_CPU.name): "Single-record batches",
+    (page.REPLAY.name, page.UNCACHED_CPU.name): f"{page.REPLAY.name}, from the disk",
+    (page.TAIL.name, page.TAIL_CPU.name): page.TAIL.name,
+    (page.WAITING_TAIL.name, page.TAIL_CPU.name): "The same with `fetch.min.bytes`",
+}
 
 
 def block(header, values):
     """The part of the page that has the numbers."""
     rows = {(rounds[0]["case"], rounds[0]["metric"].name): rounds for rounds in table.in_rows(values)}
     check(header, rows)
-    plain = [name for name in header["systems"] if not name.endswith("-tls")]
+    other_builds = header.get("other_builds", [])
+    encrypted = [name for name in header["systems"] if name.endswith("-tls")]
+    plain = [name for name in header["systems"] if name not in (*encrypted, *other_builds)]
     lines = comparison("", rows, plain, "kafka")
     if "kafka-tls" in header["systems"]:
-        lines += ["", *comparison("With TLS", rows, [name for name in header["systems"] if name not in plain], "kafka-tls")]
+        lines += ["", *comparison("With TLS", rows, encrypted, "kafka-tls")]
+    if other_builds:
+        lines += ["", *comparison_of_builds(rows, [*other_builds, "chronik-threads"])]
     notes = share_of_disk(rows, layouts_of(plain)) + [header[limit] for limit in ("memory", "disk_limit") if limit in header]
     return "\n".join([*lines, "", *notes, source(header, values)]) + "\n"
 
@@ -84,6 +99,12 @@ def comparison(title, rows, systems, kafka):
     lines = [table.row([title, *columns]), table.row(["---", *["---:"] * len(columns)])]
     measured = [key for key in ROWS if any(value["system"] == kafka for value in rows[key])]
     return lines + [row(ROWS[key], rows[key], systems, kafka) for key in measured]
+
+
+def comparison_of_builds(rows, builds):
+    """The table of each build's CPU time as a share of Kafka's."""
+    lines = [table.row(["CPU time per GB ÷ kafka", *builds]), table.row(["---", *["---:"] * len(builds)])]
+    return lines + [table.row([what, *median_ratios(rows[key], builds, "kafka")]) for key, what in CPU_ROWS.items()]
 
 
 def check(header, rows):
@@ -106,10 +127,13 @@ def check(header, rows):
 
 
 def row(what, rounds, systems, kafka):
-    ratios = [table.ratios(rounds, kafka, layout) for layout in layouts_of(systems)]
-    medians = [table.figure(statistics.median(found)) if found else "" for found in ratios]
     cells = [cell([value for value in rounds if value["system"] == name]) for name in systems]
-    return table.row([what, *cells, *medians])
+    return table.row([what, *cells, *median_ratios(rounds, layouts_of(systems), kafka)])
+
+
+def median_ratios(rounds, systems, kafka):
+    ratios = [table.ratios(rounds, kafka, name) for name in systems]
+    return [table.figure(statistics.median(found)) if found else "" for found in ratios]
 
 
 def share_of_disk(rows, layouts):

@@ -41,6 +41,16 @@ def test_the_page_has_the_share_of_the_disk_and_the_memory_limit():
     assert "reach 25% (chronik), 50% (chronik-threads).\nNo limit.\n" in block
 
 
+def test_another_build_has_a_table_of_its_own():
+    values = list(lines())
+    values += [value | {"system": "chronik-2.5.0", "value": 6.0} for value in values if value["system"] == "chronik"]
+    header = HEADER | {"systems": HEADER["systems"] | {"chronik-2.5.0": None}, "other_builds": ["chronik-2.5.0"]}
+    block = published.block(header, values)
+    assert row(block, "**1 MB") == ["2.00", "4.00", "8.00", "0.222", "0.5"]
+    assert row(block, "CPU time per GB") == ["chronik-2.5.0", "chronik-threads"]
+    assert row(block, "Single-record") == ["0.75", "0.5"]
+
+
 def test_a_failure_is_in_the_page_too():
     block = published.block(HEADER, list(lines((9, 8, 7), failing=[(3, "kafka"), (1, "chronik"), (2, "chronik"), (3, "chronik")])))
     assert row(block, "**1 MB") == ["failed 3 of 3", "4.00", "8.50 failed 1 of 3", "", "0.472"]
