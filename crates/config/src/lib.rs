@@ -43,6 +43,7 @@ mod shown;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod trusted_proxies;
 
 use std::fmt;
 use std::num::NonZeroUsize;
@@ -71,6 +72,7 @@ pub use outside::{Environment, Flags};
 pub use principal_mapping::{PrincipalMapping, PrincipalMappingError};
 pub use shown::Origins;
 pub use tls::TlsFiles;
+pub use trusted_proxies::TrustedProxies;
 
 use chronik_util::HostPort;
 

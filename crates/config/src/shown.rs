@@ -10,7 +10,7 @@ use super::layer::{Layer, Setting};
 use super::listener::ListenerSettings;
 use super::{
     Formation, NodeConfig, NodeTlsConfig, OAuthBearerConfig, ObjectStoreConfig, Origin, Protection, TlsFiles,
-    settings,
+    TrustedProxies, listener, settings,
 };
 use chronik_util::{ConfigEntry, ConfigView};
 
@@ -24,6 +24,8 @@ pub struct Origins {
     pub(super) live: BTreeMap<&'static str, String>,
     pub(super) data_dir_warning: Option<String>,
     pub(super) variable_warnings: Vec<String>,
+    /// By the name of the listener.
+    pub(super) proxies: BTreeMap<String, TrustedProxies>,
 }
 
 impl Origins {
@@ -63,7 +65,7 @@ impl Origins {
             .chain(layer.admin_tls.origins_of_admin())
             .chain(layer.node_tls.origins());
         let by_name = settings.filter_map(|(name, origin)| Some((name, origin?.clone()))).collect();
-        Self { by_name, declared: declared.clone(), ..Self::default() }
+        Self { by_name, declared: declared.clone(), proxies: listener::proxies(layer), ..Self::default() }
     }
 }
 
@@ -145,7 +147,7 @@ impl NodeConfig {
         values.extend(self.oauthbearer.iter().flat_map(OAuthBearerConfig::values));
         values.extend(self.object_store.iter().flat_map(ObjectStoreConfig::values));
         if self.kafka_protection != Protection::default() || !self.further_listeners.is_empty() {
-            values.push(("listeners", Some(listed(&self.kafka_listeners()))));
+            values.push(("listeners", Some(listed(&self.describe_listeners()))));
         }
         match &self.formation {
             Formation::Standalone => {}

@@ -136,7 +136,7 @@ impl Liveness {
             match (change.reachable, change.contact) {
                 (true, _) => info!(peer = change.peer, "in contact with a node"),
                 (false, _) if self.is_stopping(change.peer) => {
-                    info!(peer = change.peer, "a node has stopped")
+                    info!(peer = change.peer, "a node has stopped");
                 }
                 (false, Contact::Good) => {
                     warn!(peer = change.peer, "Raft election timeout: lost contact with a node");
