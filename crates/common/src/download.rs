@@ -16,10 +16,8 @@ const REDIRECTS: usize = 3;
 /// If the connection fails, if the status is not a success, or if the document takes longer than `patience` or has more
 /// than `largest` bytes; the text says which.
 pub async fn download(url: &Url, patience: Duration, largest: usize) -> Result<Vec<u8>, String> {
-    // reqwest is built without a crypto provider. One that the process has installed already stays.
-    #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
-    let _ = rustls::crypto::ring::default_provider().install_default();
     let builder = Client::builder()
+        .tls_backend_preconfigured(chronik_tls::https_config(None, None)?)
         .timeout(patience)
         .redirect(redirect::Policy::limited(REDIRECTS))
         // An https address must not be redirected to one without TLS, where the response could be forged.

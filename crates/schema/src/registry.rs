@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use chronik_util::is_local_host;
 use parking_lot::Mutex;
 use reqwest::header::ACCEPT;
-use reqwest::{Certificate, Client, ClientBuilder, StatusCode, Url, redirect};
+use reqwest::{Client, ClientBuilder, StatusCode, Url, redirect};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -106,25 +106,19 @@ fn is_local(url: &Url) -> bool {
 }
 
 fn client(config: &RegistryConfig, urls: &[Url], builder: ClientBuilder) -> Result<Client, String> {
-    // reqwest is built without a crypto provider. One that the process has installed already stays.
-    #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let mut builder = builder
+    let trusted = match &config.ca_file {
+        Some(path) => Some(chronik_tls::pem::certificates(path).map_err(|error| error.to_string())?),
+        // A machine without CAs can still use plain HTTP.
+        None => urls.iter().all(|url| url.scheme() == "http").then(Vec::new),
+    };
+    let failed = |cause: String| format!("cannot set up TLS: {cause}; check --schema-registry-ca-file");
+    builder
+        .tls_backend_preconfigured(chronik_tls::https_config(trusted, None).map_err(failed)?)
         .timeout(config.timeout)
         .redirect(redirect::Policy::none())
-        .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")));
-    if let Some(path) = &config.ca_file {
-        let found = chronik_tls::pem::certificates(path).map_err(|error| error.to_string())?;
-        let roots: Result<Vec<_>, _> = found.iter().map(|der| Certificate::from_der(der)).collect();
-        builder =
-            builder.tls_certs_only(roots.map_err(|error| format!("{}: {}", path.display(), cause(&error)))?);
-    } else if urls.iter().all(|url| url.scheme() == "http") {
-        // A machine without CAs can still use plain HTTP.
-        builder = builder.tls_certs_only([]);
-    }
-    builder
+        .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")))
         .build()
-        .map_err(|error| format!("cannot set up TLS: {}; check --schema-registry-ca-file", cause(&error)))
+        .map_err(|error| failed(cause(&error)))
 }
 
 impl Registry {

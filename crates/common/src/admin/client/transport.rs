@@ -55,9 +55,6 @@ impl Clients {
 }
 
 fn builder() -> ClientBuilder {
-    // reqwest is built without a crypto provider. One that the process has installed already stays.
-    #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
-    let _ = rustls::crypto::ring::default_provider().install_default();
     Client::builder()
         .connect_timeout(CONNECT_TIMEOUT)
         // A redirect would carry the key to wherever it points.
