@@ -146,7 +146,8 @@ impl NodeConfig {
         values.extend(self.node_tls.iter().flat_map(NodeTlsConfig::values));
         values.extend(self.oauthbearer.iter().flat_map(OAuthBearerConfig::values));
         values.extend(self.object_store.iter().flat_map(ObjectStoreConfig::values));
-        if self.kafka_protection != Protection::default() || !self.further_listeners.is_empty() {
+        let has_listeners = !self.further_listeners.is_empty() || !self.origins.proxies.is_empty();
+        if has_listeners || self.kafka_protection != Protection::default() {
             values.push(("listeners", Some(listed(&self.describe_listeners()))));
         }
         match &self.formation {
