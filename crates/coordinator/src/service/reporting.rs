@@ -215,7 +215,7 @@ fn streams_group(group: &StreamsGroup) -> GroupReport {
         client_id: member.profile.client_id.to_string(),
         host: member.profile.client_host.to_string(),
         assignment: group
-            .input_partitions(member, Role::Active)
+            .input_partitions(&[member], Role::Active)
             .into_iter()
             .flat_map(|it| it.partitions.into_iter().map(move |partition| (it.topic.to_string(), partition)))
             .collect(),

@@ -19,6 +19,7 @@ impl StreamsGroup {
     pub fn has_topic_changes(&mut self, catalog: &dyn Catalog) -> bool {
         let version = catalog.version();
         if self.layout_version.replace(version) != Some(version) {
+            self.endpoints.take();
             self.layout.update(&self.topology, catalog, self.limits.max_bytes / TASK_BYTES);
         }
         self.layout.hash() != self.topics_hash

@@ -2,7 +2,9 @@
 //!
 //! Active tasks come first. Each stays with its member while that has no more than its share, or else goes to a member
 //! with a copy of its state, or else to the least loaded member. Standby tasks follow likewise. They go to processes that
-//! do not have the task, and that differ from its other holders in as many rack tags as possible.
+//! do not have the task, and that differ from its other holders in as many rack tags as possible. The standbys of
+//! one process's tasks go to different processes in turn, so that after its failure these can take the tasks within
+//! their shares.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
@@ -31,6 +33,8 @@ enum Affinity {
     Active,
     Standby,
     LocalState,
+    /// Another member of its process has any of those.
+    SameProcess,
 }
 
 /// Returns the target of each member. `tasks` has each task, and whether it has state.
@@ -45,23 +49,27 @@ pub(super) fn assign(
     let stateful = tasks.iter().filter(|(_, has_state)| *has_state);
     let standby =
         stateful.flat_map(|(id, _)| std::iter::repeat_n(Task { role: Role::Standby, id: *id }, standbys));
-    plan.place(active, &[Affinity::Active, Affinity::LocalState]);
-    plan.place(standby.collect(), &[Affinity::LocalState]);
+    plan.place(active, &[Affinity::Active, Affinity::LocalState, Affinity::SameProcess]);
+    plan.place(standby.collect(), &[Affinity::LocalState, Affinity::SameProcess]);
     plan.targets
 }
 
 struct Process {
     location: usize,
     tasks: usize,
+    /// The number of placements up to its last one.
+    last_placement: usize,
     /// The number of tasks and the index of each member.
     members: BTreeSet<(usize, usize)>,
 }
 
-/// Orders processes: by the tasks of their least loaded member, by their average, and by their index.
-type Load = (usize, usize, usize);
+/// Orders processes: by the tasks of their least loaded member, by their average, by their last placement, and by their
+/// index.
+type Load = (usize, usize, usize, usize);
 
 struct Plan<'a> {
     targets: Vec<BTreeSet<Task>>,
+    placements: usize,
     process_of: Vec<usize>,
     processes: Vec<Process>,
     /// Each location, with its processes.
@@ -76,7 +84,7 @@ impl<'a> Plan<'a> {
     fn new(members: &'a [Candidate<'a>]) -> Self {
         let (process_of, processes, locations, holders, affinities) = Default::default();
         let targets = vec![BTreeSet::new(); members.len()];
-        let mut plan = Self { targets, process_of, processes, locations, holders, affinities };
+        let mut plan = Self { targets, placements: 0, process_of, processes, locations, holders, affinities };
         let (mut process_indexes, mut location_indexes) = (HashMap::new(), HashMap::new());
         for (index, member) in members.iter().enumerate() {
             let process = *process_indexes.entry(member.process).or_insert_with(|| {
@@ -84,7 +92,7 @@ impl<'a> Plan<'a> {
                     plan.locations.push((&member.location, BTreeSet::new()));
                     plan.locations.len() - 1
                 });
-                plan.processes.push(Process { location, tasks: 0, members: BTreeSet::new() });
+                plan.processes.push(Process { location, tasks: 0, last_placement: 0, members: BTreeSet::new() });
                 plan.processes.len() - 1
             });
             plan.process_of.push(process);
@@ -100,7 +108,7 @@ impl<'a> Plan<'a> {
             }
         }
         for (index, process) in plan.processes.iter().enumerate() {
-            plan.locations[process.location].1.insert((0, 0, index));
+            plan.locations[process.location].1.insert((0, 0, 0, index));
         }
         plan
     }
@@ -123,8 +131,8 @@ impl<'a> Plan<'a> {
                 false
             });
         }
-        // By subtopology, so that each one is spread over the members.
-        tasks.sort();
+        // By active process and by subtopology, so that the tasks of each are spread over the members.
+        tasks.sort_by_cached_key(|task| (self.holders_of(task.id).first().copied(), *task));
         for task in tasks {
             if let Some((_, member)) = self.least_loaded(task.id) {
                 self.add(member, task);
@@ -133,10 +141,14 @@ impl<'a> Plan<'a> {
     }
 
     /// Returns the member with the most recent state of a task, of those that may take it and have fewer than `limit`.
+    /// The members of a process share its state directory, so another one can take the place of a full one.
     fn with_state(&self, id: TaskId, least: Affinity, limit: usize) -> Option<usize> {
         let members = self.affinities.get(&id)?;
         let (best_diversity, _) = self.least_loaded(id)?;
-        let suitable = members.iter().filter(|(affinity, member)| {
+        let in_same_process = members.iter().filter_map(|(_, member)| {
+            Some((Affinity::SameProcess, self.processes[self.process_of[*member]].members.first()?.1))
+        });
+        let suitable = members.iter().copied().chain(in_same_process).filter(|(affinity, member)| {
             let process = self.process_of[*member];
             *affinity <= least
                 && self.targets[*member].len() < limit
@@ -144,16 +156,16 @@ impl<'a> Plan<'a> {
                 && self.diversity(self.processes[process].location, id) == best_diversity
         });
         let best = suitable.min_by_key(|(affinity, member)| (*affinity, self.targets[*member].len()));
-        best.map(|(_, member)| *member)
+        best.map(|(_, member)| member)
     }
 
     /// Returns the best diversity that a further holder of the task can have, and the least loaded member with it.
     fn least_loaded(&self, id: TaskId) -> Option<(usize, usize)> {
         let options = self.locations.iter().enumerate().filter_map(|(location, (_, processes))| {
-            let load = processes.iter().find(|(_, _, process)| !self.holders_of(id).contains(process))?;
+            let load = processes.iter().find(|(.., process)| !self.holders_of(id).contains(process))?;
             Some((self.diversity(location, id), Reverse(*load)))
         });
-        let (diversity, Reverse((_, _, process))) = options.max()?;
+        let (diversity, Reverse((.., process))) = options.max()?;
         Some((diversity, self.processes[process].members.first()?.1))
     }
 
@@ -177,7 +189,7 @@ impl<'a> Plan<'a> {
         let process = &mut self.processes[index];
         let load = |process: &Process| {
             let least = process.members.first().map_or(0, |(tasks, _)| *tasks);
-            (least, process.tasks * 1_000 / process.members.len(), index)
+            (least, process.tasks * 1_000 / process.members.len(), process.last_placement, index)
         };
         let (by_load, target) = (&mut self.locations[process.location].1, &mut self.targets[member]);
         by_load.remove(&load(process));
@@ -185,6 +197,8 @@ impl<'a> Plan<'a> {
         target.insert(task);
         process.members.insert((target.len(), member));
         process.tasks += 1;
+        self.placements += 1;
+        process.last_placement = self.placements;
         by_load.insert(load(process));
         self.holders.entry(task.id).or_default().push(index);
     }
@@ -227,6 +241,37 @@ mod tests {
         let standby =
             before.iter().position(|it| it.contains(&Task { role: Role::Standby, id: lost })).unwrap();
         assert!(active(&assign(&members(&[0, 2], &before), &stateful, 1)[standby]).contains(&lost));
+    }
+
+    /// Counts the tasks that start in a process without their state, over the failures of each of six processes.
+    fn cold_starts(threads: usize, partitions: i32) -> usize {
+        let stateful: Vec<_> = (0..partitions).map(|partition| ((0, partition), true)).collect();
+        let assign_to = |processes: &[usize], previous: &[BTreeSet<Task>]| {
+            let mut members = members(processes, previous);
+            members.iter_mut().for_each(|member| member.location.clear());
+            assign(&members, &stateful, 1)
+        };
+        let all: Vec<_> = (0..6 * threads).map(|member| member / threads).collect();
+        let before = assign_to(&all, &[]);
+        let after_failure_of = |failed: usize| {
+            let survivors = all.iter().copied().zip(before.clone()).filter(|(process, _)| *process != failed);
+            let (processes, previous): (Vec<_>, Vec<_>) = survivors.unzip();
+            let held = processes.iter().zip(&previous);
+            let held: BTreeSet<_> =
+                held.flat_map(|(process, tasks)| tasks.iter().map(move |task| (*process, task.id))).collect();
+            let after = assign_to(&processes, &previous);
+            let owned = processes.iter().zip(&after);
+            let owned = owned.flat_map(|(process, tasks)| active(tasks).into_iter().map(move |id| (*process, id)));
+            owned.filter(|task| !held.contains(task)).count()
+        };
+        (0..6).map(after_failure_of).sum()
+    }
+
+    #[test]
+    fn the_tasks_of_a_failed_process_continue_on_their_standbys() {
+        // Kafka 4.4 starts 9 of the first 24 tasks without their state.
+        let cold = [(1, 24), (1, 120), (4, 96)].map(|(threads, partitions)| cold_starts(threads, partitions));
+        assert!(cold[0] <= 2 && cold[1] <= 10 && cold[2] <= 8, "{cold:?}");
     }
 
     #[test]

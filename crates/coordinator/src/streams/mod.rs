@@ -9,6 +9,7 @@
 mod assignment;
 mod assignor;
 mod description;
+mod endpoints;
 mod heartbeat;
 mod layout;
 mod offsets;
@@ -22,8 +23,9 @@ mod tests;
 mod topology;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use kafka_protocol::messages::streams_group_heartbeat_response::EndpointToPartitions;
 use kafka_protocol::protocol::StrBytes;
 
 pub use assignor::ASSIGNOR;
@@ -86,6 +88,8 @@ pub struct StreamsGroup {
     task_offsets: HashMap<StrBytes, TaskOffsets>,
     /// Changes with the partitions of any endpoint. Not stored.
     endpoint_epoch: i32,
+    /// The partitions of all endpoints, once a member has needed them. Not stored.
+    endpoints: OnceLock<Vec<EndpointToPartitions>>,
     /// The member that has requested the shutdown of the application. Not stored.
     shutdown_by: Option<StrBytes>,
     /// The records that may differ from the group; `None` if all may.
@@ -115,6 +119,7 @@ impl StreamsGroup {
             member_bytes: 0,
             task_offsets: HashMap::new(),
             endpoint_epoch: 0,
+            endpoints: OnceLock::new(),
             shutdown_by: None,
             outdated: None,
             wake_at: None,
@@ -194,10 +199,6 @@ impl StreamsGroup {
         self.mark(StreamsKey::Epoch);
     }
 
-    fn endpoints_changed(&mut self) {
-        self.endpoint_epoch = self.endpoint_epoch.checked_add(1).unwrap_or(1);
-    }
-
     /// Removes a member that has left or failed. Its tasks are free at once.
     fn remove_member(&mut self, id: &StrBytes, now: Now) {
         let Some(member) = self.take(id) else { return };
@@ -227,6 +228,7 @@ impl StreamsGroup {
     /// Takes a member out of the group and its indexes.
     fn take(&mut self, id: &StrBytes) -> Option<StreamsMember> {
         let member = self.members.remove(id)?;
+        self.endpoints.take();
         if let Some(instance_id) = &member.profile.instance_id {
             self.static_ids.remove(instance_id);
         }

@@ -3,13 +3,11 @@
 use std::fmt::Display;
 
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
-use kafka_protocol::messages::streams_group_heartbeat_response::{
-    Endpoint, EndpointToPartitions, Status, TaskIds, TopicPartition,
-};
-use kafka_protocol::messages::{StreamsGroupHeartbeatResponse, TopicName};
+use kafka_protocol::messages::streams_group_heartbeat_response::{Status, TaskIds};
+use kafka_protocol::messages::StreamsGroupHeartbeatResponse;
 use kafka_protocol::protocol::{Encodable, StrBytes};
 
-use super::{Role, StreamsGroup, StreamsHeartbeat, StreamsMember, inputs};
+use super::{Role, StreamsGroup, StreamsHeartbeat, StreamsMember};
 use crate::consumer::Environment;
 
 /// Kafka's defaults. Members use them only for their reports of task offsets.
@@ -93,7 +91,7 @@ impl StreamsGroup {
             .with_standby_tasks(tasks(Role::Standby))
             .with_warmup_tasks(sends_tasks.then(Vec::new))
             .with_endpoint_information_epoch(self.endpoint_epoch)
-            .with_partitions_by_user_endpoint(needs_endpoints.then(|| self.endpoints()));
+            .with_partitions_by_user_endpoint(needs_endpoints.then(|| self.endpoints().to_vec()));
         StreamsReply { response, missing_topics: self.layout.missing().to_vec() }
     }
 
@@ -124,38 +122,6 @@ impl StreamsGroup {
                 listed(lacking.iter())
             );
             all.push(status(Code::MissingClientTags, detail));
-        }
-        all
-    }
-
-    /// Returns the partitions of each member that serves interactive queries.
-    fn endpoints(&self) -> Vec<EndpointToPartitions> {
-        let of_member = |member: &StreamsMember| {
-            let (host, port) = member.profile.endpoint.clone()?;
-            let partitions = EndpointToPartitions::default()
-                .with_active_partitions(self.input_partitions(member, Role::Active))
-                .with_standby_partitions(self.input_partitions(member, Role::Standby));
-            Some(partitions.with_user_endpoint(Endpoint::default().with_host(host).with_port(port)))
-        };
-        self.members().filter_map(of_member).collect()
-    }
-
-    /// Returns the input partitions of a member's tasks in one role.
-    pub fn input_partitions(&self, member: &StreamsMember, role: Role) -> Vec<TopicPartition> {
-        let ids: Vec<_> =
-            member.assigned.keys().filter(|task| task.role == role).map(|task| task.id).collect();
-        let mut all = Vec::new();
-        for ids in ids.chunk_by(|a, b| a.0 == b.0) {
-            for topic in self.topology.subtopologies().get(ids[0].0).into_iter().flat_map(inputs) {
-                let size = self.layout.partitions(topic).unwrap_or(0);
-                let partitions =
-                    ids.iter().map(|(_, partition)| *partition).take_while(|it| *it < size).collect();
-                all.push(
-                    TopicPartition::default()
-                        .with_topic(TopicName(topic.clone()))
-                        .with_partitions(partitions),
-                );
-            }
         }
         all
     }

@@ -308,6 +308,28 @@ fn a_new_coordinator_sends_the_endpoints_again() {
     );
 }
 
+#[test]
+fn an_endpoint_has_one_current_entry_for_all_threads_of_its_process() {
+    let mut script = Script::new(word_count(), &[4; 3]);
+    let mut clients: Vec<_> = (0..4).map(|id| Client::new(id, id / 2)).collect();
+    for client in &mut clients {
+        let endpoint = Endpoint::default().with_host(text("host")).with_port(client.process as u16);
+        script.send(client.request().with_user_endpoint(Some(endpoint))).map(|it| client.epoch = it.response.member_epoch).unwrap();
+        client.must_report = true;
+    }
+    let served = |script: &mut Script, clients: &mut [Client]| {
+        script.settle(clients);
+        let all = script.send(clients[0].request()).unwrap().response.partitions_by_user_endpoint.unwrap();
+        let counts = all.iter().map(|it| it.active_partitions.iter().map(|it| it.partitions.len()).sum());
+        counts.collect::<Vec<usize>>()
+    };
+    assert_eq!(served(&mut script, &mut clients), [4, 4]);
+    for client in clients.drain(2..) {
+        script.send(client.request().with_member_epoch(-1)).unwrap();
+    }
+    assert_eq!(served(&mut script, &mut clients), [8]);
+}
+
 proptest! {
     #[test]
     fn no_task_has_two_owners_and_the_group_converges(steps in prop::collection::vec((0..6usize, 0..12), 0..150)) {
