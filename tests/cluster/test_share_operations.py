@@ -107,7 +107,7 @@ def work(member, count, reject=(), release=()):
 
 
 def block_window(queue, slow, quick):
-    """The slow member holds offset 0, the quick one finishes the rest of the window, and five records wait."""
+    """The slow member holds the next record, the quick one finishes the rest of the window, and five records wait."""
     queue.produce(["poison"])
     until(lambda: len(slow.poll(0.1)), "the slow member has a record", SECONDS)
     queue.produce(["job"] * 99)
@@ -189,6 +189,44 @@ def test_every_group_command_acts_on_a_share_group(nodes, topic):
     assert queue.rejection("redeliver", group="classic") == "not_a_share_group"
     queue.group("delete", "--yes")
     assert queue.rejection("redeliver") == "unknown_group"
+
+
+def delay_first_records(queue, member, count):
+    queue.configure({"share.retry.backoff.ms": "600000"})
+    queue.produce(["retried"] * count)
+    work(member, count, release=range(count))
+
+
+def test_a_skip_discards_the_record_that_holds_up_the_window_and_keeps_delayed_ones(nodes, topic):
+    queue = Queue(nodes, topic)
+    with queue.member("slow") as slow, queue.member() as quick:
+        delay_first_records(queue, slow, 20)
+        block_window(queue, slow, quick)
+        assert queue.group("describe")["window_starts"] == {f"{topic}-0": 20}
+        assert queue.group("skip", f"{topic}-0", "--through", "20", "--dry-run")["changes"][0]["skipped"] == 21
+
+        assert queue.group("skip", f"{topic}-0", "--yes")["keeps_earlier"]
+        assert queue.discarded() == {20: "skipped"}
+        assert work(quick, 5) == [(offset, 1) for offset in range(120, 125)]
+        queue.group("skip", f"{topic}-0", "--offsets", "3-4", "--yes")
+        assert set(queue.discarded()) == {3, 4, 20}
+
+
+def test_a_link_counts_the_finished_records_that_a_delayed_one_makes_it_repeat(nodes, topic):
+    queue = Queue(nodes, topic)
+    with queue.member() as member:
+        delay_first_records(queue, member, 1)
+        queue.produce(["job"] * 2_100)
+        work(member, 2_100)
+    with clusters.Cluster(1, settings=clusters.UNHURRIED | {"broker": BROKER}) as target:
+        ctl = target.any_node().ctl
+        assert ctl("link", "create", "old", "--bootstrap", nodes.bootstrap, "--topics", topic).returncode == 0
+        until(lambda: ctl("link", "promote", topic, "--dry-run").returncode == 0, "the topic is copied", SECONDS)
+        repeated = f"group {topic}: it gets 2,100 records again"
+        verdict = json.loads(ctl("link", "verify", "-o", "json").stdout)
+        assert not verdict["equal"] and [text for text in verdict["differences"] if repeated in text]
+        promotion = json.loads(ctl("link", "promote", topic, "--yes", "-o", "json").stdout)
+        assert promotion["promoted"] and [text for text in promotion["warnings"] if repeated in text]
 
 
 @pytest.mark.smoke

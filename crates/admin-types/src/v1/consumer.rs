@@ -1,5 +1,7 @@
 //! Consumer groups.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
@@ -114,6 +116,9 @@ pub struct GroupInfo {
     /// Present for a Streams group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub streams: Option<StreamsDetail>,
+    /// The first record of each window of a share group that has passed waiting records, by partition, such as `jobs-3`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub window_starts: BTreeMap<String, i64>,
 }
 
 impl GroupInfo {
@@ -126,7 +131,13 @@ impl GroupInfo {
             partitions: Vec::new(),
             share: None,
             streams: None,
+            window_starts: BTreeMap::new(),
         }
+    }
+
+    /// Returns the first record of a share group's window in a partition, if that is not at the start offset.
+    pub fn window_start(&self, topic: &str, partition: i32) -> Option<i64> {
+        self.window_starts.get(&format!("{topic}-{partition}")).copied()
     }
 }
 

@@ -67,4 +67,7 @@ pub struct OffsetsReport {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub repeated: Option<u64>,
+    /// Whether unfinished records before the skipped ones stay. Only a skip in a share group has this field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_earlier: bool,
 }

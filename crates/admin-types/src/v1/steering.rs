@@ -32,7 +32,7 @@ pub const RESUME_GROUP: Endpoint<PauseGroupRequest, GroupPause> = Endpoint::new(
 )
 .slow();
 /// Moves a group past a record.
-pub const SKIP_RECORDS: Endpoint<SkipRequest, OffsetsReport> = Endpoint::new(
+pub const SKIP_RECORDS: Endpoint<SkipRecordsRequest, OffsetsReport> = Endpoint::new(
     HttpMethod::Post,
     "/admin/v1/groups/{group}/skip",
     Access::Operator,
@@ -103,14 +103,19 @@ pub struct GroupPause {
 /// `POST /admin/v1/groups/{group}/skip`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct SkipRequest {
+#[non_exhaustive]
+pub struct SkipRecordsRequest {
     /// The topic; absent, together with `partition`: the partition that the group is stuck on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topic: Option<String>,
     /// The partition of the topic.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partition: Option<i32>,
-    /// The offset of the last record to skip; absent: the first record that the group has not committed.
+    /// The offset of the first record to skip, in a share group; earlier records stay. Absent: the first unfinished
+    /// record or, without `through`, the record that holds up the window.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from: Option<i64>,
+    /// The offset of the last record to skip; absent: only one record is skipped.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",

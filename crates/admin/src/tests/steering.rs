@@ -4,7 +4,7 @@ use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, OffsetsRedelivered,
     OffsetsReport, PauseGroupRequest, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
-    ResetOffsetsRequest, SkipRequest,
+    ResetOffsetsRequest, SkipRecordsRequest,
 };
 use futures::future::ready;
 
@@ -20,7 +20,7 @@ impl Steering for FakeNode {
         Box::pin(ready(Ok(GroupPause { group, all, ..GroupPause::default() })))
     }
 
-    fn skip_records(&self, group: String, _: SkipRequest) -> ResponseFuture<OffsetsReport> {
+    fn skip_records(&self, group: String, _: SkipRecordsRequest) -> ResponseFuture<OffsetsReport> {
         Box::pin(ready(Ok(build!(OffsetsReport { group }))))
     }
 

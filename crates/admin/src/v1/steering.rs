@@ -7,7 +7,7 @@ use chronik_admin_types::v1::{
     ALTER_GROUP, AlterGroupRequest, AlteredGroup, ChangedValue, DiscardFilter, DiscardedRecords, GROUP_PAUSE,
     GroupPause, OffsetsRedelivered, OffsetsReport, PAUSE_GROUP, PauseGroupRequest, RESET_LIVE_OFFSETS,
     RESUME_GROUP, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult, ResetOffsetsRequest,
-    SKIP_RECORDS, SkipRequest,
+    SKIP_RECORDS, SkipRecordsRequest,
 };
 
 use super::group::offsets;
@@ -33,7 +33,7 @@ pub trait Steering: Send + Sync + 'static {
     ) -> ResponseFuture<GroupPause>;
     /// Moves the group past a record. Problems: `not_stuck`, `nothing_to_skip`, `nothing_committed`, `offset_moved`,
     /// `unsteerable_client` (409), `unstable_offsets` (503).
-    fn skip_records(&self, group: String, request: SkipRequest) -> ResponseFuture<OffsetsReport>;
+    fn skip_records(&self, group: String, request: SkipRecordsRequest) -> ResponseFuture<OffsetsReport>;
     /// Sets offsets of a group that may have members. Problems: as for a reset, `offset_moved`, `unsteerable_client` (409),
     /// `unstable_offsets` (503).
     fn reset_live_offsets(
@@ -74,7 +74,7 @@ impl RequestBody for PauseGroupRequest {
     const EXAMPLE: &str = r#"{"topics": ["orders"], "partitions": [3], "reason": "the database is down"}"#;
 }
 
-impl RequestBody for SkipRequest {
+impl RequestBody for SkipRecordsRequest {
     const EXAMPLE: &str = r#"{"topic": "orders", "partition": 3, "through": 1200, "dry_run": true}"#;
 }
 
@@ -154,7 +154,7 @@ async fn skip(
     Name(group): Name,
     body: Body,
 ) -> Result<Json<OffsetsReport>, ApiError> {
-    let request: SkipRequest = read(body).await?;
+    let request: SkipRecordsRequest = read(body).await?;
     let audit = Audit::new("group.skip", format!("group {group}"), request.dry_run, request.reason.as_ref());
     audit.record_values(backend.skip_records(group, request), offsets).await.map(Json)
 }

@@ -4,7 +4,7 @@ use chronik_admin::{Requester, ResponseFuture, Steering};
 use chronik_admin_types::v1::{
     AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, OffsetsRedelivered,
     OffsetsReport, PauseGroupRequest, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
-    ResetOffsetsRequest, SkipRequest,
+    ResetOffsetsRequest, SkipRecordsRequest,
 };
 
 use super::problem::{problem, respond};
@@ -24,7 +24,7 @@ impl Steering for Node {
         respond(&self.consumer_groups, async move |groups| groups.pause(&group, request, pauses).await)
     }
 
-    fn skip_records(&self, group: String, request: SkipRequest) -> ResponseFuture<OffsetsReport> {
+    fn skip_records(&self, group: String, request: SkipRecordsRequest) -> ResponseFuture<OffsetsReport> {
         let (groups, records) = (self.consumer_groups.clone(), self.record_access.clone());
         Box::pin(async move { groups.skip(&records, group, request).await.map_err(problem) })
     }

@@ -158,8 +158,11 @@ impl Links {
         topics: &[(Arc<Topic>, Uuid)],
         result: &mut LinkComparison,
     ) {
+        let earlier_bounds = survey.bounds(topics).await;
         let (names, began) = (topics.iter().map(|(topic, _)| topic.name.clone()).collect(), Instant::now());
         let (committed, errors) = survey.committed(&names, false).await;
+        let repetitions = self.repetitions(&committed, &earlier_bounds).into_iter();
+        result.differences.extend(repetitions.filter(|it| it.exceeds_window).map(|it| it.text));
         let patience = COPIED_WITHIN + began.elapsed() * COPIED_WITHIN_READINGS;
         let deadline = if survey.link.is_paused { began } else { Instant::now() + patience };
         // An offset beyond the source's own log is copied as the end of that log.

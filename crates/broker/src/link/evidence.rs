@@ -143,7 +143,8 @@ impl Links {
         if applies {
             self.copy_configuration(&survey, candidates, &mut rest).await;
         }
-        self.check_groups(&survey, candidates, &evidence.ends, applies.then_some(purpose), &mut rest).await;
+        let stores_for = applies.then_some(purpose);
+        self.check_groups(&survey, candidates, &first, &evidence.ends, stores_for, &mut rest).await;
         if applies {
             // One broker's metadata may be stale.
             survey.source().rotate();
@@ -271,6 +272,7 @@ impl Links {
         &self,
         survey: &Survey<'_>,
         candidates: &Candidates,
+        bounds: &SourceBounds,
         ends: &Ends,
         stores_for: Option<Purpose>,
         evidence: &mut Evidence,
@@ -283,6 +285,7 @@ impl Links {
             let warning = "it still has members at the source; what they commit from now on is not copied";
             evidence.warnings.push(format!("group {}: {warning}", shown(&group.name)));
         }
+        evidence.warnings.extend(self.repetitions(&committed, bounds).into_iter().map(|it| it.text));
         // Stored offsets are protected from periodic copies for minutes, so a refusal should come first.
         if stores_for == Some(Purpose::Promotion) {
             let mut trial = Evidence::default();

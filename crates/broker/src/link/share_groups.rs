@@ -6,16 +6,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use chronik_common::admin::units::count;
+use chronik_link::shown;
 use chronik_link::source::{Offset, Source, SourceError, SourceGroup};
 use chronik_metadata::{Command, SHARE_GROUPS_LEVEL};
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
 use super::Links;
+use super::offsets::Committed;
+use super::survey::SourceBounds;
 use crate::coordinators::share_partitions::{ShareOffsets, SharePartitions};
 use crate::data::group_config;
 
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
+const WINDOW_SETTING: &str = "share.partition.max.record.locks";
+/// Kafka's default of that setting.
+const DEFAULT_WINDOW: u64 = 2_000;
 
 /// Reads a group's start offsets in these topics and, if it has any, its settings.
 pub(super) async fn read(
@@ -24,7 +31,7 @@ pub(super) async fn read(
     topics: &BTreeSet<String>,
     is_promotion: bool,
 ) -> Result<(SourceGroup, Vec<Offset>), SourceError> {
-    let mut offsets = source.start_offsets(&group, topics).await?;
+    let mut offsets = source.start_offsets(&mut group, topics).await?;
     if !offsets.is_empty() {
         group.settings = source.group_settings(&group).await?;
     }
@@ -42,7 +49,42 @@ fn all<T>(results: Vec<Result<T, ResponseError>>) -> Result<Vec<T>, String> {
     results.map_err(|error| format!("a partition here responds with {error:?}"))
 }
 
+/// The records after a share group's start offsets that it has finished at the source, and that it gets again here.
+pub(super) struct Repetition {
+    pub(super) text: String,
+    /// Whether a partition with a backlog has more of them than its window.
+    pub(super) exceeds_window: bool,
+}
+
 impl Links {
+    /// Returns the repetitions of the share groups. `bounds` must be older than `committed`, so that new records do
+    /// not count as finished.
+    pub(super) fn repetitions(&self, committed: &Committed, bounds: &SourceBounds) -> Vec<Repetition> {
+        let of_group = |(group, offsets): &(SourceGroup, Vec<Offset>)| {
+            let finished = offsets.iter().filter(|_| group.is_share_group).filter_map(|offset| {
+                let (topic, index, start, _) = offset;
+                let backlog = group.backlogs.get(&(topic.clone(), *index)).filter(|_| *start >= 0)?;
+                let log = bounds.get(&self.context.group_of(&self.topic_id(offset)?, *index)?)?.as_ref().ok()?;
+                let after_start = log.high_watermark.saturating_sub(log.log_start.max(*start));
+                Some((u64::try_from(after_start.saturating_sub(*backlog)).ok()?, *backlog))
+            });
+            let finished: Vec<_> = finished.collect();
+            let total = finished.iter().map(|(records, _)| *records).fold(0, u64::saturating_add);
+            let window = group.settings.get(WINDOW_SETTING).and_then(|value| value.parse().ok());
+            let window = window.unwrap_or(DEFAULT_WINDOW);
+            (total > 0).then(|| Repetition {
+                text: format!(
+                    "group {}: it gets {} again that it has finished at the source, because only its start offsets are \
+                     copied; to avoid that, let it finish its oldest records there first",
+                    shown(&group.name),
+                    count(total, "record"),
+                ),
+                exceeds_window: finished.iter().any(|(records, backlog)| *records > window && *backlog > 0),
+            })
+        };
+        committed.iter().filter_map(of_group).collect()
+    }
+
     /// Stores the `limited` start offsets and the settings. Returns false, and leaves the settings, if the group has
     /// begun here in a partition of its `offsets`.
     pub(super) async fn store_share_group(

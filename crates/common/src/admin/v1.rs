@@ -36,7 +36,7 @@ pub use chronik_admin_types::v1::{
     RedeliverRequest, RedeliveryResult, ReplaceNodeRequest, ReplacementState, ReplicaLog,
     ResetOffsetsRequest, ResetTo, Resource, RestoreProgress, RestoreRequest, RestoreResult, RestoredTopic,
     RevokeKeyRequest, Right, Role, Scope, Scrubbed, SearchFilter, SecretClient, SetPasswordRequest,
-    SettingsReport, Severity, ShareDetail, SharePartition, SkipRequest, SkippedOffsets, Snapshot,
+    SettingsReport, Severity, ShareDetail, SharePartition, SkipRecordsRequest, SkippedOffsets, Snapshot,
     StreamsDetail, Subtopology, TOLERANCE_FINDINGS, TOPIC_CLIENTS, TOPIC_ERASURES, TOPIC_USAGE,
     TRANSFER_LEADER, TRIM_TOPIC, TimelinePage, TimelineRequest, ToleranceBuilder, ToleratedLoss, TopicAnswer,
     TopicClient, TopicClients, TopicConfigEntry, TopicConfigs, TopicDefinition, TopicDetail, TopicErasure,
@@ -61,6 +61,6 @@ pub use super::compat::{
     LinkExtras, LinkPromotion, LinkPromotionWithProgress, NewKey, NewKeyWithExpiry, NewKeyWithRights,
     NodeWithForecast, Nodes, NodesWithForecast, OffsetsAnswer, RECOVER, REDELIVER, REDELIVER_WITH_REPORT,
     RESET_LIVE_OFFSETS, RESET_OFFSETS, RecoveryAnswer, Redelivery, RedeliveryReport, ResetOffsetsAnswer,
-    RestoreAnswer, RestoreReport, SKIP_RECORDS, TIMELINE, Timeline, TimelineExcerpt, TypedGroupListing, UNDO,
+    RestoreAnswer, RestoreReport, SKIP_RECORDS, SkipRequest, TIMELINE, Timeline, TimelineExcerpt, TypedGroupListing, UNDO,
     UndoAnswer, UndoReport, VERIFY_BACKUP, VerifiedLog, WithLinkExtras,
 };

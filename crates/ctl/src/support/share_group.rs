@@ -140,6 +140,18 @@ fn in_flight_table(group: &GroupInfo, share: &ShareDetail, width: Option<u16>) -
     out
 }
 
+/// Returns the command that discards only the record that a member holds, and that holds up the group.
+fn skip_command(group: &GroupInfo, share: &ShareDetail) -> Option<CommandLine> {
+    let GroupPartition { topic, partition, committed, member_id, .. } = stuck_partition(group)?;
+    let skip = CommandLine::new("group skip").operand(&group.summary.group).operand(format!("{topic}-{partition}"));
+    let Some(start) = group.window_start(topic, *partition) else {
+        return member_id.as_ref().map(|_| skip.option("--through", committed));
+    };
+    let state = share.partitions.iter().find(|it| (&it.topic, it.partition) == (topic, *partition))?;
+    let first = state.in_flight.iter().find(|it| (it.first_offset..=it.last_offset).contains(&start))?;
+    first.member_id.as_ref().map(|_| skip.option("--offsets", start))
+}
+
 /// Suggests the commands for a record that holds up a window, and for discarded records.
 pub(crate) fn next_steps(
     group: &GroupInfo,
@@ -152,11 +164,8 @@ pub(crate) fn next_steps(
         out.push('\n');
         out += &call.next(purpose, &command.to_string(), common);
     };
-    if let Some(GroupPartition { topic, partition, committed, member_id: Some(_), .. }) =
-        stuck_partition(group)
-    {
-        let skip = CommandLine::new("group skip").operand(name).operand(format!("{topic}-{partition}"));
-        suggest("To discard the record that holds up the window", skip.option("--through", committed));
+    if let Some(skip) = skip_command(group, share) {
+        suggest("To discard the record that holds up the window", skip);
     }
     if share.partitions.iter().any(|partition| partition.discarded > 0) {
         suggest("To list the discarded records", CommandLine::new("group discarded").operand(name));
@@ -201,5 +210,12 @@ mod tests {
         let share = group.share.as_ref().unwrap();
         let both = |width| head(&group, share, 80_000, width) + &tables(&group, share, 80_000, width);
         insta::assert_snapshot!("describe", at_each_width(both));
+
+        let skip = |group: &GroupInfo| skip_command(group, share).unwrap().to_string();
+        assert!(skip(&group).ends_with("group skip workers jobs-0 --through 17"));
+        let mut passed = group.clone();
+        passed.window_starts.insert("jobs-0".into(), 30);
+        assert!(skip(&passed).ends_with("group skip workers jobs-0 --offsets 30"));
+        assert!(head(&passed, share, 80_000, None).contains("Offset 30 has held up the full window"));
     }
 }

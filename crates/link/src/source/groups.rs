@@ -34,6 +34,8 @@ pub struct SourceGroup {
     pub is_streams_group: bool,
     /// The settings of a share group, once they are read.
     pub settings: BTreeMap<String, String>,
+    /// The unfinished records of a share group by topic and partition, once they are read, where the source reports them.
+    pub backlogs: BTreeMap<(String, i32), i64>,
 }
 
 type Offsets = Result<Vec<Offset>, SourceError>;
@@ -54,6 +56,7 @@ impl Source {
                 is_share_group: group.group_type.eq_ignore_ascii_case("share"),
                 is_streams_group: group.group_type.eq_ignore_ascii_case("streams"),
                 settings: BTreeMap::new(),
+                backlogs: BTreeMap::new(),
             });
             Ok(groups.collect())
         })

@@ -21,10 +21,11 @@ fn left_out() -> SourceError {
 }
 
 impl Source {
-    /// Returns a share group's start offsets in these topics. Where it has not begun, the offset is -1.
+    /// Returns a share group's start offsets in these topics. Where it has not begun, the offset is -1. Adds the
+    /// backlogs to the group.
     pub fn start_offsets<'a>(
         &'a self,
-        group: &'a SourceGroup,
+        group: &'a mut SourceGroup,
         topics: &'a BTreeSet<String>,
     ) -> SourceFuture<'a, Vec<Offset>> {
         Box::pin(async move {
@@ -43,6 +44,9 @@ impl Source {
                 for partition in &topic.partitions {
                     SourceError::check(partition.error_code)?;
                     let name = topic.topic_name.to_string();
+                    if partition.lag >= 0 {
+                        group.backlogs.insert((name.clone(), partition.partition_index), partition.lag);
+                    }
                     offsets.push((name, partition.partition_index, partition.start_offset, String::new()));
                 }
             }

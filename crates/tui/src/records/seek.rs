@@ -117,11 +117,16 @@ async fn at_committed_offset(
         return Err(format!("group {group} has no committed offset{place}"));
     };
     let name = PartitionName { topic: chosen.topic.clone(), partition: chosen.partition };
-    let (mut log, offset) = (Log::open(source, name).await?, chosen.committed);
+    let is_stuck = Some(chosen) == stuck_partition(&detail);
+    let window_start = detail.window_start(&chosen.topic, chosen.partition).filter(|_| is_stuck);
+    let (mut log, offset) = (Log::open(source, name).await?, window_start.unwrap_or(chosen.committed));
     let next = log.first_in(offset..log.offsets.end).await?;
     let committed = format!("Offset {offset}, which group {group} has committed,");
     let note = match &next {
-        Some(record) if record.offset == offset && Some(chosen) == stuck_partition(&detail) => {
+        Some(record) if Some(record.offset) == window_start => {
+            format!("Group {group} is stuck at this record: its window begins at offset {offset}.")
+        }
+        Some(record) if record.offset == offset && is_stuck => {
             format!("Group {group} is stuck at this record: its committed offset is {offset}.")
         }
         Some(record) if record.offset == offset => {

@@ -115,6 +115,7 @@ impl ConsumerGroups {
             report.protocol
         };
         let members_detail = report.members.into_iter().map(member).collect();
+        let window_starts = shares.as_ref().map(GroupShares::window_starts).unwrap_or_default();
         let share =
             shares.map(|shares| shares.into_detail(&share_settings(&self.context.config, &image, group)));
         Ok(build!(GroupInfo {
@@ -123,6 +124,7 @@ impl ConsumerGroups {
             partitions,
             share,
             streams,
+            window_starts,
             ..GroupInfo::new(summary)
         }))
     }

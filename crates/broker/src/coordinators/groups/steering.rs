@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     GroupPause, IsolationLevel, OffsetChange, OffsetsReport, PARTLY_PAUSED, PAUSED, PauseGroupRequest,
-    ReadRecordsRequest, ResetOffsetsRequest, ResetTo, SkipRequest,
+    ReadRecordsRequest, ResetOffsetsRequest, ResetTo, SkipRecordsRequest,
 };
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::consumer::SteeringObstacle;
@@ -132,7 +132,7 @@ impl ConsumerGroups {
         &self,
         records: &RecordAccess,
         group: String,
-        request: SkipRequest,
+        request: SkipRecordsRequest,
     ) -> Result<OffsetsReport, ServiceError> {
         let mut report = self.group_report(&group).await?;
         check_offsets_can_change(&report)?;
@@ -147,11 +147,23 @@ impl ConsumerGroups {
                 ));
             }
         };
+        let mut first = request.from;
         if report.is_share_group {
-            self.prepare_skip(&mut report, &topic, partition).await?;
+            let window_start = self.prepare_skip(&mut report, &topic, partition).await?;
+            first = first.or(window_start.filter(|_| request.through.is_none()));
+        } else if first.is_some() {
+            let detail = format!(
+                "group '{}' has one offset in each partition, so it cannot keep earlier records",
+                shortened(&group)
+            );
+            return Err(conflict("not_a_share_group", detail, "name the last record to skip with --through"));
+        }
+        if first.zip(request.through).is_some_and(|(first, through)| first > through) {
+            return Err(invalid("invalid_request", "from is greater than through", "give an ascending range"));
         }
         let committed = report.offsets.iter().find(|(name, index, _)| (name, *index) == (&topic, partition));
-        let from = committed.map_or(-1, |(_, _, offset)| *offset);
+        let committed = committed.map_or(-1, |(_, _, offset)| *offset);
+        let from = first.map_or(committed, |first| first.max(committed));
         if request.through.is_none() {
             self.check_position_is_known(&group, &topic, partition, from).await?;
         }
@@ -176,11 +188,12 @@ impl ConsumerGroups {
             return Err(nothing(format!("has no offset {through}")));
         }
         if let (true, [change]) = (report.is_share_group, &mut *changes) {
+            change.from = Some(from);
             self.skip_shares(&group, change, request.dry_run).await?;
         } else if !request.dry_run {
             self.apply(&report, &changes, true).await?;
         }
-        Ok(build!(OffsetsReport { group, changes, creates_group: false }))
+        Ok(build!(OffsetsReport { group, changes, keeps_earlier: from > committed.max(0) }))
     }
 
     /// Without a committed offset in the log, a group reads where its `auto.offset.reset` has put it, which may be the end.

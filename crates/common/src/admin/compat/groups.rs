@@ -3,7 +3,7 @@
 use std::ops::Deref;
 
 use chronik_admin_types::v1::{
-    GroupMember, GroupPartition, GroupSummary, OffsetChange, PartitionRedelivery, ShareDetail, StreamsDetail,
+    GroupMember, GroupPartition, GroupSummary, OffsetChange, PartitionRedelivery, ShareDetail, SkipRecordsRequest, StreamsDetail,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -143,6 +143,36 @@ pub struct ResetOffsetsAnswer {
     pub group: String,
     /// What changed; for a dry run, what would.
     pub changes: Vec<OffsetChange>,
+}
+
+/// `POST /admin/v1/groups/{group}/skip`.
+///
+/// Superseded by `SkipRecordsRequest`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(from = "SkipRecordsRequest")]
+pub struct SkipRequest {
+    /// The topic; absent, together with `partition`: the partition that the group is stuck on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
+    /// The partition of the topic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partition: Option<i32>,
+    /// The offset of the last record to skip; absent: only one record is skipped.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub through: Option<i64>,
+    /// Only report what would be done.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+impl From<SkipRecordsRequest> for SkipRequest {
+    fn from(request: SkipRecordsRequest) -> Self {
+        let SkipRecordsRequest { topic, partition, through, dry_run, reason, .. } = request;
+        Self { topic, partition, through, dry_run, reason }
+    }
 }
 
 /// A [`Redelivery`] with the number of records that it may lack.

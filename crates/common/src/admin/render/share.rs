@@ -38,10 +38,16 @@ pub fn in_flight(share: &ShareDetail) -> Vec<(&SharePartition, &InFlightRecords)
 }
 
 /// The window passes the records that wait for a retry or a dead letter, unless they are too many.
-fn blocking_records(partition: &SharePartition) -> Option<&InFlightRecords> {
+fn blocking_records<'a>(group: &GroupInfo, partition: &'a SharePartition) -> Option<&'a InFlightRecords> {
+    let ranges = &partition.in_flight;
+    if let Some(start) = group.window_start(&partition.topic, partition.partition)
+        && let Some(first) = ranges.iter().find(|it| (it.first_offset..=it.last_offset).contains(&start))
+    {
+        return Some(first);
+    }
     let is_active =
         |records: &&InFlightRecords| records.state != InFlightState::Archiving && !records.is_delayed();
-    partition.in_flight.iter().find(is_active).or(partition.in_flight.first())
+    ranges.iter().find(is_active).or(ranges.first())
 }
 
 /// Returns sentences about the records that hold up a window, a lack of deliveries, and failing dead letters.
@@ -53,7 +59,7 @@ pub fn explain_share(group: &GroupInfo, share: &ShareDetail, now_ms: i64) -> Vec
     };
     let full = share.partitions.iter().filter(|p| p.window_full && !p.paused);
     let mut blocked: Vec<_> =
-        full.filter_map(|p| Some((stalled_seconds(p)?, p, blocking_records(p)?))).collect();
+        full.filter_map(|p| Some((stalled_seconds(p)?, p, blocking_records(group, p)?))).collect();
     blocked.retain(|(seconds, ..)| *seconds >= NOTABLE_SECONDS);
     blocked.sort_by_key(|(seconds, ..)| std::cmp::Reverse(*seconds));
     let mut sentences = Vec::new();

@@ -28,6 +28,9 @@ pub(super) fn names(set: &OffsetsReport) -> Vec<String> {
 /// Renders the new offsets of a group, and says whether they create it.
 pub(crate) fn new_offsets(set: &OffsetsReport, is_plan: bool, width: Option<u16>) -> String {
     let mut out = changes(&set.changes, width);
+    if set.keeps_earlier {
+        out += "Earlier records that are unfinished stay in the queue.\n";
+    }
     if set.creates_group {
         let verb = if is_plan { "does not exist: this creates it" } else { "was created" };
         paragraph(&mut out, format_args!("Group {} {verb}.", set.group));

@@ -49,7 +49,7 @@ fn causes() -> impl TypedValueParser<Value = DiscardCause> {
         .try_map(|name| serde_json::from_value::<DiscardCause>(name.to_ascii_lowercase().into()))
 }
 
-fn offsets(text: &str) -> Result<(i64, i64), &'static str> {
+pub(super) fn offsets(text: &str) -> Result<(i64, i64), &'static str> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     let range = first.trim().parse().ok().zip(last.trim().parse().ok());
     range

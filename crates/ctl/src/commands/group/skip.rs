@@ -1,11 +1,13 @@
 //! `group skip`: moves a group past records that its consumers cannot process.
 
-use chronik_admin_types::v1::{SKIP_RECORDS, SkipRequest};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{SKIP_RECORDS, SkipRecordsRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::screen::width;
 use clap::Args;
 
 use super::offsets::{new_offsets, offsets_report};
+use super::selection::offsets;
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
@@ -13,7 +15,7 @@ use crate::support::input::topic_partition;
 
 /// The arguments of `group skip`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["group skip billing --dry-run", "group skip billing orders-3 --through 1200"]))]
+#[command(after_help = help_end(&["group skip billing --dry-run", "group skip billing orders-3 --through 1200", "group skip workers jobs-0 --offsets 20"]))]
 pub struct SkipArgs {
     /// Name of the group
     #[arg(add = completion::groups())]
@@ -23,9 +25,13 @@ pub struct SkipArgs {
     #[arg(value_name = "TOPIC-PARTITION", value_parser = topic_partition, add = completion::partitions())]
     pub partition: Option<(String, i32)>,
 
-    /// Skip all records up to and including this offset [default: only the first uncommitted record]
+    /// Skip all records up to and including this offset [default: only the record that holds up the group]
     #[arg(long, value_name = "OFFSET", requires = "partition")]
     pub through: Option<i64>,
+
+    /// In a share group, skip only this offset, or a range such as 120-135
+    #[arg(long, value_name = "RANGE", requires = "partition", conflicts_with = "through", value_parser = offsets)]
+    pub offsets: Option<(i64, i64)>,
 
     /// Dry-run and confirmation options.
     #[command(flatten)]
@@ -41,7 +47,9 @@ impl SkipArgs {
         let client = call.client(&self.common)?;
         let (topic, partition) = self.partition.unzip();
         let reason = self.change.intent.reason.clone();
-        let mut request = SkipRequest { topic, partition, through: self.through, dry_run: true, reason };
+        let (from, last) = self.offsets.unzip();
+        let through = last.or(self.through);
+        let mut request = build!(SkipRecordsRequest { topic, partition, from, through, dry_run: true, reason });
         if call.decides(&self.change) {
             let plan = client.send(&SKIP_RECORDS, [&self.group], &request).await?;
             call.session.console.note(&new_offsets(&plan, true, width()));
@@ -49,6 +57,8 @@ impl SkipArgs {
             if let Some(change) = plan.changes.into_iter().next() {
                 (request.topic, request.partition) = (Some(change.topic), Some(change.partition));
                 request.through = Some(change.to - 1);
+                // Nodes of version 2.5 reject this field, and never keep earlier records.
+                request.from = request.from.or(change.from.filter(|_| plan.keeps_earlier));
             }
         }
         call.pass(&self.change, &format!("make group {} skip records", self.group), Risk::Destructive)?;

@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use chronik_admin::{QuotaStore, Requester, Steering, TopicAdmin};
+use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     AlterGroupRequest, AlterTopicRequest, DiscardCause, DiscardFilter, RedeliverOffsetsRequest,
-    RedeliverRequest, SkipRequest,
+    RedeliverRequest, SkipRecordsRequest,
 };
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
@@ -159,12 +160,7 @@ impl Workload {
         let newest = self.topics[name].records.keys().rev().take(20).copied();
         let Some(through) = newest.choose(&mut self.random) else { return };
         jobs.allow_skip((name, 0), through);
-        let request = SkipRequest {
-            topic: Some(name.into()),
-            partition: Some(0),
-            through: Some(through),
-            ..SkipRequest::default()
-        };
+        let request = build!(SkipRecordsRequest { topic: Some(name.into()), partition: Some(0), through: Some(through) });
         let response =
             session.call_any(async |node| node.skip_records(GROUP.id().into(), request).await).await;
         session.trace(format_args!("skips {name} through {through}: {response:?}"));

@@ -107,18 +107,19 @@ impl ConsumerGroups {
         Ok(pause_of(&report, &shares, &if pauses { &paused | &selected } else { &paused - &selected }))
     }
 
-    /// Narrows a share group's report to one partition, with its start offset.
+    /// Narrows a share group's report to one partition, with its start offset. Returns the first record of the window, if
+    /// that has passed waiting records.
     pub(in crate::coordinators::groups) async fn prepare_skip(
         &self,
         report: &mut GroupReport,
         topic: &str,
         partition: i32,
-    ) -> Result<(), ServiceError> {
+    ) -> Result<Option<i64>, ServiceError> {
         report.share_partitions =
             self.own_partitions(report, Some(&[topic.to_owned()]), Some(&[partition]))?;
         report.added_partitions.clear();
         self.check_not_restoring(&report.share_partitions)?;
-        self.add_start_offsets(report, None).await?;
+        let shares = self.with_start_offsets(report, None).await?;
         if report.offsets.is_empty() {
             let detail = format!(
                 "share group '{}' has not fetched from {topic}-{partition} yet",
@@ -126,7 +127,7 @@ impl ConsumerGroups {
             );
             return Err(conflict("nothing_to_skip", detail, "use chronikctl group reset-offsets"));
         }
-        Ok(())
+        Ok(shares.window_starts().into_values().next())
     }
 
     /// Discards the unfinished records that a change passes, and corrects its count of them.

@@ -57,7 +57,7 @@ impl ShareTask {
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) enum Action {
-    /// Report the status, with up to this many ranges in flight.
+    /// Report the status, with up to this many ranges in flight, and the first range of the window.
     Status(usize),
     Discarded(DiscardFilter),
     Redeliver {
@@ -261,13 +261,16 @@ impl ConsumerGroups {
         let archiving = count(DeliveryState::Archiving);
         let totals =
             Cause::ALL.map(|cause| (discard_cause(cause).name().to_owned(), state.discarded_total(cause)));
+        let (oldest, others) = view.in_flight.split_at(max_ranges.min(view.in_flight.len()));
+        let first_of_window = others.iter().find(|it| it.offsets.contains(&view.window_start));
+        let shown: Vec<_> = oldest.iter().chain(first_of_window).map(in_flight).collect();
         let partition = SharePartition {
             paused: state.is_paused(),
             window_full: view.is_window_full,
             acquired: count(DeliveryState::Acquired),
             archiving,
-            in_flight: view.in_flight.iter().take(max_ranges).map(in_flight).collect(),
-            in_flight_omitted: view.in_flight.len().saturating_sub(max_ranges) as u64,
+            in_flight_omitted: (view.in_flight.len() - shown.len()) as u64,
+            in_flight: shown,
             discarded: ranges::count(state.discarded().map(|range| &range.offsets)),
             last_discarded_ms: state.discarded().map(|range| range.at_ms).max(),
             discarded_total: totals.into(),

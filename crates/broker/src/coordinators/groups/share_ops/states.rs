@@ -80,12 +80,22 @@ impl ConsumerGroups {
         report: &mut GroupReport,
         topics: Option<&[String]>,
     ) -> Result<u64, ServiceError> {
+        let shares = self.with_start_offsets(report, topics).await?;
+        Ok(shares.0.values().flatten().map(|status| status.finished).sum())
+    }
+
+    /// Like [`Self::add_start_offsets`], but returns the whole state.
+    pub(super) async fn with_start_offsets(
+        &self,
+        report: &mut GroupReport,
+        topics: Option<&[String]>,
+    ) -> Result<GroupShares, ServiceError> {
         for partitions in [&mut report.share_partitions, &mut report.added_partitions] {
             partitions.retain(|(topic, _)| topics.is_none_or(|topics| topics.contains(topic)));
         }
-        let Some(shares) = self.shares_of(report, 0).await else { return Ok(0) };
+        let Some(shares) = self.shares_of(report, 0).await else { return Ok(GroupShares::default()) };
         report.offsets = shares.offsets(|status| status.start_offset);
-        shares.require_all().map(|()| shares.0.values().flatten().map(|status| status.finished).sum())
+        shares.require_all().map(|()| shares)
     }
 }
 
@@ -160,6 +170,19 @@ impl GroupShares {
             member_id: status.and_then(|status| status.partition.in_flight.first()?.member_id.clone()),
             ..position
         }
+    }
+
+    /// The first record of each window that has passed waiting records, if it has been delivered.
+    pub(in crate::coordinators::groups) fn window_starts(&self) -> BTreeMap<String, i64> {
+        let starts = self.0.iter().filter_map(|((topic, index), status)| {
+            let status = status.as_ref()?;
+            let start = status.window_start.filter(|start| Some(*start) > status.start_offset)?;
+            let mut ranges = status.partition.in_flight.iter();
+            // A leader of version 2.5 reports only the oldest ranges.
+            (status.partition.window_full || ranges.any(|it| (it.first_offset..=it.last_offset).contains(&start)))
+                .then(|| (format!("{topic}-{index}"), start))
+        });
+        starts.collect()
     }
 
     /// The partitions in which members hold records.
