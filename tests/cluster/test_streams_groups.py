@@ -115,6 +115,18 @@ def test_an_operator_sees_the_tasks_and_can_change_only_a_stopped_group(node, to
     assert set({key: value for _, key, value in records}.values()) == {"null"}
 
 
+def test_the_changelog_of_an_application_is_not_pruned_and_its_deletion_names_the_application(node, topic, tmp_path):
+    with connected(node.address, topic) as c:
+        source, group = c.topic(1), new_group(c)
+        changelog, file = f"{group}-counts-changelog", tmp_path / "topics.yaml"
+        file.write_text(node.ctl("export", "--only", "topics").stdout)
+        wait_ready(c, joining(group, "a", [reading(source, state_changelog_topics=[{"name": changelog}])]))
+        plan = ctl(node, "apply", "-f", file, "--prune", "--yes")
+        assert (plan["changes"], plan["streams_topics"]) == ([], [changelog])
+        assert f"the Streams application {group}," in ctl(node, "topic", "delete", changelog, "--dry-run")["message"]
+        assert f"Streams application {group}" in [it["client_id"] for it in ctl(node, "topic", "clients", changelog)["clients"]]
+
+
 def run_application(c):
     """Leaves a running group with a standby setting and a committed offset. Returns its join and its topic."""
     source, group = c.topic(), new_group(c, num_standby_replicas="2")

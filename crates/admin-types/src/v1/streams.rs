@@ -3,6 +3,17 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+/// The endings of the topics that Kafka Streams creates for itself.
+const INTERNAL_SUFFIXES: [&str; 4] =
+    ["-changelog", "-repartition", "-subscription-registration-topic", "-subscription-response-topic"];
+
+/// Returns the application ids of which this could be an internal topic, the longest first. Kafka Streams names these
+/// topics `APPLICATION_ID-NAME-SUFFIX` with either protocol, and the application id is its group's name.
+pub fn streams_application_ids(topic: &str) -> impl Iterator<Item = &str> {
+    let stem = INTERNAL_SUFFIXES.iter().find_map(|suffix| topic.strip_suffix(suffix)).unwrap_or_default();
+    stem.rmatch_indices('-').map(move |(at, _)| &stem[..at])
+}
+
 /// The topology and the tasks of a Streams group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct StreamsDetail {

@@ -8,7 +8,7 @@ use std::collections::btree_map::Entry;
 use std::time::Duration;
 
 use chronik_acl::host_text;
-use chronik_admin_types::v1::TopicClient;
+use chronik_admin_types::v1::{TopicClient, streams_application_ids};
 
 use crate::data::group_config::dead_letter_topic;
 use chronik_coordinator::{GroupReport, MemberReport};
@@ -28,8 +28,19 @@ pub(crate) fn shown(client: RecentClient) -> TopicClient {
     }
 }
 
-/// The cluster link, restore, standby and share groups that write to a topic. The time of their last write is not known.
-pub(crate) fn internal_writers(image: &MetadataImage, topic: &Topic) -> impl Iterator<Item = TopicClient> {
+/// Returns the group of the Streams application of which this is an internal topic, by its name.
+pub(super) fn streams_application<'t>(topic: &'t str, groups: &[GroupReport]) -> Option<&'t str> {
+    streams_application_ids(topic).find(|id| groups.iter().any(|report| report.group == *id))
+}
+
+/// The cluster link, restore, standby, share groups and Streams application that depend on a topic, even while no
+/// client uses it. The time of their last write is not known.
+pub(crate) fn dependants(
+    image: &MetadataImage,
+    topic: &Topic,
+    reports: &[GroupReport],
+) -> impl Iterator<Item = TopicClient> {
+    let application = streams_application(&topic.name, reports).map(|id| format!("Streams application {id}"));
     let link = image.linked(&topic.id).and_then(|linked| image.link(&linked.link));
     let restoring = topic.partitions.iter().find_map(|partition| partition.restoring.as_ref());
     let copy = match link {
@@ -37,7 +48,7 @@ pub(crate) fn internal_writers(image: &MetadataImage, topic: &Topic) -> impl Ite
         None => restoring.map(|source| format!("restore from {}", source.cluster)),
     };
     let groups = dead_letter_topic::configured(image).filter(|(_, target)| *target == topic.name);
-    groups.map(|(group, _)| format!("dead letters of group {group}")).chain(copy).map(|client_id| {
+    groups.map(|(group, _)| format!("dead letters of group {group}")).chain(copy).chain(application).map(|client_id| {
         TopicClient {
             client_id,
             principal: String::new(),

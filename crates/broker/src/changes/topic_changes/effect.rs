@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::TopicChanges;
-use super::clients::{internal_writers, merged, with_groups};
+use super::clients::{dependants, merged, with_groups};
 use super::default_retention::Changes;
 use crate::base::context::groups_of;
 use crate::base::errors::{ServiceError, topic_named};
@@ -198,7 +198,7 @@ impl TopicChanges {
             }
         }
         let reports: Vec<GroupReport> = reports.into_iter().map(|(_, report)| report).collect();
-        clients.extend(internal_writers(&image, topic));
+        clients.extend(dependants(&image, topic, &reports));
         let clients = with_groups(merged(clients), &topic.name, &reports);
         (clients, reports, missing.into_iter().collect())
     }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use chronik_admin_types::v1::{
     AlterTopicRequest, ChangedValue, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics,
-    Effect, Hazard, TopicAnswer, UndeleteTopicRequest,
+    Effect, Hazard, TopicAnswer, UndeleteTopicRequest, streams_application_ids,
 };
 use chronik_common::admin::units::{bytes, count};
 use chronik_common::{CommandLine, nearest};
@@ -161,8 +161,21 @@ impl TopicChanges {
             self.topics.delete(found, for_good, TIMEOUT).await.map_err(|e| self.topic_error(&topic, e))?;
             (None, extent_text(&records(losses.records()), partitions, losses.unknown.len()))
         };
-        let message = format!("topic {topic} {}: {extent}", done("deleted", dry_run));
+        let warning = if dry_run { self.streams_warning(&topic).await } else { None };
+        let message = format!("topic {topic} {}: {extent}{}", done("deleted", dry_run), warning.unwrap_or_default());
         Ok(TopicAnswer { topic, partitions, message, changes, effect })
+    }
+
+    /// Groups have no offsets in a changelog, so the count of unread records does not show this loss.
+    async fn streams_warning(&self, topic: &str) -> Option<String> {
+        streams_application_ids(topic).next()?;
+        let (reports, _) = self.consumer_groups.group_reports().await;
+        let reports: Vec<_> = reports.into_iter().map(|(_, report)| report).collect();
+        let application = clients::streams_application(topic, &reports)?;
+        Some(format!(
+            ". Warning: by its name it is an internal topic of the Streams application {application}, which would lose \
+             the state in it and continue with an empty topic"
+        ))
     }
 
     /// The deleted topics that can be brought back, the last one first.

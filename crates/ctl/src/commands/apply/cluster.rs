@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
-use chronik_admin_types::v1::{Acls, GROUP_CONFIGS, TopicDefinition, TopicDetail};
+use chronik_admin_types::v1::{Acls, GROUP_CONFIGS, LIST_GROUPS, TopicDefinition, TopicDetail};
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::units::grouped;
 use chronik_common::admin::{AdminClient, AdminError};
@@ -64,6 +64,12 @@ pub(super) async fn read(
     let text =
         format!("this API key may not read {}; use a key with the role admin{only}", forbidden.join(", "));
     Err(CommandError::Foreign { text, code: "forbidden", exit_code: 4 })
+}
+
+/// Returns the names of all groups, or `None` if a coordinator did not respond.
+pub(super) async fn group_names(client: &AdminClient) -> Result<Option<BTreeSet<String>>, AdminError> {
+    let list = client.fetch(&LIST_GROUPS, [], &[]).await?;
+    Ok(list.missing_nodes.is_empty().then(|| list.groups.into_iter().map(|it| it.group).collect()))
 }
 
 async fn topics(

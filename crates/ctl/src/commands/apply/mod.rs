@@ -267,6 +267,9 @@ impl FileArgs {
         let mut state = cluster::read(client, &file.state.sections(), needs_details).await?;
         state.cluster_id = cluster_id;
         let mut plan = Plan::new(file, &state, self.prune);
+        if plan.needs_groups() {
+            plan.keep_streams_topics(cluster::group_names(client).await?.as_ref());
+        }
         for blocker in &mut plan.blockers {
             call.address(blocker);
         }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use chronik_acl::{Binding, Permission, host_text};
-use chronik_admin_types::v1::{ChangedValue, Hazards, QuotaEntity, TopicAnswer, quota_entity_text};
+use chronik_admin_types::v1::{ChangedValue, Hazards, QuotaEntity, TopicAnswer, quota_entity_text, streams_application_ids};
 use chronik_common::CommandLine;
 use chronik_common::admin::units::count;
 use chronik_metadata::is_internal;
@@ -152,6 +152,11 @@ impl Change {
         }
     }
 
+    fn deletes_streams_topic(&self, groups: Option<&BTreeSet<String>>) -> bool {
+        let exists = |id: &str| groups.is_none_or(|groups| groups.contains(id));
+        matches!(&self.step, Step::DeleteTopic(name) if streams_application_ids(name).any(exists))
+    }
+
     pub fn deletes_records(&self) -> bool {
         self.dry_run.as_ref().is_some_and(effect::deletes)
     }
@@ -166,6 +171,9 @@ pub(super) struct Plan {
     /// What the cluster has and the file does not: further changes that `--prune` would make. It lacks the
     /// settings of topics for which the file has none, because those are read only with `--prune`.
     pub unlisted: Vec<Change>,
+    /// The internal topics of Streams applications that the file does not list. They are never deleted.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub streams_topics: Vec<String>,
     /// Why the file cannot be applied.
     pub blockers: Vec<String>,
 }
@@ -237,6 +245,20 @@ impl Plan {
         plan.changes.sort_by_key(Change::phase);
         plan.unlisted.sort_by_key(Change::phase);
         plan
+    }
+
+    /// Whether [`Self::keep_streams_topics`] depends on the groups.
+    pub fn needs_groups(&self) -> bool {
+        self.changes.iter().chain(&self.unlisted).any(|change| change.deletes_streams_topic(None))
+    }
+
+    /// Removes the deletions of the topics that Streams applications have created for their state. If not all `groups`
+    /// are known, the names of the topics decide.
+    pub fn keep_streams_topics(&mut self, groups: Option<&BTreeSet<String>>) {
+        for changes in [&mut self.changes, &mut self.unlisted] {
+            let kept = changes.extract_if(.., |change| change.deletes_streams_topic(groups));
+            self.streams_topics.extend(kept.map(|change| change.name));
+        }
     }
 
     /// Whether the cluster matches the file.

@@ -55,6 +55,15 @@ pub(super) fn plan(plan: &Plan, width: Option<u16>) -> String {
             );
         }
     }
+    if !plan.streams_topics.is_empty() {
+        out += "\nInternal topics of Streams applications, which are kept even with --prune:\n";
+        for name in plan.streams_topics.iter().take(UNLISTED_SHOWN) {
+            line(&mut out, format_args!("  topic {name}"));
+        }
+        if let others @ 1.. = plan.streams_topics.len().saturating_sub(UNLISTED_SHOWN) {
+            line(&mut out, format_args!("  and {}", count(others as u64, "other")));
+        }
+    }
     if !plan.blockers.is_empty() {
         out += "\nNothing can be applied until these are fixed:\n";
         for blocker in &plan.blockers {
