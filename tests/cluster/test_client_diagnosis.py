@@ -282,7 +282,7 @@ def test_a_slow_follower_and_a_missing_node_are_not_blamed_on_the_client(running
             until(lambda: "for a follower, mostly on node 3" in why(), why, SECONDS, pause=1)
             assert "The cluster is a cause." in why()
             move([1, 2])
-            until(lambda: "The cluster is not the cause" in why(), why, SECONDS, pause=1)
+            until(lambda: "No fault was found" in why(), why, SECONDS, pause=1)
         slow.kill()
         until(lambda: "too old to report: 3.\nWhether the cluster is a cause is unknown." in why(), why, SECONDS, pause=1)
 

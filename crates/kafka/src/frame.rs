@@ -35,7 +35,7 @@ const MIN_BYTES_PER_SECOND: u32 = 256 * 1024;
 /// Why no further frame can be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FrameError {
-    #[error("announces a frame of {length} bytes; socket.request.max.bytes is {max}")]
+    #[error("announces a frame of {length} bytes; the limit is {max}")]
     Length { length: i32, max: usize },
     #[error("the client uses TLS (security.protocol=SSL or SASL_SSL), but this listener does not")]
     Tls,

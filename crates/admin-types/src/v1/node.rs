@@ -1,5 +1,7 @@
 //! Nodes and their configuration.
 
+use std::collections::BTreeMap;
+
 use chronik_util::HostPort;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -78,6 +80,9 @@ pub struct NodeInfo {
     /// The first 50 variables and settings that it ignores, each in words; absent if it reports none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub configuration_warnings: Vec<String>,
+    /// The advertised addresses of its further Kafka listeners, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub listeners: BTreeMap<String, String>,
 }
 
 impl NodeInfo {
@@ -89,6 +94,7 @@ impl NodeInfo {
             disk_full_in_seconds: None,
             optimised: None,
             configuration_warnings: Vec::new(),
+            listeners: BTreeMap::new(),
         }
     }
 }

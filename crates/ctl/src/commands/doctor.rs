@@ -15,6 +15,7 @@ use chronik_common::admin::units::bytes;
 use chronik_common::now_ms;
 use chronik_common::screen::hanging;
 use clap::Args;
+use futures::future::join_all;
 use serde::Serialize;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -119,11 +120,12 @@ impl DoctorArgs {
             }
             Ok(list) => {
                 let (build, settings) = (build(&list.nodes), settings(&list.nodes));
+                let ports = ports(&list.nodes).await;
                 let nodes: Vec<_> = list.nodes.into_iter().map(|info| info.node).collect();
                 checks.push(check("admin API", Outcome::Ok, "a node responds and accepts the key", ""));
                 checks.extend(quorum(&client));
                 checks.extend(peers(&nodes));
-                checks.extend(ports(&nodes).await);
+                checks.extend(ports);
                 checks.push(versions(&nodes));
                 checks.extend(build);
                 checks.extend(settings);
@@ -172,27 +174,31 @@ fn peers(nodes: &[NodeView]) -> Vec<Check> {
     down
 }
 
-/// Checks the Kafka and admin ports, because clients use them and this machine is a client. The other ports are for
+/// Checks all Kafka listeners and the admin ports, because clients use them and this machine is a client. The other ports are for
 /// nodes, and the check `peers` has the nodes' word on them.
-async fn ports(nodes: &[NodeView]) -> Vec<Check> {
-    let mut checks = Vec::new();
-    for node in nodes.iter().filter(|node| node.alive) {
-        for (what, address) in [("Kafka", Some(&node.kafka)), ("admin", node.admin.as_ref())] {
-            let Some(address) = address else { continue };
-            let closed = match timeout(PORT_TIMEOUT, TcpStream::connect(address.to_string())).await {
-                Ok(Ok(_)) => continue,
-                Ok(Err(error)) => error.to_string(),
-                Err(_) => "no response".to_owned(),
-            };
-            let found = format!("the {what} port of node {}, {address}: {closed}", node.node_id);
-            let remedy = "open the port to this machine, or correct the advertised address";
-            checks.push(check("ports", Outcome::Warn, found, remedy));
-        }
+async fn ports(nodes: &[NodeInfo]) -> Vec<Check> {
+    let mut ports = Vec::new();
+    for NodeInfo { node, listeners, .. } in nodes.iter().filter(|info| info.node.alive) {
+        let own = [("the Kafka port", Some(&node.kafka)), ("the admin port", node.admin.as_ref())];
+        let own = own.into_iter().filter_map(|(port, address)| Some((port.to_owned(), address?.to_string())));
+        let further = listeners.iter().map(|(name, address)| (format!("the listener {name}"), address.clone()));
+        ports.extend(own.chain(further).map(|(port, address)| port_failure(port, node.node_id, address)));
     }
+    let mut checks: Vec<_> = join_all(ports).await.into_iter().flatten().collect();
     if checks.is_empty() {
         checks.push(check("ports", Outcome::Ok, "Kafka and admin ports accept connections from here", ""));
     }
     checks
+}
+
+async fn port_failure(port: String, node: i32, address: String) -> Option<Check> {
+    let cause = match timeout(PORT_TIMEOUT, TcpStream::connect(&address)).await {
+        Ok(Ok(_)) => return None,
+        Ok(Err(error)) => error.to_string(),
+        Err(_) => "no response".to_owned(),
+    };
+    let remedy = "open the port to this machine, or correct the advertised address";
+    Some(check("ports", Outcome::Warn, format!("{port} of node {node}, {address}: {cause}"), remedy))
 }
 
 fn versions(nodes: &[NodeView]) -> Check {
@@ -400,6 +406,18 @@ mod tests {
         assert!(matches!(check.outcome, Outcome::Fail));
         let check = disks(&[node(1, 900, 0, "1")], &report(&[("wal_volume_failed", Severity::Warning)]));
         assert!(matches!(check.outcome, Outcome::Warn));
+    }
+
+    #[tokio::test]
+    async fn a_further_listener_with_a_wrong_address_is_named() {
+        let open = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = open.local_addr().unwrap().to_string();
+        let mut info = NodeInfo::new(node(1, 900, 0, "1"));
+        info.node.kafka = address.parse().unwrap();
+        info.listeners = [("inside".into(), address), ("outside".into(), "127.0.0.1:0".into())].into();
+        let checks = ports(&[info]).await;
+        assert_eq!(checks.len(), 1);
+        assert!(checks[0].found.starts_with("the listener outside of node 1, 127.0.0.1:0: "), "{checks:?}");
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use chronik_admin_types::units::{count, duration, seconds_between};
-use chronik_admin_types::v1::Diagnosis;
+use chronik_admin_types::v1::{Diagnosis, streams_application_ids};
 use chronik_metadata::{MAX_MESSAGE_BYTES_LIMIT, MetadataImage, max_message_bytes};
 use chronik_util::{CommandLine, nearest};
 use chronik_vitals::ErrorCount;
@@ -45,8 +45,10 @@ pub(super) fn diagnose(
     let not_created =
         client.activity.denials.iter().filter(|denial| access::is_auto_creation(client, denial));
     let unknown = errors.iter().filter(|error| is_unknown_topic(error)).map(|error| &error.resource);
-    let mut missing = unknown.chain(not_created.map(|denial| &denial.name));
-    let missing = missing.find(|name| !name.is_empty() && evidence.snapshot.image.topic(name).is_none());
+    let missing = unknown.chain(not_created.map(|denial| &denial.name));
+    let missing = missing.filter(|name| !name.is_empty() && evidence.snapshot.image.topic(name).is_none());
+    // A missing source topic is the reason why a Streams application has not created its own.
+    let missing = missing.min_by_key(|name| is_streams_topic(name));
     let mut diagnoses = Vec::from_iter(missing.map(|name| unknown_topic(name, misspellings)));
     for found in errors.into_iter().filter_map(|error| explain(error, client, evidence)) {
         if diagnoses.iter().all(|other| other.code != found.code) {
@@ -61,15 +63,22 @@ fn is_unknown_topic(error: &ErrorCount) -> bool {
         && matches!(error.api_key(), Some(ApiKey::Metadata | ApiKey::Produce | ApiKey::Fetch))
 }
 
+fn is_streams_topic(name: &str) -> bool {
+    streams_application_ids(name).next().is_some()
+}
+
 fn unknown_topic(name: &str, misspellings: &mut Misspellings<'_>) -> Diagnosis {
+    let cause = format!("It uses the topic {name}, which does not exist.");
     let (remedy, command) = if misspellings.image.deleted_topic(name).is_some() {
         ("The topic was deleted. Stop the client, or restore the topic.".to_owned(), "topic undelete")
+    } else if is_streams_topic(name) {
+        let remedy = "Kafka Streams creates such topics itself, with the partitions that it needs. Check that the application's source topics exist, and that it may create topics that begin with its application.id.";
+        return diagnosis("unknown_topic", cause, remedy, None);
     } else {
         let meant =
             misspellings.correct(name).map(|meant| format!(" (did it mean {meant}?)")).unwrap_or_default();
         (format!("Correct the name in the client{meant}, or create the topic."), "topic create")
     };
-    let cause = format!("It uses the topic {name}, which does not exist.");
     diagnosis("unknown_topic", cause, remedy, Some(CommandLine::new(command).operand(name)))
 }
 
@@ -107,7 +116,7 @@ fn explain(error: &ErrorCount, client: &Client, evidence: &Evidence<'_>) -> Opti
         ),
         Error::MessageTooLarge if is_closed => (
             "request_too_large",
-            "Lower max.request.size in the client, or raise socket.request.max.bytes.",
+            "Lower max.request.size in the client. A request can have at most 100 MiB.",
             None,
         ),
         Error::MessageTooLarge if is_produce => return Some(too_large(error, cause, client, evidence)),
@@ -136,7 +145,7 @@ fn explain(error: &ErrorCount, client: &Client, evidence: &Evidence<'_>) -> Opti
         ),
         Error::InvalidTransactionTimeout => (
             "transaction_timeout_rejected",
-            "Lower transaction.timeout.ms to the nodes' transaction.max.timeout.ms.",
+            "Lower transaction.timeout.ms to the nodes' broker.transaction_max_timeout_ms.",
             None,
         ),
         Error::OffsetOutOfRange if error.api_key() == Some(ApiKey::Fetch) => (
@@ -151,7 +160,7 @@ fn explain(error: &ErrorCount, client: &Client, evidence: &Evidence<'_>) -> Opti
         ),
         Error::InvalidSessionTimeout => (
             "session_timeout_rejected",
-            "Set session.timeout.ms between the nodes' group.min.session.timeout.ms and group.max.session.timeout.ms.",
+            "Set session.timeout.ms between the nodes' broker.group_min_session_timeout_ms and broker.group_max_session_timeout_ms.",
             None,
         ),
         Error::FencedInstanceId | Error::UnreleasedInstanceId => {

@@ -109,3 +109,18 @@ fn a_client_cannot_widen_the_suggested_grant_by_its_choice_of_names() {
     let quoted = "acl create --principal User:alice --operation read --group 'a --cluster; id'";
     assert_eq!(command("a --cluster; id").unwrap(), quoted);
 }
+
+#[test]
+fn the_operator_is_not_advised_to_create_an_internal_topic_of_streams() {
+    let command = |topics: &[&str]| {
+        let fail = |it: &mut Activity| {
+            for topic in topics {
+                let code = ResponseError::UnknownTopicOrPartition.code();
+                it.errors.count(Some(ApiKey::Metadata), code, topic, "", NOW_MS);
+            }
+        };
+        diagnose(fail).remove(0).command
+    };
+    assert_eq!(command(&["totals-by-key-repartition"]), None);
+    assert_eq!(command(&["totals-by-key-repartition", "words"]).unwrap(), "topic create words");
+}

@@ -1,6 +1,6 @@
 //! `why client`: the vital signs of a client, its diagnoses and their remedies.
 //!
-//! Must never: clear the cluster while a node or a check is missing.
+//! Must never: clear the cluster, which does not see the requests that miss it.
 
 use chronik_admin_types::v1::{ClientList, ClientVitals, LIST_CLIENTS, ProduceLatency};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
@@ -89,7 +89,7 @@ fn verdict(clients: &[ClientVitals], is_complete: bool) -> &'static str {
     } else if clients.iter().any(|client| client.error_count > 0) {
         "No lasting problem was found. The errors above may have delayed the client."
     } else if clients.iter().any(has_records) {
-        "The cluster is not the cause: the requests that reached it succeeded. Look at the application and its network."
+        "No fault was found: the requests that reached the nodes above succeeded. Others are not seen here, so check the application's log, and the advertised addresses with chronikctl doctor."
     } else {
         "Its requests succeeded, but none carried records. If some should, check that the client can reach the advertised addresses of all nodes."
     }
@@ -147,9 +147,9 @@ mod tests {
     }
 
     #[test]
-    fn the_cluster_is_cleared_only_with_complete_evidence() {
+    fn the_absence_of_faults_is_reported_only_with_complete_evidence() {
         let working = json!({ "clients": [{ "fetched_bytes_per_sec": 1 }] });
-        assert!(shown(working.clone()).contains("The cluster is not the cause"));
+        assert!(shown(working.clone()).contains("No fault was found"));
         for (gap, value) in [
             ("missing_nodes", json!([2])),
             ("overflowed_nodes", json!([2])),
@@ -161,7 +161,7 @@ mod tests {
             assert!(shown(list).ends_with("Whether the cluster is a cause is unknown.\n"), "{gap}");
         }
         for clients in [json!([]), json!([{}]), json!([{ "fetched_bytes_per_sec": 1, "error_count": 1 }])] {
-            assert!(!shown(json!({ "clients": clients })).contains("not the cause"));
+            assert!(!shown(json!({ "clients": clients })).contains("No fault"));
         }
     }
 
