@@ -118,6 +118,20 @@ def test_a_rotation_shows_a_connection_that_logged_in_before_it(one):
         assert [client["old_password"] for client in usage(node, "user", "shop")["clients"]] == [True, True, False]
 
 
+def test_a_second_rotation_names_the_clients_whose_password_it_ends(one, tmp_path):
+    (node,) = one.nodes
+    rotate = ["user", "password", "till", "--keep-old", "1h"]
+    with connect(node).log_in("till", ctl(node, "user create till")["password"]):
+        assert "Warning" not in node.ctl(*rotate, "--yes").stderr
+        for flag in ("--dry-run", "--yes"):
+            done = node.ctl(*rotate, flag)
+            assert done.returncode == 0 and "messages.py on 127.0.0.1" in " ".join(done.stderr.split())
+        assert run(node, "user describe till").splitlines()[-1].split()[-1] == "expired"
+    (tmp_path / "password").write_text("secret \r\n")
+    warnings = node.ctl(*rotate, "--password-file", tmp_path / "password", "--yes").stderr
+    assert "white space" in warnings and "messages.py" not in warnings
+
+
 def test_user_delete_names_the_remaining_rules_and_its_commands_remove_them(one):
     (node,) = one.nodes
     run(node, "user create 'a b'")

@@ -198,6 +198,11 @@ impl ScramCredential {
         self.keys.id()
     }
 
+    /// Whether the password with this id is the present one, or a previous one that is still valid.
+    pub fn accepts(&self, id: PasswordId, now_ms: i64) -> bool {
+        self.both_keys(now_ms).iter().any(|keys| keys.id() == id)
+    }
+
     /// Like [`Self::verifies`], and returns the id of a valid password.
     pub(crate) fn identify(&self, password: &str, now_ms: i64) -> Option<PasswordId> {
         let salted_password = self.mechanism.salted_password(password, &self.salt, self.iterations);

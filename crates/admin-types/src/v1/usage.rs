@@ -8,17 +8,17 @@ use utoipa::ToSchema;
 use super::{Access, Endpoint, HttpMethod, Resource, Scope};
 
 /// Returns the last write and the last read of topics.
-pub const TOPIC_USAGE: Endpoint<(), UsageReport, 0> =
+pub const TOPIC_USAGE: Endpoint<(), UsageList, 0> =
     Endpoint::new(HttpMethod::Get, "/admin/v1/usage/topics", Access::Read, &[Resource::Topic(Scope::Any)]);
 /// Returns the last use of users.
-pub const USER_USAGE: Endpoint<(), UsageReport, 0> = Endpoint::new(
+pub const USER_USAGE: Endpoint<(), UsageList, 0> = Endpoint::new(
     HttpMethod::Get,
     "/admin/v1/usage/users",
     Access::Admin,
     &[Resource::User(Scope::Any), Resource::Client(Scope::Any)],
 );
 /// Returns the last use of API keys.
-pub const KEY_USAGE: Endpoint<(), UsageReport, 0> = Endpoint::new(
+pub const KEY_USAGE: Endpoint<(), UsageList, 0> = Endpoint::new(
     HttpMethod::Get,
     "/admin/v1/usage/keys",
     Access::Admin,
@@ -27,7 +27,8 @@ pub const KEY_USAGE: Endpoint<(), UsageReport, 0> = Endpoint::new(
 
 /// The last uses of topics, users or API keys on all nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct UsageReport {
+#[non_exhaustive]
+pub struct UsageList {
     /// The cluster's time, in milliseconds since 1970.
     pub now_ms: i64,
     /// By topic name, user name or key id. Internal topics are omitted.
@@ -38,6 +39,9 @@ pub struct UsageReport {
     /// When a node last restarted after a crash. Uses from just before that crash, or an earlier one, may be missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unclean_restart_ms: Option<i64>,
+    /// If the request names one user: those of its clients whose password is rejected at new logins.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rejected_clients: Vec<SecretClient>,
 }
 
 /// The last recorded uses of one object. Times are in milliseconds since 1970.

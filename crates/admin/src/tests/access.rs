@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use bytes::Bytes;
 use chronik_admin_types::v1::{
     AclEntry, AclFilter, Acls, AuditPage, ChangedAcls, CreatedKey, DebugBundle, KeyList, KeyView,
-    NewPassword, QuotaEntity, QuotaView, Quotas, UsageReport, UserView, quota_entity_text,
+    NewPassword, QuotaEntity, QuotaView, Quotas, UsageList, UserView, quota_entity_text,
 };
 use chronik_history::usage::UsageKind;
 use futures::future::BoxFuture;
@@ -60,8 +60,8 @@ impl KeyStore for FakeNode {
 impl crate::UsageStore for FakeNode {
     fn note_key_use(&self, _id: &str, _host: &str) {}
 
-    fn usage(&self, _kind: UsageKind, _name: Option<String>) -> ResponseFuture<UsageReport> {
-        Box::pin(std::future::ready(Ok(UsageReport::default())))
+    fn usage(&self, _kind: UsageKind, _name: Option<String>) -> ResponseFuture<UsageList> {
+        Box::pin(std::future::ready(Ok(UsageList::default())))
     }
 }
 

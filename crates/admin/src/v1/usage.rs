@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::Uri;
-use chronik_admin_types::v1::{KEY_USAGE, TOPIC_USAGE, USER_USAGE, UsageReport};
+use chronik_admin_types::v1::{KEY_USAGE, TOPIC_USAGE, USER_USAGE, UsageList};
 use chronik_history::usage::UsageKind;
 
 use super::observe::query::Query;
@@ -16,7 +16,7 @@ pub trait UsageStore {
     /// Records that a caller at this address has authenticated with a key.
     fn note_key_use(&self, id: &str, host: &str);
     /// Reports the last uses of all objects of a kind, or of the one with this name.
-    fn usage(&self, kind: UsageKind, name: Option<String>) -> ResponseFuture<UsageReport>;
+    fn usage(&self, kind: UsageKind, name: Option<String>) -> ResponseFuture<UsageList>;
 }
 
 pub(super) fn routes() -> Vec<Route> {
@@ -36,7 +36,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn report(State(backend): Backend, uri: Uri, kind: UsageKind) -> Result<Json<UsageReport>, ApiError> {
+async fn report(State(backend): Backend, uri: Uri, kind: UsageKind) -> Result<Json<UsageList>, ApiError> {
     let name = Query::of(&uri, &["name"])?.get("name").map(str::to_owned);
     Ok(Json(backend.usage(kind, name).await?))
 }

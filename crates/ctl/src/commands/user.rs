@@ -8,9 +8,9 @@ use chronik_admin_types::v1::{
     CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, USER_USAGE, UserView,
 };
 use chronik_common::CommandLine;
-use chronik_common::admin::Proposal;
+use chronik_common::admin::{AdminClient, Proposal};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::{visible, width};
+use chronik_common::screen::{hanging, visible, width};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -221,9 +221,13 @@ impl CreateArgs {
         let request =
             CreateUserRequest { name: self.given.name, password, reason: self.change.intent.reason };
         if self.change.dry_run {
-            return validate(&client, &self.common, &effect, Proposal::CreateUser(&request)).await;
+            let report = validate(&client, &self.common, &effect, Proposal::CreateUser(&request)).await?;
+            warn(call, None, request.password.as_deref());
+            return Ok(report);
         }
-        shown(&self.common, &client.create_user(&request).await?, "is created")
+        let new = client.create_user(&request).await?;
+        warn(call, None, request.password.as_deref());
+        shown(&self.common, &new, "is created")
     }
 }
 
@@ -231,20 +235,24 @@ impl PasswordArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let effect = format!("change the password of {}", self.given.name);
+        let warning = self.warning(&client).await;
+        if let Some(warning) = warning.as_ref().filter(|_| call.decides(&self.change)) {
+            call.session.console.note(warning);
+        }
         call.pass(&self.change, &effect, Risk::Destructive)?;
+        // A user at a terminal has seen it. Scripts parse standard error after a failure, so they get it last.
+        let warning = warning.filter(|_| !call.decides(&self.change));
         let password = self.given.password()?;
         let keep_old_ms = self.keep_old.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
         let request = SetPasswordRequest { password, keep_old_ms, reason: self.change.intent.reason };
         if self.change.dry_run {
-            return validate(
-                &client,
-                &self.common,
-                &effect,
-                Proposal::SetPassword(&self.given.name, &request),
-            )
-            .await;
+            let proposal = Proposal::SetPassword(&self.given.name, &request);
+            let report = validate(&client, &self.common, &effect, proposal).await?;
+            warn(call, warning, request.password.as_deref());
+            return Ok(report);
         }
         let new = client.set_password(&self.given.name, &request).await?;
+        warn(call, warning, request.password.as_deref());
         // Standard output ends with the password, which scripts may rely on.
         if new.old_password_until_ms.is_some() && call.session.console.is_attended() {
             let describe = CommandLine::new("user describe").operand(&new.name).to_string();
@@ -255,6 +263,29 @@ impl PasswordArgs {
             ));
         }
         shown(&self.common, &new, "has a new password")
+    }
+
+    /// Names the clients that have used a password which this change ends.
+    async fn warning(&self, client: &AdminClient) -> Option<String> {
+        let (name, keeps_current) = (&self.given.name, self.keep_old.is_some_and(|time| !time.is_zero()));
+        let uses = LastUses::fetch(client, &USER_USAGE, Some(name)).await;
+        let clients = uses.affected_by_new_password(name, keeps_current)?;
+        let ended = if keeps_current { "the password before the current one" } else { "all earlier passwords" };
+        let text = format!(
+            "This change ends {ended} at once. These clients fail at their next login unless they have a later password: {clients}."
+        );
+        let mut out = String::new();
+        hanging(&mut out, "Warning: ", &text, width());
+        Some(out.trim_end().to_owned())
+    }
+}
+
+/// Prints a warning, and another one if a password from a file begins or ends with white space.
+fn warn(call: &Call<'_>, warning: Option<String>, password: Option<&str>) {
+    let spaces = "Warning: the password begins or ends with white space, which clients must send too.";
+    let spaces = password.filter(|password| password.trim() != *password).map(|_| spaces);
+    for text in warning.as_deref().into_iter().chain(spaces) {
+        call.session.console.note(text);
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Must never: show an object as unused for longer than the records of all nodes prove.
 
-use chronik_admin_types::v1::{Endpoint, ObjectUsage, SecretClient, UsageReport};
+use chronik_admin_types::v1::{Endpoint, ObjectUsage, SecretClient, UsageList};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::units::{duration, seconds_between};
 use chronik_common::screen::hanging;
@@ -33,7 +33,7 @@ pub(crate) struct WithUsage<'a, T> {
 /// The last uses of objects by name. By default, all are unknown.
 #[derive(Default)]
 pub(crate) struct LastUses {
-    report: UsageReport,
+    report: UsageList,
     has_failed: bool,
 }
 
@@ -41,7 +41,7 @@ impl LastUses {
     /// Requests the uses of all objects, or of one. An older node has none, which must not fail the command.
     pub(crate) async fn fetch(
         client: &AdminClient,
-        endpoint: &Endpoint<(), UsageReport, 0>,
+        endpoint: &Endpoint<(), UsageList, 0>,
         name: Option<&str>,
     ) -> Self {
         let query = Vec::from_iter(name.map(|name| ("name", name.to_owned())));
@@ -122,6 +122,15 @@ impl LastUses {
         out
     }
 
+    /// Names the clients of a user whose present password is still valid, and would no longer be after a change.
+    pub(crate) fn affected_by_new_password(&self, name: &str, keeps_current: bool) -> Option<String> {
+        let clients = self.report.objects.get(name)?.clients.iter();
+        let affected = clients
+            .filter(|it| (it.old_password || !keeps_current) && !self.report.rejected_clients.contains(it))
+            .map(|it| format!("{} on {} ({} ago)", it.client_id, it.host, self.age(it.last_use_ms)));
+        Some(affected.collect::<Vec<_>>().join(", ")).filter(|names| !names.is_empty())
+    }
+
     /// Renders the clients of a user or key, and the [caveat](Self::caveat).
     pub(crate) fn clients(&self, name: &str, width: Option<u16>) -> String {
         let Some(usage) = self.report.objects.get(name).filter(|usage| !usage.clients.is_empty()) else {
@@ -131,7 +140,11 @@ impl LastUses {
         columns.extend(usage.last_old_password_use_ms.map(|_| text("PASSWORD", 0)));
         let row = |client: &SecretClient| {
             let named = |text: &String| known(Some(text).filter(|text| !text.is_empty()), Clone::clone);
-            let password = if client.old_password { "old" } else { "current" };
+            let password = match client.old_password {
+                true if self.report.rejected_clients.contains(client) => "expired",
+                true => "old",
+                false => "current",
+            };
             let age = format!("{} ago", self.age(client.last_use_ms));
             [named(&client.client_id), named(&client.host), age, password.into()][..columns.len()].to_vec()
         };
@@ -152,6 +165,8 @@ pub(crate) fn largest_unit(age: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use chronik_admin_types::build;
+
     use super::*;
 
     #[test]
@@ -171,11 +186,7 @@ mod tests {
                 recorded_since_ms: since.map(day),
                 ..ObjectUsage::default()
             };
-            let report = UsageReport {
-                now_ms: day(30),
-                objects: [("t".into(), usage)].into(),
-                ..UsageReport::default()
-            };
+            let report = build!(UsageList { now_ms: day(30), objects: [("t".into(), usage)].into() });
             let uses = LastUses { report, has_failed: false };
             assert_eq!(uses.cell("t", WRITE), cell);
             assert_eq!(uses.caveat(None).is_empty(), since.is_some());
@@ -188,12 +199,11 @@ mod tests {
     fn json_warns_of_the_objects_whose_last_use_a_crash_may_have_lost() {
         let used =
             |last_use_ms| ObjectUsage { recorded_since_ms: Some(1), last_use_ms, ..ObjectUsage::default() };
-        let report = UsageReport {
+        let report = build!(UsageList {
             now_ms: 9_000,
             objects: [("idle".into(), used(None)), ("busy".into(), used(Some(6_000)))].into(),
             unclean_restart_ms: Some(5_000),
-            ..UsageReport::default()
-        };
+        });
         let (uses, object) = (LastUses { report, has_failed: false }, serde_json::json!({}));
         let warning = |name| serde_json::json!(uses.attach(name, &object))["usage_warning"].clone();
         assert!(warning("idle").as_str().unwrap().contains("stopped without saving"));

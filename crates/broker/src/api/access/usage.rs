@@ -1,7 +1,7 @@
 //! The last uses of topics, users and keys, for the admin API.
 
 use chronik_admin::{ResponseFuture, UsageStore};
-use chronik_admin_types::v1::UsageReport;
+use chronik_admin_types::v1::UsageList;
 use chronik_history::usage::UsageKind;
 use chronik_kafka::{ClientLogin, LoginSecret};
 
@@ -18,7 +18,7 @@ impl UsageStore for Node {
         }));
     }
 
-    fn usage(&self, kind: UsageKind, name: Option<String>) -> ResponseFuture<UsageReport> {
+    fn usage(&self, kind: UsageKind, name: Option<String>) -> ResponseFuture<UsageList> {
         respond(&self.usage, async move |usage| usage.report(kind, name).await)
     }
 }

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use chronik_admin_types::v1::UsageReport;
+use chronik_admin_types::build;
+use chronik_admin_types::v1::UsageList;
 use chronik_cluster::calls::{JsonCall, Method};
 use chronik_common::{blocking, now_ms};
 use chronik_history::usage::{UsageKind, UsageLedger};
@@ -50,7 +51,7 @@ impl Usage {
         self: Arc<Self>,
         kind: UsageKind,
         only: Option<String>,
-    ) -> Result<UsageReport, ServiceError> {
+    ) -> Result<UsageList, ServiceError> {
         let image = self.context.metadata.image();
         let id = only.as_ref().map(|name| match image.topic(name) {
             Some(topic) if kind == UsageKind::Topic => topic.id.to_string(),
@@ -72,8 +73,16 @@ impl Usage {
                 }
                 Some((name.to_owned(), usage))
             });
+            let (objects, now_ms) = (objects.collect(), now_ms());
+            let rejected = only.as_deref().filter(|_| kind == UsageKind::User).and_then(|name| {
+                let credentials = image.users().get(name)?;
+                let is_rejected = |secret| !credentials.values().any(|it| it.accepts(secret, now_ms));
+                state.ledger.usage(kind, name, is_rejected)
+            });
+            let rejected_clients =
+                rejected.into_iter().flat_map(|it| it.clients).filter(|it| it.old_password).collect();
             let unclean_restart_ms = state.ledger.unclean_restart_ms();
-            UsageReport { objects: objects.collect(), now_ms: now_ms(), missing_nodes, unclean_restart_ms }
+            build!(UsageList { objects, now_ms, missing_nodes, unclean_restart_ms, rejected_clients })
         };
         blocking::run(build).await.ok_or_else(stopping)
     }

@@ -8,7 +8,7 @@ use chronik_admin_types::v1::{
 use super::{
     AuditExcerpt, CopiedOffsets, CreateKeyWithExpiryRequest, EventsExcerpt, GroupDescription, GroupListing,
     GroupWithTasks, KeysWithExpiry, NewKeyWithExpiry, NodesWithForecast, OffsetsAnswer, RecoveryAnswer,
-    Redelivery, RedeliveryReport, SkipRequest, TimelineExcerpt, TypedGroupListing, UndoReport, VerifiedLog,
+    Redelivery, RedeliveryReport, SkipRequest, TimelineExcerpt, TypedGroupListing, UndoReport, UsageReport, VerifiedLog,
 };
 
 /// Reads back what the archive has of a partition, from an offset on, for a few seconds.
@@ -73,3 +73,12 @@ pub const DESCRIBE_GROUP_WITH_TASKS: Endpoint<(), GroupWithTasks> = v1::DESCRIBE
 /// Undoes the change of an audit entry.
 #[deprecated(note = "use `admin::endpoints::UNDO`")]
 pub const UNDO: Endpoint<UndoRequest, UndoReport> = v1::UNDO.with_types();
+/// Returns the last write and the last read of topics.
+#[deprecated(note = "use `admin::endpoints::TOPIC_USAGE`")]
+pub const TOPIC_USAGE: Endpoint<(), UsageReport, 0> = v1::TOPIC_USAGE.with_types();
+/// Returns the last use of users.
+#[deprecated(note = "use `admin::endpoints::USER_USAGE`")]
+pub const USER_USAGE: Endpoint<(), UsageReport, 0> = v1::USER_USAGE.with_types();
+/// Returns the last use of API keys.
+#[deprecated(note = "use `admin::endpoints::KEY_USAGE`")]
+pub const KEY_USAGE: Endpoint<(), UsageReport, 0> = v1::KEY_USAGE.with_types();

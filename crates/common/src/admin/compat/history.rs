@@ -1,9 +1,9 @@
-//! Superseded types for events, the audit log and undo.
+//! Superseded types for events, the audit log, undo and last uses.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_admin_types::v1::{
-    AuditEntry, ChangedValue, Effect, Event, Hazard, Moment, Truncation, UndoOutcome, UndoneRecords,
+    AuditEntry, ChangedValue, Effect, Event, Hazard, Moment, ObjectUsage, Truncation, UndoOutcome, UndoneRecords,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -154,4 +154,21 @@ pub struct UndoAnswer {
     /// Further consequences, and parts of the change that stay.
     #[serde(default)]
     pub warnings: Vec<String>,
+}
+
+/// The last uses of topics, users or API keys on all nodes.
+///
+/// Superseded by `UsageList`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct UsageReport {
+    /// The cluster's time, in milliseconds since 1970.
+    pub now_ms: i64,
+    /// By topic name, user name or key id. Internal topics are omitted.
+    pub objects: BTreeMap<String, ObjectUsage>,
+    /// Nodes that did not respond, or whose version records no use.
+    #[serde(default)]
+    pub missing_nodes: Vec<i32>,
+    /// When a node last restarted after a crash. Uses from just before that crash, or an earlier one, may be missing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unclean_restart_ms: Option<i64>,
 }

@@ -67,6 +67,7 @@ fn successors_keep_the_json_of_superseded_types() {
     assert_succeeds::<NodesWithForecast, NodeList>();
     assert_succeeds::<OffsetsAnswer, OffsetsReport>();
     assert_succeeds::<SkipRequest, SkipRecordsRequest>();
+    assert_succeeds::<UsageReport, UsageList>();
     assert_succeeds::<CopiedOffsets, OffsetsReport>();
     assert_succeeds::<AlteredSettingsWithEffect, SettingsReport>();
     assert_succeeds::<RedeliveryReport, RedeliveryResult>();
