@@ -249,7 +249,7 @@ impl ListArgs {
                 ([], false) => {
                     call.next("No matching partitions. To see all", "partition list", &self.common)
                 }
-                (some, _) => list(some, width),
+                (some, _) => list(some, self.sort, width),
             };
             partitions
                 + &more(found.partitions.len(), found.total)
@@ -327,22 +327,23 @@ fn render_transfer(moved: &TransferLeaderAnswer, dry_run: bool) -> String {
     format!("{}-{}: node {} {verb}, before: {before}{note}\n", change.topic, change.partition, change.to)
 }
 
-const LIST: [Column; 12] = [
-    text("PARTITION", 0),
-    text("STATE", 0),
-    number("LEADER", 0),
-    text("REPLICAS", 2),
-    text("IN SYNC", 1),
-    number("LAG", 2),
-    number("FOR", 3),
-    number("BYTES", 3),
-    number("BYTES/S", 4),
-    number("START", 5),
-    number("END", 5),
-    number("EPOCH", 6),
-];
-
-pub(crate) fn list(partitions: &[PartitionView], width: Option<u16>) -> String {
+/// Renders partitions. The column by which the user has sorted them is never left out.
+pub(crate) fn list(partitions: &[PartitionView], sort: Option<Sort>, width: Option<u16>) -> String {
+    let rank = |column, usual| if sort == Some(column) { 0 } else { usual };
+    let columns = [
+        text("PARTITION", 0),
+        text("STATE", 0),
+        number("LEADER", 0),
+        text("REPLICAS", 2),
+        text("IN SYNC", 1),
+        number("LAG", rank(Sort::Lag, 2)),
+        number("FOR", 3),
+        number("BYTES", rank(Sort::Bytes, 3)),
+        number("BYTES/S", rank(Sort::Rate, 4)),
+        number("START", 5),
+        number("END", 5),
+        number("EPOCH", 6),
+    ];
     let rows: Vec<_> = partitions
         .iter()
         .map(|p| {
@@ -364,7 +365,7 @@ pub(crate) fn list(partitions: &[PartitionView], width: Option<u16>) -> String {
             ]
         })
         .collect();
-    render(&LIST, &rows, width)
+    render(&columns, &rows, width)
 }
 
 fn describe(p: &PartitionView, down: &[i32], width: Option<u16>) -> String {
@@ -455,7 +456,8 @@ pub(crate) mod tests {
     fn the_list_fits_80_columns_and_wide_shows_all() {
         let mut by_state = partitions();
         worst_first(&mut by_state);
-        insta::assert_snapshot!("partition_list", at_each_width(|width| list(&by_state, width)));
+        insta::assert_snapshot!("partition_list", at_each_width(|width| list(&by_state, None, width)));
+        assert!(list(&by_state, Some(Sort::Bytes), Some(40)).contains("BYTES"));
     }
 
     #[test]

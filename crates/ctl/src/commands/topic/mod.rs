@@ -112,11 +112,11 @@ pub struct CreateArgs {
     pub topic: String,
 
     /// Number of partitions [default: the node's]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
+    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     pub partitions: Option<i32>,
 
     /// Number of replicas per partition [default: the node's]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..=255))]
+    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..=255))]
     pub replication_factor: Option<i16>,
 
     /// A setting that differs from the default; may be repeated
@@ -412,7 +412,7 @@ fn describe(topic: &TopicDetail, uses: &LastUses, width: Option<u16>) -> String 
     let settings = render(&[text("SETTING", 0), text("VALUE", 0), text("ORIGIN", 0)], &settings, width);
     let mut partitions = topic.partition_views.clone();
     partition::worst_first(&mut partitions);
-    format!("{head}\n{settings}\n{}", partition::list(&partitions, width))
+    format!("{head}\n{settings}\n{}", partition::list(&partitions, None, width))
 }
 
 /// Most topics keep all records locally, so tiered-storage settings would only clutter the output.

@@ -194,6 +194,9 @@ impl ProduceArgs {
         let mut input =
             Input { args: &self, producer: &producer, parser, lines, held: None, sticky: now_ms() as u64 };
         let failure = copy(&mut input, &mut writer, &mut expiry, console.interrupted()).await.err();
+        if let Some(warning) = input.lines.warning() {
+            console.note(&warning);
+        }
 
         let partitions: Vec<_> = writer.written.into_values().collect();
         let records = partitions.iter().map(|written| written.records).sum();
