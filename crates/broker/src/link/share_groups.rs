@@ -64,7 +64,8 @@ impl Links {
             let finished = offsets.iter().filter(|_| group.is_share_group).filter_map(|offset| {
                 let (topic, index, start, _) = offset;
                 let backlog = group.backlogs.get(&(topic.clone(), *index)).filter(|_| *start >= 0)?;
-                let log = bounds.get(&self.context.group_of(&self.topic_id(offset)?, *index)?)?.as_ref().ok()?;
+                let log =
+                    bounds.get(&self.context.group_of(&self.topic_id(offset)?, *index)?)?.as_ref().ok()?;
                 let after_start = log.high_watermark.saturating_sub(log.log_start.max(*start));
                 Some((u64::try_from(after_start.saturating_sub(*backlog)).ok()?, *backlog))
             });

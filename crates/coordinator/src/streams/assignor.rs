@@ -92,7 +92,12 @@ impl<'a> Plan<'a> {
                     plan.locations.push((&member.location, BTreeSet::new()));
                     plan.locations.len() - 1
                 });
-                plan.processes.push(Process { location, tasks: 0, last_placement: 0, members: BTreeSet::new() });
+                plan.processes.push(Process {
+                    location,
+                    tasks: 0,
+                    last_placement: 0,
+                    members: BTreeSet::new(),
+                });
                 plan.processes.len() - 1
             });
             plan.process_of.push(process);
@@ -261,7 +266,8 @@ mod tests {
                 held.flat_map(|(process, tasks)| tasks.iter().map(move |task| (*process, task.id))).collect();
             let after = assign_to(&processes, &previous);
             let owned = processes.iter().zip(&after);
-            let owned = owned.flat_map(|(process, tasks)| active(tasks).into_iter().map(move |id| (*process, id)));
+            let owned =
+                owned.flat_map(|(process, tasks)| active(tasks).into_iter().map(move |id| (*process, id)));
             owned.filter(|task| !held.contains(task)).count()
         };
         (0..6).map(after_failure_of).sum()

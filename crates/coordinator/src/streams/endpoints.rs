@@ -5,7 +5,9 @@
 use std::collections::BTreeMap;
 
 use kafka_protocol::messages::TopicName;
-use kafka_protocol::messages::streams_group_heartbeat_response::{Endpoint, EndpointToPartitions, TopicPartition};
+use kafka_protocol::messages::streams_group_heartbeat_response::{
+    Endpoint, EndpointToPartitions, TopicPartition,
+};
 
 use super::{Role, StreamsGroup, StreamsMember, inputs};
 

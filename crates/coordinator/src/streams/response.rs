@@ -2,9 +2,9 @@
 
 use std::fmt::Display;
 
+use kafka_protocol::messages::StreamsGroupHeartbeatResponse;
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::streams_group_heartbeat_response::{Status, TaskIds};
-use kafka_protocol::messages::StreamsGroupHeartbeatResponse;
 use kafka_protocol::protocol::{Encodable, StrBytes};
 
 use super::{Role, StreamsGroup, StreamsHeartbeat, StreamsMember};

@@ -314,7 +314,10 @@ fn an_endpoint_has_one_current_entry_for_all_threads_of_its_process() {
     let mut clients: Vec<_> = (0..4).map(|id| Client::new(id, id / 2)).collect();
     for client in &mut clients {
         let endpoint = Endpoint::default().with_host(text("host")).with_port(client.process as u16);
-        script.send(client.request().with_user_endpoint(Some(endpoint))).map(|it| client.epoch = it.response.member_epoch).unwrap();
+        script
+            .send(client.request().with_user_endpoint(Some(endpoint)))
+            .map(|it| client.epoch = it.response.member_epoch)
+            .unwrap();
         client.must_report = true;
     }
     let served = |script: &mut Script, clients: &mut [Client]| {

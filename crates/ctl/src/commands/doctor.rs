@@ -181,7 +181,8 @@ async fn ports(nodes: &[NodeInfo]) -> Vec<Check> {
     for NodeInfo { node, listeners, .. } in nodes.iter().filter(|info| info.node.alive) {
         let own = [("the Kafka port", Some(&node.kafka)), ("the admin port", node.admin.as_ref())];
         let own = own.into_iter().filter_map(|(port, address)| Some((port.to_owned(), address?.to_string())));
-        let further = listeners.iter().map(|(name, address)| (format!("the listener {name}"), address.clone()));
+        let further =
+            listeners.iter().map(|(name, address)| (format!("the listener {name}"), address.clone()));
         ports.extend(own.chain(further).map(|(port, address)| port_failure(port, node.node_id, address)));
     }
     let mut checks: Vec<_> = join_all(ports).await.into_iter().flatten().collect();

@@ -17,7 +17,7 @@ use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::topic_partition;
 use crate::support::pattern::MatchArgs;
-use crate::support::table::{Column, facts, ids, known, missing, more, number, render, text, whole};
+use crate::support::table::{facts, ids, known, missing, more, number, render, text, whole};
 use crate::support::{completion, time, truncation};
 
 /// The subcommands for partitions.

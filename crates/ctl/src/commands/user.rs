@@ -8,8 +8,8 @@ use chronik_admin_types::v1::{
     CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, USER_USAGE, UserView,
 };
 use chronik_common::CommandLine;
-use chronik_common::admin::{AdminClient, Proposal};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::{AdminClient, Proposal};
 use chronik_common::screen::{hanging, visible, width};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
@@ -270,7 +270,8 @@ impl PasswordArgs {
         let (name, keeps_current) = (&self.given.name, self.keep_old.is_some_and(|time| !time.is_zero()));
         let uses = LastUses::fetch(client, &USER_USAGE, Some(name)).await;
         let clients = uses.affected_by_new_password(name, keeps_current)?;
-        let ended = if keeps_current { "the password before the current one" } else { "all earlier passwords" };
+        let ended =
+            if keeps_current { "the password before the current one" } else { "all earlier passwords" };
         let text = format!(
             "This change ends {ended} at once. These clients fail at their next login unless they have a later password: {clients}."
         );

@@ -143,7 +143,8 @@ fn in_flight_table(group: &GroupInfo, share: &ShareDetail, width: Option<u16>) -
 /// Returns the command that discards only the record that a member holds, and that holds up the group.
 fn skip_command(group: &GroupInfo, share: &ShareDetail) -> Option<CommandLine> {
     let GroupPartition { topic, partition, committed, member_id, .. } = stuck_partition(group)?;
-    let skip = CommandLine::new("group skip").operand(&group.summary.group).operand(format!("{topic}-{partition}"));
+    let skip =
+        CommandLine::new("group skip").operand(&group.summary.group).operand(format!("{topic}-{partition}"));
     let Some(start) = group.window_start(topic, *partition) else {
         return member_id.as_ref().map(|_| skip.option("--through", committed));
     };

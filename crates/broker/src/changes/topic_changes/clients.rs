@@ -48,16 +48,16 @@ pub(crate) fn dependants(
         None => restoring.map(|source| format!("restore from {}", source.cluster)),
     };
     let groups = dead_letter_topic::configured(image).filter(|(_, target)| *target == topic.name);
-    groups.map(|(group, _)| format!("dead letters of group {group}")).chain(copy).chain(application).map(|client_id| {
-        TopicClient {
+    groups.map(|(group, _)| format!("dead letters of group {group}")).chain(copy).chain(application).map(
+        |client_id| TopicClient {
             client_id,
             principal: String::new(),
             host: String::new(),
             groups: Vec::new(),
             write_age_ms: None,
             read_age_ms: None,
-        }
-    })
+        },
+    )
 }
 
 /// Merges the entries of clients that are connected to several nodes.

@@ -162,7 +162,8 @@ impl TopicChanges {
             (None, extent_text(&records(losses.records()), partitions, losses.unknown.len()))
         };
         let warning = if dry_run { self.streams_warning(&topic).await } else { None };
-        let message = format!("topic {topic} {}: {extent}{}", done("deleted", dry_run), warning.unwrap_or_default());
+        let message =
+            format!("topic {topic} {}: {extent}{}", done("deleted", dry_run), warning.unwrap_or_default());
         Ok(TopicAnswer { topic, partitions, message, changes, effect })
     }
 

@@ -159,7 +159,11 @@ impl ConsumerGroups {
             return Err(conflict("not_a_share_group", detail, "name the last record to skip with --through"));
         }
         if first.zip(request.through).is_some_and(|(first, through)| first > through) {
-            return Err(invalid("invalid_request", "from is greater than through", "give an ascending range"));
+            return Err(invalid(
+                "invalid_request",
+                "from is greater than through",
+                "give an ascending range",
+            ));
         }
         let committed = report.offsets.iter().find(|(name, index, _)| (name, *index) == (&topic, partition));
         let committed = committed.map_or(-1, |(_, _, offset)| *offset);

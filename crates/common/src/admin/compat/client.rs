@@ -5,8 +5,7 @@ use chronik_admin_types::v1::{
     CopyOffsetsRequest, DESCRIBE_GROUP, DESCRIBE_LINK, LIST_AUDIT, LIST_CONNECTIONS, LIST_EVENTS,
     LIST_GROUPS, LIST_KEYS, LIST_NODES, LinkAnswer, PROMOTE_LINKED, PromoteLinkedRequest, RECOVER_PARTITIONS,
     REDELIVER, RESET_LIVE_OFFSETS, RESET_OFFSETS, RESTORE, RecoveryRequest, RedeliverRequest,
-    ResetOffsetsRequest, RestoreRequest, SKIP_RECORDS, TIMELINE, UNDO, UndoRequest,
-    VERIFY_BACKUP,
+    ResetOffsetsRequest, RestoreRequest, SKIP_RECORDS, TIMELINE, UNDO, UndoRequest, VERIFY_BACKUP,
 };
 
 use super::{
@@ -15,8 +14,8 @@ use super::{
     CreateLinkRequest, Events, GroupDescription, GroupDetail, GroupListing, GroupWithTasks, Groups, Keys,
     KeysWithRights, LinkDescription, LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress,
     NewKey, NewKeyWithRights, Nodes, OffsetsAnswer, RecoveryAnswer, Redelivery, ResetOffsetsAnswer,
-    RestoreAnswer, RestoreReport, SkipRequest, Timeline, TypedGroupListing, UndoAnswer, UndoReport, VerifiedLog,
-    WithLinkExtras,
+    RestoreAnswer, RestoreReport, SkipRequest, Timeline, TypedGroupListing, UndoAnswer, UndoReport,
+    VerifiedLog, WithLinkExtras,
 };
 use crate::admin::client::too_old_for;
 use crate::admin::{AdminClient, AdminError, Query};

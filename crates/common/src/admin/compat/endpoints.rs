@@ -1,14 +1,14 @@
 //! Endpoints with superseded types.
 
 use chronik_admin_types::v1::{
-    self, CopyOffsetsRequest, Endpoint, RecoveryRequest, RedeliverRequest, ResetOffsetsRequest,
-    UndoRequest,
+    self, CopyOffsetsRequest, Endpoint, RecoveryRequest, RedeliverRequest, ResetOffsetsRequest, UndoRequest,
 };
 
 use super::{
     AuditExcerpt, CopiedOffsets, CreateKeyWithExpiryRequest, EventsExcerpt, GroupDescription, GroupListing,
     GroupWithTasks, KeysWithExpiry, NewKeyWithExpiry, NodesWithForecast, OffsetsAnswer, RecoveryAnswer,
-    Redelivery, RedeliveryReport, SkipRequest, TimelineExcerpt, TypedGroupListing, UndoReport, UsageReport, VerifiedLog,
+    Redelivery, RedeliveryReport, SkipRequest, TimelineExcerpt, TypedGroupListing, UndoReport, UsageReport,
+    VerifiedLog,
 };
 
 /// Reads back what the archive has of a partition, from an offset on, for a few seconds.

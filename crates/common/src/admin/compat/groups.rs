@@ -3,7 +3,8 @@
 use std::ops::Deref;
 
 use chronik_admin_types::v1::{
-    GroupMember, GroupPartition, GroupSummary, OffsetChange, PartitionRedelivery, ShareDetail, SkipRecordsRequest, StreamsDetail,
+    GroupMember, GroupPartition, GroupSummary, OffsetChange, PartitionRedelivery, ShareDetail,
+    SkipRecordsRequest, StreamsDetail,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_admin_types::v1::{
-    AuditEntry, ChangedValue, Effect, Event, Hazard, Moment, ObjectUsage, Truncation, UndoOutcome, UndoneRecords,
+    AuditEntry, ChangedValue, Effect, Event, Hazard, Moment, ObjectUsage, Truncation, UndoOutcome,
+    UndoneRecords,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

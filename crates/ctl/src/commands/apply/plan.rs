@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use chronik_acl::{Binding, Permission, host_text};
-use chronik_admin_types::v1::{ChangedValue, Hazards, QuotaEntity, TopicAnswer, quota_entity_text, streams_application_ids};
+use chronik_admin_types::v1::{
+    ChangedValue, Hazards, QuotaEntity, TopicAnswer, quota_entity_text, streams_application_ids,
+};
 use chronik_common::CommandLine;
 use chronik_common::admin::units::count;
 use chronik_metadata::is_internal;

@@ -405,12 +405,15 @@ async fn an_interruption_waits_for_the_password_in_flight() {
 
 #[test]
 fn pruning_keeps_the_internal_topics_of_streams_applications() {
-    let names = ["my-app-counts-changelog", "my-app-by-key-repartition", "gone-counts-changelog", "my-app-changelog"];
+    let names =
+        ["my-app-counts-changelog", "my-app-by-key-repartition", "gone-counts-changelog", "my-app-changelog"];
     let found = format!("topics: [{}]", names.map(|name| format!("{{name: {name}}}")).join(", "));
     let deleted = |groups: Option<&[&str]>| {
         let mut plan = plan("topics: []", &found, true);
         assert!(plan.needs_groups());
-        plan.keep_streams_topics(groups.map(|all| all.iter().map(|name| (*name).to_owned()).collect()).as_ref());
+        plan.keep_streams_topics(
+            groups.map(|all| all.iter().map(|name| (*name).to_owned()).collect()).as_ref(),
+        );
         assert!(render::plan(&plan, None).contains("kept even with --prune:\n  topic "));
         plan.changes.into_iter().map(|change| change.name).collect::<Vec<_>>()
     };

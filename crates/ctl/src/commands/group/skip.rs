@@ -49,7 +49,8 @@ impl SkipArgs {
         let reason = self.change.intent.reason.clone();
         let (from, last) = self.offsets.unzip();
         let through = last.or(self.through);
-        let mut request = build!(SkipRecordsRequest { topic, partition, from, through, dry_run: true, reason });
+        let mut request =
+            build!(SkipRecordsRequest { topic, partition, from, through, dry_run: true, reason });
         if call.decides(&self.change) {
             let plan = client.send(&SKIP_RECORDS, [&self.group], &request).await?;
             call.session.console.note(&new_offsets(&plan, true, width()));

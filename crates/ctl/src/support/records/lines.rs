@@ -49,7 +49,14 @@ impl Lines {
                 }
             }
         });
-        Self { blocks, block: Vec::new(), position: 0, line: Vec::new(), number: 0, first_with_carriage_return: None }
+        Self {
+            blocks,
+            block: Vec::new(),
+            position: 0,
+            line: Vec::new(),
+            number: 0,
+            first_with_carriage_return: None,
+        }
     }
 
     /// Warns if a line contained a carriage return that no line feed followed.

@@ -160,7 +160,11 @@ impl Workload {
         let newest = self.topics[name].records.keys().rev().take(20).copied();
         let Some(through) = newest.choose(&mut self.random) else { return };
         jobs.allow_skip((name, 0), through);
-        let request = build!(SkipRecordsRequest { topic: Some(name.into()), partition: Some(0), through: Some(through) });
+        let request = build!(SkipRecordsRequest {
+            topic: Some(name.into()),
+            partition: Some(0),
+            through: Some(through)
+        });
         let response =
             session.call_any(async |node| node.skip_records(GROUP.id().into(), request).await).await;
         session.trace(format_args!("skips {name} through {through}: {response:?}"));

@@ -179,8 +179,9 @@ impl GroupShares {
             let start = status.window_start.filter(|start| Some(*start) > status.start_offset)?;
             let mut ranges = status.partition.in_flight.iter();
             // A leader of version 2.5 reports only the oldest ranges.
-            (status.partition.window_full || ranges.any(|it| (it.first_offset..=it.last_offset).contains(&start)))
-                .then(|| (format!("{topic}-{index}"), start))
+            (status.partition.window_full
+                || ranges.any(|it| (it.first_offset..=it.last_offset).contains(&start)))
+            .then(|| (format!("{topic}-{index}"), start))
         });
         starts.collect()
     }
