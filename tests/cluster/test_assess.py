@@ -109,7 +109,7 @@ def test_programs_get_a_verdict_for_each_topic_and_nothing_is_changed(old):
 
 @pytest.mark.slow
 def test_a_secured_kafka_is_assessed_by_whom_it_lets_in(old):
-    tls = ["--tls", "--ca-file", old.certificate]
+    tls = ["--ca-file", old.certificate]
     assert "give --tls" in refusal(4, old.secured)
     assert "--ca-file" in refusal(4, old.secured, "--tls"), "its authority is not one of the system's"
     assert "specify a user with --user" in refusal(4, old.secured, *tls)

@@ -1,5 +1,6 @@
 """Certificates and keys from OpenSSL are accepted, or the error has a command that converts them."""
 
+import shlex
 import shutil
 import socket
 import ssl
@@ -64,7 +65,8 @@ def convert(node, certificate, key, cause):
     for _ in files:
         if command := connect().partition(" with: ")[2]:
             shell(node, command)
-            files[command[-3:]] = command.split()[-1]
+            result = shlex.split(command)[-1]
+            files[result[-3:]] = result
     assert not connect()
 
 
@@ -130,13 +132,22 @@ def test_a_java_keystore_with_an_entry_for_the_ca_is_converted_and_served(node):
     for _ in range(3):
         if command := advice().partition(" with: ")[2]:
             shell(node, command.replace("-importkeystore", f"-importkeystore {passwords}"))
-            ending = command[-3:]
-            files[ending] = node.authority.directory / f"exported.{ending}"
-            (node.authority.directory / f"converted.{ending}").rename(files[ending])
+            files[command[-3:]] = node.authority.directory / command.split()[-1]
     assert not advice()
     for ending, file in files.items():
         shutil.copy(file, node.authority.directory / f"node1.{ending}")
     until(lambda: served_by(node, "stored") == "stored", "the node serves the certificate")
+
+
+def test_a_converted_truststore_has_only_its_own_certificates(node):
+    for name in ("first", "second"):
+        node.authority.certify(name)
+        shell(node, f"mkdir {name} && keytool -importcert -noprompt -storetype JKS -storepass secret -alias {name} -file {name}.pem -keystore {name}/trust.jks")
+        error = node.ctl("health", "--ca-file", node.authority.directory / name / "trust.jks").stderr
+        command = " ".join(error.split()).partition(" with: ")[2]
+        command = command.replace("-importkeystore", "-importkeystore -noprompt -srcstorepass secret -deststorepass secret")
+        shell(node, command.replace("pkcs12 -nokeys", "pkcs12 -nokeys -passin pass:secret"))
+        assert (node.authority.directory / command.split()[-1]).read_text().count("BEGIN CERTIFICATE") == 1
 
 
 def test_a_p521_key_is_named_as_the_cause(node):

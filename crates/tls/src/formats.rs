@@ -20,6 +20,15 @@ pub(crate) enum Content {
     Key,
 }
 
+impl Content {
+    fn extension(self) -> &'static str {
+        match self {
+            Self::Certificate => "pem",
+            Self::Key => "key",
+        }
+    }
+}
+
 /// Names the format of a file in which no PEM section of that content was found, with the remedy.
 pub(crate) fn explain(bytes: &[u8], path: &Path, wanted: Content) -> Option<String> {
     use Content::{Certificate, Key};
@@ -29,10 +38,18 @@ pub(crate) fn explain(bytes: &[u8], path: &Path, wanted: Content) -> Option<Stri
     let is_der = bytes.starts_with(&[0x30]) && str::from_utf8(bytes).is_err();
     let (format, command) = match wanted {
         _ if matches!(bytes, [0xfe, 0xed, 0xfe, 0xed, ..] | [0xce, 0xce, 0xce, 0xce, ..]) => {
-            let export = CommandLine::new("keytool -importkeystore").option("-srckeystore", path.display());
+            // keytool adds to a file that exists, which would put further CAs into a converted truststore.
+            let pkcs12 = output(path, "p12");
+            let remove = CommandLine::new("rm -f").operand(&pkcs12);
+            let export = CommandLine::new("keytool -importkeystore")
+                .option("-srckeystore", path.display())
+                .option("-destkeystore", &pkcs12)
+                .words("-deststoretype PKCS12");
+            let extract = CommandLine::new(from_pkcs12(wanted))
+                .option("-in", &pkcs12)
+                .option("-out", output(path, wanted.extension()));
             return Some(format!(
-                "it is a Java keystore; convert it with: {export} -destkeystore converted.p12 -deststoretype PKCS12 && {}",
-                conversion(from_pkcs12(wanted), Path::new("converted.p12"), wanted)
+                "it is a Java keystore; convert it with: {remove} && {export} && {extract}"
             ));
         }
         _ if is_pkcs12 => ("it is a PKCS#12 keystore", from_pkcs12(wanted)),
@@ -77,10 +94,11 @@ pub(crate) fn version_1(cert: &Path, key: &Path) -> String {
     let request = CommandLine::new("openssl x509 -x509toreq")
         .option("-in", cert.display())
         .option("-signkey", key.display());
+    let result = CommandLine::default().option("-out", output(cert, "pem"));
     format!(
         "the certificate has X.509 version 1, and chronikctl and other nodes need version 3; sign it again with: \
          echo subjectAltName=DNS:HOST > v3.ext && {request} | \
-         openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial -days 365 -extfile v3.ext -out converted.pem"
+         openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial -days 365 -extfile v3.ext {result}"
     )
 }
 
@@ -92,11 +110,12 @@ fn from_pkcs12(wanted: Content) -> &'static str {
 }
 
 fn conversion(command: &'static str, path: &Path, wanted: Content) -> CommandLine {
-    let output = match wanted {
-        Content::Certificate => "converted.pem",
-        Content::Key => "converted.key",
-    };
-    CommandLine::new(command).option("-in", path.display()).option("-out", output)
+    CommandLine::new(command).option("-in", path.display()).option("-out", output(path, wanted.extension()))
+}
+
+/// Names a result after its source, so that the conversions of a keystore and a truststore do not overwrite each other.
+fn output(source: &Path, extension: &str) -> String {
+    format!("converted-{}.{extension}", source.file_name().unwrap_or_default().display())
 }
 
 fn contains(bytes: &[u8], part: &[u8]) -> bool {

@@ -18,12 +18,12 @@ pub struct SecurityArgs {
     #[arg(long)]
     pub tls: bool,
 
-    /// CA certificates for verifying the brokers, instead of the system's
-    #[arg(long, value_name = "FILE", requires = "tls")]
+    /// CA certificates for verifying the brokers, instead of the system's; implies --tls
+    #[arg(long, value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
 
-    /// Client certificate to present to the brokers
-    #[arg(long, value_name = "FILE", requires = "tls", requires = "key_file")]
+    /// Client certificate to present to the brokers; implies --tls
+    #[arg(long, value_name = "FILE", requires = "key_file")]
     pub cert_file: Option<PathBuf>,
 
     /// Private key of that certificate
@@ -78,7 +78,8 @@ impl Mechanism {
 impl SecurityArgs {
     /// Reads the files and the password. `variable` is the value of the environment variable for the password.
     pub fn read(self, variable: Option<&str>) -> Result<Security, String> {
-        let tls = self.tls.then(|| self.read_tls()).transpose()?;
+        let uses_tls = self.tls || self.ca_file.is_some() || self.cert_file.is_some();
+        let tls = uses_tls.then(|| self.read_tls()).transpose()?;
         let login = match self.user {
             Some(user) => {
                 let password = password(self.password_file.as_deref(), variable)?;
