@@ -129,6 +129,20 @@ def test_an_additional_listener_follows_nodes_that_swap_addresses():
             wait_until_advertised()
 
 
+def test_a_node_names_the_swap_that_it_waits_for():
+    with clusters.Cluster(3) as cluster:
+        _, two, three = cluster.nodes
+        two.kill()
+        three.kill()
+        two.ports, three.ports = three.ports, two.ports
+        for node in (two, three):
+            node.write_config(cluster.nodes)
+        two.start()
+        until(lambda: "If that node has moved too" in " ".join(two.ctl("health").stdout.split()), "health names the cause", 60)
+        three.start()
+        cluster.wait_settled()
+
+
 def test_a_copy_of_a_live_node_is_rejected(fresh_cluster, topic):
     cluster, original = fresh_cluster, fresh_cluster.node(3)
     load, copy = fill(cluster, topic), cluster.make_node(3)

@@ -74,6 +74,7 @@ def test_a_clean_stop_leaves_no_partition_without_a_leader_and_is_no_loss_of_con
     with reported_leaders(cluster, topic) as leaders:
         node.stop()
         until(lambda: stopped in departures(cluster, node), lambda: f"the stop is recorded: {departures(cluster, node)}")
+        until(lambda: f"node {node.id} stopped: " in cluster.others(node)[0].ctl("health").stdout, "health reports the stop")
         node.start()
         cluster.wait_ready(node)
         wait_for_preferred_leaders(cluster, topic)

@@ -143,6 +143,7 @@ pub fn cluster_snapshot() -> ClusterSnapshot {
         },
         limits: HealthLimits::default(),
         alive: NODES.into(),
+        stopped: BTreeSet::new(),
         full_disks: BTreeSet::new(),
         conditions: BTreeMap::new(),
         wal_faults: BTreeMap::new(),

@@ -31,6 +31,8 @@ pub struct ClusterSnapshot {
     pub limits: HealthLimits,
     /// The nodes that are alive, as far as this node can tell.
     pub alive: BTreeSet<BrokerId>,
+    /// The nodes whose last departure was a clean stop.
+    pub stopped: BTreeSet<BrokerId>,
     /// The nodes that reject records because their disks are full.
     pub full_disks: BTreeSet<BrokerId>,
     /// What this node and the reachable ones have measured of their disks, threads and streams.

@@ -87,6 +87,7 @@ impl Context {
             defaults: self.topic_defaults(),
             limits: self.config.health,
             alive: self.liveness.alive().into_iter().collect(),
+            stopped: self.liveness.stopped_peers(),
             full_disks: members().filter(|id| self.liveness.room(*id) == DiskSpaceLevel::Full).collect(),
             conditions: self.liveness.conditions(),
             wal_faults: self.liveness.wal_faults(),

@@ -78,12 +78,13 @@ pub(super) async fn register(
     identity: &Identity,
     metadata: &MetadataLog,
     (peers, positions): (&Peers, &Positions),
+    wait_reasons: &WaitReasons,
 ) -> Result<(), StartError> {
     let (cluster_id, level) = (identity.cluster_id.clone(), identity.founding_level);
     propose_until_done(metadata, peers, Command::SetClusterId { cluster_id, level }).await?;
     let own = identity.metadata_replica().incarnation;
     if let Outcome::BrokerRegistered { incarnation } =
-        register_endpoints(config, identity, metadata, peers).await?
+        register_endpoints(config, identity, metadata, peers, wait_reasons).await?
         && incarnation != own
     {
         positions
@@ -124,6 +125,7 @@ async fn register_endpoints(
     identity: &Identity,
     metadata: &MetadataLog,
     peers: &Peers,
+    wait_reasons: &WaitReasons,
 ) -> Result<Outcome, StartError> {
     let registration = |endpoints| Command::RegisterBroker {
         id: config.node_id,
@@ -141,8 +143,11 @@ async fn register_endpoints(
     loop {
         match propose_until_done(metadata, peers, registration(endpoints(config))).await {
             Err(StartError::Refused(taken @ MetadataError::AddressTaken { .. })) if has_moved() => {
+                let reason = format!("{taken}. If that node has moved too, start it at its new address");
+                if wait_reasons.record(config.node_id, &reason) {
+                    warn!("waiting for another node to register its new address: {reason}");
+                }
                 if !is_released {
-                    warn!("waiting for another node to register its new address: {taken}");
                     let nowhere =
                         |port| HostPort::new(format!("node-{}-is-moving.invalid", config.node_id), port);
                     let [kafka, wal, raft, admin] = [1, 2, 3, 4].map(nowhere);

@@ -42,7 +42,7 @@ pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>) -> Vec<Diagnosi
             };
             diagnosis(
                 "missing_acl",
-                format!("{denied}: no ACL allows it."),
+                format!("{denied}: no ACL allows it from {host}."),
                 remedy,
                 grant(principal, needed, denial),
             )

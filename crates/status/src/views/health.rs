@@ -344,13 +344,15 @@ fn about_losses(
 fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[NodeView]) {
     let members = || nodes.iter().filter(|n| n.state != NodeState::Invited);
     let down = named(members().filter(|n| !n.alive).collect());
-    findings.add_listed(
-        "node_down",
-        Severity::Warning,
-        down,
-        |n| format!("lost contact with {n}: restart, or remove if permanently lost"),
-        "node list",
-    );
+    let are_stopped = members().all(|n| n.alive || snapshot.stopped.contains(&n.node_id));
+    let message = |n: &str| {
+        if are_stopped {
+            format!("{n} stopped: restart, or remove if no longer needed")
+        } else {
+            format!("lost contact with {n}: restart, or remove if permanently lost")
+        }
+    };
+    findings.add_listed("node_down", Severity::Warning, down, message, "node list");
     let damaged: Vec<String> = snapshot
         .reports
         .iter()

@@ -233,10 +233,11 @@ pub(crate) fn lost(data: Data<'_>, node: i32) -> String {
     let object = format!("node {node}");
     let events = data.journal.events.iter();
     let lost = events.filter(|event| event.object == object).find(|event| event.kind == EventKind::NodeDown);
-    match lost {
-        Some(event) => format!("lost contact {} ago", duration(seconds_between(event.at_ms, data.now_ms))),
-        None => "lost contact".into(),
-    }
+    let Some(event) = lost else { return "lost contact".into() };
+    // The kinds of events are released, so only the message distinguishes a clean stop.
+    let how =
+        if event.message.starts_with(&format!("{object} has stopped")) { "stopped" } else { "lost contact" };
+    format!("{how} {} ago", duration(seconds_between(event.at_ms, data.now_ms)))
 }
 
 fn draw_cells(

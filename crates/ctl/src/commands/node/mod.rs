@@ -194,14 +194,20 @@ impl DrainArgs {
         let console = call.session.console;
         let deadline = self.timeout.map(deadline_in);
         let leads_nothing = async {
+            let mut shown = None;
             loop {
                 match client.node(self.node_id).await {
                     Ok(node) if node.leaders == 0 => return Ok(0),
+                    Ok(node) if shown == Some(node.leaders) => {}
                     Ok(NodeView { node_id, leaders, .. }) => {
+                        shown = Some(leaders);
                         console
                             .progress(&format!("Node {node_id} still leads {}", count(leaders, "partition")));
                     }
-                    Err(error) if error.is_passing() => console.progress(&format!("No update: {error}")),
+                    Err(error) if error.is_passing() => {
+                        shown = None;
+                        console.progress(&format!("No update: {error}"));
+                    }
                     Err(error) => return Err(error.into()),
                 }
                 sleep(POLL).await;
