@@ -45,7 +45,7 @@ pub enum AdminError {
     },
     /// A change was sent and its response was lost, so it may or may not have been applied.
     #[error(
-        "the response from {} was lost ({}){}; the change may have been applied: check with \"status\" and \"operation list\", or repeat the command, which is idempotent",
+        "the response from {} was lost ({}){}; the change may have been applied: check its object, \"audit\" or \"operation list\" before you repeat the command",
         .lost.url, .lost.cause, retried(.retry.as_deref())
     )]
     AnswerLost {

@@ -8,6 +8,7 @@ use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
 
 use super::error::{AdminError, Attempt};
+use super::transport::failure;
 use crate::admin::{Health, Problem};
 
 /// How long a node may take for a whole response.
@@ -59,7 +60,7 @@ fn transfer(request: RequestBuilder) -> Pin<Box<dyn Future<Output = Transferred>
     Box::pin(async {
         let response = request.send().await.map_err(|error| {
             let sent = !(error.is_connect() || error.is_builder());
-            Loss { sent, cause: innermost(&error) }
+            Loss { sent, cause: failure(&error) }
         })?;
         let status = response.status();
         let headers = response.headers().clone();
@@ -71,7 +72,7 @@ fn transfer(request: RequestBuilder) -> Pin<Box<dyn Future<Output = Transferred>
 /// Opens a stream, which has status 200. Any other response is an error.
 pub(super) async fn open(url: String, request: RequestBuilder) -> Result<reqwest::Response, AdminError> {
     let response = request.send().await.map_err(|error| {
-        AdminError::Unreachable(vec![Attempt { url: url.clone(), cause: innermost(&error) }])
+        AdminError::Unreachable(vec![Attempt { url: url.clone(), cause: failure(&error) }])
     })?;
     let status = response.status();
     if status == StatusCode::OK {

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use chronik_util::is_local_host;
 use hyper_util::client::proxy::matcher::Matcher;
 use reqwest::{Client, ClientBuilder};
 
@@ -73,6 +74,16 @@ pub(super) fn proxy_warning(urls: &[AdminUrl], proxies: &Matcher) -> Option<Stri
             proxy.uri().authority()?
         ))
     })
+}
+
+/// Returns the cause of a request without a response, and the proxy that may have failed in place of the node.
+pub(super) fn failure(error: &reqwest::Error) -> String {
+    let remote = error.url().filter(|url| !url.host_str().is_some_and(is_local_host));
+    let proxy = remote.and_then(|url| Matcher::from_system().intercept(&url.as_str().parse().ok()?));
+    match proxy.as_ref().and_then(|proxy| proxy.uri().authority()) {
+        Some(proxy) => format!("{}, through the proxy {proxy}", innermost(error)),
+        None => innermost(error),
+    }
 }
 
 #[cfg(test)]

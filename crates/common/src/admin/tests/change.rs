@@ -332,8 +332,8 @@ async fn a_lost_response_is_reported_and_so_is_what_came_after() {
     assert!(text.starts_with(&format!("the response from {} was lost (", lost.url())), "{text}");
     assert!(
         text.ends_with(
-            "); the change may have been applied: check with \"status\" and \"operation list\", or repeat the \
-             command, which is idempotent"
+            "); the change may have been applied: check its object, \"audit\" or \"operation list\" before you \
+             repeat the command"
         ),
         "{text}"
     );
