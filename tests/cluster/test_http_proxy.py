@@ -95,6 +95,11 @@ def test_the_warning_leaves_an_error_in_json_readable(single):
     assert json.loads(done.stderr)["exit_code"] == done.returncode == 1
 
 
+def test_a_proxy_that_is_down_is_named_in_the_error(single):
+    done = ctl(single.nodes[0], "topic", "list", "--admin", REMOTE, "-o", "json", HTTP_PROXY="http://me:proxy-secret@127.0.0.1:1")
+    assert done.returncode == 3 and "through the proxy 127.0.0.1:1" in done.stderr and "proxy-secret" not in done.stderr
+
+
 def test_a_schema_registry_on_this_machine_bypasses_the_proxy(single, topic):
     (node,) = single.nodes
     producer = Producer({"bootstrap.servers": single.bootstrap})

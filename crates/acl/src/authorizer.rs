@@ -109,6 +109,19 @@ impl Authorizer {
         !rules.and(Rules::of(Operation::All, Permission::Allow)).permit(operation)
     }
 
+    /// Returns a host that a binding names, and from which the principal of `who` may do `operation`.
+    pub fn allowed_host<'a>(
+        &'a self,
+        who: &Who<'a>,
+        operation: Operation,
+        resource_type: ResourceType,
+        name: &'a str,
+    ) -> Option<&'a str> {
+        let covering = self.covering(who, resource_type, Names::One(name));
+        let mut hosts = covering.flat_map(|hosts| hosts.single.keys()).map(String::as_str);
+        hosts.find(|host| self.may(&Who { principal: who.principal, host }, operation, resource_type, name))
+    }
+
     /// Whether there can be a resource of the type with which `who` may do `operation`: Kafka's
     /// `authorizeByResourceType`. It lets those write idempotently who may write to any topic (KIP-679).
     ///

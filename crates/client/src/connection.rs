@@ -124,6 +124,8 @@ async fn within<T>(patience: Duration, transfer: impl Future<Output = io::Result
     let result = timeout(patience, transfer).await.map_err(|_| Failure::Late(patience))?;
     result.map_err(|error| match error.kind() {
         ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => Failure::Closed,
+        // With TLS 1.3, the broker's alert about the client's certificate arrives after the handshake.
+        ErrorKind::InvalidData => Failure::Untrusted(error.to_string()),
         _ => Failure::Unreachable(error.to_string()),
     })
 }

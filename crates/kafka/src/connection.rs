@@ -53,7 +53,7 @@ pub(crate) enum Closed {
     #[error(transparent)]
     Frame(#[from] FrameError),
     /// The TLS handshake failed.
-    #[error("no TLS: {0}")]
+    #[error("the TLS handshake failed: {0}")]
     Handshake(io::Error),
     /// No mapping rule turns the subject of the client's certificate into a user name.
     #[error("no rule in principal_mapping_rules matches the client certificate's subject {0:?}")]

@@ -40,12 +40,16 @@ pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>) -> Vec<Diagnosi
                 }
                 _ => format!("Grant {} if the client should have this access.", lowercase(&needed)),
             };
-            diagnosis(
-                "missing_acl",
-                format!("{denied}: no ACL allows it from {host}."),
-                remedy,
-                grant(principal, needed, denial),
-            )
+            let grant = grant(principal, needed, denial);
+            match authorizer.allowed_host(&who, *operation, *kind, name) {
+                // A grant for all hosts would undo the restriction.
+                Some(other) => {
+                    let cause =
+                        format!("{denied} from {host}: its ACLs name other addresses, such as {other}.");
+                    diagnosis("missing_acl", cause, remedy, grant.map(|grant| grant.option("--ip", host)))
+                }
+                None => diagnosis("missing_acl", format!("{denied}: no ACL allows it."), remedy, grant),
+            }
         };
         if !diagnoses.iter().any(|other| (&other.code, &other.command) == (&found.code, &found.command)) {
             diagnoses.push(found);

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use chronik_acl::{Operation, ResourceType};
+use chronik_acl::{Binding, Operation, Pattern, PatternType, Permission, ResourceType, Settings};
 use chronik_admin_types::v1::TransactionPartition;
 use chronik_vitals::{CommitWait, GroupActivity, ReportedClient};
 use kafka_protocol::error::ResponseError;
@@ -16,6 +16,10 @@ const NOW_MS: i64 = 9_000_000;
 /// Diagnoses the client `app` on node 2. It has five members in `billing` and one in `stuck`, which is stuck on its
 /// partition. An old transaction is open in `orders-1`, and a new one in `orders-2`.
 fn diagnose(act: impl FnOnce(&mut Activity)) -> Vec<Diagnosis> {
+    diagnose_with(&Authorizer::default(), act)
+}
+
+fn diagnose_with(authorizer: &Authorizer, act: impl FnOnce(&mut Activity)) -> Vec<Diagnosis> {
     let mut snapshot = cluster_snapshot();
     let stuck = |group: &str, partition: &str| StuckGroupReport {
         group: group.into(),
@@ -38,7 +42,7 @@ fn diagnose(act: impl FnOnce(&mut Activity)) -> Vec<Diagnosis> {
     });
     let evidence = Evidence {
         snapshot: &snapshot,
-        authorizer: Some(&Authorizer::default()),
+        authorizer: Some(authorizer),
         transactions: &transactions,
         members: &members.into(),
     };
@@ -123,4 +127,21 @@ fn the_operator_is_not_advised_to_create_an_internal_topic_of_streams() {
     };
     assert_eq!(command(&["totals-by-key-repartition"]), None);
     assert_eq!(command(&["totals-by-key-repartition", "words"]).unwrap(), "topic create words");
+}
+
+#[test]
+fn a_principal_that_is_limited_to_addresses_gets_a_grant_for_one_address() {
+    let binding = Binding {
+        resource: Pattern { kind: ResourceType::Topic, name: "orders".into(), pattern: PatternType::Literal },
+        principal: "User:alice".into(),
+        host: "10.0.0.50".into(),
+        operation: Operation::Write,
+        permission: Permission::Allow,
+    };
+    let deny = |it: &mut Activity| {
+        it.count_denial(Operation::Write, ResourceType::Topic, "orders", [10, 0, 0, 1].into());
+    };
+    let found = diagnose_with(&Authorizer::new(Settings::default(), [&binding]), deny).remove(0);
+    assert!(found.cause.ends_with("such as 10.0.0.50."), "{}", found.cause);
+    assert!(found.command.unwrap().ends_with("--topic orders --ip 10.0.0.1"));
 }

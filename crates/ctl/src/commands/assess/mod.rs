@@ -128,7 +128,7 @@ fn error(address: &str, failure: &Failure) -> CommandError {
         Failure::Untrusted(_) => (
             4,
             "unauthorized",
-            "check the port, that the broker's certificate names its host, and that --ca-file contains its CA",
+            "check the port, that the broker's certificate names its host, that --ca-file contains its CA, and that the broker trusts any --cert-file",
         ),
         Failure::Login => (4, "unauthorized", "specify a user with --user"),
         Failure::AuthenticationFailed(_) | Failure::Credentials(_) => {

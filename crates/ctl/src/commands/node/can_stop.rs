@@ -62,11 +62,16 @@ impl CanStopArgs {
         }
         let console = call.session.console;
         let deadline = self.timeout.map(deadline_in);
-        tokio::select! {
-            found = self.wait_for_it(&client, call) => self.report(&found?, call),
-            () = until(deadline) => Ok(ended_with(TIMED_OUT)),
-            () = console.interrupted() => Ok(ended_with(INTERRUPTED)),
+        let mut last_reported = Vec::new();
+        let exit_code = tokio::select! {
+            found = self.wait_for_it(&client, call, &mut last_reported) => return self.report(&found?, call),
+            () = until(deadline) => TIMED_OUT,
+            () = console.interrupted() => INTERRUPTED,
+        };
+        if exit_code == TIMED_OUT && last_reported.is_empty() {
+            console.note("No node has responded within the timeout.");
         }
+        Ok(ended_with(exit_code))
     }
 
     /// The node, if only one is named. Older servers can judge that too.
@@ -99,8 +104,12 @@ impl CanStopArgs {
 
     /// Waits until the node may be stopped, and reports what it is waiting for whenever that changes. Retries
     /// while no node responds, because the node that is being restarted may be the one that was asked.
-    async fn wait_for_it(&self, client: &AdminClient, call: &Call<'_>) -> Result<CanStopNodes, CommandError> {
-        let mut last_reported = Vec::new();
+    async fn wait_for_it(
+        &self,
+        client: &AdminClient,
+        call: &Call<'_>,
+        last_reported: &mut Vec<String>,
+    ) -> Result<CanStopNodes, CommandError> {
         loop {
             let (waits_for, text) = match self.query(client).await {
                 Ok(found) if found.can_stop || found.is_for_good => return Ok(found),
@@ -111,9 +120,9 @@ impl CanStopArgs {
                 Err(error) if error.is_passing() => (vec![String::new()], format!("No update: {error}")),
                 Err(error) => return Err(error.into()),
             };
-            if last_reported != waits_for {
+            if *last_reported != waits_for {
                 call.session.console.note(text.trim_end());
-                last_reported = waits_for;
+                *last_reported = waits_for;
             }
             sleep(POLL).await;
         }
