@@ -253,7 +253,9 @@ mod tests {
         let stateful: Vec<_> = (0..partitions).map(|partition| ((0, partition), true)).collect();
         let assign_to = |processes: &[usize], previous: &[BTreeSet<Task>]| {
             let mut members = members(processes, previous);
-            members.iter_mut().for_each(|member| member.location.clear());
+            for member in &mut members {
+                member.location.clear();
+            }
             assign(&members, &stateful, 1)
         };
         let all: Vec<_> = (0..6 * threads).map(|member| member / threads).collect();
