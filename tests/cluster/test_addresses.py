@@ -10,6 +10,7 @@ import cluster as clusters
 import pytest
 import wire
 from cluster import Node, until
+from marks import restores_old_disks
 from security import Authority
 from server import free_ports
 
@@ -165,6 +166,7 @@ def test_a_copy_of_a_live_node_is_rejected(fresh_cluster, topic):
 
 
 @pytest.mark.slow
+@restores_old_disks
 def test_an_outdated_copy_replaces_a_stopped_node_only_if_the_operator_allows_it(fresh_cluster, topic):
     cluster, original, copy = fresh_cluster, fresh_cluster.node(3), fresh_cluster.make_node(3)
     original.stop()

@@ -201,6 +201,10 @@ pub fn served_versions(api_key: i16) -> Option<RangeInclusive<i16>> {
 /// Returns the newest version of an API that a node or `chronikctl` may send. [`check_response`](crate::schema::check_response)
 /// knows no later one.
 pub fn newest_sent_version(api_key: i16) -> i16 {
+    // A link needs the lag of version 1.
+    if api_key == ApiKey::DescribeShareGroupOffsets as i16 {
+        return 1;
+    }
     served(api_key).map_or(i16::MAX, |served| served.max_native)
 }
 

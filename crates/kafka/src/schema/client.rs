@@ -234,6 +234,7 @@ const SHARE_GROUP_OFFSETS: Schema = schema(0, &[
                 field("partition_index", INT32),
                 field("start_offset", INT64),
                 field("leader_epoch", INT32),
+                since(1, "lag", INT64),
                 field("error_code", INT16),
                 field("error_message", STRING),
             ])),
