@@ -24,14 +24,15 @@ IDLE_TOPICS, IDLE_PARTITIONS = [f"idle-{number}" for number in range(10)], 100
 STEP_SECONDS, FINAL_SECONDS = 2, 60
 
 
-def start_producers(stack, cluster, directory):
+def start_producers(stack, cluster, directory, only=None):
     checker.create(cluster, TOPIC, PARTITIONS)
     for topic in IDLE_TOPICS:
         checker.create(cluster, topic, IDLE_PARTITIONS)
     directory.mkdir()
     workload = Workload(stack, cluster.bootstrap, directory)
     for library in all_libraries(security.secure(cluster), security.authority(cluster), directory):
-        workload.start(library)
+        if only is None or library.name in only:
+            workload.start(library)
     return workload
 
 
@@ -72,9 +73,12 @@ def maintain_chronik(directory):
 
 
 class SecureBroker(Broker):
-    """Has a second listener, like a GuardedNode."""
+    """Has a second listener, like a GuardedNode. It is Kafka 3.9, because 4.0 rejects Java clients before 2.1."""
 
     services = (*Broker.services, SECURE)
+
+    def environment(self):
+        return super().environment() | {"PACKAGES": "kafka3"}
 
     def more_properties(self):
         self.authority, name = security.Authority(self.directory.parent / "tls"), f"kafka{self.id}"
@@ -109,12 +113,12 @@ def partitions(kafka):
         return connection.metadata(TOPIC).partitions
 
 
-def maintain_kafka(directory):
+def maintain_kafka(directory, libraries):
     """The same steps, with as many changes of leader for the producers' topic."""
     user = ["--add-scram", f"{MECHANISM}=[name={USER},password={PASSWORD}]"]
     with contextlib.ExitStack() as stack:
         kafka = stack.enter_context(running_kafka(directory, SecureBroker, user))
-        workload = start_producers(stack, kafka, directory / "on-kafka")
+        workload = start_producers(stack, kafka, directory / "on-kafka", libraries)
         usual = {index: partition.replicas for index, partition in partitions(kafka).items()}
         for node in kafka.nodes:
             for assignment in ({index: sorted(replicas, key=node.id.__eq__) for index, replicas in usual.items()}, usual):
@@ -137,7 +141,7 @@ def test_no_library_reports_more_failed_records_than_on_kafka(tmp_path):
     print("Failed records on Chronik:", failures)
     assert {name: errors for name, errors in failures.items() if name in retrying} == {}
     if failures:
-        on_kafka = maintain_kafka(tmp_path)
+        on_kafka = maintain_kafka(tmp_path, failures.keys())
         print("Failed records on Kafka:", on_kafka)
         limits = {name: errors.total() for name, errors in on_kafka.items()}
         assert {name: errors for name, errors in failures.items() if errors.total() > limits.get(name, 0)} == {}, on_kafka

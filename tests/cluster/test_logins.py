@@ -150,6 +150,7 @@ def test_connected_producers_keep_their_latency_while_1500_clients_log_in():
                 load.wait_for_more(3000, seconds=60)
             with load.phase(f"while {clients} clients log in") as during:
                 done = subprocess.run(storm, env=environment, capture_output=True, text=True, timeout=300, check=False)
+        print(f"p99: {1000 * before.quantile(0.99):.0f} ms before, {1000 * during.quantile(0.99):.0f} ms during the logins")
         assert done.stdout.strip() == str(clients), done.stderr
         assert leaders() == leaders_before
         assert during.quantile(0.99) <= 2 * before.quantile(0.99) + 0.05
