@@ -58,6 +58,16 @@ def test_one_rejected_dry_run_stops_all_changes_and_each_change_can_be_undone(on
     assert ["123456" in run(one, f"topic describe {topic}").split() for topic in ("log1", "log2")] == [False, True]
 
 
+def test_one_command_undoes_the_change_of_all_topics(one):
+    create(one, bulk1=1, bulk2=1)
+    undo = run(one, "topic alter --match 'bulk*' --set max.message.bytes=123456 --yes").rpartition("chronikctl ")[2]
+    ids = " ".join(undo.partition(" --")[0].split()[1:])
+    run(one, f"undo {ids}", 2)
+    assert "Nothing was changed" in run(one, f"undo {ids} 1-00000000-1 --yes", 1)
+    assert "Done for 2 of 2 changes." in run(one, f"undo {ids} --yes")
+    assert not any("123456" in run(one, f"topic describe {topic}").split() for topic in ("bulk1", "bulk2"))
+
+
 def test_a_topic_that_appears_after_the_preview_stays(one, tmp_path):
     create(one, old1=1, old2=1)
     with prompt(one, tmp_path) as terminal:

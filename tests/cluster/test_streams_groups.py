@@ -124,6 +124,8 @@ def test_the_changelog_of_an_application_is_not_pruned_and_its_deletion_names_th
         plan = ctl(node, "apply", "-f", file, "--prune", "--yes")
         assert (plan["changes"], plan["streams_topics"]) == ([], [changelog])
         assert f"the Streams application {group}," in ctl(node, "topic", "delete", changelog, "--dry-run")["message"]
+        (matched,) = ctl(node, "topic", "delete", "--match", f"{group}-counts-*", "--dry-run")["objects"]
+        assert f"needed by Streams application {group}" in matched["plan"]
         assert f"Streams application {group}" in [it["client_id"] for it in ctl(node, "topic", "clients", changelog)["clients"]]
 
 

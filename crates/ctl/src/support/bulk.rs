@@ -1,4 +1,4 @@
-//! Makes one change to all objects that `--match` selects, after a dry run of each and one confirmation.
+//! Makes one change to several objects, such as those that `--match` selects, after a dry run of each and one confirmation.
 //!
 //! Must never: change a name that the preview did not list, or begin if any dry run fails.
 
@@ -21,23 +21,24 @@ use super::table::missing;
 /// The most dry runs at a time.
 const CONCURRENT_DRY_RUNS: usize = 8;
 
-/// The objects that a pattern selects from.
+/// The objects of a change.
 #[derive(Clone, Copy)]
-pub(crate) enum Objects {
-    /// All topics except the internal ones.
-    Topics,
-    /// Consumer groups and share groups.
-    Groups,
+pub(crate) enum Objects<'a> {
+    /// The topics that match, except the internal ones.
+    Topics(&'a MatchArgs),
+    /// The consumer groups and share groups that match.
+    Groups(&'a MatchArgs),
+    /// The audited changes with these ids.
+    Changes(&'a [String]),
 }
 
 /// A change to all objects that match.
 pub(crate) struct BulkChange<'a> {
-    pub objects: Objects,
+    pub objects: Objects<'a>,
     /// The words before the objects, such as `delete`.
     pub verb: &'a str,
     /// Whether the user confirms by typing the number of objects.
     pub is_final: bool,
-    pub matching: &'a MatchArgs,
     pub change: &'a ChangeArgs,
     pub common: &'a CommonArgs,
 }
@@ -88,11 +89,10 @@ impl BulkChange<'_> {
         let objects = stream::iter(names).map(&dry_run).buffered(CONCURRENT_DRY_RUNS).try_collect().await?;
         let mut outcome = Outcome { dry_run: true, objects, missing_nodes };
         if outcome.has_failed() {
-            return self.report(
-                call,
-                &outcome,
-                "\nNothing was changed. Correct these errors, or narrow the pattern.\n",
-            );
+            let other =
+                if let Objects::Changes(_) = self.objects { "omit their ids" } else { "narrow the pattern" };
+            let end = format!("\nNothing was changed. Correct these errors, or {other}.\n");
+            return self.report(call, &outcome, &end);
         }
         if self.change.dry_run {
             return self.report(call, &outcome, &format!("\nThis would {what}.{DRY_RUN}"));
@@ -104,39 +104,53 @@ impl BulkChange<'_> {
         outcome.dry_run = false;
         for object in &mut outcome.objects {
             let earlier_ids = client.undoable();
-            if let Err(error) = send(&object.name, false).await {
-                object.error = Some(error.to_string());
-                break;
+            match send(&object.name, false).await {
+                // An undo knows only afterwards whether it has restored everything.
+                Ok(result) if matches!(self.objects, Objects::Changes(_)) => object.plan = result,
+                Ok(_) => {}
+                Err(error) => {
+                    object.error = Some(error.to_string());
+                    break;
+                }
             }
             object.changed = true;
             object.undo_ids = Some(client.undoable()).filter(|ids| *ids != earlier_ids).unwrap_or_default();
         }
         let done = outcome.objects.iter().filter(|object| object.changed).count();
         let all = count(outcome.objects.len() as u64, self.noun());
-        self.report(call, &outcome, &format!("\nDone for {done} of {all}.\n"))
+        let mut end = format!("\nDone for {done} of {all}.\n");
+        let ids: Vec<_> =
+            outcome.objects.iter().flat_map(|object| &object.undo_ids).map(String::as_str).collect();
+        if ids.len() > 1 {
+            end += &call.next("To undo all of them", &format!("undo {}", ids.join(" ")), self.common);
+        }
+        self.report(call, &outcome, &end)
     }
 
     fn noun(&self) -> &'static str {
         match self.objects {
-            Objects::Topics => "topic",
-            Objects::Groups => "group",
+            Objects::Topics(_) => "topic",
+            Objects::Groups(_) => "group",
+            Objects::Changes(_) => "change",
         }
     }
 
     /// Returns the names that match, and the nodes that may have more.
     async fn select(&self, client: &AdminClient) -> Result<(BTreeSet<String>, Vec<i32>), CommandError> {
-        let (mut names, missing_nodes): (BTreeSet<_>, _) = match self.objects {
-            Objects::Topics => {
-                (client.topics(false).await?.topics.into_iter().map(|it| it.topic).collect(), Vec::new())
+        let (matching, mut names, missing_nodes): (_, BTreeSet<_>, _) = match self.objects {
+            Objects::Changes(ids) => return Ok((ids.iter().cloned().collect(), Vec::new())),
+            Objects::Topics(matching) => {
+                let all = client.topics(false).await?;
+                (matching, all.topics.into_iter().map(|it| it.topic).collect(), Vec::new())
             }
-            Objects::Groups => {
+            Objects::Groups(matching) => {
                 let all = client.fetch(&LIST_GROUPS, [], &[]).await?;
-                (all.groups.into_iter().map(|it| it.group).collect(), all.missing_nodes)
+                (matching, all.groups.into_iter().map(|it| it.group).collect(), all.missing_nodes)
             }
         };
-        names.retain(|name| self.matching.is_given() && self.matching.matches(name));
+        names.retain(|name| matching.is_given() && matching.matches(name));
         if names.is_empty() {
-            let text = self.matching.no_match(self.noun()) + missing_groups(&missing_nodes, None).trim();
+            let text = matching.no_match(self.noun()) + missing_groups(&missing_nodes, None).trim();
             return Err(CommandError::Foreign {
                 text: text.trim().replace('\n', " "),
                 code: "no_match",

@@ -219,10 +219,9 @@ impl DeleteArgs {
             };
             let Self { matching, change, common, .. } = &self;
             let bulk = BulkChange {
-                objects: Objects::Groups,
+                objects: Objects::Groups(matching),
                 verb: "delete",
                 is_final: false,
-                matching,
                 change,
                 common,
             };

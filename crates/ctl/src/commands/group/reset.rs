@@ -124,10 +124,9 @@ impl ResetArgs {
             };
             let Self { matching, change, common, .. } = &self;
             let bulk = BulkChange {
-                objects: Objects::Groups,
+                objects: Objects::Groups(matching),
                 verb: "set the offsets of",
                 is_final: false,
-                matching,
                 change,
                 common,
             };

@@ -41,7 +41,7 @@ pub(super) async fn alter(
         Ok(parts.join("; "))
     };
     let bulk =
-        BulkChange { objects: Objects::Topics, verb: "change", is_final: false, matching, change, common };
+        BulkChange { objects: Objects::Topics(matching), verb: "change", is_final: false, change, common };
     bulk.run(call, &client, send).await
 }
 
@@ -60,16 +60,20 @@ pub(super) async fn delete(
         Ok(plan.effect.as_ref().map_or(plan.message, summary))
     };
     let verb = if permanent { "permanently delete" } else { "delete" };
-    let bulk = BulkChange { objects: Objects::Topics, verb, is_final: true, matching, change, common };
+    let bulk = BulkChange { objects: Objects::Topics(matching), verb, is_final: true, change, common };
     bulk.run(call, &client, send).await
 }
 
 fn summary(effect: &Effect) -> String {
     let records = count(effect.records.unsigned_abs(), "record");
     let mut parts = vec![format!("deletes {records} ({})", bytes(effect.bytes))];
+    // Links, dead letters and Streams applications are listed without the time of a request.
+    let (dependants, clients): (Vec<_>, Vec<_>) =
+        effect.clients.iter().partition(|it| it.write_age_ms.or(it.read_age_ms).is_none());
+    parts.extend(dependants.iter().map(|it| format!("needed by {}", it.client_id)));
     for (number, noun, phrase) in [
         (effect.groups.len(), "group", "not fully read by"),
-        (effect.clients.len(), "client", "used in the last five minutes by"),
+        (clients.len(), "client", "used in the last five minutes by"),
         (effect.unknown_partitions.len(), "partition", "not counting"),
         (effect.missing_nodes.len(), "node", "no response from"),
     ] {
