@@ -142,7 +142,8 @@ def test_a_java_keystore_with_an_entry_for_the_ca_is_converted_and_served(node):
 def test_a_converted_truststore_has_only_its_own_certificates(node):
     for name in ("first", "second"):
         node.authority.certify(name)
-        shell(node, f"mkdir {name} && keytool -importcert -noprompt -storetype JKS -storepass secret -alias {name} -file {name}.pem -keystore {name}/trust.jks")
+        store = f"-storetype JKS -storepass secret -keystore {name}/trust.jks"
+        shell(node, f"mkdir {name} && keytool -importcert -noprompt {store} -alias {name} -file {name}.pem")
         error = node.ctl("health", "--ca-file", node.authority.directory / name / "trust.jks").stderr
         command = " ".join(error.split()).partition(" with: ")[2]
         command = command.replace("-importkeystore", "-importkeystore -noprompt -srcstorepass secret -deststorepass secret")
