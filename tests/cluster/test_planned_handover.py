@@ -65,6 +65,9 @@ def departures(cluster, node):
     return {event["message"] for event in events if event["object"] == f"node {node.id}"}
 
 
+# It fails occasionally on a saturated machine; see Nodes in docs/reference/known-issues.md.
+@pytest.mark.slow
+@pytest.mark.alone
 @pytest.mark.kills
 def test_a_clean_stop_leaves_no_partition_without_a_leader_and_is_no_loss_of_contact(cluster, topic):
     checker.create(cluster, topic, PARTITIONS)
