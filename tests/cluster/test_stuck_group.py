@@ -7,7 +7,7 @@ from contextlib import contextmanager
 import checker
 import pytest
 from cluster import until
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, TopicPartition
 from test_top import top
 
 POISON_OFFSET = 5
@@ -15,7 +15,7 @@ POISON_OFFSET = 5
 
 @contextmanager
 def consuming(cluster, topic, group, stops_on=None):
-    """A consumer that commits all that it reads, except from POISON_OFFSET on in the partition `stops_on`."""
+    """A consumer that commits all that it reads, and stops reading the partition `stops_on` at POISON_OFFSET."""
     servers = ",".join(str(node.address) for node in cluster.nodes)
     settings = {"bootstrap.servers": servers, "group.id": group, "client.id": f"{group}-app"}
     consumer = Consumer(settings | {"auto.offset.reset": "earliest", "enable.auto.offset.store": False})
@@ -27,6 +27,8 @@ def consuming(cluster, topic, group, stops_on=None):
             for message in consumer.consume(100, 0.2):
                 if not message.error() and (message.partition() != stops_on or message.offset() < POISON_OFFSET):
                     consumer.store_offsets(message)
+                elif not message.error():
+                    consumer.pause([TopicPartition(topic, stops_on)])
 
     thread = threading.Thread(target=run)
     thread.start()

@@ -4,14 +4,14 @@ use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
-use chronik_admin_types::v1::{ClientFilter, ClientList, LIST_CLIENTS};
+use chronik_admin_types::v1::{ClientActivity, ClientFilter, LIST_CLIENTS};
 
 use super::api_error::ApiError;
 use super::filter;
 use super::route::{Backend, LIMIT, Route};
 
 const PARAMETERS: &[(&str, &str)] = &[
-    ("name", "a whole client id, principal, user name or IP address"),
+    ("name", "a whole client id, application name, principal, user name, group or IP address"),
     ("client_id", "a substring of the client id"),
     ("principal", "a substring of the principal"),
     ("software", "a substring of the software's name and version, separated by a blank"),
@@ -34,7 +34,7 @@ pub(super) fn routes() -> Vec<Route> {
 async fn list_clients(
     State(backend): Backend,
     query: Result<Query<ClientFilter>, QueryRejection>,
-) -> Result<Json<ClientList>, ApiError> {
+) -> Result<Json<ClientActivity>, ApiError> {
     let filter = filter::read(query, PARAMETERS, |filter| filter.limit)?;
     if filter.partition.is_some() && filter.topic.is_none() {
         return Err(ApiError::invalid_request(

@@ -50,7 +50,7 @@ mod traffic;
 mod users;
 mod v1;
 
-use chronik_admin_types::v1::{ClientFilter, ClientList, ConfigView, RackTraffic, TrafficFilter};
+use chronik_admin_types::v1::{ClientActivity, ClientFilter, ConfigView, RackTraffic, TrafficFilter};
 use chronik_admin_types::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, Problem, RebalanceRequest,
     RemoveNodeRequest, Status, StorageReport,
@@ -150,7 +150,7 @@ pub trait AdminBackend:
     /// The open connections of Kafka clients to this node.
     fn connections(&self) -> Vec<std::sync::Arc<chronik_kafka::ConnectionStats>>;
     /// The recent Kafka clients of all nodes. Problems: `unknown_node`, `unknown_topic` (404).
-    fn clients(&self, filter: ClientFilter) -> ResponseFuture<ClientList>;
+    fn clients(&self, filter: ClientFilter) -> ResponseFuture<ClientActivity>;
     /// The traffic within and between racks. Problems: `unknown_node`, `unknown_topic` (404).
     fn traffic(&self, filter: TrafficFilter) -> ResponseFuture<RackTraffic>;
     /// The last lines of this node's log, oldest first, without secrets.

@@ -82,8 +82,13 @@ impl Node {
         let history = Arc::new(History::new(context.clone(), records.clone(), recorder));
         let access = Arc::new(Access::new(context.clone(), audit.clone()));
         let topics = Arc::new(Topics::new(context.clone(), audit.clone(), access.clone()));
-        let consumer_groups =
-            Arc::new(ConsumerGroups::new(context.clone(), audit.clone(), topics.clone(), records.clone()));
+        let consumer_groups = Arc::new(ConsumerGroups::new(
+            context.clone(),
+            audit.clone(),
+            topics.clone(),
+            records.clone(),
+            ports.traffic.clone(),
+        ));
         let transactions =
             Transactions::new(context.clone(), topics.clone(), consumer_groups.clone(), registrar);
         let archive = Arc::new(Archive::new(

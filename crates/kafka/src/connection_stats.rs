@@ -6,7 +6,7 @@
 //! Must never: keep more than a bounded prefix of a text that a client has chosen.
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, VecDeque},
     net::SocketAddr,
     ops::Deref,
     sync::{
@@ -16,7 +16,11 @@ use std::{
     time::Duration,
 };
 
-use chronik_vitals::{Activity, ClientKey, ClientTable, MAX_TEXT, prefix};
+use chronik_util::now_ms;
+use chronik_vitals::{
+    Activity, ClientKey, ClientTable, ConsumerConnection, ConsumerSelection, ConsumerState, Consumption,
+    MAX_TEXT, prefix,
+};
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
@@ -34,6 +38,8 @@ const SHORT_CONNECTION_MAX_AGE: Duration = Duration::from_secs(10);
 const MAX_SOFTWARE: usize = 64;
 /// The most closed connections whose record bytes wait to be taken. Those of further ones are not counted.
 const MAX_CLOSED: usize = 20_000;
+/// How many closed connections of consumers are remembered.
+const MAX_CLOSED_CONSUMERS: usize = 1_000;
 
 /// What is known of one connection.
 #[derive(Debug)]
@@ -52,6 +58,7 @@ pub struct ConnectionStats {
     rack: OnceLock<String>,
     records: Mutex<BytesByTopic>,
     activity: Mutex<Activity>,
+    consumption: Mutex<Consumption>,
     /// The number of requests and the age when the activity was last taken.
     taken: Mutex<(u64, Duration)>,
     pub(crate) telemetry: Mutex<Instance>,
@@ -74,6 +81,7 @@ impl ConnectionStats {
             rack: OnceLock::new(),
             records: Mutex::default(),
             activity: Mutex::default(),
+            consumption: Mutex::default(),
             taken: Mutex::default(),
             telemetry: Mutex::default(),
         }
@@ -174,6 +182,19 @@ impl ConnectionStats {
         self.activity.lock()
     }
 
+    pub(crate) fn consumption(&self) -> MutexGuard<'_, Consumption> {
+        self.consumption.lock()
+    }
+
+    fn key(&self) -> ClientKey {
+        let client_id = self.client_id().unwrap_or_default().to_owned();
+        ClientKey { client_id, principal: self.principal.get().cloned() }
+    }
+
+    fn consumer(&self, state: ConsumerState) -> ConsumerConnection {
+        ConsumerConnection { key: self.key(), host: self.peer.ip(), state }
+    }
+
     /// Returns the activity since the last call, if there is any. Until the client has authenticated, only a failure counts.
     fn take_activity(&self) -> Option<(ClientKey, Activity)> {
         let (mut taken, mut activity) = (self.taken.lock(), self.activity());
@@ -190,8 +211,7 @@ impl ConnectionStats {
         counters.committing_ms = if counters.commits > 0 { elapsed_ms } else { 0 };
         activity.hosts.insert(self.peer.ip());
         activity.software = self.software().map(|(name, version)| format!("{name} {version}"));
-        let client_id = self.client_id().unwrap_or_default().to_owned();
-        Some((ClientKey { client_id, principal: self.principal.get().cloned() }, activity))
+        Some((self.key(), activity))
     }
 
     pub(crate) fn set_client_id(&self, id: &str) {
@@ -231,6 +251,7 @@ pub(crate) struct ConnectionTable {
     open: Mutex<HashMap<u64, Arc<ConnectionStats>>>,
     closed: Mutex<Vec<ClientBytes>>,
     closed_activity: Mutex<ClientTable>,
+    closed_consumers: Mutex<VecDeque<ConsumerConnection>>,
 }
 
 impl ConnectionTable {
@@ -264,6 +285,20 @@ impl ConnectionTable {
         let closed = std::mem::take(&mut *self.closed_activity.lock());
         table.append(closed);
         table
+    }
+
+    /// The closed connections come first, in the order in which they ended, and then the open ones, oldest first.
+    pub(crate) fn consumers(&self, selection: &ConsumerSelection) -> Vec<ConsumerConnection> {
+        let mut open = self.all();
+        open.sort_unstable_by_key(|stats| stats.opened);
+        let open = open.iter().filter_map(|stats| {
+            let state = stats.consumption().report(selection, stats.client_id().unwrap_or_default())?;
+            Some(stats.consumer(state))
+        });
+        let mut all: Vec<_> =
+            self.closed_consumers.lock().iter().filter(|it| it.is_selected(selection)).cloned().collect();
+        all.extend(open);
+        all
     }
 
     /// Merges what the clients have pushed. The oldest connections come first, so that new ones displace no series.
@@ -300,6 +335,14 @@ impl Drop for TableEntry<'_> {
             u64::from(self.stats.age() < SHORT_CONNECTION_MAX_AGE);
         if let Some((key, activity)) = self.stats.take_activity() {
             self.table.closed_activity.lock().add(key, activity);
+        }
+        let consumption = std::mem::take(&mut *self.stats.consumption());
+        if let Some(state) = consumption.close(now_ms()) {
+            let mut consumers = self.table.closed_consumers.lock();
+            if consumers.len() >= MAX_CLOSED_CONSUMERS {
+                consumers.pop_front();
+            }
+            consumers.push_back(self.stats.consumer(state));
         }
         let mut closed = self.table.closed.lock();
         if closed.len() < MAX_CLOSED {

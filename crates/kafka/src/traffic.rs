@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use chronik_util::limits::Usage;
 use chronik_util::{Latency, LatencyHistogram};
+use chronik_vitals::{ConsumerConnection, ConsumerSelection};
 use kafka_protocol::messages::ApiKey;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
@@ -123,6 +124,11 @@ impl Traffic {
         let mut vitals = self.vitals.lock();
         vitals.record(self.open.take_activity());
         vitals
+    }
+
+    /// The selected connections of consumers, including recently closed ones. Visits every connection.
+    pub fn consumers(&self, selection: &ConsumerSelection) -> Vec<ConsumerConnection> {
+        self.open.consumers(selection)
     }
 
     /// Counts a request of this many bytes that has just arrived.

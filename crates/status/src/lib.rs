@@ -7,16 +7,19 @@
 //! sorts and pages partitions, [`board`] caches the partitions for dashboards, and [`delta`] is the
 //! difference between two states of a dashboard. [`hour`] holds a node's measurements of the last hour, and
 //! [`since`] tracks when the cluster entered its current state. [`elections`] distinguishes a change of
-//! leader from an outage. [`traffic`] counts the bytes between racks, and [`clients`] diagnoses Kafka clients.
+//! leader from an outage. [`traffic`] counts the bytes between racks. [`clients`] diagnoses Kafka clients,
+//! [`consumers`] assesses the progress of groups, and [`advice`] has the commands and settings that both suggest.
 //!
 //! Everything here is pure. Must never: contact a node or read a clock; a snapshot contains all that is
 //! needed.
 
 #![allow(clippy::cast_precision_loss, reason = "rates and shares are shown, not counted with")]
 
+pub mod advice;
 pub mod board;
 pub mod bursts;
 pub mod clients;
+pub mod consumers;
 pub mod delta;
 pub mod disk_forecast;
 pub mod elections;

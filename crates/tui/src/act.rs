@@ -1,7 +1,7 @@
 //! Cluster changes that the dashboard can request, their execution, and queries about the selection.
 
 use chronik_admin_types::v1::{
-    ClientList, DESCRIBE_GROUP, DrainAnswer, DrainRequest, LIST_CLIENTS, MoveReplicasRequest,
+    ClientActivity, DESCRIBE_GROUP, DrainAnswer, DrainRequest, LIST_CLIENTS, MoveReplicasRequest,
     TransferLeaderRequest,
 };
 use chronik_common::CommandLine;
@@ -141,14 +141,16 @@ impl Acts for AdminClient {
 /// The most clients that are polled. The nodes return those with a diagnosis first.
 const MAX_CLIENTS: usize = 1_000;
 
-async fn list_clients(client: &AdminClient, topic: Option<&str>) -> Result<ClientList, String> {
+async fn list_clients(client: &AdminClient, topic: Option<&str>) -> Result<ClientActivity, String> {
     let mut query = vec![("limit", MAX_CLIENTS.to_string())];
     query.extend(topic.map(|topic| ("topic", topic.to_owned())));
-    client.fetch(&LIST_CLIENTS, [], &query).await.map_err(|error| match error {
-        AdminError::Refused { url, problem } if problem.code == "not_found" => {
-            format!("The node at {url} is too old to measure clients; upgrade it.")
+    client.fetch(&LIST_CLIENTS, [], &query).await.map(ClientActivity::by_application).map_err(|error| {
+        match error {
+            AdminError::Refused { url, problem } if problem.code == "not_found" => {
+                format!("The node at {url} is too old to measure clients; upgrade it.")
+            }
+            error => error.to_string(),
         }
-        error => error.to_string(),
     })
 }
 

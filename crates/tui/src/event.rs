@@ -66,7 +66,7 @@ pub enum QueryResult {
     /// The response to [`Question::CanStop`].
     CanStop(v1::CanStop),
     /// The response to [`Question::Clients`], or why there is none.
-    Clients(Result<v1::ClientList, String>),
+    Clients(Result<v1::ClientActivity, String>),
     /// The response to [`Question::Topic`].
     Topic(Box<TopicReport>),
 }
@@ -79,7 +79,7 @@ pub struct TopicReport {
     /// Its settings.
     pub settings: Result<Vec<v1::TopicConfigEntry>, String>,
     /// Its recent clients.
-    pub clients: Result<v1::ClientList, String>,
+    pub clients: Result<v1::ClientActivity, String>,
 }
 
 /// The connection of the dashboard.

@@ -80,6 +80,8 @@ counters! {
     commits,
     /// Look-ups of a group's coordinator.
     group_lookups,
+    /// `InitProducerId` requests.
+    producer_starts,
     /// The time of each connection that produced, in milliseconds.
     producing_ms,
     /// The time of each connection that committed offsets, in milliseconds.
@@ -135,6 +137,22 @@ pub struct GroupActivity {
     pub first_leave_ms: Option<i64>,
     /// When the last member joined.
     pub last_join_ms: Option<i64>,
+    /// Members that left, and stated that they had exceeded `max.poll.interval.ms`.
+    pub poll_timeouts: u64,
+    /// Members that left without a reason, late enough for that, and rejoined on the same connection.
+    pub overdue_rejoins: u64,
+    /// A status that has kept a member of a Streams group from getting tasks.
+    pub streams_status: Option<StreamsStatus>,
+}
+
+/// A status in a response to `StreamsGroupHeartbeat`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StreamsStatus {
+    /// Whether a source topic is missing. Otherwise the topology does not fit the group or its topics.
+    pub lacks_source: bool,
+    /// The coordinator's explanation.
+    pub detail: String,
 }
 
 impl GroupActivity {
@@ -144,6 +162,11 @@ impl GroupActivity {
         self.evictions += other.evictions;
         self.first_leave_ms = self.first_leave_ms.into_iter().chain(other.first_leave_ms).min();
         self.last_join_ms = self.last_join_ms.max(other.last_join_ms);
+        self.poll_timeouts += other.poll_timeouts;
+        self.overdue_rejoins += other.overdue_rejoins;
+        if other.streams_status.is_some() {
+            self.streams_status.clone_from(&other.streams_status);
+        }
     }
 }
 
@@ -351,7 +374,8 @@ impl Activity {
             entries.div_ceil(6) * (11 * size_of::<T>() + 16)
         }
         let names = self.groups.keys().chain(self.denials.iter().map(|it| &it.name)).chain(&self.software);
-        names.map(String::len).sum::<usize>()
+        let statuses = self.groups.values().flat_map(|it| &it.streams_status).map(|it| &it.detail);
+        names.chain(statuses).map(String::len).sum::<usize>()
             + self.errors.bytes()
             + self.denials.capacity() * size_of::<Denial>()
             + tree::<IpAddr>(self.hosts.len())

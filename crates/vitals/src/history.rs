@@ -3,12 +3,12 @@
 //! Must never: omit a client without reporting an overflow.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{Activity, ClientKey, ErrorCount, RecordBytes};
+use crate::{Activity, ClientKey, ErrorCount, RecordBytes, stem};
 
 /// How long activity is kept, unless the memory is needed.
 pub const RETENTION_MS: u64 = 30 * 60_000;
@@ -23,6 +23,8 @@ const MAX_UNAUTHENTICATED: usize = 200;
 const MAX_REPORT_BYTES: usize = 2 << 20;
 /// The partitions that are kept of each activity, in the first quarter of a table and in the rest.
 const BUSIEST_PARTITIONS: [usize; 2] = [64, 6];
+/// The most topics that are reported of a producer.
+const MAX_PRODUCED_TOPICS: usize = 16;
 
 /// The activity of clients, within a fixed amount of memory.
 #[derive(Debug, Default)]
@@ -98,8 +100,10 @@ impl Interval {
 pub struct Selection {
     /// The period to cover. It is extended to whole intervals.
     pub window_ms: u64,
-    /// A whole client id, principal, user name or IP address.
+    /// A whole client id, its [`stem`], or a principal, user name, group or IP address.
     pub name: Option<String>,
+    /// Further clients that have this name. Only the coordinator of a group knows its clients.
+    pub also_named: BTreeSet<ClientKey>,
     /// A substring of the client id.
     pub client_id: Option<String>,
     /// A substring of the principal.
@@ -119,7 +123,10 @@ impl Selection {
         };
         let errors = || activity.errors.entries().iter();
         let has_name = |name: &str| {
-            [Some(&*key.client_id), key.principal.as_deref(), key.user()].contains(&Some(name))
+            [Some(&*key.client_id), Some(stem(&key.client_id)), key.principal.as_deref(), key.user()]
+                .contains(&Some(name))
+                || activity.groups.contains_key(name)
+                || self.also_named.contains(key)
                 || name.parse().is_ok_and(|host| activity.hosts.contains(&host))
                 // The resource of a failed login is its user.
                 || (key.principal.is_none()
@@ -134,6 +141,11 @@ impl Selection {
             && contains(key.principal.as_deref(), self.principal.as_deref())
             && contains(activity.software.as_deref(), self.software.as_deref())
             && self.topic.as_ref().is_none_or(|(_, name)| uses(name))
+    }
+
+    /// Whether the client may belong to the application of the named client.
+    fn is_related(&self, key: &ClientKey) -> bool {
+        self.name.as_deref().is_some_and(|name| stem(name) == stem(&key.client_id))
     }
 
     fn bytes(&self, activity: &Activity) -> RecordBytes {
@@ -174,7 +186,9 @@ pub struct ReportedClient {
     pub bytes: RecordBytes,
     /// The time since the start of its first interval.
     pub span_ms: u64,
-    /// False if it is reported only because it may have caused the rebalances of others.
+    /// Some of the topics that it has written to.
+    pub produced_topics: BTreeSet<Uuid>,
+    /// False if it is reported only because it may explain the problems of a selected client.
     pub is_selected: bool,
 }
 
@@ -239,7 +253,7 @@ impl History {
         let mut clients = BTreeMap::<&ClientKey, Box<ReportedClient>>::new();
         for (key, activity) in intervals().flat_map(|interval| &interval.table.clients) {
             let is_selected = selection.matches(key, activity);
-            if is_selected || activity.has_changed_membership() {
+            if is_selected || activity.has_changed_membership() || selection.is_related(key) {
                 clients.entry(key).or_default().is_selected |= is_selected;
             }
         }
@@ -249,7 +263,11 @@ impl History {
                 client.span_ms = client.span_ms.max(end_ms - interval.start_ms);
                 client.bytes.add(selection.bytes(activity));
                 client.activity.add(activity);
-                client.activity.partitions.clear();
+                for ((topic, _), bytes) in std::mem::take(&mut client.activity.partitions) {
+                    if bytes.produced > 0 && client.produced_topics.len() < MAX_PRODUCED_TOPICS {
+                        client.produced_topics.insert(topic);
+                    }
+                }
             }
         }
         let mut clients = Vec::from_iter(clients);

@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 use super::{Access, Endpoint, HttpMethod, Resource, Scope};
 
 /// The recent clients of all nodes. The query is a [`ClientFilter`].
-pub const LIST_CLIENTS: Endpoint<(), ClientList, 0> = Endpoint::new(
+pub const LIST_CLIENTS: Endpoint<(), ClientActivity, 0> = Endpoint::new(
     HttpMethod::Get,
     "/admin/v1/clients",
     Access::Read,
@@ -17,7 +17,7 @@ pub const LIST_CLIENTS: Endpoint<(), ClientList, 0> = Endpoint::new(
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClientFilter {
-    /// A whole client id, principal, user name or IP address.
+    /// A whole client id, application name, principal, user name, group or IP address.
     pub name: Option<String>,
     /// A substring of the client id.
     pub client_id: Option<String>,
@@ -40,7 +40,8 @@ pub struct ClientFilter {
 /// `GET /admin/v1/clients`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-pub struct ClientList {
+#[non_exhaustive]
+pub struct ClientActivity {
     /// Those with a diagnosis first, then by traffic.
     pub clients: Vec<ClientVitals>,
     /// How many clients match, including those beyond the limit.
@@ -53,6 +54,37 @@ pub struct ClientList {
     pub overflowed_nodes: Vec<i32>,
     /// The checks that could not be made, such as `open transactions`.
     pub unchecked: Vec<String>,
+    /// The same clients by application, in the same order and with the same limit. Empty if an older node responded.
+    pub applications: Vec<Application>,
+    /// How many applications match, including those beyond the limit.
+    pub application_total: u64,
+}
+
+impl ClientActivity {
+    /// Replaces the clients by the sums of their applications, which then have the indexes of `applications`.
+    #[must_use]
+    pub fn by_application(mut self) -> Self {
+        if !self.applications.is_empty() {
+            self.clients = self.applications.iter().map(|it| it.vitals.clone()).collect();
+            self.total = self.application_total;
+        }
+        self
+    }
+}
+
+/// The clients with the same principal and groups whose ids differ only in generated parts, such as a final number.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Application {
+    /// Their sums and diagnoses. With several clients, `client_id` is the common part of their ids.
+    pub vitals: ClientVitals,
+    /// Some of their ids.
+    pub client_ids: Vec<String>,
+    /// The number of their ids.
+    pub client_count: u64,
+    /// Behaviour that is normal for some applications and a fault in others. Each entry states both.
+    pub observations: Vec<Diagnosis>,
 }
 
 /// The connections that share a client id and a principal, during the period.

@@ -7,7 +7,9 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope, ShareDetail, StreamsDetail};
+use super::{
+    Access, AuditAction, Diagnosis, Endpoint, Hazard, HttpMethod, Resource, Scope, ShareDetail, StreamsDetail,
+};
 use crate::decimal;
 
 /// Lists consumer groups, share groups and Streams groups.
@@ -91,7 +93,8 @@ pub struct GroupSummary {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_unread_ms: Option<i64>,
     /// A partition, such as `orders-3`, that has unread records and whose committed offset has not advanced
-    /// for a minute. If there are several, the one with the oldest unread records.
+    /// for a minute, unless its consumer keeps fetching. If there are several, the one with the oldest unread
+    /// records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stuck_on: Option<String>,
 }
@@ -119,6 +122,12 @@ pub struct GroupInfo {
     /// The first record of each window of a share group that has passed waiting records, by partition, such as `jobs-3`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub window_starts: BTreeMap<String, i64>,
+    /// The problems of its consumers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub diagnoses: Vec<Diagnosis>,
+    /// Behaviour of its consumers that is normal for some applications and a fault in others.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub observations: Vec<Diagnosis>,
 }
 
 impl GroupInfo {
@@ -132,6 +141,8 @@ impl GroupInfo {
             share: None,
             streams: None,
             window_starts: BTreeMap::new(),
+            diagnoses: Vec::new(),
+            observations: Vec::new(),
         }
     }
 

@@ -168,8 +168,8 @@ impl AdminBackend for FakeNode {
         ConfigView { node_id: self.node_id(), entries: vec![] }
     }
 
-    fn clients(&self, _: ClientFilter) -> ResponseFuture<ClientList> {
-        Box::pin(async { Ok(ClientList::default()) })
+    fn clients(&self, _: ClientFilter) -> ResponseFuture<ClientActivity> {
+        Box::pin(async { Ok(ClientActivity::default()) })
     }
 
     fn traffic(&self, _: TrafficFilter) -> ResponseFuture<RackTraffic> {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ChangedTimeline,
-    ClientFilter, ClientList, ConfigView, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
+    ClientActivity, ClientFilter, ConfigView, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
     DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, GroupAnswer, GroupInfo, GroupList,
     HealthReport, LogVerification, MoveReplicasRequest, NodeReplacement, OffsetsReport, PromoteRequest,
     Promoted, RackTraffic, RecoveryReport, RecoveryRequest, ResetOffsetsRequest, RestoreRequest,
@@ -276,7 +276,7 @@ impl AdminBackend for Node {
         self.context.live_config.get().view()
     }
 
-    fn clients(&self, filter: ClientFilter) -> ResponseFuture<ClientList> {
+    fn clients(&self, filter: ClientFilter) -> ResponseFuture<ClientActivity> {
         respond(&self.status, |status| status.clients(filter, self.access.acl_authorizer()))
     }
 

@@ -2,21 +2,23 @@
 //!
 //! Must never: wait long for a coordinator, or omit a check without naming it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use chronik_acl::Authorizer;
-use chronik_admin_types::v1::{ClientFilter, ClientList};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{ClientActivity, ClientFilter};
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
 use chronik_common::blocking;
-use chronik_coordinator::MemberReport;
-use chronik_status::clients::{Clients, Evidence, Member};
+use chronik_coordinator::{GroupReport, MemberReport};
+use chronik_status::clients::{Clients, Evidence, GroupState, Member};
 use chronik_vitals::{Report, Selection};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::StatusService;
 use crate::base::errors::{ServiceError, stopping};
+use crate::data::topics::auto_created::is_auto_created;
 
 const DEFAULT_WINDOW_SECS: u64 = 60;
 const DEFAULT_LIMIT: usize = 1000;
@@ -36,49 +38,67 @@ impl StatusService {
         self: Arc<Self>,
         filter: ClientFilter,
         authorizer: Option<Arc<Authorizer>>,
-    ) -> Result<ClientList, ServiceError> {
+    ) -> Result<ClientActivity, ServiceError> {
         let ClientFilter { name, client_id, principal, software, node, topic, partition, window_secs, limit } =
             filter;
         let image = self.image_with(topic.as_deref(), node).await?;
         let topic = topic.and_then(|name| Some((image.topic(&name)?.id, name)));
         let window_ms = window_secs.unwrap_or(DEFAULT_WINDOW_SECS).max(1).saturating_mul(1000);
-        let request =
-            ClientsRequest(Selection { window_ms, name, client_id, principal, software, topic, partition });
+        let also_named = BTreeSet::new();
+        let mut selection =
+            Selection { window_ms, name, also_named, client_id, principal, software, topic, partition };
         let nodes = node.map_or_else(|| self.context.members(), |node| vec![node]);
-        let (snapshot, responses) = tokio::join!(
-            self.cluster_snapshot(),
-            self.context.caller.call_nodes(nodes, request, CALL_TIMEOUT)
-        );
-        let ((reports, missing_nodes), now_ms) = (responses.split(), snapshot.taken_at_ms);
-        let (clients, _) =
-            blocking::compute(move || Clients::merge(reports, now_ms)).await.ok_or_else(stopping)?;
+        let collect = async |selection: &Selection| {
+            let request = ClientsRequest(selection.clone());
+            let (snapshot, responses) = tokio::join!(
+                self.cluster_snapshot(),
+                self.context.caller.call_nodes(nodes.clone(), request, CALL_TIMEOUT)
+            );
+            let ((reports, missing_nodes), now_ms) = (responses.split(), snapshot.taken_at_ms);
+            let merged = blocking::compute(move || Clients::merge(reports, now_ms)).await;
+            merged.map(|(clients, _)| (snapshot, clients, missing_nodes)).ok_or_else(stopping)
+        };
+        let mut collected = collect(&selection).await?;
+        selection.also_named = selection.name.iter().flat_map(|name| collected.1.of_group(name)).collect();
+        if !selection.also_named.is_empty() && nodes.len() > 1 {
+            collected = collect(&selection).await?;
+        }
+        let (snapshot, clients, missing_nodes) = collected;
 
-        let (transactions, groups) = tokio::join!(
+        let needs_groups = clients.needs_groups(is_auto_created);
+        let coordinators = if needs_groups { self.context.members() } else { Vec::new() };
+        let (transactions, groups, (assessments, unassessed)) = tokio::join!(
             if_needed(clients.needs_transactions(), self.transactions.list_transactions()),
-            if_needed(clients.needs_members(&snapshot), self.consumer_groups.coordinator_reports()),
+            if_needed(needs_groups, self.consumer_groups.coordinator_reports()),
+            self.consumer_groups.assessments(coordinators, None),
         );
         let mut unchecked = Vec::new();
         if transactions.as_ref().is_none_or(|it| !it.missing_partitions.is_empty()) {
             unchecked.push("open transactions".to_owned());
         }
-        if groups.as_ref().is_none_or(|(_, missing)| !missing.is_empty()) {
+        let has_all_groups = groups.as_ref().is_some_and(|(_, missing)| missing.is_empty());
+        if !has_all_groups {
             unchecked.push("the members of groups".to_owned());
         }
+        if unassessed.iter().any(|node| !missing_nodes.contains(node)) {
+            unchecked.push("the progress of groups".to_owned());
+        }
         let diagnose = move || {
-            let member = |MemberReport { client_id, assignment, .. }| Member { client_id, assignment };
-            let groups = groups.unwrap_or_default().0.into_iter();
-            let members: HashMap<_, _> =
-                groups.map(|(_, it)| (it.group, it.members.into_iter().map(member).collect())).collect();
+            let groups: HashMap<_, _> =
+                groups.unwrap_or_default().0.into_iter().map(|(_, it)| state(it)).collect();
             let evidence = Evidence {
                 snapshot: &snapshot,
                 authorizer: authorizer.as_deref(),
                 transactions: &transactions.unwrap_or_default().transactions,
-                members: &members,
+                groups: &groups,
+                assessments: &assessments.into_values().flatten().collect::<Vec<_>>(),
+                // Without all groups, a topic cannot be called unread.
+                is_auto_created: if has_all_groups { is_auto_created } else { |_| false },
             };
             clients.list(&evidence, limit.unwrap_or(DEFAULT_LIMIT))
         };
         let (list, _) = blocking::compute(diagnose).await.ok_or_else(stopping)?;
-        Ok(ClientList { missing_nodes, unchecked, ..list })
+        Ok(build!(ClientActivity { missing_nodes, unchecked, ..list }))
     }
 
     /// What this node has measured.
@@ -86,6 +106,13 @@ impl StatusService {
         let report = blocking::compute(move || self.ports.traffic.update_vitals().report(&request.0)).await;
         report.map(|(report, _)| report).ok_or_else(|| "this node is stopping".to_owned())
     }
+}
+
+fn state(report: GroupReport) -> (String, GroupState) {
+    let member = |MemberReport { client_id, assignment, .. }| Member { client_id, assignment };
+    let committed = report.offsets.into_iter().map(|(topic, ..)| topic);
+    let topics = committed.chain(report.share_partitions.into_iter().map(|(topic, _)| topic)).collect();
+    (report.group, GroupState { members: report.members.into_iter().map(member).collect(), topics })
 }
 
 /// `None` if the query is needed and times out.

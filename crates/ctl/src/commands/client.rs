@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use chronik_admin_types::v1::{ClientList, ConnectionInfo, ConnectionList};
+use chronik_admin_types::v1::{ClientActivity, ConnectionInfo, ConnectionList};
 use chronik_common::CommandLine;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::admin::units::{bytes, duration, grouped};
@@ -97,7 +97,7 @@ struct Listing<'a> {
     #[serde(flatten)]
     connections: &'a ConnectionList,
     #[serde(skip_serializing_if = "Option::is_none")]
-    vitals: Option<&'a ClientList>,
+    vitals: Option<&'a ClientActivity>,
 }
 
 impl ClientCommand {
@@ -132,7 +132,7 @@ impl ClientCommand {
             None => None,
         };
         let recent = |width| {
-            let list = vitals.as_ref()?;
+            let list = &vitals.clone()?.by_application();
             let first = list.clients.first()?;
             let why = CommandLine::new("why client").operand(vitals::name(first)).to_string();
             let next = first

@@ -1,16 +1,20 @@
 //! Fetches and renders the vital signs of clients.
 
-use chronik_admin_types::v1::{ClientList, ClientVitals, LIST_CLIENTS};
+use chronik_admin_types::v1::{ClientActivity, ClientVitals, Diagnosis, LIST_CLIENTS};
 use chronik_common::admin::units::{bytes, count, duration, grouped};
 use chronik_common::admin::{AdminClient, AdminError, Query, ids};
-use chronik_common::screen::hanging;
+use chronik_common::screen::{hanging, line};
 
 use super::call::Call;
 use super::table::{Column, known, number, prose, render, text, whole};
 
 /// Fetches the vital signs as an addition to another response. `None` if the node is too old or does not know the
 /// topic, and, after a note, if the request fails.
-pub async fn fetch_optional(call: &Call<'_>, client: &AdminClient, query: &Query<'_>) -> Option<ClientList> {
+pub async fn fetch_optional(
+    call: &Call<'_>,
+    client: &AdminClient,
+    query: &Query<'_>,
+) -> Option<ClientActivity> {
     match client.fetch(&LIST_CLIENTS, [], query).await {
         Ok(list) => return Some(list),
         Err(AdminError::Refused { problem, .. }) if problem.status == 404 => {}
@@ -30,7 +34,7 @@ pub fn rate(bytes_per_sec: f64) -> String {
 }
 
 /// The period that a list covers.
-pub fn period(list: &ClientList) -> String {
+pub fn period(list: &ClientActivity) -> String {
     format!("the last {}", duration(list.window_ms.div_ceil(1000)))
 }
 
@@ -49,11 +53,14 @@ const TABLE: [Column; 12] = [
     text("DIAGNOSIS", 0),
 ];
 
-/// Renders one row for each client.
-pub fn table(list: &ClientList, width: Option<u16>) -> String {
-    let row = |it: &ClientVitals| {
+/// Renders one row for each entry of `clients`.
+pub fn table(list: &ClientActivity, width: Option<u16>) -> String {
+    let row = |(index, it): (usize, &ClientVitals)| {
+        let application = list.applications.get(index).filter(|application| application.vitals == *it);
+        let ids =
+            application.filter(|it| it.client_count > 1).map(|it| format!(" ({} ids)", it.client_count));
         vec![
-            name(it).to_owned(),
+            name(it).to_owned() + &ids.unwrap_or_default(),
             known(it.principal.as_ref(), Clone::clone),
             format!("{:.1}", it.requests_per_sec),
             rate(it.produced_bytes_per_sec),
@@ -67,11 +74,34 @@ pub fn table(list: &ClientList, width: Option<u16>) -> String {
             known(it.diagnoses.first(), |diagnosis| diagnosis.code.clone()),
         ]
     };
-    render(&TABLE, &list.clients.iter().map(row).collect::<Vec<_>>(), width) + &gaps(list, width)
+    render(&TABLE, &list.clients.iter().enumerate().map(row).collect::<Vec<_>>(), width) + &gaps(list, width)
+}
+
+/// Renders diagnoses with their commands, and then observations. `command` completes the arguments of a command.
+pub fn advice(
+    diagnoses: &[Diagnosis],
+    observations: &[Diagnosis],
+    command: &dyn Fn(&str) -> String,
+    width: Option<u16>,
+) -> String {
+    let mut out = String::new();
+    for diagnosis in diagnoses {
+        out.push('\n');
+        hanging(&mut out, "Cause:  ", &diagnosis.cause, width);
+        hanging(&mut out, "Remedy: ", &diagnosis.remedy, width);
+        if let Some(words) = &diagnosis.command {
+            line(&mut out, format_args!("  {}", command(words)));
+        }
+    }
+    for Diagnosis { cause, remedy, .. } in observations {
+        out.push('\n');
+        hanging(&mut out, "Note:   ", &format!("{cause} {remedy}"), width);
+    }
+    out
 }
 
 /// States everything that a list lacks; empty if it is complete.
-pub fn gaps(list: &ClientList, width: Option<u16>) -> String {
+pub fn gaps(list: &ClientActivity, width: Option<u16>) -> String {
     let omitted = list.total.saturating_sub(list.clients.len() as u64);
     let mut out = String::new();
     for (is_absent, sentence) in [

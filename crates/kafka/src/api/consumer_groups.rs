@@ -18,7 +18,7 @@ use super::{
         response::Response,
         rights::Rights,
         session::Session,
-        vitals::membership::Intent,
+        vitals::membership::MemberRequest,
     },
     Pending,
     budgeted::before_encoding,
@@ -40,8 +40,12 @@ pub(super) fn heartbeat<B: Backend>(
     } else if topics.any(|topic| !rights.may_topic(Operation::Describe, topic)) {
         ResponseError::TopicAuthorizationFailed
     } else {
-        let count = Intent::of_epoch(request.member_epoch, request.instance_id.is_some())
-            .counter(&session.stats, &request.group_id);
+        let count = MemberRequest::of_epoch(
+            request.member_epoch,
+            request.instance_id.is_some(),
+            request.rebalance_timeout_ms,
+        )
+        .counter(&session.stats, &request.group_id);
         let response = session.node.call_coordinator(client, request);
         return before_encoding(session, envelope, response.inspect(|it| count(it.error_code)));
     };

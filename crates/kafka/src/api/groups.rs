@@ -22,7 +22,7 @@ use super::{
         rights::Rights,
         schema::Malformed,
         session::Session,
-        vitals::{errors::ErrorCodes, membership::Intent},
+        vitals::{errors::ErrorCodes, membership::MemberRequest},
     },
     Pending,
     budgeted::before_encoding,
@@ -49,8 +49,8 @@ pub(super) fn start<B: Backend>(
                 return Ok(reject(envelope, &rejected_join(version)));
             }
             let is_new = decoded.member_id.is_empty() && decoded.group_instance_id.is_none();
-            let count =
-                if is_new { Intent::Join } else { Intent::Stay }.counter(&session.stats, &decoded.group_id);
+            let count = MemberRequest::join(is_new, decoded.rebalance_timeout_ms)
+                .counter(&session.stats, &decoded.group_id);
             let joined = node.call_coordinator(client, decoded);
             before_encoding(session, envelope, joined.inspect(|it| count(it.error_code)))
         }
@@ -66,7 +66,7 @@ pub(super) fn start<B: Backend>(
             if !may_join(&decoded.group_id) {
                 return Ok(reject(envelope, &HeartbeatResponse::default().with_error_code(DENIED)));
             }
-            let count = Intent::Stay.counter(&session.stats, &decoded.group_id);
+            let count = MemberRequest::HEARTBEAT.counter(&session.stats, &decoded.group_id);
             later(envelope, node.call_coordinator(client, decoded).inspect(|it| count(it.error_code)))
         }
         ApiKey::LeaveGroup => {
@@ -74,7 +74,8 @@ pub(super) fn start<B: Backend>(
             if !may_join(&decoded.group_id) {
                 return Ok(reject(envelope, &LeaveGroupResponse::default().with_error_code(DENIED)));
             }
-            let count = Intent::Leave.counter(&session.stats, &decoded.group_id);
+            let reason = decoded.members.first().and_then(|member| member.reason.as_deref());
+            let count = MemberRequest::leave(reason).counter(&session.stats, &decoded.group_id);
             later(envelope, node.call_coordinator(client, decoded).inspect(|it| count(it.error_code)))
         }
         ApiKey::ConsumerGroupHeartbeat => {

@@ -25,6 +25,7 @@ pub(super) fn start<B: Backend>(
     envelope: Envelope,
     request: &InitProducerIdRequest,
 ) -> Pending {
+    session.stats.activity().counters.producer_starts += 1;
     if let Err(error) = check(rights, request) {
         return now(Response::encode(envelope, &respond(Err(error))));
     }

@@ -6,6 +6,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use chronik_acl::{Operation, ResourceType};
 use chronik_util::validate_topic_name;
+use chronik_vitals::{GroupActivity, MAX_TEXT, StreamsStatus, prefix};
 use futures::FutureExt;
 use kafka_protocol::{
     error::ResponseError,
@@ -24,7 +25,7 @@ use super::{
         rights::Rights,
         schema::Malformed,
         session::Session,
-        vitals::membership::Intent,
+        vitals::membership::MemberRequest,
     },
     MAX_CHANGES, Pending,
     budgeted::before_encoding,
@@ -39,6 +40,9 @@ use super::{
 const CREATION_TIMEOUT: Duration = Duration::from_secs(3);
 /// The status that reports missing internal topics.
 const MISSING_INTERNAL_TOPICS: i8 = 3;
+const MISSING_SOURCE_TOPICS: i8 = 1;
+/// A stale topology, missing source topics, and incorrectly partitioned topics.
+const BLOCKING_STATUSES: [i8; 3] = [0, MISSING_SOURCE_TOPICS, 2];
 
 fn unsupported() -> Failure {
     let message =
@@ -59,13 +63,22 @@ pub(super) fn heartbeat<B: Backend>(
             StreamsGroupHeartbeatResponse::default().with_error_code(code).with_error_message(message);
         return Ok(now(Response::encode(envelope, &response)));
     }
-    let count = Intent::of_epoch(heartbeat.member_epoch, heartbeat.instance_id.is_some())
-        .counter(&session.stats, &heartbeat.group_id);
+    let count = MemberRequest::of_epoch(
+        heartbeat.member_epoch,
+        heartbeat.instance_id.is_some(),
+        heartbeat.rebalance_timeout_ms,
+    )
+    .counter(&session.stats, &heartbeat.group_id);
     let (creator, mutations) = (Arc::clone(session), Mutations::of(session, request, 0));
+    let group = heartbeat.group_id.clone();
     let reply = session.node.streams_heartbeat(client, heartbeat);
     let response = async move {
         let (mut response, missing) = reply.await;
         count(response.error_code);
+        if let Some(streams_status) = blocking_status(&response) {
+            let change = GroupActivity { streams_status: Some(streams_status), ..GroupActivity::default() };
+            creator.stats.activity().count_group(&group, &change);
+        }
         let status =
             response.status.iter_mut().flatten().find(|it| it.status_code == MISSING_INTERNAL_TOPICS);
         if let Some(status) = status
@@ -78,6 +91,12 @@ pub(super) fn heartbeat<B: Backend>(
         response
     };
     Ok(before_encoding(session, envelope, response))
+}
+
+fn blocking_status(response: &StreamsGroupHeartbeatResponse) -> Option<StreamsStatus> {
+    let status = response.status.iter().flatten().find(|it| BLOCKING_STATUSES.contains(&it.status_code))?;
+    let detail = prefix(&status.status_detail, MAX_TEXT).to_owned();
+    Some(StreamsStatus { lacks_source: status.status_code == MISSING_SOURCE_TOPICS, detail })
 }
 
 fn check(

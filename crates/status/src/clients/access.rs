@@ -1,18 +1,19 @@
 //! Diagnoses the operations that ACLs have denied, and still deny.
 
 use chronik_acl::{Operation, ResourceType, Who, host_text};
-use chronik_admin_types::v1::Diagnosis;
-use chronik_util::CommandLine;
-use chronik_vitals::{Denial, MAX_TEXT};
+use chronik_admin_types::v1::{Diagnosis, streams_application_ids};
+use chronik_vitals::{Denial, MAX_TEXT, stem};
 use kafka_protocol::messages::ApiKey;
 
-use super::{Client, Evidence, diagnosis};
+use super::topics::Topics;
+use super::{Client, Evidence, applications};
+use crate::advice::{Granted, Suggestion, diagnosis};
 
-pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>) -> Vec<Diagnosis> {
+pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>, topics: &mut Topics<'_>) -> Vec<Diagnosis> {
     let (Some(authorizer), Some(principal)) = (evidence.authorizer, &client.key.principal) else {
         return Vec::new();
     };
-    let mut diagnoses = Vec::<Diagnosis>::new();
+    let mut diagnoses = Vec::new();
     for denial @ Denial { operation, kind, name, host } in &client.activity.denials {
         let who = Who { principal, host: &host_text(*host) };
         let is_idempotence = *operation == Operation::IdempotentWrite;
@@ -24,38 +25,38 @@ pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>) -> Vec<Diagnosi
             continue;
         }
         let denied = format!("{principal} is denied {} on {} {name}", lowercase(operation), lowercase(kind));
-        let list = CommandLine::new("acl list");
-        let found = if authorizer.denies(&who, *operation, *kind, name) {
+        let list = Some(Suggestion::ListAcls);
+        diagnoses.push(if authorizer.denies(&who, *operation, *kind, name) {
             let remedy = "No grant overrides a deny rule. Delete the rule, or use another principal.";
-            diagnosis("denied_by_rule", format!("{denied} by a deny rule."), remedy, Some(list))
+            diagnosis("denied_by_rule", format!("{denied} by a deny rule."), remedy, list)
         } else if is_idempotence {
             let cause =
                 format!("{principal} may not write to any topic, so its producer gets no producer id.");
-            diagnosis("missing_acl", cause, "Grant write on the producer's topics.", Some(list))
+            diagnosis("missing_acl", cause, "Grant write on the producer's topics.", list)
+        } else if let Some(found) =
+            (*kind == ResourceType::Topic).then(|| topics.denied_misspelling(client, name)).flatten()
+        {
+            found
         } else {
-            let needed = needed_operation(client, denial);
-            let remedy = match (needed, kind) {
-                (Operation::Describe, ResourceType::Topic) => {
-                    "Grant describe. A producer needs write instead, and a consumer read.".to_owned()
-                }
-                _ => format!("Grant {} if the client should have this access.", lowercase(&needed)),
+            // A grant for all hosts would undo a restriction to some.
+            let (cause, host) = match authorizer.allowed_host(&who, *operation, *kind, name) {
+                Some(other) => (
+                    format!("{denied} from {host}: its ACLs name other addresses, such as {other}."),
+                    Some(*host),
+                ),
+                None => (format!("{denied}: no ACL allows it."), None),
             };
-            let grant = grant(principal, needed, denial);
-            match authorizer.allowed_host(&who, *operation, *kind, name) {
-                // A grant for all hosts would undo the restriction.
-                Some(other) => {
-                    let cause =
-                        format!("{denied} from {host}: its ACLs name other addresses, such as {other}.");
-                    diagnosis("missing_acl", cause, remedy, grant.map(|grant| grant.option("--ip", host)))
-                }
-                None => diagnosis("missing_acl", format!("{denied}: no ACL allows it."), remedy, grant),
-            }
-        };
-        if !diagnoses.iter().any(|other| (&other.code, &other.command) == (&found.code, &found.command)) {
-            diagnoses.push(found);
-        }
+            let prefix = streams_prefix(client, denial);
+            let (needed, remedy) = needed_operation(client, denial, prefix.is_some());
+            let resource = prefix.as_deref().map(Granted::TopicPrefix).or_else(|| resource(denial));
+            // A name may have been cut, or be one that an ACL would take for a wildcard.
+            let is_exact = name != "*" && principal != "User:*" && name.len().max(principal.len()) < MAX_TEXT;
+            let grant =
+                resource.filter(|_| is_exact).map(|it| Suggestion::Grant(principal, needed, it, host));
+            diagnosis("missing_acl", cause, remedy, grant)
+        });
     }
-    diagnoses
+    applications::distinct(&diagnoses)
 }
 
 fn lowercase(name: &impl ToString) -> String {
@@ -65,39 +66,58 @@ fn lowercase(name: &impl ToString) -> String {
 /// Whether the client has only named a topic that does not exist.
 pub(super) fn is_auto_creation(client: &Client, denial: &Denial) -> bool {
     denial.operation == Operation::Create
+        && streams_prefix(client, denial).is_none()
         && client.errors().iter().all(|error| error.api_key() != Some(ApiKey::CreateTopics))
 }
 
-/// A client describes a resource before it uses it, so a denial often hides the operation that it needs.
-fn needed_operation(client: &Client, denial: &Denial) -> Operation {
-    let (activity, mut denials) = (&client.activity, client.activity.denials.iter());
-    let consumes = !activity.groups.is_empty()
-        || activity.counters.fetched_bytes > 0
-        || activity.counters.group_lookups > 0;
-    let produces = activity.counters.produces > 0
-        || denials
-            .any(|it| it.operation == Operation::IdempotentWrite || it.kind == ResourceType::TransactionalId);
-    match (denial.operation, denial.kind) {
-        (Operation::Describe, ResourceType::Group) => Operation::Read,
-        (Operation::Describe, ResourceType::TransactionalId) => Operation::Write,
-        (Operation::Describe, ResourceType::Topic) if consumes && !produces => Operation::Read,
-        (Operation::Describe, ResourceType::Topic) if produces && !consumes => Operation::Write,
-        (operation, _) => operation,
-    }
+/// The prefix of the internal topics of the client's own Streams application, if the denial concerns one of them.
+fn streams_prefix(client: &Client, Denial { kind, name, .. }: &Denial) -> Option<String> {
+    let is_own = |id: &&str| client.activity.groups.contains_key(*id) || stem(&client.key.client_id) == *id;
+    let id = streams_application_ids(name).find(is_own);
+    id.filter(|_| *kind == ResourceType::Topic).map(|id| format!("{id}-"))
 }
 
-/// `None` if a name may have been cut, or is one that an ACL would take for a wildcard.
-fn grant(principal: &str, operation: Operation, Denial { kind, name, .. }: &Denial) -> Option<CommandLine> {
-    if name == "*" || principal == "User:*" || name.len().max(principal.len()) >= MAX_TEXT {
-        return None;
+/// Whether the client consumes, and whether it produces.
+fn roles(client: &Client) -> (bool, bool) {
+    let (activity, counters) = (&client.activity, &client.activity.counters);
+    let consumes = !activity.groups.is_empty() || counters.fetched_bytes + counters.group_lookups > 0;
+    let produces = counters.produces + counters.producer_starts > 0
+        || activity.denials.iter().any(|it| it.kind == ResourceType::TransactionalId);
+    if consumes || produces {
+        return (consumes, produces);
     }
-    let create = CommandLine::new("acl create").option("--principal", principal);
-    let create = create.option("--operation", lowercase(&operation));
+    // Generated ids name the role. A consumer of librdkafka always has a group, and looks it up at once.
+    let is_named = |role| client.key.client_id.split(['-', '_', '.']).any(|word| word == role);
+    let is_librdkafka = activity.software.as_deref().is_some_and(|it| it.contains("rdkafka"));
+    (is_named("consumer"), is_named("producer") || is_librdkafka)
+}
+
+/// A client describes a resource before it uses it, so a denial often hides the operation that it needs.
+fn needed_operation(client: &Client, denial: &Denial, is_own_topic: bool) -> (Operation, String) {
+    if is_own_topic {
+        let remedy = "Kafka Streams creates, reads, writes and trims its internal topics. Grant all operations on their prefix.";
+        return (Operation::All, remedy.to_owned());
+    }
+    let needed = match (denial.operation, denial.kind, roles(client)) {
+        (Operation::Describe, ResourceType::Group, _)
+        | (Operation::Describe, ResourceType::Topic, (true, false)) => Operation::Read,
+        (Operation::Describe, ResourceType::TransactionalId, _)
+        | (Operation::Describe, ResourceType::Topic, (false, true)) => Operation::Write,
+        (Operation::Describe, ResourceType::Topic, _) => {
+            let remedy = "A producer needs write, and a consumer read. Its requests do not yet show which it is: grant the right one, or grant describe and repeat this diagnosis.";
+            return (Operation::Describe, remedy.to_owned());
+        }
+        (operation, ..) => operation,
+    };
+    (needed, format!("Grant {} if the client should have this access.", lowercase(&needed)))
+}
+
+fn resource(Denial { kind, name, .. }: &Denial) -> Option<Granted<'_>> {
     match kind {
-        ResourceType::Topic => Some(create.option("--topic", name)),
-        ResourceType::Group => Some(create.option("--group", name)),
-        ResourceType::TransactionalId => Some(create.option("--transactional-id", name)),
-        ResourceType::Cluster => Some(create.words("--cluster")),
+        ResourceType::Topic => Some(Granted::Topic(name)),
+        ResourceType::Group => Some(Granted::Group(name)),
+        ResourceType::TransactionalId => Some(Granted::TransactionalId(name)),
+        ResourceType::Cluster => Some(Granted::Cluster),
         ResourceType::DelegationToken | ResourceType::User => None,
     }
 }

@@ -1,37 +1,59 @@
 //! Adds up what the nodes have measured of each client, and diagnoses its problems.
 //!
 //! A rule needs evidence in the period. Where the cause is a setting, it also checks that the setting still applies.
-//!
-//! Must never: suggest a command that contains a client's text unquoted.
+//! Its commands and the names of settings come from [`advice`](crate::advice).
 
 mod access;
+mod applications;
 mod consumers;
 mod failures;
 mod performance;
+mod streams;
 #[cfg(test)]
 mod tests;
+mod topics;
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chronik_acl::Authorizer;
-use chronik_admin_types::v1::{ClientError, ClientList, ClientVitals, Diagnosis, TransactionView};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{
+    Application, ClientActivity, ClientError, ClientVitals, Diagnosis, TransactionView,
+};
 use chronik_metadata::BrokerId;
-use chronik_util::CommandLine;
-use chronik_vitals::{Activity, ClientKey, ErrorCount, RecordBytes, Report};
+use chronik_vitals::{Activity, ClientKey, ErrorCount, MAX_TEXT, RecordBytes, Report, prefix, stem};
+use uuid::Uuid;
 
 use crate::ClusterSnapshot;
+use crate::consumers::Assessment;
+
+/// The most client ids that an application lists.
+const MAX_LISTED_IDS: usize = 10;
 
 /// The state of the cluster that diagnoses refer to.
 pub struct Evidence<'a> {
-    /// The metadata, and the nodes' reports of stuck groups.
+    /// The metadata, and the leaders' reports of partitions.
     pub snapshot: &'a ClusterSnapshot,
     /// `None` if ACLs are not applied.
     pub authorizer: Option<&'a Authorizer>,
     /// The unfinished transactions, oldest first.
     pub transactions: &'a [TransactionView],
-    /// The members of the groups whose coordinators have responded.
-    pub members: &'a HashMap<String, Vec<Member>>,
+    /// The groups whose coordinators have responded.
+    pub groups: &'a HashMap<String, GroupState>,
+    /// The coordinators' assessments.
+    pub assessments: &'a [Assessment],
+    /// Whether the topic with this id was created automatically.
+    pub is_auto_created: fn(Uuid) -> bool,
+}
+
+/// A group, as its coordinator reports it.
+#[derive(Default)]
+pub struct GroupState {
+    /// Its members.
+    pub members: Vec<Member>,
+    /// The topics in which it has committed offsets.
+    pub topics: BTreeSet<String>,
 }
 
 /// A member of a group.
@@ -42,13 +64,21 @@ pub struct Member {
     pub assignment: Vec<(String, i32)>,
 }
 
+impl Member {
+    fn belongs_to(&self, client: &Client) -> bool {
+        prefix(&self.client_id, MAX_TEXT) == client.key.client_id
+    }
+}
+
+/// One client, or the sum of several.
 #[derive(Default)]
 struct Client {
     key: ClientKey,
     activity: Activity,
     bytes: RecordBytes,
+    produced_topics: BTreeSet<Uuid>,
     span_ms: u64,
-    nodes: Vec<BrokerId>,
+    nodes: BTreeSet<BrokerId>,
     /// The longest total wait for a flush and in a queue on one node, and that node.
     slowest: [(u64, BrokerId); 2],
     is_selected: bool,
@@ -75,7 +105,8 @@ impl Clients {
                 client.activity.add(&part.activity);
                 client.bytes.add(part.bytes);
                 client.span_ms = client.span_ms.max(part.span_ms);
-                client.nodes.push(node);
+                client.nodes.insert(node);
+                client.produced_topics.extend(part.produced_topics);
                 client.is_selected |= part.is_selected;
                 for (slowest, waited) in client.slowest.iter_mut().zip([counters.flush_us, counters.queue_us])
                 {
@@ -92,33 +123,78 @@ impl Clients {
         self.all.iter().any(|client| client.is_selected && client.activity.was_held())
     }
 
-    /// Whether a diagnosis depends on [`Evidence::members`].
-    pub fn needs_members(&self, snapshot: &ClusterSnapshot) -> bool {
-        consumers::needs_members(&self.all, snapshot)
+    /// Whether a diagnosis depends on [`Evidence::groups`] and [`Evidence::assessments`]. An evicted consumer sends no
+    /// requests to its group, so this is false only for clients that produce to topics that were created on purpose.
+    pub fn needs_groups(&self, is_auto_created: fn(Uuid) -> bool) -> bool {
+        self.all.iter().filter(|client| client.is_selected).any(|client| {
+            client.produced_topics.is_empty()
+                || !client.activity.groups.is_empty()
+                || client.produced_topics.iter().copied().any(is_auto_created)
+        })
     }
 
-    /// Diagnoses the selected clients, and returns the first `limit`.
-    pub fn list(self, evidence: &Evidence<'_>, limit: usize) -> ClientList {
-        let groups = consumers::GroupProblems::find(&self.all, evidence);
-        let mut misspellings = failures::Misspellings::new(&evidence.snapshot.image);
-        let describe = |client: &Client| {
-            let mut diagnoses = access::diagnose(client, evidence);
-            diagnoses.extend(failures::diagnose(client, evidence, &mut misspellings));
-            diagnoses.extend(groups.diagnose(client, evidence));
-            diagnoses.extend(performance::diagnose(client, evidence));
-            client.vitals(diagnoses, evidence.snapshot.taken_at_ms)
-        };
-        let mut clients: Vec<_> = self.all.iter().filter(|client| client.is_selected).map(describe).collect();
-        clients.sort_by_key(|it| {
+    /// The clients that have this group, which only its coordinator has recognised.
+    pub fn of_group(&self, group: &str) -> BTreeSet<ClientKey> {
+        let members = self.all.iter().filter(|client| client.activity.groups.contains_key(group));
+        members.map(|client| client.key.clone()).collect()
+    }
+
+    /// Diagnoses the selected clients. Returns the first `limit` of them, and of their applications.
+    pub fn list(self, evidence: &Evidence<'_>, limit: usize) -> ClientActivity {
+        let all = applications::Application::all(&self.all);
+        let (groups, mut topics) = (consumers::Groups::new(&all, evidence), topics::Topics::new(evidence));
+        let (mut clients, mut applications, now_ms) = (Vec::new(), Vec::new(), evidence.snapshot.taken_at_ms);
+        for application in all.iter().filter(|it| it.whole.is_selected) {
+            let diagnosed = application.diagnose(evidence, &groups, &mut topics);
+            let selected = || diagnosed.iter().map(|(client, _)| *client);
+            let diagnoses = applications::distinct(diagnosed.iter().flat_map(|(_, diagnoses)| diagnoses));
+            let observed = selected().flat_map(|client| groups.assessed(client, true));
+            applications.push(build!(Application {
+                vitals: Client::sum(selected()).vitals(diagnoses, now_ms),
+                client_ids: selected().take(MAX_LISTED_IDS).map(|it| it.key.client_id.clone()).collect(),
+                client_count: diagnosed.len() as u64,
+                observations: applications::distinct(observed.map(|it| &it.diagnosis)),
+            }));
+            clients.extend(diagnosed.into_iter().map(|(client, diagnoses)| client.vitals(diagnoses, now_ms)));
+        }
+        let rank = |it: &ClientVitals| {
             (it.diagnoses.is_empty(), Reverse((it.produced_bytes_per_sec + it.fetched_bytes_per_sec) as u64))
-        });
-        let (total, Self { window_ms, overflowed_nodes, .. }) = (clients.len() as u64, self);
+        };
+        clients.sort_by_key(rank);
+        applications.sort_by_key(|it| rank(&it.vitals));
+        let (total, application_total) = (clients.len() as u64, applications.len() as u64);
         clients.truncate(limit);
-        ClientList { clients, total, window_ms, overflowed_nodes, ..ClientList::default() }
+        applications.truncate(limit);
+        let (window_ms, overflowed_nodes) = (self.window_ms, self.overflowed_nodes.clone());
+        build!(ClientActivity {
+            clients,
+            total,
+            window_ms,
+            overflowed_nodes,
+            applications,
+            application_total
+        })
     }
 }
 
 impl Client {
+    /// The sum of several clients has the stem of their ids as its own.
+    fn sum<'a>(clients: impl Iterator<Item = &'a Self>) -> Self {
+        let mut sum = Self::default();
+        for (index, client) in clients.enumerate() {
+            let id = if index == 0 { &client.key.client_id } else { stem(&client.key.client_id) };
+            sum.key = ClientKey { client_id: id.to_owned(), principal: client.key.principal.clone() };
+            sum.activity.add(&client.activity);
+            sum.bytes.add(client.bytes);
+            sum.produced_topics.extend(&client.produced_topics);
+            sum.span_ms = sum.span_ms.max(client.span_ms);
+            sum.nodes.extend(&client.nodes);
+            sum.slowest = [0, 1].map(|part| sum.slowest[part].max(client.slowest[part]));
+            sum.is_selected |= client.is_selected;
+        }
+        sum
+    }
+
     fn errors(&self) -> &[ErrorCount] {
         self.activity.errors.entries()
     }
@@ -141,7 +217,7 @@ impl Client {
             principal: self.key.principal.clone(),
             hosts: hosts.iter().map(ToString::to_string).collect(),
             software: software.clone(),
-            nodes: self.nodes.clone(),
+            nodes: self.nodes.iter().copied().collect(),
             groups: groups.keys().cloned().collect(),
             new_connections: counters.connections,
             requests_per_sec: per_second(counters.requests, self.span_ms),
@@ -162,18 +238,4 @@ impl Client {
 
 fn per_second(count: u64, period_ms: u64) -> f64 {
     count as f64 * 1000.0 / period_ms.max(1000) as f64
-}
-
-fn diagnosis(
-    code: &str,
-    cause: String,
-    remedy: impl Into<String>,
-    command: Option<CommandLine>,
-) -> Diagnosis {
-    let command = command.map(|command| command.to_string());
-    Diagnosis { code: code.to_owned(), is_cluster_fault: false, cause, remedy: remedy.into(), command }
-}
-
-fn cluster_fault(code: &str, cause: String, remedy: impl Into<String>, command: CommandLine) -> Diagnosis {
-    Diagnosis { is_cluster_fault: true, ..diagnosis(code, cause, remedy, Some(command)) }
 }

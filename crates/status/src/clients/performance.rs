@@ -3,10 +3,10 @@
 use chronik_admin_types::units::{bytes, count, duration};
 use chronik_admin_types::v1::{Diagnosis, ProduceLatency};
 use chronik_quota::{EntityType, Key};
-use chronik_util::CommandLine;
 use chronik_vitals::{Activity, Counters};
 
-use super::{Client, Evidence, cluster_fault, diagnosis, per_second};
+use super::{Client, Evidence, per_second};
+use crate::advice::{LINGER, Suggestion, cluster_fault, diagnosis};
 
 /// Produce requests are slow if they take this long on average, apart from quotas.
 const SLOW_PRODUCE_MS: f64 = 100.0;
@@ -18,13 +18,14 @@ const FREQUENT_PER_SEC: f64 = 30.0;
 const MIN_FREQUENT_REQUESTS: u64 = 200;
 const TINY_REQUEST_BYTES: u64 = 1024;
 const MIN_SHORT_CONNECTIONS: u64 = 30;
+/// The least short connections per second of a producer for each record. Others need one per second.
+const MIN_PRODUCERS_PER_SEC: f64 = 0.2;
 
 pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>) -> Vec<Diagnosis> {
     let counters = &client.activity.counters;
     let quotas =
         client.activity.throttled_us.iter().map(|(key, us)| throttled(client, *key, us / 1000, evidence));
-    let others =
-        [slow(client), tiny_batches(counters), frequent_commits(counters), short_connections(client)];
+    let others = [slow(client), tiny_batches(counters), frequent_commits(counters)];
     quotas.chain(others).flatten().collect()
 }
 
@@ -46,13 +47,12 @@ fn throttled(client: &Client, key: Key, delay_ms: u64, evidence: &Evidence<'_>) 
     let named = chronik_quota::Client::Named { user: client.key.user()?, id: &client.key.client_id };
     let (limit, entity) = evidence.snapshot.image.quotas().governing(key, named)?;
     let (name, limit, delay) = (key.name(), limit.a_second(), duration(delay_ms / 1000));
-    let raise = entity.parts().fold(CommandLine::new("quota set"), |command, (kind, name)| {
-        command
-            .option(if kind == EntityType::User { "--user" } else { "--client-id" }, name.unwrap_or_default())
-    });
+    let part =
+        |wanted| entity.parts().find(|(kind, _)| *kind == wanted).map(|(_, name)| name.unwrap_or_default());
+    let raise = Suggestion::RaiseQuota(part(EntityType::User), part(EntityType::ClientId), key, 2.0 * limit);
     let cause = format!("The quota {name}, now {limit} per node, has throttled its connections for {delay}.");
     let remedy = "Reduce its load, or raise the quota, for example to twice as much.";
-    Some(diagnosis("throttled", cause, remedy, Some(raise.operand(format!("{name}={}", 2.0 * limit)))))
+    Some(diagnosis("throttled", cause, remedy, Some(raise)))
 }
 
 fn slow(client: &Client) -> Option<Diagnosis> {
@@ -88,7 +88,7 @@ fn slow(client: &Client) -> Option<Diagnosis> {
     let cause = format!(
         "Its Produce requests take {total_ms:.0} ms, and wait {part_ms:.0} ms {place}, mostly on node {node}."
     );
-    Some(cluster_fault(code, cause, remedy, CommandLine::new("node describe").operand(node)))
+    Some(cluster_fault(code, cause, remedy, Suggestion::DescribeNode(node)))
 }
 
 /// The requests per second and connection, if they are frequent.
@@ -102,7 +102,7 @@ fn tiny_batches(counters: &Counters) -> Option<Diagnosis> {
     let size = counters.produced_bytes / counters.produces;
     (size < TINY_REQUEST_BYTES && counters.records < 2 * counters.batches).then(|| {
         let cause = format!("It sends {rate:.0} requests of {} per second and connection, mostly with one record per batch.", bytes(size));
-        let remedy = "If throughput matters more than latency, set linger.ms to 100, and do not flush or wait after each record.";
+        let remedy = format!("If throughput matters more than latency, set {LINGER} to 100, and do not flush or wait after each record.");
         diagnosis("tiny_batches", cause, remedy, None)
     })
 }
@@ -113,13 +113,27 @@ fn frequent_commits(counters: &Counters) -> Option<Diagnosis> {
     Some(diagnosis("frequent_commits", cause, "Commit about once a second, not after each record.", None))
 }
 
-fn short_connections(client: &Client) -> Option<Diagnosis> {
-    let Counters { short_connections: short, connections, .. } = client.activity.counters;
-    // Many clients close their first connection once they know the brokers, and then open lasting ones.
-    let is_habit = short >= MIN_SHORT_CONNECTIONS && 4 * short > 3 * connections;
-    let is_closed_by_node = client.errors().iter().any(|error| error.api.is_none());
-    (is_habit && per_second(short, client.span_ms) >= 1.0 && !is_closed_by_node).then(|| {
-        let cause = format!("It has opened {} that ended within seconds.", count(short, "connection"));
-        diagnosis("short_connections", cause, "Create one producer or consumer, and reuse it.", None)
+/// Many clients close their first connection once they know the brokers, and then open lasting ones.
+pub(super) fn has_mostly_short_connections(client: &Client) -> bool {
+    4 * client.activity.counters.short_connections > 3 * client.activity.counters.connections
+}
+
+/// Takes the sum of an application, because each new Java producer has another client id.
+pub(super) fn short_connections(application: &Client) -> Option<Diagnosis> {
+    let Counters { short_connections: short, records, .. } = application.activity.counters;
+    let is_habit = short >= MIN_SHORT_CONNECTIONS && has_mostly_short_connections(application);
+    let is_closed_by_node = application.errors().iter().any(|error| error.api.is_none());
+    let is_per_record = (1..=short + short / 4).contains(&records);
+    let min_rate = if is_per_record { MIN_PRODUCERS_PER_SEC } else { 1.0 };
+    (is_habit && per_second(short, application.span_ms) >= min_rate && !is_closed_by_node).then(|| {
+        let opened = format!("It has opened {} that ended within seconds", count(short, "connection"));
+        let (cause, remedy) = if is_per_record {
+            let cause =
+                format!("{opened}, for {}. It creates a producer for each record.", count(records, "record"));
+            (cause, "Create one producer, and reuse it.")
+        } else {
+            (format!("{opened}."), "Create one producer or consumer, and reuse it.")
+        };
+        diagnosis("short_connections", cause, remedy, None)
     })
 }

@@ -7,47 +7,67 @@ use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::ApiKey;
 
 use super::*;
-use crate::StuckGroupReport;
-use crate::samples::{change_known, cluster_snapshot};
+use crate::consumers::Gravity;
+use crate::samples::cluster_snapshot;
 
 /// The clock of the reporting node, which differs from that of the snapshot.
 const NOW_MS: i64 = 9_000_000;
 
-/// Diagnoses the client `app` on node 2. It has five members in `billing` and one in `stuck`, which is stuck on its
-/// partition. An old transaction is open in `orders-1`, and a new one in `orders-2`.
+/// Diagnoses the client `app` on node 2.
 fn diagnose(act: impl FnOnce(&mut Activity)) -> Vec<Diagnosis> {
     diagnose_with(&Authorizer::default(), act)
 }
 
 fn diagnose_with(authorizer: &Authorizer, act: impl FnOnce(&mut Activity)) -> Vec<Diagnosis> {
-    let mut snapshot = cluster_snapshot();
-    let stuck = |group: &str, partition: &str| StuckGroupReport {
-        group: group.into(),
-        partition: partition.into(),
-        has_consumer: true,
-    };
-    change_known(&mut snapshot, 1, |report| {
-        report.node.stuck_groups = vec![stuck("stuck", "orders-0"), stuck("billing", "orders-1")];
-    });
-    let key = ClientKey { client_id: "app".into(), principal: Some("User:alice".into()) };
+    list(authorizer, vec![client("app", act)]).clients.remove(0).diagnoses
+}
+
+fn client(id: &str, act: impl FnOnce(&mut Activity)) -> ReportedClient {
+    let key = ClientKey { client_id: id.into(), principal: Some("User:alice".into()) };
     let mut client = ReportedClient { key, span_ms: 60_000, is_selected: true, ..ReportedClient::default() };
     act(&mut client.activity);
+    client
+}
+
+/// The client `app` has five members in `billing`, and `hung` is stuck. An old transaction is open in `orders-1`, and a new
+/// one in `orders-2`.
+fn list(authorizer: &Authorizer, clients: Vec<ReportedClient>) -> ClientActivity {
+    let snapshot = cluster_snapshot();
     let member = |_| Member { client_id: "app".into(), assignment: vec![("orders".into(), 0)] };
-    let members =
-        [("billing", 5), ("stuck", 1)].map(|(group, size)| (group.into(), (0..size).map(member).collect()));
+    let billing = GroupState { members: (0..5).map(member).collect(), ..GroupState::default() };
     let transactions = [(1, 30_000), (2, 100)].map(|(partition, age_ms)| TransactionView {
         started_ms: Some(snapshot.taken_at_ms - age_ms),
         partitions: vec![TransactionPartition { topic: "orders".into(), partition }],
         ..TransactionView::default()
     });
+    let stuck = Assessment {
+        group: "stuck".into(),
+        partition: "orders-0".into(),
+        clients: [client("hung", |_| {}).key].into(),
+        gravity: Gravity::Stuck,
+        diagnosis: Diagnosis { code: "consumer_stuck".into(), ..Diagnosis::default() },
+    };
     let evidence = Evidence {
         snapshot: &snapshot,
         authorizer: Some(authorizer),
         transactions: &transactions,
-        members: &members.into(),
+        groups: &[("billing".into(), billing), ("job".into(), GroupState::default())].into(),
+        assessments: &[stuck],
+        is_auto_created: |_| false,
     };
-    let report = Report { now_ms: NOW_MS, clients: vec![client], ..Report::default() };
-    Clients::merge([(2, report)], snapshot.taken_at_ms).list(&evidence, 1).clients.remove(0).diagnoses
+    let report = Report { now_ms: NOW_MS, clients, ..Report::default() };
+    Clients::merge([(2, report)], snapshot.taken_at_ms).list(&evidence, 100)
+}
+
+fn allowing(operation: Operation, host: &str) -> Authorizer {
+    let binding = Binding {
+        resource: Pattern { kind: ResourceType::Topic, name: "orders".into(), pattern: PatternType::Literal },
+        principal: "User:alice".into(),
+        host: host.into(),
+        operation,
+        permission: Permission::Allow,
+    };
+    Authorizer::new(Settings::default(), [&binding])
 }
 
 fn codes(act: impl FnOnce(&mut Activity)) -> String {
@@ -76,14 +96,26 @@ fn instances_that_share_a_client_id_do_not_count_as_one_that_rejoins() {
         ("one keeps leaving", 9, 4, Some(1), "forces_rebalances"),
         ("one keeps crashing", 9, 0, None, "forces_rebalances"),
     ] {
-        let group = GroupActivity { joins, leaves, evictions: 0, first_leave_ms, last_join_ms: Some(2) };
+        let group = GroupActivity {
+            joins,
+            leaves,
+            first_leave_ms,
+            last_join_ms: Some(2),
+            ..GroupActivity::default()
+        };
         assert_eq!(codes(|it| it.count_group("billing", &group)), expected, "{case}");
+        assert_eq!(codes(|it| it.count_group("job", &group)), "", "{case}, without other members");
     }
 }
 
 #[test]
 fn only_the_reader_of_the_affected_partition_is_stuck_or_held_back() {
-    assert_eq!(["stuck", "billing"].map(|group| codes(|it| it.count_commit(group))), ["consumer_stuck", ""]);
+    let readers = ["app", "hung"].map(|id| client(id, |it| it.count_commit("stuck")));
+    let found = list(&Authorizer::default(), readers.into()).clients;
+    assert_eq!(
+        found.iter().map(|it| (&*it.client_id, it.diagnoses.len())).collect::<Vec<_>>(),
+        [("hung", 1), ("app", 0)]
+    );
     let topic = cluster_snapshot().image.topic("orders").unwrap().id;
     assert_eq!([0, 1, 2].map(|index| codes(|it| it.note_held((topic, index)))), ["", "open_transaction", ""]);
 }
@@ -131,17 +163,63 @@ fn the_operator_is_not_advised_to_create_an_internal_topic_of_streams() {
 
 #[test]
 fn a_principal_that_is_limited_to_addresses_gets_a_grant_for_one_address() {
-    let binding = Binding {
-        resource: Pattern { kind: ResourceType::Topic, name: "orders".into(), pattern: PatternType::Literal },
-        principal: "User:alice".into(),
-        host: "10.0.0.50".into(),
-        operation: Operation::Write,
-        permission: Permission::Allow,
-    };
     let deny = |it: &mut Activity| {
         it.count_denial(Operation::Write, ResourceType::Topic, "orders", [10, 0, 0, 1].into());
     };
-    let found = diagnose_with(&Authorizer::new(Settings::default(), [&binding]), deny).remove(0);
+    let found = diagnose_with(&allowing(Operation::Write, "10.0.0.50"), deny).remove(0);
     assert!(found.cause.ends_with("such as 10.0.0.50."), "{}", found.cause);
     assert!(found.command.unwrap().ends_with("--topic orders --ip 10.0.0.1"));
+}
+
+#[test]
+fn numbered_ids_form_one_application_for_each_group() {
+    let per_record = |number| {
+        client(&format!("producer-{number}"), |it| {
+            (it.counters.connections, it.counters.short_connections, it.counters.records) = (2, 2, 1);
+        })
+    };
+    let mut clients: Vec<_> = (2..42).map(per_record).collect();
+    clients.push(client("producer-1", |it| it.counters.connections = 2));
+    clients.extend(
+        [("worker-1", "a"), ("worker-2", "a"), ("worker-3", "b")]
+            .map(|(id, group)| client(id, |it| it.count_commit(group))),
+    );
+    let found = list(&Authorizer::default(), clients);
+    let applications = found
+        .applications
+        .iter()
+        .map(|it| (&*it.vitals.client_id, it.client_count, it.vitals.diagnoses.len()));
+    assert_eq!(applications.collect::<Vec<_>>(), [("producer", 41, 1), ("worker", 2, 0), ("worker-3", 1, 0)]);
+    assert!(found.applications[0].vitals.diagnoses[0].cause.contains("a producer for each record"));
+    let diagnosed = found.clients.iter().filter(|it| !it.diagnoses.is_empty());
+    assert_eq!((found.total, diagnosed.count()), (44, 40), "the lasting producer is not blamed");
+}
+
+#[test]
+fn a_denied_description_suggests_the_operation_that_the_client_needs() {
+    let suggested = |id: &str, topic: &str, act: fn(&mut Activity)| {
+        let mut client = client(id, act);
+        client.activity.hosts.insert([10, 0, 0, 1].into());
+        client.activity.count_denial(Operation::Describe, ResourceType::Topic, topic, [10, 0, 0, 1].into());
+        let found =
+            list(&allowing(Operation::Write, "*"), vec![client]).clients.remove(0).diagnoses.remove(0);
+        found
+            .command
+            .map_or(found.remedy, |command| command.replace("acl create --principal User:alice ", ""))
+    };
+    assert_eq!(
+        suggested("app", "bills", |it| it.counters.producer_starts = 1),
+        "--operation write --topic bills"
+    );
+    assert_eq!(suggested("producer-1", "bills", |_| {}), "--operation write --topic bills");
+    assert_eq!(
+        suggested("app", "bills", |it| it.counters.group_lookups = 1),
+        "--operation read --topic bills"
+    );
+    assert_eq!(suggested("app", "bills", |_| {}), "--operation describe --topic bills");
+    assert!(suggested("producer-1", "ordres", |_| {}).contains("did it mean orders?"));
+    assert_eq!(
+        suggested("totals-StreamThread-1-consumer", "totals-counts-changelog", |_| {}),
+        "--operation all --topic totals- --pattern-type prefixed"
+    );
 }

@@ -66,6 +66,11 @@ fn diagnoses(look: Look<'_>, client: &ClientVitals) -> Vec<Paragraph> {
             all.push(Paragraph { style: ACCENT, ..Paragraph::new(">", ACCENT, &command) });
         }
     }
+    let applications = look.state.client_list().map_or(&[][..], |list| &list.applications);
+    if let Some(application) = applications.iter().find(|it| it.vitals == *client) {
+        let notes = application.observations.iter().map(|it| format!("{} {}", it.cause, it.remedy));
+        all.extend(notes.map(|note| Paragraph::new("i", DIM, &note)));
+    }
     if all.is_empty() {
         all.push(Paragraph::new("", DIM, "The nodes report no diagnosis."));
     }

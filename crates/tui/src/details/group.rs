@@ -128,12 +128,15 @@ fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupInfo>) -> 
             return problems.into_iter().map(|text| said("!", WARNING, text)).collect();
         }
     }
-    let explained = detail.map(|detail| explain_stuck(detail, look.data.now_ms)).unwrap_or_default();
-    let mut all = vec![match Progress::of(look.data, group) {
-        Progress::Stuck(_) if !explained.is_empty() => {
-            let marks = std::iter::once("!").chain(std::iter::repeat(""));
-            return marks.zip(explained).map(|(mark, text)| said(mark, WARNING, text)).collect();
-        }
+    let mut explained = detail.map(|detail| explain_stuck(detail, look.data.now_ms)).unwrap_or_default();
+    explained.extend(detail.and_then(|detail| detail.diagnoses.first()).map(|first| first.cause.clone()));
+    let is_diagnosed = detail.is_some_and(|detail| !detail.diagnoses.is_empty());
+    let progress = Progress::of(look.data, group);
+    if is_diagnosed || (matches!(progress, Progress::Stuck(_)) && !explained.is_empty()) {
+        let marks = std::iter::once("!").chain(std::iter::repeat(""));
+        return marks.zip(explained).map(|(mark, text)| said(mark, WARNING, text)).collect();
+    }
+    let mut all = vec![match progress {
         Progress::Stuck(partition) => {
             said("!", WARNING, format!("Stuck on {partition}: the committed offset is not advancing."))
         }

@@ -1,6 +1,6 @@
 //! The settings of a topic, and the clients and groups that use it.
 
-use chronik_admin_types::v1::{ClientList, TopicConfigEntry};
+use chronik_admin_types::v1::{ClientActivity, TopicConfigEntry};
 use chronik_common::admin::units::grouped;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -71,7 +71,7 @@ fn report<'a>(look: Look<'a>, topic: &str) -> Result<&'a TopicReport, &'a str> {
     look.data.queries.topic(topic).ok_or("Querying the cluster.")
 }
 
-fn client_list<'a>(look: Look<'a>, topic: &str) -> Result<&'a ClientList, &'a str> {
+fn client_list<'a>(look: Look<'a>, topic: &str) -> Result<&'a ClientActivity, &'a str> {
     report(look, topic)?.clients.as_ref().map_err(String::as_str)
 }
 

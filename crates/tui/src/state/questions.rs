@@ -1,7 +1,7 @@
 //! Queries for data that is not in the stream, sent while it is shown: a consumer group's partitions, whether a
 //! node can be stopped, a topic's settings, and the clients.
 
-use chronik_admin_types::v1::{CanStop, ClientList, GroupInfo};
+use chronik_admin_types::v1::{CanStop, ClientActivity, GroupInfo};
 use chronik_common::admin::units::{duration, seconds_between};
 
 use super::State;
@@ -23,7 +23,7 @@ pub struct QueryCache {
     /// The last query, and when it was sent.
     last_query: Option<(Question, i64)>,
     /// The rows of the clients view, and when they came. They do not expire, because the cursor refers to them.
-    clients: Option<(Result<ClientList, String>, i64)>,
+    clients: Option<(Result<ClientActivity, String>, i64)>,
 }
 
 impl QueryCache {
@@ -61,7 +61,7 @@ impl QueryCache {
 
 impl State {
     /// Returns the last list of clients, unless the past is shown.
-    pub(crate) fn client_list(&self) -> Option<&ClientList> {
+    pub(crate) fn client_list(&self) -> Option<&ClientActivity> {
         self.queries.clients.as_ref().filter(|_| self.past().is_none())?.0.as_ref().ok()
     }
 

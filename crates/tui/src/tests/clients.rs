@@ -1,6 +1,6 @@
 //! Tests of the clients view.
 
-use chronik_admin_types::v1::ClientList;
+use chronik_admin_types::v1::ClientActivity;
 
 use super::fixture::{NOW, dashboard, types};
 use super::screens::screen;
@@ -11,7 +11,7 @@ use crate::plain;
 use crate::state::Action;
 use crate::views::View;
 
-pub(super) fn response(list: ClientList) -> Event {
+pub(super) fn response(list: ClientActivity) -> Event {
     Event::QueryFinished(QueryResult::Clients(Ok(list)))
 }
 
@@ -31,7 +31,7 @@ fn clients_are_polled_only_while_they_are_shown() {
 #[test]
 fn a_list_that_is_incomplete_old_or_missing_is_marked() {
     let mut state = dashboard(View::Clients, false);
-    state.on(response(ClientList { total: 5_000, ..clients(4) }));
+    state.on(response(chronik_admin_types::build!(ClientActivity { total: 5_000, ..clients(4) })));
     state.on(Event::Tick(NOW + 20_000));
     for text in [screen(&state, 80, 24).to_string(), plain::render(&state)] {
         assert!(

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use chronik_admin_types::v1::{
-    ClientError, ClientList, ClientVitals, Diagnosis, EventKind, GroupSummary, NodeView, PartitionState,
+    ClientActivity, ClientError, ClientVitals, Diagnosis, EventKind, GroupSummary, NodeView, PartitionState,
     PartitionView, ProduceLatency, Severity, Snapshot, TopicConfigEntry, Verdict,
 };
 
@@ -47,7 +47,7 @@ fn partition_view(index: usize) -> PartitionView {
 }
 
 /// Returns clients of which the second is throttled and the third sends records that are too large.
-pub(super) fn clients(count: usize) -> ClientList {
+pub(super) fn clients(count: usize) -> ClientActivity {
     let latency = ProduceLatency {
         total_ms: 3.4,
         quota_ms: 0.0,
@@ -98,13 +98,12 @@ pub(super) fn clients(count: usize) -> ClientList {
             command: Some("topic alter fraud-scores --set max.message.bytes=2097152".into()),
         }];
     }
-    ClientList {
+    chronik_admin_types::build!(ClientActivity {
         clients,
         total: count as u64,
         window_ms: 60_000,
-        missing_nodes: vec![3],
-        ..ClientList::default()
-    }
+        missing_nodes: vec![3]
+    })
 }
 
 fn cluster() -> Snapshot {

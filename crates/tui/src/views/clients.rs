@@ -4,7 +4,7 @@
 
 use std::borrow::Cow;
 
-use chronik_admin_types::v1::{ClientList, ClientVitals};
+use chronik_admin_types::v1::{ClientActivity, ClientVitals};
 use chronik_common::CommandLine;
 use chronik_common::admin::ids;
 use chronik_common::admin::units::{duration, grouped};
@@ -46,12 +46,12 @@ pub(crate) fn milliseconds(ms: f64) -> String {
 }
 
 /// Returns the period that a list covers, such as `last 1 min`.
-pub(crate) fn period(list: &ClientList) -> String {
+pub(crate) fn period(list: &ClientActivity) -> String {
     format!("last {}", duration(list.window_ms.div_ceil(1000)))
 }
 
 /// Returns a sentence for everything that a list lacks.
-pub(crate) fn gaps(list: &ClientList) -> Vec<String> {
+pub(crate) fn gaps(list: &ClientActivity) -> Vec<String> {
     let mut gaps = Vec::new();
     if !list.missing_nodes.is_empty() {
         gaps.push(format!(

@@ -17,9 +17,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::ConsumerGroups;
-use super::offsets::stuck_on;
+use super::assessments::find_stuck;
 use super::share_ops::GroupShares;
-use super::steering::is_paused;
 use crate::data::group_config::dead_letter_rights::Rules;
 use crate::data::group_config::dead_letter_topic;
 use chronik_admin::{GroupLag, ShareMetrics};
@@ -28,6 +27,7 @@ use chronik_coordinator::GroupReport;
 use chronik_log::batches;
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
+use chronik_status::consumers::{Assessment, Trends};
 use chronik_status::{ExpiringReport, ShareGroupReport, StuckGroupReport};
 
 /// Answers of the leaders are used again while they are younger than this.
@@ -76,7 +76,7 @@ pub(crate) struct Lags {
     /// What is written, by partition and offset.
     written: Mutex<HashMap<(GroupId, i64), OffsetContent>>,
     /// Held while the leaders are queried: concurrent callers wait and get the same results.
-    refreshing: tokio::sync::Mutex<()>,
+    refreshing: tokio::sync::Mutex<Trends>,
     last: Mutex<Option<(Instant, TopicLags)>>,
 }
 
@@ -86,6 +86,8 @@ pub(crate) type TopicLags = Arc<LagReport>;
 /// The result of one examination of these groups.
 pub(crate) struct LagReport {
     topics: Vec<TopicLag>,
+    /// The assessments of their consumers, by group.
+    pub(super) assessments: BTreeMap<String, Vec<Assessment>>,
     /// The groups whose dead letters no principal's rights cover, with the reasons.
     uncovered: Vec<(String, String)>,
     /// The groups whose dead-letter topic is unusable, with the causes.
@@ -217,17 +219,20 @@ impl ConsumerGroups {
     }
 
     async fn refresh_lags(&self) -> Option<TopicLags> {
-        let _refreshing = self.lags.refreshing.lock().await;
+        let mut trends = self.lags.refreshing.lock().await;
         if let Some(known) = self.last_lags(FRESH) {
             return Some(known);
         }
         let (groups, shares) = self.coordinated_partitions().await?;
-        let topics = groups
-            .iter()
-            .flat_map(|(group, partitions)| lags_of(group, partitions, shares.get(&group.group)));
+        let assessments = self.assess(&groups, &mut trends).await;
+        let topics = groups.iter().flat_map(|(group, partitions)| {
+            let assessed = assessments.get(&group.group).map_or(&[][..], Vec::as_slice);
+            lags_of(group, partitions, shares.get(&group.group), assessed)
+        });
         let uncovered = self.uncovered_dead_letters(groups.iter().map(|(report, _)| report));
         let known = Arc::new(LagReport {
             topics: topics.collect(),
+            assessments,
             uncovered,
             unusable: self.unusable_dead_letter_topics(),
         });
@@ -281,6 +286,7 @@ fn lags_of(
     report: &GroupReport,
     partitions: &[GroupPartition],
     shares: Option<&GroupShares>,
+    assessments: &[Assessment],
 ) -> Vec<TopicLag> {
     let mut topics = by_topic(&report.group, partitions);
     if let (Some(shares), Some(first)) = (shares, topics.first_mut()) {
@@ -289,28 +295,9 @@ fn lags_of(
             topic.share_metrics = shares.metrics(&topic.topic);
         }
     } else if let Some(first) = topics.first_mut() {
-        let awaits_assignment =
-            !report.members.is_empty() && report.members.iter().all(|member| member.assignment.is_empty());
-        let unpaused: Vec<_> =
-            partitions.iter().filter(|p| !is_paused(report, &p.topic, p.partition)).collect();
-        first.stuck = find_stuck(&report.group, &unpaused, awaits_assignment, now_ms());
+        first.stuck = find_stuck(report, partitions, assessments, now_ms());
     }
     topics
-}
-
-/// Finds the partition that a group is stuck on, preferably one with a consumer. All have one while the members
-/// await an assignment, so that an endless rebalance counts.
-fn find_stuck(
-    group: &str,
-    partitions: &[&GroupPartition],
-    awaits_assignment: bool,
-    now_ms: i64,
-) -> Option<StuckGroupReport> {
-    [true, false].into_iter().find_map(|has_consumer| {
-        let such = partitions.iter().filter(|p| (awaits_assignment || p.member_id.is_some()) == has_consumer);
-        let partition = stuck_on(such.copied(), now_ms)?;
-        Some(StuckGroupReport { group: group.to_owned(), partition, has_consumer })
-    })
 }
 
 /// The stuck groups, those with a consumer first.
@@ -459,24 +446,6 @@ mod tests {
             (reports.len(), &reports[0].partitions[..], reports[0].records, reports[0].at_ms),
             (1, &[0, 2][..], 6, 80)
         );
-    }
-
-    #[test]
-    fn an_abandoned_topic_neither_counts_as_a_stuck_consumer_nor_hides_one() {
-        let unread = |topic, at_ms| GroupPartition {
-            committed_since_ms: Some(0),
-            ..partition(topic, 0, Some(1), Some(at_ms))
-        };
-        let abandoned = unread("old", 0);
-        let assigned = GroupPartition { member_id: Some("member".into()), ..unread("orders", 30_000) };
-        let stuck = |awaits_assignment, now_ms| {
-            find_stuck("billing", &[&abandoned, &assigned], awaits_assignment, now_ms)
-                .map(|stuck| (stuck.partition, stuck.has_consumer))
-        };
-        assert_eq!(stuck(false, 59_000), None);
-        assert_eq!(stuck(false, 60_000), Some(("old-0".into(), false)));
-        assert_eq!(stuck(true, 60_000), Some(("old-0".into(), true)));
-        assert_eq!(stuck(false, 90_000), Some(("orders-0".into(), true)));
     }
 
     #[tokio::test]

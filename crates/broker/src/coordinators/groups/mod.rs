@@ -6,6 +6,7 @@
 //! - [`offset_changes`]: operators' changes of offsets; [`revisions`]: their execution at the coordinator;
 //! - [`lags`]: how far they are behind; [`share_ops`]: share groups for operators; [`configs`]: changes of their settings.
 
+mod assessments;
 mod bounds;
 mod configs;
 mod lags;
@@ -39,8 +40,8 @@ use crate::data::topics::Topics;
 use chronik_common::config::settings;
 use chronik_coordinator::{Coordinator, CoordinatorConfig, GroupDeletion};
 use chronik_history::Note;
-use chronik_kafka::ShareSessions;
 use chronik_kafka::backend::Identity;
+use chronik_kafka::{ShareSessions, Traffic};
 use chronik_metadata::CONSUMER_OFFSETS;
 
 use lags::Lags;
@@ -54,6 +55,7 @@ pub(crate) struct ConsumerGroups {
     audit: Audit,
     topics: Arc<Topics>,
     records: Arc<Records>,
+    traffic: Arc<Traffic>,
     pub(crate) share_sessions: ShareSessions,
     /// Coordinates the groups whose partition of `__consumer_offsets` this node leads.
     pub(crate) coordinator: Coordinator<StateTopic>,
@@ -70,6 +72,7 @@ impl ConsumerGroups {
         audit: Audit,
         topics: Arc<Topics>,
         records: Arc<Records>,
+        traffic: Arc<Traffic>,
     ) -> Self {
         let config = CoordinatorConfig {
             initial_rebalance_delay: context.config.group_initial_rebalance_delay,
@@ -96,6 +99,7 @@ impl ConsumerGroups {
             audit,
             topics,
             records,
+            traffic,
             coordinator,
             lags: Lags::default(),
             quiet_times: share_ops::QuietTimes::default(),

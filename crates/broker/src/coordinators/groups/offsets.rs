@@ -3,9 +3,7 @@
 //! Must never: invent a lag or an offset where the log's bounds are not known.
 
 use chronik_admin_types::v1::{GroupPartition, ResetTo};
-
-/// A group is stuck on a partition if it has had records to read there for this long, in milliseconds, without progress.
-const STUCK_MS: i64 = 60_000;
+use chronik_status::consumers::{STUCK_MS, waiting_since_ms};
 
 /// What a partition's log holds, as its leader says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,15 +59,14 @@ pub(crate) fn lags(partitions: &[GroupPartition]) -> (Option<i64>, Option<i64>) 
     (sum, each.and_then(|each| each.into_iter().max()))
 }
 
-/// The partition that a group is stuck on: it has records to read, and the committed offset does not move. Of several such
-/// partitions, the one with the oldest unread records.
+/// A partition that has had unread records for a minute without a change of its committed offset. Of several such
+/// partitions, the one with the oldest unread records. The assessment of a consumer can overrule this.
 pub(crate) fn stuck_on<'a>(
     partitions: impl IntoIterator<Item = &'a GroupPartition>,
     now_ms: i64,
 ) -> Option<String> {
     let is_stuck = |p: &&GroupPartition| {
-        let both = p.first_unread_ms.zip(p.committed_since_ms);
-        both.is_some_and(|(written, since)| now_ms.saturating_sub(written.max(since)) >= STUCK_MS)
+        waiting_since_ms(p).is_some_and(|since| now_ms.saturating_sub(since) >= STUCK_MS)
     };
     let culprit = partitions.into_iter().filter(is_stuck).min_by_key(|p| p.first_unread_ms);
     culprit.map(|p| format!("{}-{}", p.topic, p.partition))

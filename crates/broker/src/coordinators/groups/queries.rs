@@ -8,6 +8,8 @@ use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, Timeout
 use chronik_coordinator::{GroupReport, SteeringError};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS};
 use chronik_raft::GroupId;
+use chronik_status::consumers::Assessment;
+use chronik_vitals::{ConsumerConnection, ConsumerSelection};
 use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
 
@@ -58,6 +60,10 @@ pub(crate) enum GroupQuery {
     Share(Vec<ShareTask>),
     /// Like `SetOffsets`, for the start offsets of a share group.
     SetStartOffsets(String, Vec<(String, i32, i64)>),
+    /// The node's connections of consumers. Older versions do not understand this request.
+    Consumers(ConsumerSelection),
+    /// The assessments of one group that the node coordinates, or of all. Older versions do not understand this request.
+    Assessments(Option<String>),
 }
 
 /// The answer to a [`GroupQuery`].
@@ -71,6 +77,9 @@ pub(crate) enum GroupReply {
     Bounds(Vec<(GroupId, i64, i64)>),
     Unread(Vec<Unread>),
     Share(Vec<(usize, ShareReply)>),
+    /// With the node's time.
+    Consumers(Vec<ConsumerConnection>, i64),
+    Assessments(Vec<Assessment>),
     /// An error code of the Kafka protocol.
     Refused(i16),
 }
@@ -90,6 +99,8 @@ impl LeaderCall for GroupQuery {
             | Self::Bounds(_)
             | Self::ConfirmedBounds(_)
             | Self::Unread(_)
+            | Self::Consumers(_)
+            | Self::Assessments(_)
             | Self::CopyOffsets(..)
             | Self::RegisterShares(..) => true,
             Self::Share(tasks) => tasks.iter().all(ShareTask::is_read),
@@ -217,6 +228,10 @@ impl ConsumerGroups {
                 self.set_start_offsets_here(&group, offsets).await.map(|()| GroupReply::Changed)
             }
             GroupQuery::Unread(offsets) => Ok(GroupReply::Unread(self.unread_here(&offsets).await)),
+            GroupQuery::Consumers(selection) => {
+                Ok(GroupReply::Consumers(self.traffic.consumers(&selection), chronik_cluster::now_ms()))
+            }
+            GroupQuery::Assessments(group) => self.assessments_here(group).await.map(GroupReply::Assessments),
         };
         Ok(response.unwrap_or_else(|error| GroupReply::Refused(error.code())))
     }

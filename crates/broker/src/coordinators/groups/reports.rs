@@ -14,7 +14,9 @@ use chronik_common::nearest;
 use chronik_coordinator::{GroupReport, MemberReport, StreamsReport, SubtopologyReport, TasksReport};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage};
 use chronik_raft::GroupId;
+use chronik_status::consumers::{Assessment, Gravity};
 
+use super::assessments::{find_stuck, unpaused};
 use super::bounds::{PartitionStates, raft_group};
 use super::offsets::{lags, stuck_on, unread};
 use super::queries::{GroupQuery, GroupReply, no_coordinator};
@@ -31,11 +33,18 @@ impl ConsumerGroups {
         let shares =
             self.gather_shares(found.iter_mut().map(|(_, report)| report).collect(), 0, Timeouts::ONCE).await;
         let states = self.partition_states(&image, found.iter().map(|(_, report)| report)).await;
-        let summary = |(node, report): &(BrokerId, GroupReport)| {
+        let summary = |(node, report): &(BrokerId, GroupReport), assessments: Option<&[Assessment]>| {
             let shares = shares.get(&report.group);
-            summary(report, *node, &partitions(&image, report, &states, shares), shares)
+            summary(report, *node, &partitions(&image, report, &states, shares), shares, assessments)
         };
-        let mut groups: Vec<GroupSummary> = found.iter().map(summary).collect();
+        let mut groups: Vec<GroupSummary> = found.iter().map(|group| summary(group, None)).collect();
+        let is_doubtful = |it: &GroupSummary| it.stuck_on.is_some() && it.members > 0;
+        let coordinators: BTreeSet<_> =
+            groups.iter().filter(|it| is_doubtful(it)).map(|it| it.coordinator).collect();
+        let (assessments, _unknown) = self.assessments(Vec::from_iter(coordinators), None).await;
+        for (listed, group) in groups.iter_mut().zip(&found).filter(|(listed, _)| is_doubtful(listed)) {
+            *listed = summary(group, assessments.get(&listed.coordinator).map(Vec::as_slice));
+        }
         groups.sort_by(|a, b| a.group.cmp(&b.group));
         let mut share_groups: Vec<_> = shares.into_keys().collect();
         share_groups.sort();
@@ -104,7 +113,19 @@ impl ConsumerGroups {
         let states = self.partition_states(&image, [&report]).await;
         let partitions = partitions(&image, &report, &states, shares.as_ref());
         let streams = report.streams.take().map(|streams| streams_detail(streams, &report.members));
-        let summary = summary(&report, coordinator, &partitions, shares.as_ref());
+        let is_used = !report.members.is_empty() || lags(&partitions).0 != Some(0);
+        let coordinators = Vec::from_iter((is_used && !report.is_share_group).then_some(coordinator));
+        let assessments = self.assessments(coordinators, Some(group)).await.0.remove(&coordinator);
+        let summary = summary(&report, coordinator, &partitions, shares.as_ref(), assessments.as_deref());
+        let described = |is_observation| {
+            let all = assessments
+                .iter()
+                .flatten()
+                .filter(|it| it.gravity != Gravity::Stuck || summary.stuck_on.is_some());
+            let selected = all.filter(|it| (it.gravity == Gravity::Observation) == is_observation);
+            selected.map(|it| it.diagnosis.clone()).collect()
+        };
+        let (diagnoses, observations) = (described(false), described(true));
         let protocol = if report.is_share_group {
             "share".to_owned()
         } else if report.is_consumer_group {
@@ -125,6 +146,8 @@ impl ConsumerGroups {
             share,
             streams,
             window_starts,
+            diagnoses,
+            observations,
             ..GroupInfo::new(summary)
         }))
     }
@@ -202,6 +225,7 @@ fn summary(
     coordinator: BrokerId,
     partitions: &[GroupPartition],
     shares: Option<&GroupShares>,
+    assessments: Option<&[Assessment]>,
 ) -> GroupSummary {
     let (lag, max_lag) = lags(partitions);
     let topics: BTreeSet<&String> = partitions.iter().map(|p| &p.topic).collect();
@@ -214,12 +238,10 @@ fn summary(
         lag,
         max_lag,
         first_unread_ms: partitions.iter().filter_map(|p| p.first_unread_ms).min(),
-        stuck_on: match shares {
-            Some(shares) => shares.stuck_on(partitions, now_ms()),
-            None => stuck_on(
-                partitions.iter().filter(|p| !steering::is_paused(report, &p.topic, p.partition)),
-                now_ms(),
-            ),
+        stuck_on: match (shares, assessments) {
+            (Some(shares), _) => shares.stuck_on(partitions, now_ms()),
+            (None, Some(all)) => find_stuck(report, partitions, all, now_ms()).map(|stuck| stuck.partition),
+            (None, None) => stuck_on(unpaused(report, partitions), now_ms()),
         },
     }
 }

@@ -13,6 +13,7 @@ use chronik_coordinator::{GroupReport, LiveOffset, SteeringError};
 use serde::{Deserialize, Serialize};
 
 use super::ConsumerGroups;
+use super::offsets::stuck_on;
 use super::queries::{GroupQuery, GroupReply, UNTIL_READY, no_coordinator};
 use super::reset::selection;
 use crate::base::errors::{
@@ -138,7 +139,7 @@ impl ConsumerGroups {
         check_offsets_can_change(&report)?;
         let (topic, partition) = match (request.topic, request.partition) {
             (Some(topic), Some(partition)) => (topic, partition),
-            (None, None) => self.stuck_partition(&group).await?,
+            (None, None) => self.stuck_partition(&report).await?,
             _ => {
                 return Err(invalid(
                     "invalid_request",
@@ -222,12 +223,17 @@ impl ConsumerGroups {
         Err(conflict("nothing_committed", detail, "name the record's offset with --through"))
     }
 
-    async fn stuck_partition(&self, group: &str) -> Result<(String, i32), ServiceError> {
+    async fn stuck_partition(&self, report: &GroupReport) -> Result<(String, i32), ServiceError> {
+        let group = &report.group;
         let detail = self.describe_group(group).await?;
-        let stuck = detail
+        // The operator may know that a consumer which keeps fetching hangs.
+        let waiting = detail
             .partitions
-            .into_iter()
-            .find(|p| detail.summary.stuck_on == Some(format!("{}-{}", p.topic, p.partition)));
+            .iter()
+            .filter(|p| detail.share.is_none() && !is_paused(report, &p.topic, p.partition));
+        let name = detail.summary.stuck_on.or_else(|| stuck_on(waiting, chronik_cluster::now_ms()));
+        let stuck =
+            detail.partitions.into_iter().find(|p| name == Some(format!("{}-{}", p.topic, p.partition)));
         stuck.map(|stuck| (stuck.topic, stuck.partition)).ok_or_else(|| {
             conflict(
                 "not_stuck",

@@ -1,7 +1,8 @@
 //! Superseded types for nodes, connections, settings and recovery.
 
 use chronik_admin_types::v1::{
-    ChangedValue, ClientMetrics, Effect, LiveSetting, NodeView, PartitionRecovery, RestoredTopic,
+    ChangedValue, ClientMetrics, ClientVitals, Effect, LiveSetting, NodeView, PartitionRecovery,
+    RestoredTopic,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -215,4 +216,24 @@ pub struct RestoreReport {
     /// The groups that do not get their offsets, and the transactions that are aborted or may be incomplete.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
+}
+
+/// `GET /admin/v1/clients`.
+///
+/// Superseded by `ClientActivity`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct ClientList {
+    /// Those with a diagnosis first, then by traffic.
+    pub clients: Vec<ClientVitals>,
+    /// How many clients match, including those beyond the limit.
+    pub total: u64,
+    /// The period that the figures cover, in milliseconds.
+    pub window_ms: u64,
+    /// Nodes that did not respond, or whose version does not measure clients.
+    pub missing_nodes: Vec<i32>,
+    /// Nodes that have more clients than they can track or report, so that some are missing.
+    pub overflowed_nodes: Vec<i32>,
+    /// The checks that could not be made, such as `open transactions`.
+    pub unchecked: Vec<String>,
 }

@@ -5,10 +5,10 @@ use chronik_admin_types::v1::{
 };
 
 use super::{
-    AuditExcerpt, CopiedOffsets, CreateKeyWithExpiryRequest, EventsExcerpt, GroupDescription, GroupListing,
-    GroupWithTasks, KeysWithExpiry, NewKeyWithExpiry, NodesWithForecast, OffsetsAnswer, RecoveryAnswer,
-    Redelivery, RedeliveryReport, SkipRequest, TimelineExcerpt, TypedGroupListing, UndoReport, UsageReport,
-    VerifiedLog,
+    AuditExcerpt, ClientList, CopiedOffsets, CreateKeyWithExpiryRequest, EventsExcerpt, GroupDescription,
+    GroupListing, GroupWithTasks, KeysWithExpiry, NewKeyWithExpiry, NodesWithForecast, OffsetsAnswer,
+    RecoveryAnswer, Redelivery, RedeliveryReport, SkipRequest, TimelineExcerpt, TypedGroupListing,
+    UndoReport, UsageReport, VerifiedLog,
 };
 
 /// Reads back what the archive has of a partition, from an offset on, for a few seconds.
@@ -29,6 +29,9 @@ pub const LIST_KEYS: Endpoint<(), KeysWithExpiry, 0> = v1::LIST_KEYS.with_types(
 /// Creates an API key.
 #[deprecated(note = "use `admin::endpoints::CREATE_KEY`")]
 pub const CREATE_KEY: Endpoint<CreateKeyWithExpiryRequest, NewKeyWithExpiry, 0> = v1::CREATE_KEY.with_types();
+/// Lists the recent clients of all nodes.
+#[deprecated(note = "use `admin::endpoints::LIST_CLIENTS`")]
+pub const LIST_CLIENTS: Endpoint<(), ClientList, 0> = v1::LIST_CLIENTS.with_types();
 /// Lists the nodes.
 #[deprecated(note = "use `admin::endpoints::LIST_NODES`")]
 pub const LIST_NODES: Endpoint<(), NodesWithForecast, 0> = v1::LIST_NODES.with_types();

@@ -2,7 +2,7 @@
 //!
 //! Must never: clear the cluster, which does not see the requests that miss it.
 
-use chronik_admin_types::v1::{ClientList, ClientVitals, LIST_CLIENTS, ProduceLatency};
+use chronik_admin_types::v1::{Application, ClientActivity, ClientVitals, LIST_CLIENTS, ProduceLatency};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::ids;
 use chronik_common::admin::units::{bytes, count, duration, seconds_between};
@@ -35,14 +35,17 @@ pub(super) async fn run(
     if list.clients.is_empty() && since.is_none() {
         list = fetch(u64::MAX).await?;
     }
-    let table = |width| render(&list, name, &|words| call.session.command(words, common), width);
+    let table = |width| {
+        render(&list.clone().by_application(), name, &|words| call.session.command(words, common), width)
+    };
     let names = || list.clients.iter().map(|it| vitals::name(it).to_owned()).collect();
     render_response(common, "ClientList", &list, table, names)
 }
 
-fn render(list: &ClientList, name: &str, command: &dyn Fn(&str) -> String, width: Option<u16>) -> String {
+fn render(list: &ClientActivity, name: &str, command: &dyn Fn(&str) -> String, width: Option<u16>) -> String {
     let mut out = String::new();
-    for client in &list.clients {
+    for (index, client) in list.clients.iter().enumerate() {
+        let application = list.applications.get(index);
         let principal = client.principal.as_deref().unwrap_or("not authenticated");
         hanging(
             &mut out,
@@ -50,17 +53,11 @@ fn render(list: &ClientList, name: &str, command: &dyn Fn(&str) -> String, width
             &format!("Client {} ({principal}), in {}:", vitals::name(client), period(list)),
             width,
         );
-        for (label, text) in signs(client) {
+        for (label, text) in application.and_then(client_ids).into_iter().chain(signs(client)) {
             hanging(&mut out, &format!("  {label:<10}"), &text, width);
         }
-        for diagnosis in &client.diagnoses {
-            out.push('\n');
-            hanging(&mut out, "Cause:  ", &diagnosis.cause, width);
-            hanging(&mut out, "Remedy: ", &diagnosis.remedy, width);
-            if let Some(words) = &diagnosis.command {
-                line(&mut out, format_args!("  {}", command(words)));
-            }
-        }
+        let observations = application.map_or(&[][..], |it| &it.observations);
+        out += &vitals::advice(&client.diagnoses, observations, command, width);
         out.push('\n');
     }
     let gaps = gaps(list, width);
@@ -68,16 +65,17 @@ fn render(list: &ClientList, name: &str, command: &dyn Fn(&str) -> String, width
     if list.clients.is_empty() {
         let advice = "Check the name, and whether the client can reach the nodes' advertised addresses. To list the clients:";
         let absent =
-            format!("No request of a client id, user or address {name} is known in {}.", period(list));
+            format!("No request of a client id, user, group or address {name} is known in {}.", period(list));
         hanging(&mut out, "", &format!("{absent} {advice}"), width);
         line(&mut out, format_args!("  {}", command("client list")));
     } else {
-        hanging(&mut out, "", verdict(&list.clients, gaps.is_empty()), width);
+        hanging(&mut out, "", verdict(list, gaps.is_empty()), width);
     }
     out
 }
 
-fn verdict(clients: &[ClientVitals], is_complete: bool) -> &'static str {
+fn verdict(list: &ClientActivity, is_complete: bool) -> &'static str {
+    let clients = &list.clients;
     let diagnoses = || clients.iter().flat_map(|client| &client.diagnoses);
     let has_records = |it: &ClientVitals| it.produced_bytes_per_sec + it.fetched_bytes_per_sec > 0.0;
     if diagnoses().any(|diagnosis| diagnosis.is_cluster_fault) {
@@ -86,6 +84,8 @@ fn verdict(clients: &[ClientVitals], is_complete: bool) -> &'static str {
         "Whether the cluster is a cause is unknown."
     } else if diagnoses().next().is_some() {
         "The cause is an application or a setting, not a fault of the cluster."
+    } else if list.applications.iter().any(|it| !it.observations.is_empty()) {
+        "No fault was found in its requests. Only the application shows whether the behaviour in the note is intended."
     } else if clients.iter().any(|client| client.error_count > 0) {
         "No lasting problem was found. The errors above may have delayed the client."
     } else if clients.iter().any(has_records) {
@@ -93,6 +93,16 @@ fn verdict(clients: &[ClientVitals], is_complete: bool) -> &'static str {
     } else {
         "Its requests succeeded, but none carried records. If some should, check that the client can reach the advertised addresses of all nodes."
     }
+}
+
+fn client_ids(application: &Application) -> Option<(&'static str, String)> {
+    const SHOWN: usize = 3;
+    let shown = application.client_ids.iter().take(SHOWN).map(String::as_str).collect::<Vec<_>>();
+    let others = match application.client_count.saturating_sub(shown.len() as u64) {
+        0 => String::new(),
+        others => format!(" and {others} more"),
+    };
+    (application.client_count > 1).then(|| ("Ids", shown.join(", ") + &others))
 }
 
 fn signs(it: &ClientVitals) -> Vec<(&'static str, String)> {

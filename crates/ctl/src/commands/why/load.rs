@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{
-    ClientList, IsolationLevel, ReadRecordsRequest, RecordBytes, RecordOffsetsRequest, RecordView,
+    ClientActivity, IsolationLevel, ReadRecordsRequest, RecordBytes, RecordOffsetsRequest, RecordView,
 };
 use chronik_common::admin::units::{bytes, count};
 use chronik_common::admin::{AdminClient, AdminError};
@@ -24,7 +24,7 @@ const SAMPLE_RECORDS: u32 = 1000;
 #[derive(Serialize)]
 pub(super) struct PartitionLoad {
     #[serde(flatten)]
-    clients: ClientList,
+    clients: ClientActivity,
     #[serde(skip_serializing_if = "Option::is_none")]
     sample: Option<KeySample>,
     /// Why there is no sample although clients are producing.

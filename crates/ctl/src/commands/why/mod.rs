@@ -22,7 +22,7 @@ use crate::support::call::{Call, help_end, render_response};
 use crate::support::period::PeriodArgs;
 use crate::support::share_group::{next_steps, total};
 use crate::support::table::{Column, missing, prose, render, text};
-use crate::support::{client_metrics, completion, time, truncation};
+use crate::support::{client_metrics, completion, time, truncation, vitals};
 
 /// How long to wait for the state of a consumer group. The timeline must be available while its coordinator is not.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -47,7 +47,7 @@ struct Explanation {
 #[command(after_help = help_end(&["why orders-3", "why topic orders --since 24h", "why node 2", "why group billing", "why client checkout"]))]
 #[command(mut_arg("since", |since| since.help("Only since a time, such as 03:00 (UTC), 2026-11-28T08:00:00Z, or 24h for a day ago [default: a week]")))]
 pub struct WhyArgs {
-    /// Name of the topic, partition, node, group, user or key, optionally preceded by its kind; or `client` and a client id, user or IP address
+    /// Name of the topic, partition, node, group, user or key, optionally preceded by its kind; or `client` and a client id, application, user, group or IP address
     #[arg(required = true, num_args = 1..=2, value_name = "OBJECT", add = completion::objects())]
     pub object: Vec<String>,
 
@@ -103,7 +103,11 @@ impl WhyArgs {
         let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
         let table = |width| {
             let reported = consumers.as_ref().map(|it| render_consumers(it, width)).unwrap_or_default();
-            let state = group.as_ref().map(|group| render_group(group, now_ms(), width) + &reported + "\n");
+            let command = |words: &str| call.session.command(words, &self.common);
+            let state = group.as_ref().map(|group| {
+                let advice = vitals::advice(&group.diagnoses, &group.observations, &command, width);
+                render_group(group, now_ms(), width) + &advice + &reported + "\n"
+            });
             let history = match (&*timeline.moments, group) {
                 ([], Some(group)) => {
                     let describe = CommandLine::new("group describe").operand(&group.summary.group);
@@ -192,7 +196,8 @@ fn render_group(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
     let problem =
         group.streams.as_ref().and_then(|streams| streams.problem.as_ref()).filter(|_| summary.members > 0);
     problems.extend(problem.map(|problem| format!("No task is assigned. {problem}")));
-    if problems.is_empty() && summary.stuck_on.is_none() && summary.lag.is_some() {
+    let is_in_doubt = !group.diagnoses.is_empty() || !group.observations.is_empty();
+    if problems.is_empty() && !is_in_doubt && summary.stuck_on.is_none() && summary.lag.is_some() {
         sentences.push("It is not stuck.".to_owned());
     }
     let mut out = String::new();

@@ -278,7 +278,9 @@ impl<B: Backend> Fetch<B> {
 
     fn count_outcomes(&self) {
         let (selection, mut collector) = (&self.state.selection, ErrorCollector::new(self.envelope.api()));
-        let mut activity = self.connection.activity();
+        let (mut activity, mut consumption) = (self.connection.activity(), self.connection.consumption());
+        let now_ms = chronik_util::now_ms();
+        consumption.note_fetch(now_ms);
         for Partition { topic, read, outcome, .. } in selection.due_partitions() {
             let (topic, ReadRequest { partition, offset, .. }) = (&selection.topics[*topic], *read);
             let message = (outcome.error == Some(ResponseError::OffsetOutOfRange))
@@ -287,6 +289,7 @@ impl<B: Backend> Fetch<B> {
             let (Ok(topic), None) = (&topic.found, outcome.error) else { continue };
             self.connection.count_records(topic.id, RecordApi::Fetch, outcome.size());
             activity.count_fetched((topic.id, partition), outcome.size() as u64);
+            consumption.note_position((topic.id, partition), offset, !outcome.records.is_empty(), now_ms);
             let unstable = outcome.last_stable_offset..outcome.high_watermark;
             if self.conditions.read_committed && unstable.contains(&offset) {
                 activity.note_held((topic.id, partition));

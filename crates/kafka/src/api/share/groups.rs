@@ -15,7 +15,7 @@ use crate::{
     response::Response,
     rights::{Rights, rejection},
     session::Session,
-    vitals::membership::Intent,
+    vitals::membership::MemberRequest,
 };
 
 pub(super) fn heartbeat<B: Backend>(
@@ -33,8 +33,8 @@ pub(super) fn heartbeat<B: Backend>(
                 rejection(ResourceType::Topic)
             }
             Ok(()) => {
-                let count =
-                    Intent::of_epoch(request.member_epoch, false).counter(&session.stats, &request.group_id);
+                let count = MemberRequest::of_epoch(request.member_epoch, false, -1)
+                    .counter(&session.stats, &request.group_id);
                 let response = session.node.call_coordinator(client, request);
                 return before_encoding(session, envelope, response.inspect(|it| count(it.error_code)));
             }

@@ -1,0 +1,212 @@
+//! The conditions of consumers, and their descriptions.
+//!
+//! Must never: advise skipping a record unless the consumer is known to be stuck.
+
+use chronik_admin_types::units::{count, duration, seconds_between};
+
+use super::{Assessment, Finding, Gravity, STUCK_MS};
+use crate::advice::{
+    AUTO_OFFSET_RESET, ENABLE_AUTO_COMMIT, MAX_POLL_INTERVAL, MAX_POLL_RECORDS, SESSION_TIMEOUT, Suggestion,
+    diagnosis,
+};
+
+/// What a consumer does. `since_ms` is the start of the wait for a commit, and `interval_ms` is `max.poll.interval.ms`.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Condition {
+    /// It keeps fetching.
+    Uncommitted { since_ms: i64 },
+    /// It does not fetch, which may be its habit.
+    Pausing { since_ms: i64, interval_ms: i64 },
+    /// It does not fetch. That is not known if a node has not reported.
+    Hung { since_ms: i64, is_known: bool },
+    /// It has closed its connections without leaving.
+    Disconnected { since_ms: i64 },
+    /// No member gets an assignment.
+    Rebalancing { since_ms: i64 },
+    /// It has left for missing a deadline, and has not returned.
+    Evicted { since_ms: i64, at_ms: i64, interval_ms: i64 },
+    /// It has stopped sending heartbeats, and is still connected.
+    Silent { since_ms: i64, last_request_ms: i64 },
+    /// It has left for missing a deadline, has returned, and still has not committed. Without an interval, the deadline
+    /// was its session timeout.
+    Overdue { since_ms: i64, interval_ms: Option<i64> },
+    /// It keeps reading the same offset.
+    Crashing { since_ms: i64, offset: i64, reads: u64 },
+    /// It keeps reading the same offset, and the group has no committed offset.
+    Rereading { offset: i64, reads: u64 },
+    /// It reads, and the group has no committed offset.
+    NeverCommitted { since_ms: i64, is_problem: bool },
+    /// It advances and falls behind. The group can grow if a member has several partitions.
+    Slow { lag: u64, oldest_ms: i64, members: u64, idle_members: u64, can_grow: bool },
+    /// Some members have no partition.
+    IdleMembers { members: u64, idle_members: u64 },
+}
+
+const THREAD_DUMP: &str = "Take a thread dump to see where the application waits.";
+
+impl Condition {
+    fn code(self) -> &'static str {
+        match self {
+            Self::Uncommitted { .. } => "commit_pending",
+            Self::Pausing { .. } => "consumer_pausing",
+            Self::Hung { .. } | Self::Disconnected { .. } | Self::Rebalancing { .. } => "consumer_stuck",
+            Self::Evicted { .. } | Self::Silent { .. } | Self::Overdue { .. } => "consumer_evicted",
+            Self::Crashing { .. } => "consumer_crashing",
+            Self::Rereading { .. } | Self::NeverCommitted { .. } => "never_committed",
+            Self::Slow { idle_members: 0, .. } => "consumer_slow",
+            Self::Slow { .. } | Self::IdleMembers { .. } => "more_consumers_than_partitions",
+        }
+    }
+
+    fn gravity(self, now_ms: i64) -> Gravity {
+        match self {
+            Self::Hung { since_ms, .. }
+            | Self::Disconnected { since_ms }
+            | Self::Rebalancing { since_ms }
+            | Self::Evicted { since_ms, .. }
+            | Self::Silent { since_ms, .. }
+            | Self::Overdue { since_ms, .. }
+            | Self::Crashing { since_ms, .. } => {
+                if now_ms - since_ms >= STUCK_MS {
+                    Gravity::Stuck
+                } else {
+                    Gravity::Problem
+                }
+            }
+            Self::Rereading { .. } | Self::NeverCommitted { is_problem: true, .. } | Self::Slow { .. } => {
+                Gravity::Problem
+            }
+            Self::Uncommitted { .. }
+            | Self::Pausing { .. }
+            | Self::NeverCommitted { .. }
+            | Self::IdleMembers { .. } => Gravity::Observation,
+        }
+    }
+
+    fn cause(self, group: &str, partition: &str, now_ms: i64) -> String {
+        let age = |ms| duration(seconds_between(ms, now_ms));
+        let limit = |ms: i64| format!("{MAX_POLL_INTERVAL} ({})", duration(ms.unsigned_abs().div_ceil(1000)));
+        let waits = |since_ms| format!("Group {group} has not advanced in {partition} for {}", age(since_ms));
+        match self {
+            Self::Uncommitted { since_ms } => format!(
+                "{}, but its consumer keeps fetching. Either it commits rarely, as sinks do, or the application hangs while its library fetches ahead.",
+                waits(since_ms)
+            ),
+            Self::Pausing { since_ms, interval_ms } => format!(
+                "{}, and its consumer does not fetch. Either it pauses or works on a long batch, or it hangs. It may take up to {}.",
+                waits(since_ms),
+                limit(interval_ms)
+            ),
+            Self::Hung { since_ms, is_known: true } => format!(
+                "{}, and its consumer has stopped fetching that partition. The application hangs, has paused the partition, or needs unusually long for one batch.",
+                waits(since_ms)
+            ),
+            Self::Hung { since_ms, .. } => {
+                format!(
+                    "{}. Whether its consumer fetches is unknown, because a node has not reported.",
+                    waits(since_ms)
+                )
+            }
+            Self::Disconnected { since_ms } => format!(
+                "{}. Its consumer has disconnected without leaving, and keeps the partition until its session expires.",
+                waits(since_ms)
+            ),
+            Self::Rebalancing { since_ms } => {
+                format!("{}, and none of its members has a partition.", waits(since_ms))
+            }
+            Self::Evicted { since_ms, at_ms, interval_ms } => format!(
+                "{}. Its consumer exceeded {} and left the group {} ago. It stayed connected and has not returned, so the application hangs.",
+                waits(since_ms),
+                limit(interval_ms),
+                age(at_ms)
+            ),
+            Self::Silent { since_ms, last_request_ms } => format!(
+                "{}. Its consumer was removed from the group, because it has sent no heartbeat for {}. It stayed connected, so the application hangs or its machine is unreachable.",
+                waits(since_ms),
+                age(last_request_ms)
+            ),
+            Self::Overdue { since_ms, interval_ms } => format!(
+                "{}. Its consumer needs longer than {} for a batch, so it loses the partition before it commits, and reads the same records again.",
+                waits(since_ms),
+                interval_ms.map_or(SESSION_TIMEOUT.to_owned(), limit)
+            ),
+            Self::Crashing { since_ms, offset, reads } => format!(
+                "{}. Its consumer has started over at offset {offset} {}, so it fails on that record or on one after it.",
+                waits(since_ms),
+                count(reads, "time")
+            ),
+            Self::Rereading { offset, reads } => format!(
+                "Group {group} has never committed an offset, and its consumer has started over at offset {offset} of {partition} {}. Either it does not commit, or it fails on a record before its first commit.",
+                count(reads, "time")
+            ),
+            Self::NeverCommitted { since_ms, .. } => format!(
+                "Group {group} has been reading {partition} for {}, and has never committed an offset. Either it commits rarely or stores its position elsewhere, or a restart will repeat or skip records, according to {AUTO_OFFSET_RESET}.",
+                age(since_ms)
+            ),
+            Self::Slow { lag, oldest_ms, members, idle_members, .. } => {
+                let idle = format!(" No partition is left for {idle_members} of its {members} members.");
+                format!(
+                    "Group {group} advances in {partition}, but more slowly than the producers. It is {} and {} behind, and both keep growing.{}",
+                    count(lag, "record"),
+                    age(oldest_ms),
+                    if idle_members > 0 { &idle } else { "" }
+                )
+            }
+            Self::IdleMembers { members, idle_members } => format!(
+                "Group {group} has no partition for {idle_members} of its {members} members. Either they are standbys, or the group has more consumers than it can use."
+            ),
+        }
+    }
+
+    fn remedy(self) -> String {
+        let longer = format!("raise {MAX_POLL_INTERVAL} or lower {MAX_POLL_RECORDS}");
+        match self {
+            Self::Uncommitted { .. } | Self::Pausing { .. } => {
+                "If the application should have committed by now, take a thread dump to see where it waits.".to_owned()
+            }
+            Self::Hung { .. } | Self::Evicted { .. } => {
+                format!("{THREAD_DUMP} Correct that, and restart it. If its batches simply take this long, {longer}.")
+            }
+            Self::Silent { .. } => format!(
+                "{THREAD_DUMP} Correct that, and restart it. If its batches simply take this long, raise {SESSION_TIMEOUT}."
+            ),
+            Self::Disconnected { .. } => "Find out why the application has stopped, and start it again.".to_owned(),
+            Self::Rebalancing { .. } => "Find the member that keeps rejoining or delays the rebalance.".to_owned(),
+            Self::Overdue { interval_ms: None, .. } => format!("Process records faster, or raise {SESSION_TIMEOUT}."),
+            Self::Overdue { .. } => format!("Process records faster, or {longer}."),
+            Self::Crashing { .. } => "Find the error and the record's offset in the application's log, and correct the application. If the record cannot be processed, chronikctl group skip passes over it.".to_owned(),
+            Self::Rereading { .. } => {
+                format!("Look for an error in the application's log. If there is none, commit offsets or set {ENABLE_AUTO_COMMIT}.")
+            }
+            Self::NeverCommitted { .. } => {
+                format!("If it should continue after a restart, commit offsets or set {ENABLE_AUTO_COMMIT}.")
+            }
+            Self::Slow { can_grow: true, .. } => "Add consumers to the group, or process records faster.".to_owned(),
+            Self::Slow { .. } => "Process records faster, or add partitions and consumers for them. New partitions change the partition of each key.".to_owned(),
+            Self::IdleMembers { .. } => "Each partition has one consumer, so further consumers need further partitions.".to_owned(),
+        }
+    }
+}
+
+impl Finding<'_> {
+    pub(super) fn assess(self, group: &str, now_ms: i64) -> Assessment {
+        let Self { condition, partition, clients } = self;
+        let suggestion = match (condition, partition) {
+            (
+                Condition::Crashing { offset, .. } | Condition::Rereading { offset, .. },
+                Some((topic, index)),
+            ) => Suggestion::ShowRecords(topic, index, offset),
+            _ => Suggestion::DescribeGroup(group),
+        };
+        let partition = partition.map(|(topic, index)| format!("{topic}-{index}")).unwrap_or_default();
+        let cause = condition.cause(group, &partition, now_ms);
+        let diagnosis = diagnosis(condition.code(), cause, condition.remedy(), Some(suggestion));
+        Assessment {
+            group: group.to_owned(),
+            partition,
+            clients,
+            gravity: condition.gravity(now_ms),
+            diagnosis,
+        }
+    }
+}

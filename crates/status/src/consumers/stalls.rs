@@ -1,0 +1,279 @@
+//! Finds the reason why a committed offset does not advance, or does not exist.
+//!
+//! A Fetch request names no group, so the readers of a member are the connections with its client id. Several
+//! applications can share that id. Any reader that advances therefore rules out a hang.
+
+use std::collections::BTreeMap;
+
+use chronik_metadata::MetadataImage;
+use chronik_vitals::{ConsumerConnection, Departure, LeaveReason, PartitionId, stem};
+
+use super::{Condition, Finding, Member, Participant, Readers, STUCK_MS, Stall, Subject};
+
+/// Kafka's default of `max.poll.interval.ms`.
+const DEFAULT_POLL_INTERVAL_MS: i64 = 300_000;
+/// The longest pause that a high `max.poll.interval.ms` excuses.
+const MAX_EXCUSED_PAUSE_MS: i64 = 30 * 60_000;
+/// A consumer that shuts down closes its connection within this time of leaving.
+const CLOSE_TIMEOUT_MS: i64 = 10_000;
+/// A connection that ends this long after its last request may have been closed for being idle.
+const IDLE_MIN_AGE_MS: i64 = 8 * 60_000;
+/// A commit that follows a fetch can appear this much earlier, because the fetch is recorded with its response.
+const FETCH_DELAY_MS: i64 = 2_000;
+/// A loop has read the same offset this often, and last within the maximum age.
+const MIN_LOOP_READS: u64 = 3;
+const LOOP_MAX_AGE_MS: i64 = 6 * 60_000;
+/// A member without any commit is mentioned after the first time, and is a problem after the second.
+const UNCOMMITTED_MIN_AGE_MS: [i64; 2] = [45_000, 30 * 60_000];
+/// The most stalled members of one group that are explained. Each takes time in proportion to the group's connections.
+const MAX_EXPLAINED: usize = 64;
+
+pub(super) fn explain<'a>(subject: &Subject<'a>, readers: &Readers<'_>, now_ms: i64) -> Vec<Finding<'a>> {
+    let all = readers.of(subject);
+    let explain_one = |stall: &Stall<'a>| {
+        let (condition, client) = eviction(subject, stall, now_ms)
+            .map(|(condition, client)| (condition, Some(client)))
+            .or_else(|| Some((crash_loop(subject, stall, &all, now_ms)?, None)))
+            .or_else(|| {
+                let condition = pause(subject, stall, &all, readers.is_complete, now_ms)?;
+                Some((condition, stall.member.map(|it| it.name())))
+            })?;
+        let clients = subject.clients(|id| client.is_none_or(|client| id == client));
+        Some(Finding {
+            condition,
+            partition: Some((&stall.partition.topic, stall.partition.partition)),
+            clients,
+        })
+    };
+    let mut stalls = Vec::from_iter(&subject.stalls);
+    stalls.sort_by_key(|stall| stall.partition.first_unread_ms);
+    stalls.into_iter().take(MAX_EXPLAINED).filter_map(explain_one).collect()
+}
+
+impl<'r> Readers<'r> {
+    fn of(&self, subject: &Subject<'_>) -> Vec<&'r ConsumerConnection> {
+        let stems = if subject.needs_readers() { subject.stems() } else { [].into() };
+        stems.into_iter().filter_map(|stem| self.by_stem.get(stem)).flatten().copied().collect()
+    }
+}
+
+impl Participant<'_> {
+    fn poll_interval_ms(&self) -> i64 {
+        self.membership.poll_interval_ms.unwrap_or(DEFAULT_POLL_INTERVAL_MS)
+    }
+
+    /// Whether its process has outlived its last request to the group.
+    fn has_stayed_connected(&self, now_ms: i64) -> bool {
+        let last_ms = self.membership.last_request_ms;
+        match self.connection.state.closed_ms {
+            Some(closed_ms) => closed_ms - last_ms >= IDLE_MIN_AGE_MS,
+            None => now_ms - last_ms >= CLOSE_TIMEOUT_MS,
+        }
+    }
+
+    /// Its last departure, if a missed deadline has caused it during the stall.
+    fn missed_deadline(&self, stall: &Stall<'_>) -> Option<Departure> {
+        let committed_ms = stall.partition.committed_since_ms?;
+        self.membership.departure.filter(|it| match it.reason {
+            LeaveReason::PollTimeout | LeaveReason::Removed => it.at_ms > committed_ms,
+            // An application that leaves on purpose commits first.
+            LeaveReason::Unstated => {
+                it.may_be_overdue && it.at_ms - stall.since_ms >= self.poll_interval_ms() / 2
+            }
+            LeaveReason::Deliberate => false,
+        })
+    }
+}
+
+/// Finds a running consumer that has lost the partition, or keeps losing it, for missing a deadline.
+fn eviction<'a>(subject: &Subject<'a>, stall: &Stall<'_>, now_ms: i64) -> Option<(Condition, &'a str)> {
+    let (since_ms, group) = (stall.since_ms, subject.group);
+    let last_joined_ms = subject.participants.iter().map(|it| it.membership.joined_ms).max()?;
+    subject.participants.iter().rev().find_map(|it| {
+        let (client, interval_ms) = (&*it.connection.key.client_id, it.poll_interval_ms());
+        let is_gone = stall.member.is_none()
+            && it.has_stayed_connected(now_ms)
+            && (it.connection.state.closed_ms.is_none() || last_joined_ms <= it.membership.last_request_ms);
+        let condition = match it.missed_deadline(stall) {
+            _ if is_gone && it.membership.is_member && group.members.is_empty() => {
+                Condition::Silent { since_ms, last_request_ms: it.membership.last_request_ms }
+            }
+            Some(Departure { at_ms, .. }) if is_gone && !it.membership.is_member => {
+                Condition::Evicted { since_ms, at_ms, interval_ms }
+            }
+            // After a change of coordinator, a healthy member can be removed once.
+            Some(Departure { reason, .. })
+                if it.connection.state.closed_ms.is_none()
+                    && it.membership.is_member
+                    && (reason != LeaveReason::Removed || it.membership.removals > 1)
+                    && stall.member.is_none_or(|member| member.name() == client) =>
+            {
+                Condition::Overdue {
+                    since_ms,
+                    interval_ms: (reason != LeaveReason::Removed).then_some(interval_ms),
+                }
+            }
+            _ => return None,
+        };
+        Some((condition, client))
+    })
+}
+
+/// Reads of one offset that began again without progress.
+#[derive(Default, Clone, Copy)]
+struct Loop {
+    /// By connections that have ended.
+    restarts: u64,
+    /// By connections that went back.
+    seeks: u64,
+    last_ms: i64,
+}
+
+/// Finds the offset that the group's clients have read most often since `after_ms`, and how often.
+fn most_repeated(
+    subject: &Subject<'_>,
+    readers: &[&ConsumerConnection],
+    is_selected: impl Fn(PartitionId, i64) -> bool,
+    (after_ms, now_ms): (i64, i64),
+) -> Option<(PartitionId, i64, u64)> {
+    let mut loops = BTreeMap::<_, Loop>::new();
+    for reader in readers {
+        for (partition, position) in &reader.state.positions {
+            let restart = position.first.filter(|_| reader.state.closed_ms.is_some());
+            for (read, is_seek) in [(restart, false), (position.reread, true)] {
+                if let Some(read) =
+                    read.filter(|it| it.at_ms >= after_ms && is_selected(*partition, it.offset))
+                {
+                    let found = loops.entry((*partition, read.offset)).or_default();
+                    *(if is_seek { &mut found.seeks } else { &mut found.restarts }) += read.count;
+                    found.last_ms = found.last_ms.max(read.at_ms);
+                }
+            }
+        }
+    }
+    // The restarts of another group's clients with the same id do not count.
+    let has_ended = |it: &&Participant<'_>| it.connection.state.closed_ms.is_some_and(|ms| ms >= after_ms);
+    let ended = subject.participants.iter().filter(has_ended).count() as u64;
+    let is_active = !subject.group.members.is_empty() || ended > 0;
+    let recent = loops.into_iter().filter(|(_, it)| is_active && now_ms - it.last_ms < LOOP_MAX_AGE_MS);
+    let counted =
+        recent.map(|((partition, offset), it)| (partition, offset, it.restarts.min(ended) + it.seeks));
+    counted.filter(|(.., count)| *count >= MIN_LOOP_READS).max_by_key(|(.., count)| *count)
+}
+
+fn crash_loop(
+    subject: &Subject<'_>,
+    stall: &Stall<'_>,
+    readers: &[&ConsumerConnection],
+    now_ms: i64,
+) -> Option<Condition> {
+    let (committed, committed_ms) = (stall.partition.committed, stall.partition.committed_since_ms?);
+    let is_selected = |partition, offset| partition == stall.id && offset >= committed;
+    let (_, offset, reads) = most_repeated(subject, readers, is_selected, (committed_ms, now_ms))?;
+    Some(Condition::Crashing { since_ms: stall.since_ms, offset, reads })
+}
+
+/// The open connections that may belong to a member, or without one to any.
+fn readers_of<'r>(
+    member: Option<Member<'_>>,
+    partition: PartitionId,
+    all: &[&'r ConsumerConnection],
+) -> Vec<&'r ConsumerConnection> {
+    let open = all.iter().copied().filter(|it| it.state.closed_ms.is_none());
+    let named: Vec<_> =
+        open.filter(|it| member.is_none_or(|member| it.key.client_id == member.name())).collect();
+    // A proxy can give the connections of one client different addresses.
+    let host = member.and_then(|member| member.host.trim_start_matches('/').parse().ok());
+    let is_local = |it: &&ConsumerConnection| Some(it.host) == host && it.state.position(partition).is_some();
+    if named.iter().any(is_local) { named.into_iter().filter(is_local).collect() } else { named }
+}
+
+/// Distinguishes a consumer that keeps fetching, one that pauses, and one that hangs.
+fn pause(
+    subject: &Subject<'_>,
+    stall: &Stall<'_>,
+    all: &[&ConsumerConnection],
+    is_complete: bool,
+    now_ms: i64,
+) -> Option<Condition> {
+    let Stall { partition, id, since_ms, member } = *stall;
+    if now_ms - since_ms < STUCK_MS || (member.is_none() && !subject.group.awaits_assignment()) {
+        return None;
+    }
+    let readers = readers_of(member, id, all);
+    let is_recent = |ms: i64| now_ms - ms < STUCK_MS;
+    let advances = |it: &&ConsumerConnection| {
+        it.state.fetched_ms.is_some_and(is_recent)
+            && it.state.position(id).map_or(it.state.lacks_positions, |position| {
+                is_recent(position.changed_ms)
+                    || partition.high_watermark.is_some_and(|end| position.offset >= end)
+            })
+    };
+    if readers.iter().any(advances) {
+        return Some(Condition::Uncommitted { since_ms });
+    }
+    let Some(member) = member else { return Some(Condition::Rebalancing { since_ms }) };
+    let own = || {
+        let present = subject.participants.iter().filter(|it| it.connection.state.closed_ms.is_none());
+        present.filter(|it| it.connection.key.client_id == member.name())
+    };
+    if is_complete && readers.is_empty() && own().next().is_none() {
+        return Some(Condition::Disconnected { since_ms });
+    }
+    let interval_ms = own().map(Participant::poll_interval_ms).max().unwrap_or(DEFAULT_POLL_INTERVAL_MS);
+    let last = readers
+        .iter()
+        .filter_map(|it| Some((it, it.state.position(id)?)))
+        .max_by_key(|(_, it)| it.changed_ms);
+    let Some((reader, position)) = last else {
+        let has_just_joined =
+            own().any(|it| is_recent(it.membership.joined_ms) && it.membership.joined_ms > since_ms);
+        return (!has_just_joined).then_some(Condition::Hung { since_ms, is_known: is_complete });
+    };
+    let pause_ms = now_ms - position.changed_ms.max(since_ms);
+    let limit_ms = interval_ms.min(MAX_EXCUSED_PAUSE_MS);
+    let has_finished = position.offset == partition.committed
+        && partition.committed_since_ms.is_some_and(|ms| ms + FETCH_DELAY_MS >= position.changed_ms);
+    // An application that expects long pauses raises max.poll.interval.ms, or has returned from one before.
+    let is_expected = pause_ms < limit_ms / 5 || pause_ms <= 2 * reader.state.longest_pause_ms;
+    Some(if pause_ms < limit_ms.max(STUCK_MS) && (has_finished || is_expected) {
+        Condition::Pausing { since_ms, interval_ms }
+    } else {
+        Condition::Hung { since_ms, is_known: true }
+    })
+}
+
+/// Finds a group that reads records and has no committed offset.
+pub(super) fn never_committed<'a>(
+    subject: &Subject<'a>,
+    readers: &Readers<'_>,
+    image: &'a MetadataImage,
+    now_ms: i64,
+) -> Option<Finding<'a>> {
+    if subject.group.has_offsets {
+        return None;
+    }
+    let all = readers.of(subject);
+    let first_joined_ms = subject.participants.iter().map(|it| it.membership.joined_ms).min()?;
+    let is_own = |id: PartitionId, _| {
+        subject.group.members.is_empty() || subject.uncommitted.iter().any(|(assigned, _)| *assigned == id)
+    };
+    let repeated = most_repeated(subject, &all, is_own, (first_joined_ms, now_ms))
+        .map(|(id, offset, reads)| (id, None, Condition::Rereading { offset, reads }));
+    let (id, member, condition) = repeated.or_else(|| {
+        subject.uncommitted.iter().find_map(|(id, member)| {
+            let reads = readers_of(Some(*member), *id, &all)
+                .into_iter()
+                .filter_map(|it| it.state.position(*id)?.first);
+            let since_ms = reads.map(|read| read.at_ms).max()?.max(first_joined_ms);
+            let [is_notable, is_problem] = UNCOMMITTED_MIN_AGE_MS.map(|age| now_ms - since_ms >= age);
+            is_notable.then_some((
+                *id,
+                Some(member.name()),
+                Condition::NeverCommitted { since_ms, is_problem },
+            ))
+        })
+    })?;
+    let clients = subject.clients(|client| member.is_none_or(|member| stem(member) == stem(client)));
+    Some(Finding { condition, partition: Some((&image.topic_by_id(&id.0)?.name, id.1)), clients })
+}

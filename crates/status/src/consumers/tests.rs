@@ -1,0 +1,192 @@
+use chronik_vitals::{ConsumerState, Consumption, LeaveReason};
+use uuid::Uuid;
+
+use super::*;
+use crate::samples::image;
+
+const ORDERS: PartitionId = (Uuid::from_u128(100), 0);
+const COMMITTED: i64 = 5;
+
+/// The connections of the client `app` in the group `billing`, which has committed offset 5 of `orders-0` at second 0. The
+/// partition gets a record every second.
+#[derive(Default)]
+struct Script {
+    open: Consumption,
+    closed: Vec<ConsumerState>,
+    is_member: bool,
+    has_no_offsets: bool,
+    lacks_a_node: bool,
+}
+
+impl Script {
+    fn join(&mut self, second: i64) -> &mut Self {
+        self.join_with(second, 300)
+    }
+
+    fn join_with(&mut self, second: i64, interval_secs: i64) -> &mut Self {
+        self.open.note_member("billing", Some(interval_secs * 1000), second * 1000);
+        self.is_member = true;
+        self
+    }
+
+    fn fetch(&mut self, second: i64, offset: i64) -> &mut Self {
+        self.open.note_fetch(second * 1000);
+        self.open.note_position(ORDERS, offset, true, second * 1000);
+        self
+    }
+
+    fn leave(&mut self, second: i64, reason: LeaveReason) -> &mut Self {
+        self.open.note_departure("billing", reason, second * 1000);
+        self.is_member = false;
+        self
+    }
+
+    fn close(&mut self, second: i64) -> &mut Self {
+        self.closed.extend(std::mem::take(&mut self.open).close(second * 1000));
+        self.is_member = false;
+        self
+    }
+
+    fn connections(&self, selection: &ConsumerSelection) -> Vec<ConsumerConnection> {
+        let key = ClientKey { client_id: "app".into(), principal: None };
+        let connection = |state| ConsumerConnection { key: key.clone(), host: [10, 0, 0, 1].into(), state };
+        let closed = self.closed.iter().cloned().map(connection).filter(|it| it.is_selected(selection));
+        closed.chain(self.open.report(selection, "app").map(connection)).collect()
+    }
+
+    fn at(&self, second: i64) -> String {
+        let position = GroupPartition {
+            member_id: self.is_member.then(|| "member".into()),
+            ..position(COMMITTED, 0, 0, COMMITTED + second)
+        };
+        self.assess(&position, second, &mut Trends::default())
+    }
+
+    fn assess(&self, position: &GroupPartition, second: i64, trends: &mut Trends) -> String {
+        let (assignment, image) = ([("orders".to_owned(), 0)], image());
+        let member = Member { id: "member", client_id: "app", host: "/10.0.0.1", assignment: &assignment };
+        let groups = [Group {
+            name: "billing",
+            members: Vec::from_iter(self.is_member.then_some(member)),
+            partitions: Vec::from_iter((!self.has_no_offsets).then_some(position)),
+            has_offsets: !self.has_no_offsets,
+            is_settled: true,
+        }];
+        let members = self.connections(&ConsumerSelection::Members);
+        let examination = Examination::new(&groups, &members, &image, second * 1000);
+        let selection = examination.readers().filter(|_| !self.lacks_a_node);
+        let readers = selection.map(|it| self.connections(&it)).unwrap_or_default();
+        let found = examination.finish(&readers, !self.lacks_a_node, trends);
+        for it in &found {
+            assert_eq!(it.clients.len(), 1);
+            assert!(it.gravity != Gravity::Observation || !it.diagnosis.remedy.contains("skip"));
+        }
+        found
+            .iter()
+            .map(|it| format!("{:?} {}", it.gravity, it.diagnosis.code))
+            .collect::<Vec<_>>()
+            .join(", ")
+    }
+}
+
+fn position(committed: i64, committed_second: i64, unread_second: i64, end: i64) -> GroupPartition {
+    GroupPartition {
+        topic: "orders".into(),
+        partition: 0,
+        committed,
+        high_watermark: Some(end),
+        lag: Some(end - committed),
+        first_unread_ms: Some(unread_second * 1000),
+        committed_since_ms: Some(committed_second * 1000),
+        expiring: None,
+        member_id: Some("member".into()),
+    }
+}
+
+#[test]
+fn a_consumer_that_keeps_fetching_is_not_stuck() {
+    let mut sink = Script::default();
+    sink.join(0).fetch(1, 5).fetch(20, 25);
+    assert_eq!(sink.at(30), "");
+    assert_eq!(sink.fetch(599, 604).at(600), "Observation commit_pending");
+    sink.lacks_a_node = true;
+    assert_eq!(sink.at(600), "Stuck consumer_stuck", "without evidence, the committed offset decides");
+}
+
+#[test]
+fn a_consumer_that_stops_fetching_is_stuck_unless_it_expects_pauses() {
+    assert_eq!(Script::default().join(0).fetch(1, 5).fetch(2, 7).at(59), "");
+    assert_eq!(Script::default().join(0).fetch(1, 5).fetch(2, 7).at(70), "Stuck consumer_stuck");
+    let pausing = "Observation consumer_pausing";
+    assert_eq!(Script::default().join_with(0, 1800).fetch(1, 5).fetch(2, 7).at(200), pausing);
+    assert_eq!(
+        Script::default().join(-90).fetch(-90, 5).fetch(2, 7).at(100),
+        pausing,
+        "it has paused before"
+    );
+    assert_eq!(
+        Script::default().join(0).fetch(0, 5).at(200),
+        pausing,
+        "it has committed all that it received"
+    );
+    assert_eq!(Script::default().join(0).fetch(0, 5).at(310), "Stuck consumer_stuck");
+}
+
+#[test]
+fn a_consumer_that_left_for_a_deadline_stays_stuck_while_it_runs() {
+    let evicted = "Stuck consumer_evicted";
+    for reason in [LeaveReason::PollTimeout, LeaveReason::Unstated] {
+        let mut script = Script::default();
+        assert_eq!(script.join(0).fetch(1, 5).leave(301, reason).at(320), evicted);
+        assert_eq!(script.close(901).at(1200), evicted, "the node has closed the idle connection");
+        assert_eq!(Script::default().join(0).leave(301, reason).close(302).at(320), "");
+        assert_eq!(Script::default().join(0).leave(301, reason).join(400).fetch(401, 5).at(420), evicted);
+    }
+    assert_eq!(Script::default().join(0).leave(301, LeaveReason::Deliberate).at(320), "");
+    assert_eq!(Script::default().join(0).leave(20, LeaveReason::Unstated).at(320), "");
+    let mut silent = Script::default();
+    silent.join(0).fetch(1, 5).is_member = false;
+    assert_eq!([silent.at(40), silent.at(70)], ["Problem consumer_evicted", evicted]);
+}
+
+#[test]
+fn a_consumer_that_starts_over_at_one_offset_is_crashing() {
+    let (mut restarting, mut seeking) = (Script::default(), Script::default());
+    seeking.join(0).fetch(1, 8);
+    for second in [10, 20, 30] {
+        assert_eq!([restarting.at(second), seeking.at(second)], ["", ""]);
+        restarting.join(second).fetch(second, 5).close(second + 1);
+        seeking.fetch(second, 8);
+    }
+    assert_eq!([restarting.at(40), seeking.at(40)], ["Problem consumer_crashing"; 2]);
+    assert_eq!([restarting.at(70), restarting.at(1000)], ["Stuck consumer_crashing", ""]);
+    restarting.has_no_offsets = true;
+    assert_eq!(restarting.at(40), "Problem never_committed");
+}
+
+#[test]
+fn a_group_without_commits_is_first_an_observation() {
+    let mut script = Script { has_no_offsets: true, ..Script::default() };
+    assert_eq!(script.join(0).at(100), "", "it has read nothing");
+    script.fetch(100, 0);
+    assert_eq!(
+        [110, 200, 2000].map(|it| script.at(it)),
+        ["", "Observation never_committed", "Problem never_committed"]
+    );
+}
+
+#[test]
+fn a_consumer_is_slow_only_if_its_lag_and_its_delay_grow() {
+    let after = |position: fn(i64) -> GroupPartition| {
+        let (mut script, mut trends) = (Script::default(), Trends::default());
+        script.join(0);
+        [100, 120, 140].map(|second| script.assess(&position(second), second, &mut trends))[2].clone()
+    };
+    assert_eq!(after(|second| position(second / 4, second, second / 4, second)), "Problem consumer_slow");
+    assert_eq!(after(|second| position(second, second, 0, 1000)), "", "it works through a burst");
+    assert_eq!(
+        after(|second| position(second - 70, second, second - 70, 2 * second)),
+        "",
+        "its delay is constant"
+    );
+}

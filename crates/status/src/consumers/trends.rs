@@ -1,0 +1,72 @@
+//! Recognises consumers that commit regularly and still fall behind.
+//!
+//! The lag alone also grows between the commits of a sink, and the age of the records alone also grows while a consumer
+//! works through a burst. So both must grow, from one commit to the next.
+
+use std::collections::{HashMap, VecDeque};
+
+use chronik_admin_types::v1::GroupPartition;
+
+use super::{Group, STALLED_MS, STUCK_MS};
+
+const SAMPLES: usize = 3;
+/// The least time between the commits of two samples.
+const SAMPLE_INTERVAL_MS: i64 = 15_000;
+/// The least growth of the delay between two samples.
+const MIN_GROWTH_MS: i64 = 1_000;
+const MAX_PARTITIONS: usize = 10_000;
+
+#[derive(Debug, Clone, Copy)]
+struct Sample {
+    committed_ms: i64,
+    /// The age of the first unread record at the commit.
+    delay_ms: i64,
+    lag: i64,
+}
+
+/// The latest samples of the partitions that lag, by group, topic and index.
+#[derive(Debug, Default)]
+pub struct Trends(HashMap<(String, String, i32), VecDeque<Sample>>);
+
+fn sample(partition: &GroupPartition) -> Option<Sample> {
+    partition.member_id.as_ref()?;
+    let committed_ms = partition.committed_since_ms?;
+    let delay_ms = committed_ms.saturating_sub(partition.first_unread_ms?);
+    Some(Sample { committed_ms, delay_ms, lag: partition.lag? }).filter(|_| delay_ms >= STALLED_MS)
+}
+
+fn key(group: &str, partition: &GroupPartition) -> (String, String, i32) {
+    (group.to_owned(), partition.topic.clone(), partition.partition)
+}
+
+impl Trends {
+    /// Samples the partitions that lag, and forgets the others.
+    pub(super) fn update<'a>(&mut self, groups: impl Iterator<Item = &'a Group<'a>>) {
+        let mut before = std::mem::take(&mut self.0);
+        let all = groups.flat_map(|group| group.partitions.iter().map(|it| (group.name, *it)));
+        let lagging = all.filter_map(|(group, it)| sample(it).map(|new| (key(group, it), new)));
+        for (key, new) in lagging.take(MAX_PARTITIONS) {
+            let mut samples = before.remove(&key).unwrap_or_default();
+            if samples.back().is_none_or(|last| new.committed_ms - last.committed_ms >= SAMPLE_INTERVAL_MS) {
+                samples.push_back(new);
+            }
+            if samples.len() > SAMPLES {
+                samples.pop_front();
+            }
+            self.0.insert(key, samples);
+        }
+    }
+
+    /// Whether the partition's consumer advances, is a minute behind, and keeps falling further behind.
+    pub(super) fn falls_behind(&self, group: &str, partition: &GroupPartition, now_ms: i64) -> bool {
+        let is_behind = |it: Sample| now_ms - it.committed_ms < STUCK_MS && it.delay_ms >= STUCK_MS;
+        let grows = |(one, next): (&Sample, &Sample)| {
+            next.lag > one.lag && next.delay_ms.saturating_sub(one.delay_ms) >= MIN_GROWTH_MS
+        };
+        sample(partition).is_some_and(is_behind)
+            && self
+                .0
+                .get(&key(group, partition))
+                .is_some_and(|all| all.len() == SAMPLES && all.iter().zip(all.iter().skip(1)).all(grows))
+    }
+}
