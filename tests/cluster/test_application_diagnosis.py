@@ -22,7 +22,7 @@ from libraries import FOREVER_MS, Library
 from waiting import until
 
 pytestmark = pytest.mark.timeout(1500)
-SECONDS = 400
+SECONDS = 240
 SETTINGS = clusters.UNHURRIED | {
     "acl": {"enabled": True, "super_users": ["User:ANONYMOUS"]},
     "broker": {"group_initial_rebalance_delay_ms": 0},
@@ -68,7 +68,7 @@ def streams_problems(protocol):
     own = streams | {"topic": "open-NAME-in"}
     return [
         Problem(f"{protocol}-source", only, "unknown_topic", "open-odrers", streams | {"topic": "open-odrers-x"},
-                {"topic": "open-orders"}),
+                {"topic": "open-orders"} | ({"group": "open-NAME-v2"} if protocol == "streams" else {})),
         Problem(f"{protocol}-grown", only, "streams_topology", "changelog", own, {"group": "open-NAME-v2"},
                 setup="topic alter open-NAME-in --partitions 2 --yes", earlier=own),
         Problem(f"{protocol}-crash", only, "consumer_crashing never_committed", "fails on", streams | {"fault": "crash"},
@@ -96,8 +96,9 @@ PROBLEMS = [
     Problem("per-record", ALL, "short_connections", "producer for each record", PRODUCER | {"run_ms": 0, "restart_ms": 700},
             {"run_ms": -1}),
     Problem("hung", ALL, "consumer_stuck consumer_evicted commit_pending?", "hangs", HANGS, {"poison_ms": 0}),
-    Problem("evicted", ALL, "consumer_evicted", "hangs", HANGS | {"deadline_ms": 15_000}, {"poison_ms": 0}),
-    Problem("overdue", ALL, "consumer_evicted", "raise", {"poison_ms": 25_000, "deadline_ms": 15_000}, {"deadline_ms": 55_000}),
+    # kafkajs has no limit on the time between polls.
+    Problem("evicted", POLLING, "consumer_evicted", "hangs", HANGS | {"deadline_ms": 15_000}, {"poison_ms": 0}),
+    Problem("overdue", POLLING, "consumer_evicted", "raise", {"poison_ms": 25_000, "deadline_ms": 15_000}, {"deadline_ms": 55_000}),
     Problem("crash", ALL, "consumer_crashing", "at offset 5", {"fault": "crash"}, {"fault": "none"}),
     Problem("slow", ALL, "consumer_slow", "more slowly than the producers", SLOWLY, {"work_ms": 0}),
     Problem("crowded", ALL, "more_consumers_than_partitions", "No partition is left for 2", SLOWLY | {"instances": 3},

@@ -17,7 +17,7 @@ pub(super) fn diagnose(application: &Client, evidence: &Evidence<'_>) -> Option<
         match &activity.streams_status {
             Some(StreamsStatus { lacks_source: true, detail }) => {
                 let cause = format!("The Streams group {group} gets no tasks. {detail}");
-                let remedy = "Correct the names in the topology, or create these topics.";
+                let remedy = format!("Create these topics. Or correct their names, and use another {APPLICATION_ID}, because a group keeps its topology.");
                 Some(diagnosis("unknown_topic", cause, remedy, Some(Suggestion::DescribeGroup(group))))
             }
             Some(StreamsStatus { detail, .. }) => {

@@ -1,9 +1,9 @@
 //! Finds the reason why a committed offset does not advance, or does not exist.
 //!
-//! A Fetch request names no group, so the readers of a member are the connections with its client id. Several
+//! A Fetch request names no group, so the readers of a member are the connections with its client id and principal. Several
 //! applications can share that id. Any reader that advances therefore rules out a hang.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_metadata::MetadataImage;
 use chronik_vitals::{ConsumerConnection, Departure, LeaveReason, PartitionId, stem};
@@ -53,7 +53,10 @@ pub(super) fn explain<'a>(subject: &Subject<'a>, readers: &Readers<'_>, now_ms: 
 impl<'r> Readers<'r> {
     fn of(&self, subject: &Subject<'_>) -> Vec<&'r ConsumerConnection> {
         let stems = if subject.needs_readers() { subject.stems() } else { [].into() };
-        stems.into_iter().filter_map(|stem| self.by_stem.get(stem)).flatten().copied().collect()
+        let principals: BTreeSet<_> =
+            subject.participants.iter().map(|it| &it.connection.key.principal).collect();
+        let named = stems.into_iter().filter_map(|stem| self.by_stem.get(stem)).flatten().copied();
+        named.filter(|it| principals.is_empty() || principals.contains(&it.key.principal)).collect()
     }
 }
 
@@ -168,7 +171,13 @@ fn crash_loop(
     now_ms: i64,
 ) -> Option<Condition> {
     let (committed, committed_ms) = (stall.partition.committed, stall.partition.committed_since_ms?);
-    let is_selected = |partition, offset| partition == stall.id && offset >= committed;
+    let is_steady =
+        |it: &&ConsumerConnection| it.state.position(stall.id).is_some_and(|it| it.reread.is_none());
+    // Beside a steady reader, the one that fails on a later record may belong to another group.
+    let is_shared = readers_of(stall.member, stall.id, readers).iter().any(is_steady);
+    let is_selected = |partition, offset| {
+        partition == stall.id && (offset == committed || (offset > committed && !is_shared))
+    };
     let (_, offset, reads) = most_repeated(subject, readers, is_selected, (committed_ms, now_ms))?;
     Some(Condition::Crashing { since_ms: stall.since_ms, offset, reads })
 }
