@@ -327,12 +327,44 @@ def test_names_that_the_usual_avro_library_writes_are_decoded(single, client, ru
     assert lines(run("topic", "consume", topic, "--format", "value")) == [{"größe": 7}]
 
 
-def test_search_matches_the_raw_bytes(single, client, run):
-    serializer = AvroSerializer(client, '{"type": "record", "name": "R", "fields": [{"name": "city", "type": "string"}]}')
-    topic = write(single, value(serializer, {"city": "Oslo"}), value(serializer, {"city": "Rome"}))
-    assert run("topic", "search", topic, "--text", "Rome", "--format", "value").stdout == '{"city":"Rome"}\n'
-    missed = run("topic", "search", topic, "--field", "city=Rome")
-    assert missed.stdout == "" and "not the decoded JSON" in missed.stderr
+def test_search_compares_decoded_fields_and_counts_the_records_that_it_cannot_decode(single, client, run):
+    fields = [{"name": "city", "type": "string"}, {"name": "total", "type": logical("bytes", "decimal", precision=30, scale=2)}]
+    serializer = AvroSerializer(client, json.dumps({"type": "record", "name": "R", "fields": fields}))
+    totals = [("Oslo", "90071992547409.92"), ("Rome", "90071992547409.93"), ("Lima", "9.50")]
+    records = [value(serializer, {"city": city, "total": decimal.Decimal(total)}) for city, total in totals]
+    topic = write(single, *records, {"value": b"plain text"}, {"value": b"\0\0\0\0\x63abc"})
+
+    def search(*arguments, code=0):
+        done = run("topic", "search", topic, *arguments, "-o", "json", code=code)
+        return [line["offset"] for line in lines(done)], json.loads(done.stderr).get("not_compared", [])
+
+    assert search("--text", "Rome") == ([1], [])
+    assert search("--field", "total>90071992547409.92", "--until-offset", 3) == ([1], [])
+    assert search("--field", "city!=Oslo", "--limit", 2) == ([1, 2], [])
+    assert search("--field", "city=Rome", "--no-decode") == ([], [])
+    found, (text,) = search("--field", "total=9.5", "--until-offset", 4)
+    assert found == [2] and (text["records"], text["offset"]) == (1, 3)
+    found, (_, unknown) = search("--field", "total=9.5", code=10)
+    assert found == [2] and "has no schema 99" in unknown["reason"]
+    raw = run("topic", "search", topic, "--field", "city=Rome", "--format", "hex", code=10)
+    assert raw.stdout.startswith("0:1 ") and "Not compared: 1 record, first at 0:4" in raw.stderr
+
+
+def test_local_protobuf_schemas_decode_and_search_records_in_commands_and_in_top(single, run, tmp_path):
+    (tmp_path / "order.proto").write_text('syntax = "proto3"; message Order { int64 id = 1; string city = 2; } message Other {}')
+    values = [b"\x08\x01\x12\x04Oslo", b"\0\0\0\0\x63\0\x08\x02\x12\x04Rome", b"\x08\x03\x12\x04Lima"]
+    topic = write(single, *({"value": one} for one in values))
+    flags = ["--proto", str(tmp_path / "order.proto"), "--proto-message", "Order"]
+    found = run("topic", "search", topic, "--field", "id<=2", "--format", "value", *flags)
+    assert lines(found) == [{"id": "1", "city": "Oslo"}, {"id": "2", "city": "Rome"}]
+    assert "did you mean Order?" in run("topic", "consume", topic, *flags[:3], "Ordre", code=2).stderr
+    with top(single, *flags) as terminal:
+        select(terminal, "4", topic)
+        terminal.press("r")
+        terminal.wait("Protobuf, local schema", '"city": "Lima"')
+        terminal.type("/id<2")
+        terminal.press("Enter")
+        terminal.wait("with id<2", '"city": "Oslo"')
 
 
 def test_top_decodes_with_the_contexts_registry(single, client, run, tmp_path):

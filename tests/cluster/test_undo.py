@@ -1,4 +1,4 @@
-"""`undo`, `topic trim` and `group copy-offsets` against real nodes. librdkafka makes changes and checks the results."""
+"""`undo`, `topic trim` and changes of offsets against real nodes. librdkafka makes changes and checks the results."""
 
 import concurrent.futures
 import contextlib
@@ -234,6 +234,38 @@ def test_offsets_are_copied_reset_deleted_and_restored_with_their_metadata(three
         assert offsets(admin, target) == copied
 
 
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_the_offsets_of_one_topic_are_deleted_and_restored_while_the_group_reads_another(three, admin, topic, protocol):
+    node, group, old = three.nodes[0], f"g-{topic}", f"old-{topic}"
+    for name in (topic, old):
+        create(three, admin, name)
+        produce(three, name, 0, 9)
+    commit(admin, group, topic, {0: (2, "")})
+    commit(admin, group, old, {0: (4, "note"), 1: (0, "")})
+
+    def committed():
+        found = result(admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])).topic_partitions
+        return {(one.topic, one.partition, one.offset, one.metadata or "") for one in found}
+
+    before, delete = committed(), f"group delete-offsets {group} --topic"
+    settings = {"bootstrap.servers": three.bootstrap, "group.id": group, "group.protocol": protocol, "enable.auto.commit": False}
+    with contextlib.closing(Consumer(settings)) as consumer:
+        consumer.subscribe([topic])
+        assert consumer.poll(SECONDS).offset() == 2
+        for flag in ("--dry-run", "--yes"):
+            assert rejected(node, f"{delete} {topic} {flag}")[0] == "group_subscribed"
+        assert rejected(node, f"{delete} missing --yes")[0] == "unknown_topic"
+        assert rejected(node, f"group delete-offsets missing --topic {old} --yes")[0] == "unknown_group"
+        plan = ctl(node, f"{delete} {old} --dry-run")["offsets"]
+        assert plan == [{"partition": 0, "committed": 4, "lag": 5}, {"partition": 1, "committed": 0, "lag": 0}]
+        assert committed() == before
+        assert ctl(node, f"{delete} {old} --yes")["offsets"] == plan
+        assert committed() == {(topic, 0, 2, "")}
+        assert rejected(node, f"{delete} {old} --dry-run")[0] == "nothing_committed"
+        undo(three, group)
+        assert committed() == before
+
+
 def test_offsets_that_are_in_use_or_have_moved_are_not_restored(three, admin, topic):
     node = three.nodes[0]
     create(three, admin, topic)
@@ -416,6 +448,7 @@ def test_only_changes_after_the_upgrade_can_be_undone_also_after_a_crash():
         old = last(single, "topic orders")["id"]
         assert ctl(node, "group reset-offsets billing --topic orders --to-earliest --yes")["creates_group"]
         assert rejected(node, "group copy-offsets billing other --yes")[0] == "feature_level_too_low"
+        assert rejected(node, "group delete-offsets billing --topic orders --yes")[0] == "feature_level_too_low"
         node.stop()
         node.is_upgraded = True
         single.start()

@@ -23,8 +23,11 @@ use crate::{
     rules::Rules,
 };
 
+mod explanation;
 #[cfg(test)]
 mod tests;
+
+pub use explanation::{Explanation, Reason, explain};
 
 /// The configuration of an authorizer, apart from the bindings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -8,9 +8,10 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
+use chronik_acl::{Operation, ResourceType, Who};
 use chronik_admin_types::v1::{
-    AclEntry, AclFilter, Acls, CREATE_ACLS, ChangedAcls, CreateAclsRequest, DELETE_ACLS, DeleteAclsRequest,
-    LIST_ACLS,
+    AclDecision, AclEntry, AclFilter, Acls, CREATE_ACLS, ChangedAcls, CreateAclsRequest, DELETE_ACLS,
+    DeleteAclsRequest, LIST_ACLS,
 };
 use chronik_history::Subject;
 use chronik_history::exact::{self, BySubject};
@@ -26,6 +27,8 @@ use super::route::{Backend, Route};
 pub trait AclStore: Send + Sync + 'static {
     /// The entries that the filter selects, and whether the lists are enforced.
     fn known_acls(&self, filter: AclFilter) -> Acls;
+    /// Decides about an operation as the Kafka port does. The host `*` stands for an address that no entry names.
+    fn check_acls(&self, who: &Who<'_>, operation: Operation, kind: ResourceType, name: &str) -> AclDecision;
     /// Creates all entries or none. Problems: `invalid_request` (422), `limit_reached`, `feature_level_too_low` (409),
     /// `no_leader` (503).
     fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()>;
@@ -50,6 +53,7 @@ pub(super) fn routes() -> Vec<Route> {
                 ("pattern_type", "any, literal, prefixed, or match (all entries that apply to the resource)"),
             ])
             .handler(list_acls),
+        super::acl_check::route(),
         Route::change("acls", &CREATE_ACLS)
             .summary("Create ACL entries.")
             .reads_dry_run()
@@ -76,7 +80,9 @@ async fn list_acls(
 
 async fn create_acls(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
     let (CreateAclsRequest { mut acls, reason }, dry_run) = dry_run::read(body).await?;
-    acls.iter_mut().for_each(normalize);
+    for entry in &mut acls {
+        normalize(&mut entry.principal, &mut entry.host);
+    }
     let audits = audits("acl.create", &acls, dry_run, reason.as_ref());
     let creation = if dry_run {
         backend.validate(Proposal::CreateAcls(acls.clone()))
@@ -88,14 +94,14 @@ async fn create_acls(State(backend): Backend, body: Body) -> Result<Response, Ap
 }
 
 /// Spells the principal's type and the address as clients have them: both are compared as text.
-fn normalize(entry: &mut AclEntry) {
-    if let Some((kind, name)) = entry.principal.split_once(':')
+pub(super) fn normalize(principal: &mut String, host: &mut String) {
+    if let Some((kind, name)) = principal.split_once(':')
         && kind.eq_ignore_ascii_case("User")
     {
-        entry.principal = format!("User:{name}");
+        *principal = format!("User:{name}");
     }
-    if let Ok(address) = entry.host.trim_matches(['[', ']']).parse() {
-        entry.host = chronik_acl::host_text(address);
+    if let Ok(address) = host.trim_matches(['[', ']']).parse() {
+        *host = chronik_acl::host_text(address);
     }
 }
 

@@ -11,6 +11,7 @@
 //! This crate knows HTTP but not the broker, which it reaches through the trait [`AdminBackend`].
 
 mod access;
+mod acl_check;
 mod acls;
 mod api;
 mod api_error;

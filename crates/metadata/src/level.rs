@@ -77,6 +77,8 @@ pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 19 
 pub const STATE_REFERENCE_LEVEL: Level = 19;
 /// The level from which the archive has timelines, and the metadata records rollbacks and clones.
 pub const TIMELINE_LEVEL: Level = 19;
+/// The level from which every coordinator knows an operator's request to delete the offsets of one topic.
+pub const OFFSET_DELETION_LEVEL: Level = 19;
 /// The level from which every node records the last uses of topics, users and keys.
 pub const USAGE_LEVEL: Level = 18;
 /// The level from which every node reads long lists of discarded records, and knows the requests about single offsets

@@ -13,13 +13,34 @@ pub(crate) const MAX_DEPTH: usize = 64;
 
 pub(crate) type Outcome = Result<(), String>;
 
-#[derive(Default)]
+/// The reader of the JSON.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// People and programs, which may round long numbers.
+    Output,
+    /// A search, which tells numbers from strings and rounds nothing.
+    Search,
+}
+
 pub(crate) struct Json {
     text: String,
     depth: usize,
+    purpose: Purpose,
 }
 
 impl Json {
+    pub fn new(purpose: Purpose) -> Self {
+        Self { text: String::new(), depth: 0, purpose }
+    }
+
+    /// Writes a number that floating point may not hold. For output, it is a string.
+    pub fn exact(&mut self, number: &str) -> Outcome {
+        match self.purpose {
+            Purpose::Output => self.scalar(number),
+            Purpose::Search => self.append(number),
+        }
+    }
+
     /// Writes a string, a number, a boolean or null.
     pub fn scalar(&mut self, value: impl Serialize) -> Outcome {
         self.append(&serde_json::to_string(&value).map_err(|error| error.to_string())?)

@@ -1,7 +1,8 @@
 //! Decodes keys and values in Confluent's wire format to JSON. Only `chronikctl` uses this crate; nodes never decode records.
 //!
 //! [`Decoder`] reads the schema id (`wire`), fetches the schema with its references (`registry`), compiles it (`avro`,
-//! `protobuf`), keeps the result (`cache`), and writes the payload as JSON (`json`, `scalars`).
+//! `protobuf`), keeps the result (`cache`), and writes the payload as JSON (`json`, `scalars`). Protobuf schemas can
+//! also come from local files. [`search`] compares the fields of decoded values.
 //!
 //! Must never: panic, overflow the stack or allocate without bound, whatever the record or the schema; put a credential into
 //! an error; return text that a terminal would obey.
@@ -13,6 +14,7 @@ mod protobuf;
 mod registry;
 mod scalars;
 mod schema;
+pub mod search;
 mod wire;
 mod worker;
 
@@ -20,12 +22,16 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Instant;
 
+use chronik_util::RecordHeader;
 use chronik_util::screen::visible;
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::cache::Cache;
+use crate::json::Purpose;
+use crate::protobuf::local::LocalSchemas;
+pub use crate::protobuf::local::{MessageChoice, ProtoFiles};
 use crate::registry::Registry;
 pub use crate::registry::{Credentials, RegistryConfig, check_url};
 pub use crate::schema::Format;
@@ -35,30 +41,38 @@ use crate::worker::Worker;
 
 /// How many characters of a reason are kept. Libraries quote whole schemas in their errors.
 const MAX_REASON: usize = 400;
+/// The same for an error about local files, which has paths before its remedy.
+const MAX_FILE_ERROR: usize = 2000;
 
 /// A decoded key or value.
 #[derive(Debug, Clone, Serialize)]
 pub struct Decoded {
     /// The format of the writer's schema.
     pub format: Format,
-    /// The writer's schema.
-    pub schema_id: SchemaId,
+    /// The schema that it names, if it names one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub schema_id: Option<SchemaId>,
+    /// Whether it was decoded with a local file, and not with the registry's schema.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub local: bool,
     /// One line of JSON, in which control characters are escaped.
     pub data: Box<RawValue>,
 }
 
-/// A key or value that names a schema, but could not be decoded.
+/// A key or value that has a schema, but could not be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Undecoded {
-    /// The schema that it names.
-    pub schema_id: SchemaId,
+    /// The schema that it names, if it names one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub schema_id: Option<SchemaId>,
     /// The reason: one line, in which control characters are escaped.
     pub error: String,
 }
 
-/// Decodes keys and values with the schemas of one registry.
+/// Decodes keys and values with the schemas of one registry and of local files.
 pub struct Decoder {
-    registry: Registry,
+    registry: Option<Registry>,
+    local: Option<LocalSchemas>,
     cache: Mutex<Cache>,
     worker: Worker,
 }
@@ -70,41 +84,58 @@ impl fmt::Debug for Decoder {
 }
 
 impl Decoder {
-    /// Checks the addresses and reads the CA file. No request is sent until a record names a schema.
-    pub fn new(config: RegistryConfig) -> Result<Self, String> {
-        let registry = Registry::new(config).map_err(|error| reason(&error))?;
+    /// Checks the addresses, and reads the CA file and the local schemas. No request is sent until a record names a
+    /// schema.
+    pub fn new(registry: Option<RegistryConfig>, files: Option<ProtoFiles>) -> Result<Self, String> {
+        let registry = registry.map(Registry::new).transpose().map_err(|error| reason(&error))?;
         let worker = Worker::start().map_err(|error| format!("cannot start a thread: {error}"))?;
-        Ok(Self { registry, cache: Mutex::default(), worker })
+        let local = files.map(|files| worker.wait_for(|| LocalSchemas::load(files))).transpose();
+        let local = local.map_err(|error| shortened(&error, MAX_FILE_ERROR))?;
+        Ok(Self { registry, local, cache: Mutex::default(), worker })
     }
 
-    /// Decodes a key or value. `subject` selects the registry's context, and `header` is the value of the
-    /// record's [`Field::header`], if it has one. Returns `None` if the bytes name no schema.
+    /// Decodes the key or the value of a record with these headers. Returns `None` if no schema applies to it.
     pub async fn decode(
         &self,
-        subject: &str,
+        topic: &str,
+        field: Field,
         bytes: &[u8],
-        header: Option<&[u8]>,
+        headers: &[RecordHeader],
     ) -> Option<Result<Decoded, Undecoded>> {
-        let framed = wire::unframe(bytes, header)?;
+        self.decode_for(Purpose::Output, topic, field, bytes, headers).await
+    }
+
+    async fn decode_for(
+        &self,
+        purpose: Purpose,
+        topic: &str,
+        field: Field,
+        bytes: &[u8],
+        headers: &[RecordHeader],
+    ) -> Option<Result<Decoded, Undecoded>> {
+        let framed = wire::unframe(bytes, field.header(headers));
         let schema_id = framed.id;
+        let chosen = self.local.as_ref().and_then(|local| local.chosen(topic, field));
+        let (schema, local) = match (chosen, self.registry.as_ref().zip(schema_id)) {
+            (Some(schema), _) => (Ok(schema.clone()), true),
+            (None, Some((registry, id))) => (self.schema(registry, id, &field.subject(topic)).await, false),
+            (None, None) => (Ok(self.local.as_ref()?.default_for(field)?.clone()), true),
+        };
         let decoded = async {
-            let schema = self.schema(schema_id, subject).await?;
+            let schema = schema?;
             let format = schema.format();
-            Ok::<_, String>(Decoded {
-                format,
-                schema_id,
-                data: self.worker.run(move || schema.decode(framed)).await?,
-            })
+            let data = self.worker.run(move || schema.decode(framed, purpose)).await?;
+            Ok::<_, String>(Decoded { format, schema_id, local, data })
         };
         Some(decoded.await.map_err(|error| Undecoded { schema_id, error: reason(&error) }))
     }
 
-    async fn schema(&self, id: SchemaId, subject: &str) -> Result<Arc<Schema>, String> {
+    async fn schema(&self, registry: &Registry, id: SchemaId, subject: &str) -> Result<Arc<Schema>, String> {
         let key = (id, subject.to_owned());
         if let Some(cached) = self.cache.lock().get(&key, Instant::now()) {
             return cached;
         }
-        let schema = match self.registry.fetch(id, subject).await {
+        let schema = match registry.fetch(id, subject).await {
             Ok((format, sources)) => {
                 self.worker.run(move || Schema::compile(format, &sources)).await.map(Arc::new)
             }
@@ -117,7 +148,11 @@ impl Decoder {
 }
 
 fn reason(error: &str) -> String {
-    match error.char_indices().nth(MAX_REASON) {
+    shortened(error, MAX_REASON)
+}
+
+fn shortened(error: &str, length: usize) -> String {
+    match error.char_indices().nth(length) {
         Some((end, _)) => format!("{}...", visible(&error[..end])),
         None => visible(error).into_owned(),
     }

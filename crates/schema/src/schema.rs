@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::avro::Avro;
-use crate::json::Json;
+use crate::json::{Json, Purpose};
 use crate::protobuf::Protobuf;
 use crate::wire::Framed;
 
@@ -78,11 +78,11 @@ impl Schema {
         }
     }
 
-    pub fn decode(&self, framed: Framed) -> Result<Box<RawValue>, String> {
+    pub fn decode(&self, framed: Framed, purpose: Purpose) -> Result<Box<RawValue>, String> {
         if framed.payload.len() > MAX_PAYLOAD {
             return Err(format!("the payload is larger than {} MiB", MAX_PAYLOAD >> 20));
         }
-        let mut json = Json::default();
+        let mut json = Json::new(purpose);
         let written = match self {
             Self::Avro(avro) => avro.decode(&framed.payload, &mut json),
             Self::Protobuf(protobuf) => protobuf.decode(framed, &mut json),

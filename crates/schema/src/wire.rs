@@ -3,11 +3,12 @@
 use std::fmt;
 
 use bytes::Bytes;
+use chronik_util::RecordHeader;
 use serde::Serialize;
 use uuid::Uuid;
 
 /// The part of a record that is decoded.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Field {
     /// The key.
     Key,
@@ -16,16 +17,17 @@ pub enum Field {
 }
 
 impl Field {
-    /// The header that may name its schema.
-    pub fn header(self) -> &'static str {
-        match self {
+    /// Returns the value of the header that may name its schema.
+    pub(crate) fn header(self, headers: &[RecordHeader]) -> Option<&[u8]> {
+        let name = match self {
             Self::Key => "__key_schema_id",
             Self::Value => "__value_schema_id",
-        }
+        };
+        headers.iter().rfind(|one| *one.key == *name.as_bytes())?.value.as_deref()
     }
 
     /// Its subject under the serializers' default naming strategy.
-    pub fn subject(self, topic: &str) -> String {
+    pub(crate) fn subject(self, topic: &str) -> String {
         match self {
             Self::Key => format!("{topic}-key"),
             Self::Value => format!("{topic}-value"),
@@ -54,21 +56,23 @@ impl fmt::Display for SchemaId {
 
 /// A key or value without its schema id.
 pub(crate) struct Framed {
-    pub id: SchemaId,
+    /// `None` if the bytes name no schema, and so are all payload.
+    pub id: Option<SchemaId>,
     /// What follows the id in the header, if the id is in a header.
     pub header_rest: Option<Bytes>,
     pub payload: Bytes,
 }
 
-pub(crate) fn unframe(bytes: &[u8], header: Option<&[u8]>) -> Option<Framed> {
+pub(crate) fn unframe(bytes: &[u8], header: Option<&[u8]>) -> Framed {
     let copy = Bytes::copy_from_slice;
     if let Some((id, rest)) = header.and_then(split_id) {
-        return Some(Framed { id, header_rest: Some(copy(rest)), payload: copy(bytes) });
+        return Framed { id: Some(id), header_rest: Some(copy(rest)), payload: copy(bytes) };
     }
-    split_id(bytes).map(|(id, payload)| Framed { id, header_rest: None, payload: copy(payload) })
+    let (id, payload) = split_id(bytes).unzip();
+    Framed { id, header_rest: None, payload: copy(payload.unwrap_or(bytes)) }
 }
 
-fn split_id(bytes: &[u8]) -> Option<(SchemaId, &[u8])> {
+pub(crate) fn split_id(bytes: &[u8]) -> Option<(SchemaId, &[u8])> {
     match bytes.split_first()? {
         (0, rest) => {
             let (id, rest) = rest.split_first_chunk()?;

@@ -8,6 +8,7 @@ use std::{io, thread};
 use tokio::sync::oneshot;
 
 const STACK_BYTES: usize = 64 << 20;
+const FAILED: &str = "the decoder failed; report this as a bug";
 
 /// Dropping it ends the thread.
 pub(crate) struct Worker(mpsc::Sender<Box<dyn FnOnce() + Send>>);
@@ -31,6 +32,16 @@ impl Worker {
         let (sender, outcome) = oneshot::channel();
         // A job that is not run, or that panics, drops its sender.
         let _ = self.0.send(Box::new(move || drop(sender.send(job()))));
-        outcome.await.map_err(|_| "the decoder failed; report this as a bug")?
+        outcome.await.map_err(|_| FAILED)?
+    }
+
+    /// Like [`Self::run`], for the start of a program. Blocks.
+    pub fn wait_for<T: Send + 'static>(
+        &self,
+        job: impl FnOnce() -> Result<T, String> + Send + 'static,
+    ) -> Result<T, String> {
+        let (sender, outcome) = mpsc::channel();
+        let _ = self.0.send(Box::new(move || drop(sender.send(job()))));
+        outcome.recv().map_err(|_| FAILED)?
     }
 }

@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::{
     ClientList, DESCRIBE_GROUP, DrainAnswer, DrainRequest, LIST_CLIENTS, MoveReplicasRequest,
-    TransferLeaderRequest,
+    TransferLeaderRequest, USER_USAGE,
 };
 use chronik_common::CommandLine;
 use chronik_common::admin::{
@@ -11,7 +11,7 @@ use chronik_common::admin::{
 use futures::future::{BoxFuture, FutureExt};
 use serde::{Deserialize, Serialize};
 
-use crate::event::{QueryResult, Question, TopicReport};
+use crate::event::{QueryResult, Question, TopicReport, Unlisted, UserReport};
 
 /// A change of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,6 +126,7 @@ impl Acts for AdminClient {
                     .map(|group| QueryResult::Group(Box::new(group))),
                 Question::CanStop(node) => self.can_stop(node).await.ok().map(QueryResult::CanStop),
                 Question::Clients => Some(QueryResult::Clients(list_clients(self, None).await)),
+                Question::Users => Some(QueryResult::Users(Box::new(list_users(self).await))),
                 Question::Topic(topic) => {
                     let (detail, clients) =
                         tokio::join!(self.topic(&topic), list_clients(self, Some(&topic)));
@@ -150,6 +151,25 @@ async fn list_clients(client: &AdminClient, topic: Option<&str>) -> Result<Clien
         }
         error => error.to_string(),
     })
+}
+
+async fn list_users(client: &AdminClient) -> UserReport {
+    let unlisted = |error| match error {
+        AdminError::Refused { problem, .. } | AdminError::Unauthorized { problem, .. }
+            if problem.status == 403 =>
+        {
+            Unlisted::Denied
+        }
+        error => Unlisted::Failed(error.to_string()),
+    };
+    let (users, acls, quotas, usage) =
+        tokio::join!(client.users(), client.acls(&[]), client.quotas(), client.fetch(&USER_USAGE, [], &[]));
+    UserReport {
+        users: users.map_err(unlisted),
+        acls: acls.map_err(unlisted),
+        quotas: quotas.map_err(unlisted),
+        usage: usage.map_err(unlisted),
+    }
 }
 
 const REASON: &str = "chronikctl top";

@@ -105,7 +105,7 @@ type Help = [(&'static str, &'static str)];
 
 /// The keys that change nothing.
 const LOOK: &Help = &[
-    ("1-9 Tab", "views"),
+    ("1-9 u Tab", "views"),
     ("w", "next panel of the overview"),
     ("j k arrows", "move the cursor; in the map h l too"),
     ("gg G", "first, last row"),
@@ -124,6 +124,7 @@ const RECORD: &Help = &[
     ("h l", "previous, next record"),
     ("0 $", "oldest, newest record"),
     ("Tab", "record of the next partition"),
+    ("/", "only records with a field, such as total>=100"),
     ("b", "record as hexadecimal bytes"),
 ];
 
@@ -199,7 +200,7 @@ pub fn of(key: Key, after_g: bool) -> Option<Cmd> {
         Key::Char('g') if after_g => Cmd::First,
         Key::Home => Cmd::First,
         Key::Char('G') | Key::End => Cmd::Last,
-        Key::Char(digit @ '1'..='9') => Cmd::Show(View::ALL[digit as usize - '1' as usize]),
+        Key::Char(key @ ('1'..='9' | 'u')) => Cmd::Show(View::of_key(key)?),
         Key::Tab => Cmd::Views(1),
         Key::BackTab => Cmd::Views(-1),
         Key::Enter => Cmd::Into,

@@ -55,6 +55,8 @@ pub enum Question {
     Clients,
     /// The settings and clients of a topic.
     Topic(String),
+    /// The users, with their ACLs, quotas and last uses.
+    Users,
 }
 
 /// The response to a [`Question`].
@@ -69,6 +71,31 @@ pub enum QueryResult {
     Clients(Result<v1::ClientList, String>),
     /// The response to [`Question::Topic`].
     Topic(Box<TopicReport>),
+    /// The response to [`Question::Users`].
+    Users(Box<UserReport>),
+}
+
+/// The lists that the users view joins, or why each is missing.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct UserReport {
+    /// The users that have passwords.
+    pub users: Result<v1::Users, Unlisted>,
+    /// The ACLs.
+    pub acls: Result<v1::Acls, Unlisted>,
+    /// The quotas.
+    pub quotas: Result<v1::Quotas, Unlisted>,
+    /// The last uses.
+    pub usage: Result<v1::UsageList, Unlisted>,
+}
+
+/// Why a list is missing.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Unlisted {
+    /// The key may not list it.
+    Denied,
+    /// The request failed for this reason.
+    Failed(String),
 }
 
 /// The facts about a topic that are not in the stream, or why they are missing.

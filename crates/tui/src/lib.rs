@@ -24,6 +24,7 @@ pub mod shell;
 pub mod state;
 #[cfg(test)]
 mod tests;
+pub mod texts;
 pub mod views;
 
 pub use draw::Theme;

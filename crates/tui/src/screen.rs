@@ -335,6 +335,8 @@ fn draw_table(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
         "sorted"
     } else if state.view == View::Events {
         "newest first"
+    } else if state.view == View::Users {
+        "by name"
     } else {
         "worst first"
     };

@@ -272,3 +272,47 @@ proptest! {
         }
     }
 }
+
+proptest! {
+    #[test]
+    fn an_explanation_agrees_with_the_authorizer_and_names_exactly_the_deciding_bindings(
+        settings in any_settings(),
+        guarded_topic in proptest::option::of("[ab]"),
+        bindings in proptest::collection::vec((any_binding(), proptest::bool::weighted(0.2)), 0..24),
+        name in "[ab]{1,3}",
+        host in select(vec!["10.0.0.1", "*"]),
+    ) {
+        let settings = Settings { guarded_topic, ..settings };
+        let of_its_type = |(mut binding, is_of_group): (Binding, bool)| {
+            binding.resource.kind = if is_of_group { ResourceType::Group } else { ResourceType::Topic };
+            binding
+        };
+        let bindings: Vec<_> = bindings.into_iter().map(of_its_type).collect();
+        let (who, authorizer) = (Who { host, ..ALICE }, Authorizer::new(settings.clone(), &bindings));
+        for operation in Operation::VALUES.iter().copied() {
+            let may = |authorizer: &Authorizer, host| {
+                authorizer.may(&Who { host, ..who }, operation, ResourceType::Topic, &name)
+            };
+            let found = explain(&settings, &bindings, &who, operation, ResourceType::Topic, &name);
+            prop_assert_eq!(found.is_allowed, may(&authorizer, host));
+            for other in ["10.0.0.1", "10.0.0.2"].into_iter().filter(|_| host == "*") {
+                prop_assert_eq!(found.other_hosts.contains(&other), may(&authorizer, other) != found.is_allowed);
+            }
+
+            let strict = Settings { allow_everyone_if_no_acl_found: false, ..settings.clone() };
+            let may_without = |removed: &[&Binding]| {
+                let rest = bindings.iter().filter(|binding| !removed.contains(binding));
+                may(&Authorizer::new(strict.clone(), rest), host)
+            };
+            let is_explained = match found.reason {
+                Reason::SuperUser => may(&Authorizer::new(strict.clone(), []), host),
+                Reason::NoAclFound => found.is_allowed && !may_without(&[]),
+                Reason::Allow => found.is_allowed && !may_without(&found.allowing),
+                Reason::Deny => !found.is_allowed && may_without(&found.denying) != found.allowing.is_empty(),
+                Reason::NoAllow => !found.is_allowed && found.allowing.is_empty(),
+                Reason::Guarded => !found.is_allowed && authorizer.is_guarded(&name),
+            };
+            prop_assert!(is_explained, "{} {:?}", operation, found);
+        }
+    }
+}

@@ -9,6 +9,7 @@
 //! Must never: hold anything but data.
 
 mod acl;
+mod acl_check;
 mod action;
 mod audit;
 mod backup;
@@ -29,6 +30,7 @@ mod key;
 mod link;
 mod link_check;
 mod node;
+mod offset_deletion;
 mod offsets;
 mod partition;
 mod past;
@@ -56,6 +58,7 @@ mod user;
 mod watch;
 
 pub use acl::*;
+pub use acl_check::*;
 pub use action::*;
 pub use audit::*;
 pub use backup::*;
@@ -79,6 +82,7 @@ pub use key::*;
 pub use link::*;
 pub use link_check::*;
 pub use node::*;
+pub use offset_deletion::*;
 pub use offsets::*;
 pub use partition::*;
 pub use past::*;

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use bytes::Bytes;
+use chronik_acl::{Operation, ResourceType, Who};
 use chronik_admin_types::v1::{
-    AclEntry, AclFilter, Acls, AuditPage, ChangedAcls, CreatedKey, DebugBundle, KeyList, KeyView,
-    NewPassword, QuotaEntity, QuotaView, Quotas, UsageList, UserView, quota_entity_text,
+    AclDecision, AclEntry, AclFilter, Acls, AuditPage, ChangedAcls, CreatedKey, DebugBundle, KeyList,
+    KeyView, NewPassword, QuotaEntity, QuotaView, Quotas, UsageList, UserView, quota_entity_text,
 };
 use chronik_history::usage::UsageKind;
 use futures::future::BoxFuture;
@@ -121,6 +122,10 @@ impl AclStore for FakeNode {
             vec![]
         };
         Acls { applied: true, super_users: vec![], count: acls.len() as u64, acls }
+    }
+
+    fn check_acls(&self, _: &Who<'_>, _: Operation, _: ResourceType, _: &str) -> AclDecision {
+        AclDecision::default()
     }
 
     fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()> {

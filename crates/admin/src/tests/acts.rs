@@ -11,6 +11,7 @@ use chronik_admin_types::v1::{
     UndeleteTopicRequest, UndoResult, UnfinishedTransactions,
 };
 use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
+use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffsets};
 use chronik_history::ExactChange;
 
 use super::*;
@@ -166,6 +167,10 @@ impl GroupAdmin for FakeNode {
 
     fn copy_offsets(&self, name: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsReport> {
         self.changes(request, name != "9", OffsetsReport::default())
+    }
+
+    fn delete_offsets(&self, name: String, request: DeleteOffsetsRequest) -> ResponseFuture<DeletedOffsets> {
+        self.changes(request, name != "9", DeletedOffsets::default())
     }
 
     fn delete_group(&self, name: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer> {

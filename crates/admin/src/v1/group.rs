@@ -7,6 +7,7 @@ use chronik_admin_types::v1::{
     COPY_OFFSETS, ChangedValue, CopyOffsetsRequest, DELETE_GROUP, DESCRIBE_GROUP, DeleteGroupRequest,
     GroupAnswer, GroupInfo, GroupList, LIST_GROUPS, OffsetsReport, RESET_OFFSETS, ResetOffsetsRequest,
 };
+use chronik_admin_types::v1::{DELETE_OFFSETS, DeleteOffsetsRequest, DeletedOffsets};
 
 use crate::ResponseFuture;
 use crate::api_error::ApiError;
@@ -26,6 +27,9 @@ pub trait GroupAdmin {
     fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsReport>;
     /// Gives a group without members the offsets of another. Problems: as for a reset, and `feature_level_too_low` (409).
     fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsReport>;
+    /// Deletes the offsets of a group in one topic. Problems: `group_subscribed`, `group_not_empty`, `nothing_committed`,
+    /// `feature_level_too_low` (409), `coordinator_unavailable` (503).
+    fn delete_offsets(&self, group: String, request: DeleteOffsetsRequest) -> ResponseFuture<DeletedOffsets>;
     /// Deletes a group without members, and its offsets. Problems: `group_not_empty` (409), `coordinator_unavailable`
     /// (503).
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer>;
@@ -37,6 +41,10 @@ impl RequestBody for CopyOffsetsRequest {
 
 impl RequestBody for DeleteGroupRequest {
     const EXAMPLE: &str = r#"{"dry_run": true, "reason": "not needed any more"}"#;
+}
+
+impl RequestBody for DeleteOffsetsRequest {
+    const EXAMPLE: &str = r#"{"topic": "orders", "dry_run": true}"#;
 }
 
 impl RequestBody for ResetOffsetsRequest {
@@ -64,6 +72,10 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Copy the committed offsets of another group to this one, which is created if it is missing.")
             .query(&[NAME])
             .handler(copy_offsets),
+        Route::change("consumer groups", &DELETE_OFFSETS)
+            .summary("Delete the committed offsets of a consumer group in a topic to which it is not subscribed.")
+            .query(&[NAME])
+            .handler(delete_offsets),
     ]
 }
 
@@ -96,6 +108,28 @@ async fn copy_offsets(
     let audit =
         Audit::new("group.copy_offsets", format!("group {group}"), request.dry_run, request.reason.as_ref());
     audit.with_value(source).record_values(backend.copy_offsets(group, request), offsets).await.map(Json)
+}
+
+async fn delete_offsets(
+    State(backend): Backend,
+    Name(group): Name,
+    body: Body,
+) -> Result<Json<DeletedOffsets>, ApiError> {
+    let request: DeleteOffsetsRequest = read(body).await?;
+    let audit = Audit::new(
+        "group.delete_offsets",
+        format!("group {group}"),
+        request.dry_run,
+        request.reason.as_ref(),
+    );
+    let values = |deleted: &DeletedOffsets| {
+        first_values(deleted.offsets.iter().map(|offset| ChangedValue {
+            name: format!("{}-{}", deleted.topic, offset.partition),
+            old: Some(offset.committed.to_string()),
+            new: None,
+        }))
+    };
+    audit.record_values(backend.delete_offsets(group, request), values).await.map(Json)
 }
 
 /// The offsets before and after the change.

@@ -16,6 +16,7 @@ use chronik_admin_types::v1::{
     TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UndoResult, UnfinishedTransactions,
 };
 use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
+use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffsets};
 use chronik_common::admin::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, RebalanceRequest,
     RemoveNodeRequest, Status, StorageReport,
@@ -165,6 +166,10 @@ impl GroupAdmin for Node {
 
     fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsReport> {
         respond(&self.consumer_groups, async move |groups| groups.copy_offsets(group, request).await)
+    }
+
+    fn delete_offsets(&self, group: String, request: DeleteOffsetsRequest) -> ResponseFuture<DeletedOffsets> {
+        respond(&self.consumer_groups, async move |groups| groups.delete_topic_offsets(group, request).await)
     }
 
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer> {

@@ -160,16 +160,8 @@ impl<S: OffsetStore> Coordinator<S> {
         offsets: Vec<(String, i32, i64, String)>,
     ) -> Result<(), ResponseError> {
         let group = StrBytes::from_string(group);
-        let committed = |topic: &str, offset, metadata| CommittedOffset {
-            offset,
-            leader_epoch: -1,
-            metadata: StrBytes::from_string(metadata),
-            commit_timestamp_ms: 0,
-            expire_timestamp_ms: None,
-            topic_id: self.store.topic(topic).map(|topic| topic.id).unwrap_or_default(),
-        };
         let offsets = offsets.into_iter().map(|(topic, partition, offset, metadata)| {
-            let committed = committed(&topic, offset, metadata);
+            let committed = self.operators_offset(&topic, offset, metadata);
             ((StrBytes::from_string(topic), partition), committed)
         });
         let commit = Commit {
@@ -184,6 +176,39 @@ impl<S: OffsetStore> Coordinator<S> {
         let partition = self.partition_of(&group)?;
         self.call_shard(partition, move |shard, responder| drop(shard.commit(&group, commit, responder)))
             .await
+    }
+
+    /// Commits offsets with their metadata for an operator, and deletes those that are `None`. The group may have members
+    /// if none of them is subscribed to one of the topics. The errors are those of `OffsetDelete`.
+    pub async fn change_unsubscribed(
+        &self,
+        group: &str,
+        changes: &BTreeMap<(String, i32), Option<(i64, String)>>,
+        dry_run: bool,
+    ) -> Result<(), ResponseError> {
+        let changes = changes.iter().map(|((topic, partition), new)| {
+            let new = new.clone().map(|(offset, metadata)| self.operators_offset(topic, offset, metadata));
+            ((StrBytes::from_string(topic.clone()), *partition), new)
+        });
+        let (changes, (stored, is_stored)) = (changes.collect(), oneshot::channel());
+        let group = StrBytes::from_string(group.to_owned());
+        let result = self
+            .in_confirmed_group(&group, move |shard, group| {
+                shard.change_unsubscribed(group, changes, dry_run, stored)
+            })
+            .await;
+        once_stored(result, is_stored).await
+    }
+
+    fn operators_offset(&self, topic: &str, offset: i64, metadata: String) -> CommittedOffset {
+        CommittedOffset {
+            offset,
+            leader_epoch: -1,
+            metadata: StrBytes::from_string(metadata),
+            commit_timestamp_ms: 0,
+            expire_timestamp_ms: None,
+            topic_id: self.store.topic(topic).map(|topic| topic.id).unwrap_or_default(),
+        }
     }
 
     async fn fetch_groups(

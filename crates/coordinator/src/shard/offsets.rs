@@ -329,6 +329,49 @@ impl Shard {
         partitions: Vec<TopicPartition>,
         stored: Responder<()>,
     ) -> Result<BTreeSet<StrBytes>, ResponseError> {
+        let (entry, subscribed) = self.with_subscriptions(group, partitions.iter())?;
+        let queued: BTreeSet<TopicPartition> = self.queue.partitions_of(group).into_iter().collect();
+        let deleted: BTreeSet<TopicPartition> = partitions
+            .into_iter()
+            .filter(|p| entry.offsets.get(&p.0, p.1).is_some() || queued.contains(p))
+            .filter(|p| !subscribed.contains(&p.0))
+            .collect();
+        let changes = deleted.into_iter().map(|partition| (partition, None)).collect();
+        self.change_offsets(group, changes, stored);
+        Ok(subscribed)
+    }
+
+    /// Commits and deletes offsets for an operator, all or none. The group may have members, under the rules of
+    /// [`Self::delete_offsets`].
+    ///
+    /// # Errors
+    /// Those of [`Self::delete_offsets`], and `GROUP_SUBSCRIBED_TO_TOPIC`.
+    pub fn change_unsubscribed(
+        &mut self,
+        group: &StrBytes,
+        mut changes: Vec<(TopicPartition, Option<CommittedOffset>)>,
+        dry_run: bool,
+        stored: Responder<()>,
+    ) -> Result<(), ResponseError> {
+        let (_, subscribed) =
+            self.with_subscriptions(group, changes.iter().map(|(partition, _)| partition))?;
+        if changes.iter().any(|((topic, _), _)| subscribed.contains(topic)) {
+            return Err(ResponseError::GroupSubscribedToTopic);
+        }
+        let now_ms = self.now().unix_ms;
+        for offset in changes.iter_mut().filter_map(|(_, offset)| offset.as_mut()) {
+            offset.commit_timestamp_ms = now_ms;
+        }
+        self.change_offsets(group, if dry_run { Vec::new() } else { changes }, stored);
+        Ok(())
+    }
+
+    /// Returns a group whose offsets in these partitions are to change, and the topics to which it is subscribed.
+    fn with_subscriptions<'p>(
+        &self,
+        group: &StrBytes,
+        partitions: impl Iterator<Item = &'p TopicPartition>,
+    ) -> Result<(&Entry, BTreeSet<StrBytes>), ResponseError> {
         let entry = self
             .groups
             .get(group)
@@ -340,17 +383,9 @@ impl Shard {
             _ if !is_of_consumers(&entry.group) => return Err(ResponseError::NonEmptyGroup),
             // If a subscription cannot be read, the members may be subscribed to anything.
             _ => subscriptions(&entry.group)
-                .unwrap_or_else(|| partitions.iter().map(|(topic, _)| topic.clone()).collect()),
+                .unwrap_or_else(|| partitions.map(|(topic, _)| topic.clone()).collect()),
         };
-        let queued: BTreeSet<TopicPartition> = self.queue.partitions_of(group).into_iter().collect();
-        let deleted: BTreeSet<TopicPartition> = partitions
-            .into_iter()
-            .filter(|p| entry.offsets.get(&p.0, p.1).is_some() || queued.contains(p))
-            .filter(|p| !subscribed.contains(&p.0))
-            .collect();
-        let changes = deleted.into_iter().map(|partition| (partition, None)).collect();
-        self.change_offsets(group, changes, stored);
-        Ok(subscribed)
+        Ok((entry, subscribed))
     }
 }
 

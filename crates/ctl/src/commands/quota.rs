@@ -7,7 +7,6 @@ use chronik_admin_types::v1::{
 };
 use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::bytes;
 use clap::{Args, Subcommand, ValueEnum};
 
 use crate::support::call::{Call, help_end, render_response};
@@ -15,7 +14,7 @@ use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::quota_limit;
 use crate::support::pattern::MatchArgs;
 use crate::support::preview::validate;
-use crate::support::table::{Column, number, render, text, whole, word};
+use crate::support::table::{Column, number, render, text, word};
 use crate::support::{rule_warnings, undo};
 
 /// The subcommands for quotas.
@@ -268,19 +267,14 @@ fn table(quotas: &Quotas, width: Option<u16>) -> String {
     let limits = quotas.quotas.iter().flat_map(|quota| quota.limits.iter().map(move |limit| (quota, limit)));
     let rows: Vec<_> = limits
         .map(|(quota, (name, limit))| {
-            vec![quota_entity_text(&quota.entity), name.clone(), in_units(name, *limit)]
+            vec![
+                quota_entity_text(&quota.entity),
+                name.clone(),
+                chronik_tui::texts::quota_limit(name, *limit),
+            ]
         })
         .collect();
     render(&TABLE, &rows, width)
-}
-
-/// Renders a limit with its unit: `10.0 MiB/s`, `200 %`, `0.5/s`.
-fn in_units(name: &str, limit: f64) -> String {
-    match name {
-        "request_percentage" => format!("{limit} %"),
-        name if name.ends_with("_byte_rate") => format!("{}/s", bytes(whole(limit))),
-        _ => format!("{limit}/s"),
-    }
 }
 
 #[cfg(test)]

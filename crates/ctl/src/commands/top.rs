@@ -17,6 +17,7 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::Risk;
 use crate::support::contexts::{Colour, InUse};
+use crate::support::proto_files::ProtoArgs;
 use crate::support::schema_registry::RegistrySettings;
 
 /// The arguments of `top`.
@@ -66,6 +67,10 @@ pub struct TopArgs {
     /// The schema registry for the records view.
     #[command(flatten)]
     pub registry: Box<RegistrySettings>,
+
+    /// Local Protobuf schemas for the records view.
+    #[command(flatten)]
+    pub proto: Box<ProtoArgs>,
 }
 
 fn manual() -> String {
@@ -94,7 +99,7 @@ impl TopArgs {
         if self.rw {
             may_arm(call)?;
         }
-        match chronik_tui::run(self.options(call), client?).await {
+        match chronik_tui::run(self.options(call)?, client?).await {
             Ok(exit_code) => Ok(Report { text: String::new(), exit_code }),
             Err(TopError::Admin(error)) => Err(error.into()),
             Err(error) => {
@@ -104,15 +109,18 @@ impl TopArgs {
         }
     }
 
-    fn options(self, call: &Call<'_>) -> TopOptions {
-        // The dashboard is needed in an outage, so it starts even if the registry's settings are wrong.
-        let decoder = call.decoder(&self.registry).unwrap_or_else(|error| {
-            call.session.console.note(&format!("Records are not decoded: {error}"));
-            None
-        });
+    fn options(self, call: &Call<'_>) -> Result<TopOptions, CommandError> {
+        let decoder = match call.decoder(&self.registry, &self.proto) {
+            // The dashboard is needed in an outage, so it starts even if the registry's settings are wrong.
+            Err(error) if self.proto.files.is_empty() => {
+                call.session.console.note(&format!("Records are not decoded: {error}"));
+                None
+            }
+            decoder => decoder?,
+        };
         let context = call.in_use.filter(|in_use| in_use.named_by_flag);
         let flags = context.map(|in_use| CommandLine::default().option("--context", &in_use.name));
-        TopOptions {
+        Ok(TopOptions {
             flags: flags.unwrap_or_default().then(self.common.as_typed()),
             view: self.view,
             armed: self.rw,
@@ -124,7 +132,7 @@ impl TopArgs {
             theme: theme(call.session.environment, self.ascii),
             context: call.in_use.map(shown),
             decoder: decoder.map(Arc::new),
-        }
+        })
     }
 }
 

@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::confirm::{self, ChangeArgs, Risk};
 use super::contexts::InUse;
+use super::proto_files::ProtoArgs;
 use super::schema_registry::RegistrySettings;
 use super::target::Target;
 
@@ -44,9 +45,15 @@ impl Call<'_> {
         self.target.address(self.session.program, sentence);
     }
 
-    /// Returns a decoder for the schema registry that flags, variables or the context name, if any does.
-    pub fn decoder(&self, flags: &RegistrySettings) -> Result<Option<Decoder>, CommandError> {
-        flags.decoder(self.session.environment, self.in_use.map(|in_use| &in_use.context.schema_registry))
+    /// Returns a decoder for the local schemas, and the schema registry that flags, variables or the context name, if
+    /// there are any.
+    pub fn decoder(
+        &self,
+        flags: &RegistrySettings,
+        proto: &ProtoArgs,
+    ) -> Result<Option<Decoder>, CommandError> {
+        let context = self.in_use.map(|in_use| &in_use.context.schema_registry);
+        flags.decoder(self.session.environment, context, proto.given())
     }
 
     /// Lets a change pass, or returns why not; see [`confirm::pass`].

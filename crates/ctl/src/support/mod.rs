@@ -15,6 +15,7 @@ pub(crate) mod kafka;
 pub(crate) mod pattern;
 pub(crate) mod period;
 pub(crate) mod preview;
+pub(crate) mod proto_files;
 pub(crate) mod records;
 pub(crate) mod rule_warnings;
 pub(crate) mod schema_registry;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use chronik_common::admin::command::CommandError;
 use chronik_common::config::Environment;
-use chronik_schema::{Credentials, Decoder, RegistryConfig, check_url};
+use chronik_schema::{Credentials, Decoder, ProtoFiles, RegistryConfig, check_url};
 use chronik_util::input::duration;
 use clap::{Args, ValueHint};
 use serde::{Deserialize, Serialize};
@@ -84,14 +84,16 @@ impl RegistrySettings {
             .fold(environment, |rest, (name, _)| rest.without(&format!("CHRONIK_SCHEMA_REGISTRY_{name}")))
     }
 
-    /// Returns the decoder for these flags, or `None` if no registry is configured.
+    /// Returns the decoder for these flags and files, or `None` if there is neither a registry nor a file.
     pub(crate) fn decoder(
         &self,
         environment: &Environment,
         context: Option<&Self>,
+        files: Option<ProtoFiles>,
     ) -> Result<Option<Decoder>, CommandError> {
-        let config = self.config(environment, context);
-        config.and_then(|config| config.map(Decoder::new).transpose()).map_err(CommandError::Usage)
+        let config = self.config(environment, context).map_err(CommandError::Usage)?;
+        let is_wanted = config.is_some() || files.is_some();
+        is_wanted.then(|| Decoder::new(config, files)).transpose().map_err(CommandError::Usage)
     }
 
     fn config(

@@ -4,11 +4,12 @@
 
 use chronik_admin_types::v1::{Endpoint, ObjectUsage, SecretClient, UsageList};
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::units::{duration, seconds_between};
 use chronik_common::screen::hanging;
+use chronik_tui::texts;
+pub(crate) use chronik_tui::texts::largest_unit;
 use serde::Serialize;
 
-use super::table::{ids, known, render, text};
+use super::table::{known, render, text};
 use super::time;
 
 /// Selects one of the times of an object.
@@ -68,14 +69,9 @@ impl LastUses {
         (self.since_ms(name).unwrap_or(i64::MAX).max(last_ms.unwrap_or(i64::MIN)), last_ms)
     }
 
-    /// Renders a last use. `≤` marks one that a later, unrecorded use may have followed.
+    /// Renders a last use for a table.
     pub(crate) fn cell(&self, name: &str, activity: Activity) -> String {
-        match (self.last_ms(name, activity), self.since_ms(name)) {
-            (Some(last), Some(since)) if last >= since => format!("{} ago", self.age(last)),
-            (Some(last), _) => format!("≤{} ago", self.age(last)),
-            (None, Some(since)) => format!("none in {}", self.age(since)),
-            (None, None) => "unknown".to_owned(),
-        }
+        texts::last_use(self.last_ms(name, activity), self.since_ms(name), self.report.now_ms)
     }
 
     /// Renders a last use with its date.
@@ -91,26 +87,19 @@ impl LastUses {
     }
 
     fn age(&self, at_ms: i64) -> String {
-        largest_unit(&duration(seconds_between(at_ms, self.report.now_ms)))
+        texts::age(at_ms, self.report.now_ms)
     }
 
     /// Explains why uses of these objects may be missing, unless their records are complete.
     fn warning(&self, names: &[&str]) -> Option<String> {
-        let reported = || names.iter().filter(|name| self.report.objects.contains_key(**name));
-        let cause = if self.has_failed {
-            "the node did not report them, and may have an older version".to_owned()
-        } else if !self.report.missing_nodes.is_empty() {
-            format!("these nodes are down or have an older version: {}", ids(&self.report.missing_nodes))
-        } else if reported().any(|name| self.since_ms(name).is_none()) {
-            "the records are complete only from feature level 18".to_owned()
-        } else if let Some(restart_ms) = self.report.unclean_restart_ms
-            && reported().any(|name| self.idle_order(name, ANY_USE).0 < restart_ms)
-        {
-            format!("a node stopped without saving its last ones, and restarted {} ago", self.age(restart_ms))
-        } else {
-            return None;
-        };
-        Some(format!("Uses may be missing, because {cause}."))
+        if self.has_failed {
+            return Some(
+                "Uses may be missing, because the node did not report them, and may have an older version."
+                    .into(),
+            );
+        }
+        let reported: Vec<_> = names.iter().filter_map(|name| self.report.objects.get(*name)).collect();
+        texts::missing_uses(&self.report, &reported)
     }
 
     /// Renders the warning for all objects. Empty if the records are complete.
@@ -156,11 +145,6 @@ impl LastUses {
         };
         format!("\n{table}{more}{}", self.caveat(width))
     }
-}
-
-/// Shortens an age for a table, where the largest unit is enough: `5 min`.
-pub(crate) fn largest_unit(age: &str) -> String {
-    age.split(' ').take(2).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]

@@ -47,7 +47,7 @@ impl Renderer<'_> {
                     .try_for_each(|(key, value)| self.value(value, &map.types, namespace, json.key(&key)?))
             }),
             (Value::Decimal(unscaled), Schema::Decimal(decimal)) => {
-                json.scalar(scalars::decimal(&unscaled.into(), decimal.scale as i128)?)
+                json.exact(&scalars::decimal(&unscaled.into(), decimal.scale as i128)?)
             }
             (value, _) => scalar(value, json),
         }
@@ -74,7 +74,7 @@ fn scalar(value: Value, json: &mut Json) -> Outcome {
         Value::Uuid(uuid) => json.scalar(uuid),
         Value::BigDecimal(decimal) => {
             let (unscaled, scale) = decimal.into_bigint_and_exponent();
-            json.scalar(scalars::decimal(&unscaled, scale.into())?)
+            json.exact(&scalars::decimal(&unscaled, scale.into())?)
         }
         Value::Date(days) => temporal(days.into(), DAY, date, json),
         Value::TimeMillis(count) => temporal(count.into(), MILLISECOND, time, json),

@@ -1,5 +1,7 @@
 //! Protobuf: `protox-parse` parses the schemas, and `prost-reflect` links them and reads the messages.
 
+mod files;
+pub(crate) mod local;
 mod render;
 mod simplify;
 
@@ -39,47 +41,79 @@ pub(crate) fn is_built_in(file: &str) -> bool {
     ["google/protobuf/", "google/type/", "confluent/"].iter().any(|prefix| file.starts_with(prefix))
 }
 
+/// Links files. Each must follow those that it imports.
+struct Linker {
+    pool: DescriptorPool,
+    simplifier: Simplifier,
+}
+
+impl Linker {
+    fn new() -> Result<Self, String> {
+        Ok(Self { pool: BUILT_IN.clone()?, simplifier: Simplifier::default() })
+    }
+
+    fn add(&mut self, mut file: FileDescriptorProto) -> Result<(), String> {
+        self.simplifier.file(&mut file)?;
+        // Each file sees all earlier ones. An import that only options need may then be missing.
+        file.name = Some(format!("source{}", self.pool.files().len()));
+        file.dependency = self.pool.files().map(|file| file.name().to_owned()).collect();
+        self.pool.add_file_descriptor_proto(file).map_err(|error| error.to_string())
+    }
+}
+
+/// How the type of a payload is found.
+enum Root {
+    /// By the record's message indexes in this file. A record without them has the file's only message.
+    File(FileDescriptor),
+    /// The user has named it.
+    Message(MessageDescriptor),
+}
+
 pub(crate) struct Protobuf {
-    file: FileDescriptor,
+    root: Root,
     pub bytes: usize,
 }
 
 impl Protobuf {
     pub fn compile(sources: &[Source]) -> Result<Self, String> {
-        let (mut pool, mut simplifier) = (BUILT_IN.clone()?, Simplifier::default());
-        for (index, source) in sources.iter().enumerate() {
+        let mut linker = Linker::new()?;
+        for source in sources {
             let in_file = |error: String| match source.name.as_str() {
                 "" => error,
                 name => format!("{name}: {error}"),
             };
-            let mut file = parse(&source.text).map_err(in_file)?;
-            simplifier.file(&mut file).map_err(in_file)?;
-            // Each file sees all earlier ones. An import that only options need may then be missing.
-            file.name = Some(format!("source{index}"));
-            file.dependency = pool.files().map(|file| file.name().to_owned()).collect();
-            pool.add_file_descriptor_proto(file).map_err(|error| in_file(error.to_string()))?;
+            parse(&source.text).and_then(|file| linker.add(file)).map_err(in_file)?;
         }
-        let file = pool.files().last().ok_or("it is empty")?;
-        Ok(Self { file, bytes: BUILT_IN_BYTES + simplifier.bytes() })
+        let file = linker.pool.files().last().ok_or("it is empty")?;
+        Ok(Self { root: Root::File(file), bytes: BUILT_IN_BYTES + linker.simplifier.bytes() })
     }
 
     pub fn decode(&self, mut framed: Framed, json: &mut Json) -> Outcome {
-        let indexes = message_indexes(framed.header_rest.as_mut().unwrap_or(&mut framed.payload));
-        let indexes = indexes.ok_or("its message indexes are not valid")?;
-        let descriptor = self
-            .message(&indexes)
-            .ok_or_else(|| format!("the schema has no message at index {indexes:?}"))?;
+        let indexes =
+            framed.id.map(|_| message_indexes(framed.header_rest.as_mut().unwrap_or(&mut framed.payload)));
+        let indexes =
+            indexes.map(|indexes| indexes.ok_or("its message indexes are not valid")).transpose()?;
+        let descriptor = match (&self.root, indexes) {
+            (Root::Message(message), _) => message.clone(),
+            (Root::File(file), Some(indexes)) => message_at(file, &indexes)
+                .ok_or_else(|| format!("the schema has no message at index {indexes:?}"))?,
+            (Root::File(file), None) => file
+                .messages()
+                .next()
+                .filter(|_| file.messages().len() == 1)
+                .ok_or("its message type is unknown; pass --proto-message")?,
+        };
         // With `Bytes`, a message inside `Any` is not copied at each level.
         let message = DynamicMessage::decode(descriptor, framed.payload);
         render::message(&message.map_err(|error| error.to_string())?, json)
     }
+}
 
-    fn message(&self, indexes: &[usize]) -> Option<MessageDescriptor> {
-        let (first, nested) = indexes.split_first()?;
-        let outermost = self.file.messages().nth(*first)?;
-        let found = nested.iter().try_fold(outermost, |parent, index| parent.child_messages().nth(*index));
-        found.filter(|message| !message.is_map_entry())
-    }
+fn message_at(file: &FileDescriptor, indexes: &[usize]) -> Option<MessageDescriptor> {
+    let (first, nested) = indexes.split_first()?;
+    let outermost = file.messages().nth(*first)?;
+    let found = nested.iter().try_fold(outermost, |parent, index| parent.child_messages().nth(*index));
+    found.filter(|message| !message.is_map_entry())
 }
 
 /// Parses `.proto` text, or the base64 descriptor that some clients register and some registries return as it is.
@@ -87,7 +121,11 @@ fn parse(text: &str) -> Result<FileDescriptorProto, String> {
     if let Ok(bytes) = BASE64_STANDARD.decode(text) {
         return FileDescriptorProto::decode(bytes.as_slice()).map_err(|error| error.to_string());
     }
-    let mut file = protox_parse::parse("schema", text).map_err(|error| error.to_string())?;
+    parse_text(text).map_err(|error| error.to_string())
+}
+
+fn parse_text(text: &str) -> Result<FileDescriptorProto, protox_parse::ParseError> {
+    let mut file = protox_parse::parse("schema", text)?;
     move_map_entries_last(&mut file.message_type);
     Ok(file)
 }

@@ -60,8 +60,8 @@ fn value(found: &Value, kind: &Kind, json: &mut Json) -> Outcome {
         Value::Bool(found) => json.scalar(found),
         Value::I32(number) => json.scalar(number),
         Value::U32(number) => json.scalar(number),
-        Value::I64(number) => json.scalar(number.to_string()),
-        Value::U64(number) => json.scalar(number.to_string()),
+        Value::I64(number) => json.exact(&number.to_string()),
+        Value::U64(number) => json.exact(&number.to_string()),
         Value::F32(number) => json.float(*number),
         Value::F64(number) => json.float(*number),
         Value::String(text) => json.scalar(text),
@@ -135,7 +135,7 @@ fn field_mask(message: &DynamicMessage, json: &mut Json) -> Outcome {
 fn decimal(message: &DynamicMessage, json: &mut Json) -> Outcome {
     let unscaled =
         get(message, "value", |bytes| bytes.as_bytes().map(|bytes| BigInt::from_signed_bytes_be(bytes)))?;
-    json.scalar(scalars::decimal(&unscaled, get(message, "scale", Value::as_i32)?.into())?)
+    json.exact(&scalars::decimal(&unscaled, get(message, "scale", Value::as_i32)?.into())?)
 }
 
 /// A message that the schema cannot decode stays in base64.

@@ -14,6 +14,7 @@ mod raft;
 mod ranking;
 mod topic;
 mod topic_use;
+mod user;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -31,6 +32,7 @@ pub(crate) enum Detail {
     Group(group::Part),
     Raft(raft::Part),
     Client(client::Part),
+    User(user::Part),
     Event,
     Operation,
 }
@@ -47,6 +49,7 @@ pub(crate) fn bands(look: Look<'_>, width: u16) -> Vec<Band<Detail>> {
         View::Groups => renamed(group::bands(look, index, width), Detail::Group),
         View::Raft => renamed(raft::bands(look, index, width), Detail::Raft),
         View::Clients => renamed(client::bands(look, index, width), Detail::Client),
+        View::Users => renamed(user::bands(look, index, width), Detail::User),
         View::Events => event::bands(look, index, width),
         View::Operations => operation::bands(look, index, width),
     }
@@ -62,6 +65,7 @@ pub(crate) fn draw(look: Look<'_>, detail: Detail, buffer: &mut Buffer, area: Re
         Detail::Group(part) => group::draw(look, index, part, buffer, area),
         Detail::Raft(part) => raft::draw(look, index, part, buffer, area),
         Detail::Client(part) => client::draw(look, index, part, buffer, area),
+        Detail::User(part) => user::draw(look, index, part, buffer, area),
         Detail::Event => event::draw(look, index, buffer, area),
         Detail::Operation => operation::draw(look, index, buffer, area),
     }

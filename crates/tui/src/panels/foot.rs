@@ -82,6 +82,26 @@ pub(crate) fn keys(state: &State, buffer: &mut Buffer, row: Rect) {
             write(buffer, row.x, row.y, row.width, &format!("/{}_", state.choice.filter), INK);
             return;
         }
+        Mode::Condition(text) => {
+            let x = write(buffer, row.x, row.y, row.width, &format!("/{}_", visible(text)), INK);
+            if text.is_empty() {
+                write(
+                    buffer,
+                    x + 1,
+                    row.y,
+                    row.right().saturating_sub(x + 1),
+                    "such as items.price>=9.50",
+                    DIM,
+                );
+            }
+            // The reason why the text is not a condition stays above it.
+            let lines = broken(&visible(&state.notice), row.width.saturating_sub(2).into());
+            for (above, line) in (1..row.y).zip(lines.iter().rev().filter(|line| !line.is_empty())) {
+                let text = format!(" {line:<width$}", width = usize::from(row.width) - 1);
+                write(buffer, row.x, row.y - above, row.width, &text, WARNING);
+            }
+            return;
+        }
         Mode::Palette(text) => {
             write(buffer, row.x, row.y, row.width, &format!(":{text}_"), INK);
             return;
@@ -139,6 +159,7 @@ fn others(state: &State) -> Vec<(&'static str, &'static str)> {
         return vec![
             ("Esc", "back"),
             ("h l", "prev/next"),
+            ("/", "find"),
             ("j k", "scroll"),
             ("b", "hex"),
             ("y", "copy"),
@@ -176,8 +197,10 @@ fn others(state: &State) -> Vec<(&'static str, &'static str)> {
     if state.view == View::Overview {
         keys.extend([("Enter", "open"), ("w", "next panel")]);
     } else {
-        let leads_on =
-            !matches!(state.view, View::Partitions | View::Events | View::Operations | View::Clients);
+        let leads_on = !matches!(
+            state.view,
+            View::Partitions | View::Events | View::Operations | View::Clients | View::Users
+        );
         let opens = if details_fit(state) { leads_on } else { !state.is_open || leads_on };
         keys.extend(Some(("Enter", "open")).filter(|_| opens));
         keys.extend(Some(("Esc", "back")).filter(|_| state.is_inside() || state.is_open));
@@ -218,12 +241,18 @@ pub(crate) fn nothing(state: &State) -> &'static str {
             () if state.is_present() => "querying the cluster",
             () => "not available for past times",
         },
+        View::Users if state.user_list().is_none() && state.is_present() => "querying the cluster",
+        View::Users if state.user_list().is_none() => "not available for past times",
         _ if !state.choice.filter.is_empty() => "no name matches; Esc shows all",
         _ if state.choice.faults => "no faults; ! shows all",
         View::Topics | View::Partitions => "no topic yet: chronikctl topic create NAME",
         View::Groups => "no consumer group yet",
         View::Operations => "no operation yet",
         View::Clients => "no recent client",
+        View::Users if state.user_list().is_some_and(|list| list.listed.passwords) => {
+            "no user yet: chronikctl user create NAME"
+        }
+        View::Users => "not available",
         _ => "nothing yet",
     }
 }

@@ -35,6 +35,8 @@ enum Labels {
     Short,
     /// Also, only the view that is shown has a blank after its key.
     Tight,
+    /// Also, the users have a label only while they are shown.
+    Numbered,
     /// Only the view that is shown has its name.
     Selected,
     /// Only the keys.
@@ -69,6 +71,7 @@ impl Header {
             (Labels::Short, usual, false),
             (Labels::Short, SHORTEST_NAME, false),
             (Labels::Tight, SHORTEST_NAME, false),
+            (Labels::Numbered, SHORTEST_NAME, false),
             (Labels::Selected, usual, true),
         ]
         .into_iter()
@@ -85,7 +88,7 @@ pub(crate) fn tabs(state: &State, buffer: &mut Buffer, row: Rect) {
         if view == state.view {
             line.push_span(Span::styled(text, CHOSEN));
         } else {
-            let (key, name) = text.split_at(text.find(char::is_numeric).map_or(0, |at| at + 1));
+            let (key, name) = text.split_at(text.find(view.key()).map_or(0, |at| at + 1));
             line.extend([Span::styled(key.to_owned(), ACCENT), Span::raw(name.to_owned())]);
         }
     }
@@ -104,14 +107,18 @@ pub(crate) fn displaced_clock(state: &State, columns: u16) -> Option<Line<'stati
 
 /// Returns the labels of the views. The one that is shown is in brackets.
 fn labels(shown: View, labels: Labels) -> Vec<(View, String)> {
+    let count = View::ALL.len() - usize::from(labels == Labels::Numbered && shown != View::Users);
+    let labels = if labels == Labels::Numbered { Labels::Tight } else { labels };
     let label = |(index, view): (usize, View)| {
-        let key = index + 1;
+        let key = view.key();
         let blank = if labels == Labels::Tight && view != shown { "" } else { " " };
         let text = match (labels, view) {
             (Labels::Keys, _) => key.to_string(),
             (Labels::Selected, _) if view != shown => key.to_string(),
             (Labels::Short | Labels::Tight, View::Partitions) => format!("{key}{blank}parts"),
             (Labels::Short | Labels::Tight, View::Operations) => format!("{key}{blank}ops"),
+            // The key is the first letter of the name.
+            (_, View::Users) => view.name().to_owned(),
             _ => format!("{key}{blank}{}", view.name()),
         };
         let follows_shown = index > 0 && View::ALL[index - 1] == shown;
@@ -125,7 +132,7 @@ fn labels(shown: View, labels: Labels) -> Vec<(View, String)> {
         };
         (view, text)
     };
-    View::ALL.into_iter().enumerate().map(label).collect()
+    View::ALL.into_iter().take(count).enumerate().map(label).collect()
 }
 
 /// Returns the view whose label is in this column of the first row.

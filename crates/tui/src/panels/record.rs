@@ -42,11 +42,16 @@ pub(crate) fn draw(pane: &Pane, now_ms: i64, buffer: &mut Buffer, area: Rect) {
         return;
     }
     let title = match (pane.partition(), &pane.origin) {
-        (Some(name), _) | (None, Seek::Partition(name, _)) => format!("records of {name}"),
+        (Some(name), _) | (None, Seek::Partition(name, _) | Seek::Matching(name, ..)) => {
+            format!("records of {name}")
+        }
         (None, Seek::Topic(topic)) => format!("records of {topic}"),
         (None, Seek::Group(group, _)) => format!("records of group {group}"),
     };
+    let conditions: Vec<_> = pane.conditions.iter().map(ToString::to_string).collect();
+    let title = if conditions.is_empty() { title } else { format!("{title} with {}", conditions.join(", ")) };
     let note = match &pane.found {
+        _ if pane.is_loading() && !conditions.is_empty() => "searching".to_owned(),
         _ if pane.is_loading() => "reading".to_owned(),
         Some(found) => format!("log start {} · log end {}", found.offsets.start, found.offsets.end),
         None => String::new(),

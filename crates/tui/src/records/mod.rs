@@ -1,13 +1,15 @@
 //! The records view: one record of a partition, in place of the table.
 //!
-//! `seek` finds the record, `content` turns it into lines that are safe to draw, and `pane` has the state and the keys.
+//! `seek` finds the record, `search` one that meets conditions, `content` turns it into lines that are safe to draw, and `pane` has the state and the keys.
 //!
 //! Must never let the bytes of a record reach the terminal as control sequences, or reach a recording.
 
 pub mod content;
 pub mod pane;
+mod search;
 pub mod seek;
 
+use chronik_schema::search::Condition;
 use content::Content;
 
 /// Which record is wanted. All of them are read with `read_committed`.
@@ -20,6 +22,8 @@ pub enum Seek {
     /// The record at a group's committed offset. Without a partition: in the one that the group is stuck on, or else
     /// in the one with the highest lag.
     Group(String, Option<PartitionName>),
+    /// A record of a partition, among those whose values meet all these conditions.
+    Matching(PartitionName, At, Vec<Condition>),
 }
 
 /// A position in a partition.

@@ -1,6 +1,7 @@
 //! The state of the records view, and what its keys do.
 
 use chronik_common::CommandLine;
+use chronik_schema::search::Condition;
 
 use super::content::Row;
 use super::{At, PartitionName, Seek, SeekResult};
@@ -29,6 +30,8 @@ pub struct Pane {
     pub scrolled: usize,
     /// Whether the key and the value are shown in hexadecimal.
     as_hex: bool,
+    /// The conditions that a record must meet for the keys to go to it.
+    pub conditions: Vec<Condition>,
 }
 
 impl Pane {
@@ -47,6 +50,7 @@ impl Pane {
             rows: Vec::new(),
             scrolled: 0,
             as_hex: false,
+            conditions: Vec::new(),
         }
     }
 
@@ -121,15 +125,37 @@ impl Pane {
 
     /// Returns a position in the partition that is shown. If the first request failed, returns that one again.
     pub(crate) fn seek(&self, at: At) -> Seek {
-        self.partition().map_or_else(|| self.origin.clone(), |name| Seek::Partition(name.clone(), at))
+        self.partition().map_or_else(|| self.origin.clone(), |name| self.position(name.clone(), at))
+    }
+
+    fn position(&self, name: PartitionName, at: At) -> Seek {
+        if self.conditions.is_empty() {
+            Seek::Partition(name, at)
+        } else {
+            Seek::Matching(name, at, self.conditions.clone())
+        }
+    }
+
+    /// Adds a condition. Returns the newest match that is not after the record on the screen.
+    pub(crate) fn require(&mut self, condition: Condition) -> Seek {
+        self.conditions.push(condition);
+        self.seek(self.offset().map_or(At::Newest, |offset| At::Before(offset.saturating_add(1))))
+    }
+
+    /// Removes the conditions, the notes about them, and a search in progress.
+    pub(crate) fn clear_conditions(&mut self) {
+        (self.conditions, self.awaited, self.steps, self.error) = (Vec::new(), None, 0, None);
+        if let Some(found) = &mut self.found {
+            found.notes.clear();
+        }
     }
 
     /// Returns the same position as the view was opened on, in another partition.
     pub(crate) fn seek_in(&mut self, name: PartitionName) -> Seek {
         self.requested = Some(name.clone());
         match &self.origin {
-            Seek::Group(group, _) => Seek::Group(group.clone(), Some(name)),
-            _ => Seek::Partition(name, At::Newest),
+            Seek::Group(group, _) if self.conditions.is_empty() => Seek::Group(group.clone(), Some(name)),
+            _ => self.position(name, At::Newest),
         }
     }
 

@@ -12,8 +12,10 @@ use chronik_admin_types::v1::{
 };
 use chronik_common::admin::explain::stuck_partition;
 use chronik_common::admin::{AdminClient, AdminError};
+use chronik_schema::Decoder;
 use futures::future::try_join_all;
 
+use super::search::search;
 use super::{At, PartitionName, Seek, SeekResult};
 
 /// How many partitions are read at a time in the search for a topic's newest record.
@@ -48,11 +50,18 @@ fn cause(error: AdminError) -> String {
 }
 
 /// Finds a record.
-pub(crate) async fn seek(source: &impl Source, seek: Seek) -> Result<SeekResult<RecordView>, String> {
+pub(crate) async fn seek(
+    source: &impl Source,
+    decoder: Option<&Decoder>,
+    seek: Seek,
+) -> Result<SeekResult<RecordView>, String> {
     match seek {
         Seek::Topic(topic) => newest_of_topic(source, &topic).await,
         Seek::Partition(name, at) => Log::open(source, name).await?.seek(at).await,
         Seek::Group(group, name) => at_committed_offset(source, &group, name).await,
+        Seek::Matching(name, at, conditions) => {
+            search(Log::open(source, name).await?, at, &conditions, decoder).await
+        }
     }
 }
 
@@ -151,13 +160,13 @@ async fn at_committed_offset(
 const NO_RECORD: &str = "has no record: it was compacted or aborted, or is a transaction marker.";
 
 /// A partition that is being read.
-struct Log<'a, S> {
+pub(super) struct Log<'a, S> {
     source: &'a S,
-    name: PartitionName,
+    pub name: PartitionName,
     topic_id: String,
-    offsets: Range<i64>,
-    high_watermark: i64,
-    notes: Vec<String>,
+    pub offsets: Range<i64>,
+    pub high_watermark: i64,
+    pub notes: Vec<String>,
 }
 
 impl<'a, S: Source> Log<'a, S> {
@@ -182,7 +191,7 @@ impl<'a, S: Source> Log<'a, S> {
         Ok(Self::new(source, &name.topic, &all.topic_id, *offsets))
     }
 
-    fn found(self, record: Option<RecordView>) -> SeekResult<RecordView> {
+    pub(super) fn found(self, record: Option<RecordView>) -> SeekResult<RecordView> {
         SeekResult { partition: self.name, offsets: self.offsets, record, notes: self.notes }
     }
 
@@ -212,25 +221,34 @@ impl<'a, S: Source> Log<'a, S> {
         Ok(self.found(record))
     }
 
+    /// Reads from the start of a range, and notes the first offset that cannot be read.
+    pub(super) async fn page(
+        &mut self,
+        range: Range<i64>,
+        max_records: Option<u32>,
+    ) -> Result<RecordPage, String> {
+        let request = ReadRecordsRequest {
+            partition: self.name.partition,
+            offset: range.start,
+            end_offset: Some(range.end),
+            max_records,
+            topic_id: Some(self.topic_id.clone()),
+            ..Default::default()
+        };
+        let page = self.source.read(&self.name.topic, request).await?;
+        self.offsets.start = self.offsets.start.max(page.log_start_offset);
+        let unreadable = page.skipped.iter().find(|skipped| skipped.code != SkippedOffsets::DELETED);
+        if let Some(SkippedOffsets { offset, reason, .. }) = unreadable.filter(|_| self.notes.is_empty()) {
+            self.notes.push(format!("Offset {offset} cannot be read: {reason}."));
+        }
+        Ok(page)
+    }
+
     /// Returns the first record in a range of offsets.
     async fn first_in(&mut self, range: Range<i64>) -> Result<Option<RecordView>, String> {
         let mut offset = range.start.max(self.offsets.start);
         while offset < range.end {
-            let request = ReadRecordsRequest {
-                partition: self.name.partition,
-                offset,
-                end_offset: Some(range.end),
-                max_records: Some(1),
-                topic_id: Some(self.topic_id.clone()),
-                ..Default::default()
-            };
-            let page = self.source.read(&self.name.topic, request).await?;
-            self.offsets.start = self.offsets.start.max(page.log_start_offset);
-            let unreadable = page.skipped.iter().find(|skipped| skipped.code != SkippedOffsets::DELETED);
-            if let Some(SkippedOffsets { offset, reason, .. }) = unreadable.filter(|_| self.notes.is_empty())
-            {
-                self.notes.push(format!("Offset {offset} cannot be read: {reason}."));
-            }
+            let page = self.page(offset..range.end, Some(1)).await?;
             if !page.records.is_empty() || page.next_offset <= offset {
                 return Ok(page.records.into_iter().next());
             }
@@ -284,7 +302,7 @@ mod tests {
 
     impl Topic {
         fn seek(&self, wanted: Seek) -> Result<SeekResult<RecordView>, String> {
-            seek(self, wanted).now_or_never().unwrap()
+            seek(self, None, wanted).now_or_never().unwrap()
         }
     }
 
@@ -307,11 +325,20 @@ mod tests {
         async fn read(&self, _: &str, request: ReadRecordsRequest) -> Result<RecordPage, String> {
             self.calls.set(self.calls.get() + 1);
             let range = request.offset..request.end_offset.unwrap().min(request.offset + 1000);
-            let mut records = self.partitions[request.partition as usize].iter();
-            let first = records.find(|(offset, _)| range.contains(offset));
-            let view = |&(offset, timestamp_ms)| RecordView { offset, timestamp_ms, ..Default::default() };
+            let records = self.partitions[request.partition as usize]
+                .iter()
+                .filter(|(offset, _)| range.contains(offset));
+            let limit = request.max_records.map_or(usize::MAX, |limit| limit as usize);
+            // A record without a timestamp is not JSON.
+            let value = |ms: i64| if ms < 0 { "text".to_owned() } else { format!(r#"{{"ms":{ms}}}"#) };
+            let view = |&(offset, timestamp_ms): &(i64, i64)| RecordView {
+                offset,
+                timestamp_ms,
+                value: Some(value(timestamp_ms).as_str().into()),
+                ..Default::default()
+            };
             Ok(RecordPage {
-                records: first.map(view).into_iter().collect(),
+                records: records.take(limit).map(view).collect(),
                 next_offset: range.end,
                 ..Default::default()
             })
@@ -346,6 +373,45 @@ mod tests {
                 prop_assert!(topic.calls.get() < 40);
             }
         }
+    }
+
+    fn matching(topic: &Topic, at: At) -> SeekResult<RecordView> {
+        let name = PartitionName { topic: "t".into(), partition: 0 };
+        topic.seek(Seek::Matching(name, at, vec!["ms>=8".parse().unwrap()])).unwrap()
+    }
+
+    proptest! {
+        #[test]
+        fn the_nearest_match_is_found_and_the_unreadable_records_before_it_are_counted(
+            records in prop::collection::btree_map(10_i64..5000, -1_i64..9, 0..60),
+            at in 0_i64..5100,
+        ) {
+            let all: Vec<_> = records.clone().into_iter().collect();
+            let topic = Topic { partitions: vec![all], offsets: 10..5000, ..Default::default() };
+            for (at, candidates) in [
+                (At::Before(at), records.range(..at).rev().collect::<Vec<_>>()),
+                (At::After(at), records.range(at + 1..).collect()),
+                (At::Oldest, records.iter().collect()),
+                (At::Newest, records.iter().rev().collect()),
+            ] {
+                let found = matching(&topic, at);
+                let expected = candidates.iter().find(|(_, ms)| **ms >= 8).map(|(offset, _)| **offset);
+                prop_assert_eq!(found.record.map(|record| record.offset), expected);
+                let passed = candidates.iter().take_while(|(_, ms)| **ms < 8).filter(|(_, ms)| **ms < 0).count();
+                let reported = found.notes.iter().find_map(|note| note.strip_prefix("Not compared: ")?.split(' ').next());
+                prop_assert_eq!(reported.map_or(0, |count| count.parse().unwrap()), passed);
+            }
+        }
+    }
+
+    #[test]
+    fn a_long_search_stops_and_can_be_continued() {
+        let records = (0..70_000).map(|offset| (offset, if offset == 5 { 8 } else { 0 })).collect();
+        let topic = Topic { partitions: vec![records], offsets: 0..70_000, ..Default::default() };
+        let stopped = matching(&topic, At::Newest);
+        assert!(stopped.notes[0].contains("does not match") && stopped.notes[0].contains("h continues"));
+        assert_eq!(matching(&topic, At::Before(stopped.record.unwrap().offset)).record.unwrap().offset, 5);
+        assert!(matching(&topic, At::After(5)).notes[0].contains("l continues"));
     }
 
     #[test]

@@ -58,7 +58,7 @@ pub struct TopOptions {
     pub context: Option<Context>,
     /// The flags by which another command addresses the same cluster.
     pub flags: CommandLine,
-    /// Decodes the records that name a schema.
+    /// Decodes the records that have a schema.
     pub decoder: Option<Arc<Decoder>>,
 }
 
@@ -177,9 +177,13 @@ async fn once(options: &TopOptions, client: &AdminClient) -> Result<u8, TopError
         Some(file) => replay::first_snapshot(file, &mut state).await?,
         None => first_snapshot(client, &mut state).await?,
     }
-    if options.view == View::Clients
-        && options.replay.is_none()
-        && let Some(result) = Acts::query(client, Question::Clients).await
+    let question = match options.view {
+        View::Clients => Some(Question::Clients),
+        View::Users => Some(Question::Users),
+        _ => None,
+    };
+    if let Some(question) = question.filter(|_| options.replay.is_none())
+        && let Some(result) = Acts::query(client, question).await
     {
         state.on(Event::QueryFinished(result));
     }

@@ -44,7 +44,7 @@ impl Reader {
 }
 
 async fn read(client: &AdminClient, decoder: Option<&Decoder>, wanted: Seek) -> Result<SeekResult, String> {
-    let found = tokio::time::timeout(TIMEOUT, seek(client, wanted)).await;
+    let found = tokio::time::timeout(TIMEOUT, seek(client, decoder, wanted)).await;
     let SeekResult { partition, offsets, record, notes } = found
         .map_err(|_| format!("no result within {} s; try chronikctl topic consume", TIMEOUT.as_secs()))??;
     let record = match record {
@@ -65,11 +65,13 @@ async fn decode(
     bytes: Option<&RecordBytes>,
     field: Field,
 ) -> Option<Decoded> {
-    let header = record.headers.iter().rfind(|one| *one.key == *field.header().as_bytes());
-    let header = header.and_then(|header| header.value.as_deref());
-    Some(match decoder?.decode(&field.subject(topic), bytes?, header).await? {
+    Some(match decoder?.decode(topic, field, bytes?, &record.headers).await? {
         Ok(found) => {
-            Ok((format!("{} schema {}", found.format, found.schema_id), found.data.get().to_owned()))
+            let schema = match found.schema_id.filter(|_| !found.local) {
+                Some(id) => format!("{} schema {id}", found.format),
+                None => format!("{}, local schema", found.format),
+            };
+            Ok((schema, found.data.get().to_owned()))
         }
         Err(undecoded) => Err(format!("not decoded: {}", undecoded.error)),
     })

@@ -37,6 +37,14 @@ impl State {
                 _ => self.mode = Mode::Rows,
             },
             Mode::Filter => self.filter_key(key),
+            Mode::Condition(text) => match key {
+                Key::Enter if !text.is_empty() => {
+                    let text = text.clone();
+                    return self.condition_typed(&text);
+                }
+                Key::Esc | Key::Enter => self.mode = Mode::Rows,
+                key => edit(text, key),
+            },
             Mode::Palette(text) => match key {
                 Key::Esc => self.mode = Mode::Rows,
                 Key::Enter => {

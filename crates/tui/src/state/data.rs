@@ -7,6 +7,7 @@ use super::journal::Journal;
 use super::model::Model;
 use super::past::Past;
 use super::questions::QueryCache;
+use super::users::UserList;
 
 /// The data that views and panels can use.
 #[derive(Debug, Clone, Copy)]
@@ -23,6 +24,8 @@ pub struct Data<'a> {
     pub queries: &'a QueryCache,
     /// The Kafka clients, as far as they have been polled.
     pub clients: &'a [ClientVitals],
+    /// The users, as far as they have been polled.
+    pub users: &'a UserList,
 }
 
 impl<'a> Data<'a> {

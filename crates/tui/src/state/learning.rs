@@ -30,7 +30,7 @@ impl State {
             }
             Event::QueryFinished(result) => {
                 self.queries.take(result, self.now_ms);
-                return self.view == View::Clients;
+                return matches!(self.view, View::Clients | View::Users);
             }
             Event::Journal(event) => {
                 self.journal.add(event);

@@ -21,6 +21,7 @@ mod questions;
 mod records;
 mod replay;
 mod travel;
+pub mod users;
 
 use chronik_common::CommandLine;
 
@@ -80,6 +81,8 @@ pub enum Mode {
     Help(usize),
     /// Keys write a filter.
     Filter,
+    /// Keys write a condition on the fields of records.
+    Condition(String),
     /// Keys write a command.
     Palette(String),
     /// Keys write the ids of the nodes that shall hold a partition.
@@ -194,7 +197,16 @@ impl State {
             None => (&self.model, &self.journal),
         };
         let clients = self.client_list().map_or(&[][..], |list| &list.clients);
-        Data { model, journal, past: &self.past, now_ms: self.shown_ms(), queries: &self.queries, clients }
+        let users = self.user_list().unwrap_or(&self.queries.no_users);
+        Data {
+            model,
+            journal,
+            past: &self.past,
+            now_ms: self.shown_ms(),
+            queries: &self.queries,
+            clients,
+            users,
+        }
     }
 
     /// Returns the rows in which keys move the cursor.

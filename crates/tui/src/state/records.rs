@@ -71,6 +71,21 @@ impl State {
         }
     }
 
+    /// Adds the condition that was typed. A text that is not one stays, so that it can be corrected.
+    pub(super) fn condition_typed(&mut self, text: &str) -> Vec<Action> {
+        match text.parse() {
+            Ok(condition) => {
+                self.mode = Mode::Rows;
+                let seek = self.record.as_mut().map(|pane| pane.require(condition));
+                self.read(seek)
+            }
+            Err(why) => {
+                self.notice = format!("! {why}");
+                Vec::new()
+            }
+        }
+    }
+
     pub(super) fn record_key(&mut self, key: Key) -> Vec<Action> {
         let (columns, height) = screen::record_size(self);
         let Some(pane) = &mut self.record else { return Vec::new() };
@@ -78,8 +93,10 @@ impl State {
         match key {
             Key::Char('q') => return vec![Action::Quit],
             Key::Char('?') => self.mode = Mode::Help(0),
+            Key::Char('/') if pane.partition().is_some() => self.mode = Mode::Condition(String::new()),
+            Key::Esc if !pane.conditions.is_empty() => pane.clear_conditions(),
             Key::Esc | Key::Char('r') => self.record = None,
-            Key::Char(digit @ '1'..='8') => self.show(View::ALL[digit as usize - '1' as usize]),
+            Key::Char(key @ ('1'..='9' | 'u')) => self.show(View::of_key(key).unwrap_or_default()),
             Key::Right | Key::Char('l' | 'n') => seek = pane.step(1),
             Key::Left | Key::Char('h' | 'p') => seek = pane.step(-1),
             Key::Char('0') => seek = Some(pane.seek(At::Oldest)),

@@ -18,3 +18,4 @@ mod screens;
 mod story;
 mod streams;
 mod svg;
+mod users;

@@ -34,6 +34,8 @@ fn keys() -> impl Strategy<Value = Vec<Event>> {
         (0_i64..100_000).prop_map(|ms| Event::Tick(super::fixture::NOW + ms)),
         (0_u64..4).prop_map(|request| super::records::response(request, Some(7))),
         (0_usize..9).prop_map(|count| super::clients::response(super::streams::clients(count))),
+        prop::sample::select(vec![super::users::report(), super::users::denied()])
+            .prop_map(super::users::response),
         Just(Event::Planned(Act::Undrain(2), Ok(vec!["plan".into()]))),
         Just(Event::Planned(Act::Undrain(2), Err("refused".into()))),
     ];

@@ -85,3 +85,23 @@ fn steps_wait_for_each_other_and_end_at_the_last_record() {
 fn a_record_cannot_be_serialised() {
     assert!(serde_json::to_string(&response(1, Some(9))).is_err());
 }
+
+#[test]
+fn with_a_condition_the_keys_go_to_matching_records() {
+    let mut state = opened();
+    types(&mut state, "/id >1000");
+    assert_eq!(state.on(Event::Key(Key::Enter)), []);
+    insta::assert_snapshot!("record_wrong_condition_80x24", screen(&state, 80, 24));
+    state.on(Event::Key(Key::Esc));
+
+    let matching = |request, at| {
+        [Action::Read(request, Seek::Matching(orders(3), at, vec!["id>1000".parse().unwrap()]))]
+    };
+    types(&mut state, "/id>1000");
+    assert_eq!(state.on(Event::Key(Key::Enter)), matching(2, At::Before(10)));
+    state.on(response(2, Some(7)));
+    assert!(screen(&state, 80, 24).to_string().contains("records of orders-3 with id>1000"));
+    assert_eq!(types(&mut state, "l"), matching(3, At::After(7)));
+    state.on(Event::Key(Key::Esc));
+    assert_eq!(types(&mut state, "h"), [Action::Read(4, Seek::Partition(orders(3), At::Before(7)))]);
+}

@@ -193,7 +193,7 @@ fn nothing_can_be_changed_in_a_recording() {
     for view in View::ALL {
         for key in ["t", "m", "d", "x", "c"] {
             let mut state = replay();
-            state.on(Event::Key(Key::Char(char::from(b'1' + view as u8))));
+            state.on(Event::Key(Key::Char(view.key())));
             assert_eq!(types(&mut state, key), []);
             assert_eq!((&state.mode, &*state.notice), (&Mode::Rows, "! a recording cannot be changed"));
         }

@@ -172,8 +172,8 @@ fn every_view_at_every_size() {
         [("healthy", story::HEALTHY), ("dead", story::DEAD), ("catching_up", story::CATCHING_UP)]
     {
         let mut state = story::at(View::Overview, moment);
-        // This cluster has no clients.
-        for view in View::ALL.into_iter().filter(|view| *view != View::Clients) {
+        // This cluster has no clients or users.
+        for view in View::ALL.into_iter().filter(|view| ![View::Clients, View::Users].contains(view)) {
             types(&mut state, &(view as usize + 1).to_string());
             let sizes = if view == View::Overview { &SIZES[..] } else { &SIZES[1..2] };
             for (width, height) in sizes {

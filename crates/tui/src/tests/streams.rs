@@ -139,6 +139,7 @@ pub(super) fn dashboard(view: View) -> State {
     }
     state.on(Event::Snapshot(Box::new(cluster())));
     state.on(super::clients::response(clients(60)));
+    state.on(super::users::response(super::users::report()));
     let settings = [
         ("cleanup.policy", "compact", "topic"),
         ("min.insync.replicas", "2", "default"),

@@ -1,4 +1,4 @@
-//! The nine views: which rows each of them has, how bad each row is, and what its cells say. Each view has a file of
+//! The views: which rows each of them has, how bad each row is, and what its cells say. Each view has a file of
 //! its own.
 
 pub(crate) mod behind;
@@ -13,6 +13,7 @@ pub mod partitions;
 pub(crate) mod progress;
 pub(crate) mod raft;
 mod topics;
+pub(crate) mod users;
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -43,11 +44,12 @@ pub enum View {
     Events,
     Operations,
     Clients,
+    Users,
 }
 
 impl View {
     /// All views, in the order of their keys.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Overview,
         Self::Nodes,
         Self::Partitions,
@@ -57,7 +59,18 @@ impl View {
         Self::Events,
         Self::Operations,
         Self::Clients,
+        Self::Users,
     ];
+
+    /// Returns the key that shows the view.
+    pub fn key(self) -> char {
+        if self == Self::Users { 'u' } else { char::from(b'1' + self as u8) }
+    }
+
+    /// Returns the view that a key shows.
+    pub fn of_key(key: char) -> Option<Self> {
+        Self::ALL.into_iter().find(|view| view.key() == key)
+    }
 
     /// Returns the name of the view, as it is on the screen and in `--view`.
     pub fn name(self) -> &'static str {
@@ -71,6 +84,7 @@ impl View {
             Self::Events => "events",
             Self::Operations => "operations",
             Self::Clients => "clients",
+            Self::Users => "users",
         }
     }
 
@@ -93,6 +107,7 @@ impl View {
             Self::Events => &events::Events,
             Self::Operations => &operations::Operations,
             Self::Clients => &clients::Clients,
+            Self::Users => &users::Users,
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use chronik_acl::{Binding, Filter};
-use chronik_admin_types::v1::{AclEntry, AclFilter, Acls as KnownAcls};
+use chronik_acl::{Binding, Filter, Operation, Reason, ResourceType, Who};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{AclDecision, AclEntry, AclFilter, AclReason, Acls as KnownAcls};
 
 use crate::Node;
 use crate::api::problem::problem;
@@ -11,6 +12,9 @@ use crate::data::access::acls::check_new;
 use chronik_admin::{AclStore, ResponseFuture};
 use chronik_cluster::ProposalError;
 use chronik_kafka::MAX_CHANGES;
+
+/// The most entries or hosts in each list of a decision.
+const MAX_LISTED: usize = 100;
 
 /// The lists as operators see and change them, through the admin API.
 impl AclStore for Node {
@@ -25,6 +29,31 @@ impl AclStore for Node {
             acls: selected().take(MAX_CHANGES).cloned().map(AclEntry::from).collect(),
             count: selected().count() as u64,
         }
+    }
+
+    fn check_acls(&self, who: &Who<'_>, operation: Operation, kind: ResourceType, name: &str) -> AclDecision {
+        let Some(settings) = self.access.acl_settings() else {
+            return build!(AclDecision { allowed: true, reason: AclReason::NotApplied });
+        };
+        let image = self.context.metadata.image();
+        let found = chronik_acl::explain(settings, image.acls().iter(), who, operation, kind, name);
+        let entries =
+            |all: Vec<&Binding>| all.into_iter().take(MAX_LISTED).cloned().map(AclEntry::from).collect();
+        build!(AclDecision {
+            allowed: found.is_allowed,
+            reason: match found.reason {
+                Reason::SuperUser => AclReason::SuperUser,
+                Reason::NoAclFound => AclReason::NoAclFound,
+                Reason::Allow => AclReason::AllowAcl,
+                Reason::Deny => AclReason::DenyAcl,
+                Reason::NoAllow => AclReason::NoAllowAcl,
+                Reason::Guarded => AclReason::GuardedTopic,
+            },
+            allowing: entries(found.allowing),
+            denying: entries(found.denying),
+            other_hosts: found.other_hosts.into_iter().take(MAX_LISTED).map(str::to_owned).collect(),
+            allow_everyone_if_no_acl_found: settings.allow_everyone_if_no_acl_found,
+        })
     }
 
     fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()> {

@@ -3,7 +3,7 @@
 //! - [`queries`]: the call to other nodes; [`reports`]: all groups of the cluster; [`bounds`]: the logs that they read;
 //! - [`reset`], [`offsets`]: where a reset takes their offsets; [`steering`]: changes to running groups;
 //! - [`restore`], [`linked`]: offsets from a backup or a link; [`share`]: share groups at their coordinator;
-//! - [`offset_changes`]: operators' changes of offsets; [`revisions`]: their execution at the coordinator;
+//! - [`offset_changes`], [`offset_deletion`]: operators' changes of offsets; [`revisions`]: their execution at the coordinator;
 //! - [`lags`]: how far they are behind; [`share_ops`]: share groups for operators; [`configs`]: changes of their settings.
 
 mod bounds;
@@ -11,6 +11,7 @@ mod configs;
 mod lags;
 mod linked;
 mod offset_changes;
+mod offset_deletion;
 mod offsets;
 mod queries;
 mod reports;

@@ -209,7 +209,7 @@ impl ConsumerGroups {
                 };
                 return Err(conflict("changed_since", detail, "use chronikctl group reset-offsets"));
             }
-            OffsetsReply::Fetched(_) => return Err(no_coordinator()),
+            OffsetsReply::Fetched(_) | OffsetsReply::Subscribed => return Err(no_coordinator()),
         };
         let changes = reverted.offsets().map(|(topic, partition, old, new)| ChangedValue {
             name: format!("{topic}-{partition}"),
@@ -254,7 +254,7 @@ impl ConsumerGroups {
     }
 
     /// The bounds of these partitions, as far as their leaders respond.
-    async fn bounds_of<'t>(
+    pub(super) async fn bounds_of<'t>(
         &self,
         image: &MetadataImage,
         partitions: Vec<(&'t str, i32)>,
@@ -281,7 +281,7 @@ impl ConsumerGroups {
         Ok(())
     }
 
-    async fn call(&self, group: &str, call: OffsetsCall) -> Result<OffsetsReply, ServiceError> {
+    pub(super) async fn call(&self, group: &str, call: OffsetsCall) -> Result<OffsetsReply, ServiceError> {
         match self.change_group(group, GroupQuery::Offsets(group.to_owned(), call)).await? {
             GroupReply::Offsets(reply) => Ok(reply),
             _ => Err(no_coordinator()),

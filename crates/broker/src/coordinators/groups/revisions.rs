@@ -42,6 +42,8 @@ pub(crate) enum OffsetsCall {
     Set(Vec<Offset>),
     /// Delete the group.
     Delete,
+    /// Delete the offsets of one topic. Nodes below feature level 19 do not understand this request.
+    DeleteTopic { topic: String, dry_run: bool },
     /// Restore the earlier offsets, unless one has changed since.
     Revert { revision: OffsetsRevision, dry_run: bool },
 }
@@ -52,6 +54,8 @@ pub(crate) enum OffsetsReply {
     Fetched(Vec<Offset>),
     /// The offsets that changed; for a dry run, those that would.
     Revised(OffsetsRevision),
+    /// Nothing was deleted, because a member is subscribed to the topic.
+    Subscribed,
     /// Nothing was reverted, because this partition's offset has changed.
     ChangedSince {
         partition: String,
@@ -89,6 +93,14 @@ impl ConsumerGroups {
                 self.coordinator.delete_group_named(group.clone()).await?;
                 before.keys().map(|at| (at.clone(), None)).collect()
             }
+            OffsetsCall::DeleteTopic { topic, dry_run } => {
+                let changes = before.keys().filter(|at| at.0 == topic).map(|at| (at.clone(), None)).collect();
+                match self.coordinator.change_unsubscribed(&group, &changes, dry_run).await {
+                    Err(ResponseError::GroupSubscribedToTopic) => return Ok(OffsetsReply::Subscribed),
+                    result => result?,
+                }
+                changes
+            }
             OffsetsCall::Revert { revision, dry_run } => {
                 return self.revert_here(&revision, &before, dry_run).await;
             }
@@ -121,9 +133,8 @@ impl ConsumerGroups {
             }
         }
         if self.coordinator.report_one(group).await?.is_some_and(|report| !report.members.is_empty()) {
-            return Err(ResponseError::NonEmptyGroup);
-        }
-        if !dry_run {
+            self.coordinator.change_unsubscribed(group, &changes, dry_run).await?;
+        } else if !dry_run {
             self.write_here(group, before, &changes).await?;
         }
         Ok(OffsetsReply::Revised(self.revision(group.clone(), before, changes)))

@@ -157,6 +157,23 @@ async fn offsets_of_subscribed_topics_stay_and_others_can_be_deleted() {
 }
 
 #[tokio::test]
+async fn an_operator_changes_offsets_of_a_running_group_only_in_other_topics() {
+    let (_, c) = single_node();
+    one_member(&c).await;
+    let change = async |topics: &[&str], offset: Option<i64>, dry_run| {
+        let each = |name: &&str| (((*name).to_owned(), 0), offset.map(|offset| (offset, String::new())));
+        let result = c.change_unsubscribed("g", &topics.iter().map(each).collect(), dry_run).await;
+        (result, c.report_one("g").await.unwrap().unwrap().offsets)
+    };
+    let (subscribed, stored) = (Err(ResponseError::GroupSubscribedToTopic), vec![("u".to_owned(), 0, 5)]);
+    assert_eq!(change(&["u"], Some(5), false).await, (Ok(()), stored.clone()));
+    assert_eq!(change(&["t", "u"], Some(6), false).await, (subscribed, stored.clone()));
+    assert_eq!(change(&["t"], None, true).await, (subscribed, stored.clone()));
+    assert_eq!(change(&["u"], None, true).await, (Ok(()), stored));
+    assert_eq!(change(&["u"], None, false).await, (Ok(()), vec![]));
+}
+
+#[tokio::test]
 async fn records_that_cannot_be_read_do_not_hide_the_others() {
     let (node, c) = single_node();
     assert_eq!(commit_simple(&c, 8, 0, 1).await, 0);

@@ -76,7 +76,7 @@ pub(super) fn principal(text: &str) -> Result<String, String> {
 }
 
 /// Reads an operation in any spelling: Kafka's documentation has `DescribeConfigs`, its tools print `DESCRIBE_CONFIGS`.
-fn operation(text: &str) -> Result<Operation, UnknownName> {
+pub(super) fn operation(text: &str) -> Result<Operation, UnknownName> {
     let letters = |text: &str| text.replace(['-', '_'], "").to_lowercase();
     let named = Operation::VALUES.iter().find(|operation| letters(operation.name()) == letters(text));
     named.map_or_else(|| text.parse(), |operation| Ok(*operation))

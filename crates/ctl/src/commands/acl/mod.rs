@@ -1,5 +1,6 @@
 //! `acl`: manages what Kafka clients may do, in the words of `kafka-acls`.
 
+mod check;
 mod entries;
 
 use std::collections::BTreeMap;
@@ -25,6 +26,8 @@ use crate::support::{rule_warnings, truncation, undo};
 pub enum AclCommand {
     /// List ACL entries, and show whether they are enforced
     List(ListArgs),
+    /// Show whether a principal may do an operation, and by which rule; exits with 10 if it may not
+    Check(check::CheckArgs),
     /// Create ACL entries that allow or deny operations
     Create(CreateArgs),
     /// Delete the entries that "create" adds with the same arguments; fewer arguments match more entries
@@ -131,6 +134,7 @@ impl AclCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
             Self::List(args) => args.run(call).await,
+            Self::Check(args) => args.run(call).await,
             Self::Create(args) => args.run(call).await,
             Self::Delete(args) => args.run(call).await,
         }

@@ -3,6 +3,7 @@
 mod alter;
 mod copy_offsets;
 mod dead_letters;
+mod delete_offsets;
 mod discarded;
 mod offsets;
 mod pause;
@@ -26,6 +27,7 @@ use serde::Serialize;
 
 use self::alter::AlterArgs;
 use self::copy_offsets::CopyArgs;
+use self::delete_offsets::DeleteOffsetsArgs;
 use self::discarded::DiscardedArgs;
 use self::pause::PauseArgs;
 use self::redeliver::RedeliverArgs;
@@ -52,6 +54,8 @@ pub enum GroupCommand {
     ResetOffsets(ResetArgs),
     /// Copy the committed offsets of one group to another
     CopyOffsets(CopyArgs),
+    /// Delete the committed offsets of a group in a topic that it no longer reads
+    DeleteOffsets(DeleteOffsetsArgs),
     /// Take partitions away from a running group until it is resumed; not for classic groups
     Pause(PauseArgs),
     /// Give paused partitions back to their group
@@ -135,6 +139,7 @@ impl GroupCommand {
             Self::Alter(args) => args.run(call).await,
             Self::ResetOffsets(args) => args.run(call).await,
             Self::CopyOffsets(args) => args.run(call).await,
+            Self::DeleteOffsets(args) => args.run(call).await,
             Self::Pause(args) => args.run(call, true).await,
             Self::Resume(args) => args.run(call, false).await,
             Self::Skip(args) => args.run(call).await,

@@ -1,13 +1,14 @@
-//! `topic search`: prints the records that meet some conditions. The partitions' leaders do the search.
+//! `topic search`: prints the records that meet some conditions. The partitions' leaders do the search, except
+//! for comparisons and decoded fields.
 
-use chronik_admin_types::v1::{JsonField, RecordBytes, SearchFilter};
+use chronik_admin_types::v1::{RecordBytes, SearchFilter};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_schema::search::Condition;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgGroup, Args, value_parser};
 
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
-use crate::support::records::conditions::field;
 use crate::support::records::print::PrintArgs;
 use crate::support::records::range::RangeArgs;
 use crate::support::records::scan::{Choose, Scan};
@@ -19,6 +20,7 @@ use crate::support::records::{header, partitioner};
     "topic search orders --key order-17",
     "topic search orders --text timeout --since 1h --limit 20",
     "topic search orders --field customer.id=42 --header source=web -o json",
+    "topic search orders --field 'total>=99.90' --field 'placed<2024-03-01' --proto order.proto",
 ]))]
 #[command(group = ArgGroup::new("conditions").required(true).multiple(true))]
 #[command(group = ArgGroup::new("any_key").args(["key", "key_hex"]))]
@@ -43,9 +45,12 @@ pub struct SearchArgs {
     #[arg(short = 'H', long, value_name = "NAME[=VALUE]", group = "conditions")]
     pub header: Vec<String>,
 
-    /// The value is JSON with this field, such as items[0].sku=A7; write \. for a dot in a name; may be repeated
-    #[arg(long, value_name = "PATH=VALUE", group = "conditions", value_parser = field)]
-    pub field: Vec<JsonField>,
+    /// The JSON, Avro or Protobuf value has this field, such as items[0].sku=A7; also with != < <= > >=; may be repeated
+    ///
+    /// Numbers are compared exactly, ISO 8601 times as instants, and other strings by code point. Write \. for a dot in
+    /// a name.
+    #[arg(long, value_name = "PATH=VALUE", group = "conditions")]
+    pub field: Vec<Condition>,
 
     /// Look for the key in every partition
     #[arg(long, conflicts_with = "partition")]
@@ -76,7 +81,7 @@ impl SearchArgs {
             key: key.clone(),
             text: self.text.iter().map(|text| text.as_str().into()).collect(),
             headers: self.header.iter().map(|text| header(text)).collect(),
-            fields: self.field,
+            fields: Vec::new(),
         };
         let key = key.filter(|_| !self.all_partitions);
         let candidates = |count: i32| {
@@ -87,7 +92,9 @@ impl SearchArgs {
                 .collect()
         };
         let choose = key.is_some().then_some::<Choose<'_>>(&candidates);
-        Scan::new(call, &self.common, &self.topic, &self.range, &self.print, Some(filter))?.run(choose).await
+        Scan::new(call, &self.common, &self.topic, &self.range, &self.print, Some((filter, self.field)))?
+            .run(choose)
+            .await
     }
 }
 

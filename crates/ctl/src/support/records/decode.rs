@@ -1,6 +1,7 @@
-//! Decodes the key and the value of a record with the schema registry, if one is configured.
+//! Decodes the key and the value of a record with the schema registry or local schemas, if there are any.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use chronik_admin_types::v1::{RecordBytes, RecordView};
 use chronik_schema::{Decoded, Decoder, Field, Undecoded};
@@ -9,7 +10,7 @@ use serde::Serialize;
 /// How many different reasons are reported on standard error.
 const MAX_REPORTED: usize = 10;
 
-/// The outcome for a key or value that names a schema.
+/// The outcome for a key or value that has a schema.
 #[derive(Serialize)]
 #[serde(untagged)]
 pub(super) enum Part {
@@ -27,13 +28,13 @@ pub(super) struct Parts {
 }
 
 pub(super) struct RecordDecoder {
-    decoder: Decoder,
+    decoder: Arc<Decoder>,
     topic: String,
     reported: BTreeSet<String>,
 }
 
 impl RecordDecoder {
-    pub(super) fn new(decoder: Decoder, topic: &str) -> Self {
+    pub(super) fn new(decoder: Arc<Decoder>, topic: &str) -> Self {
         Self { decoder, topic: topic.to_owned(), reported: BTreeSet::new() }
     }
 
@@ -62,9 +63,7 @@ impl RecordDecoder {
     }
 
     async fn part(&self, record: &RecordView, bytes: Option<&RecordBytes>, field: Field) -> Option<Part> {
-        let header = record.headers.iter().rfind(|one| *one.key == *field.header().as_bytes());
-        let header = header.and_then(|header| header.value.as_deref());
-        let outcome = self.decoder.decode(&field.subject(&self.topic), bytes?, header).await?;
+        let outcome = self.decoder.decode(&self.topic, field, bytes?, &record.headers).await?;
         Some(outcome.map_or_else(Part::Undecoded, Part::Decoded))
     }
 }

@@ -30,9 +30,12 @@ pub(crate) async fn print_discarded(
             note(&format!("Topic {topic}:"));
         }
         let printer = Printer::new(print, common.output, topic, std::io::stdout().is_terminal())?;
-        let decoder =
-            if printer.decodes() && !print.no_decode { call.decoder(&print.registry)? } else { None };
-        let mut decoder = decoder.map(|decoder| RecordDecoder::new(decoder, topic));
+        let decoder = if printer.decodes() && !print.no_decode {
+            call.decoder(&print.registry, &print.proto)?
+        } else {
+            None
+        };
+        let mut decoder = decoder.map(|decoder| RecordDecoder::new(decoder.into(), topic));
         for range in of_topic {
             let mut offset = range.first_offset;
             while offset <= range.last_offset {

@@ -1,17 +1,19 @@
 //! Reads and writes records through the admin API, for the `topic` and `group` commands.
 //!
 //! - `consume` and `search` select a [`range`], which [`scan`] reads page by page. [`print`] renders one record,
-//!   and [`summary`] reports what was not read. [`conditions`] reads what a search looks for.
+//!   and [`summary`] reports what was not read. [`fields`] compares the fields of values, and [`conditions`] finds
+//!   misread syntax.
 //! - `produce` splits its input into [`lines`], turns each into a record ([`parse`]), and passes them to the
 //!   [`writer`]. [`expiry`] finds those that retention would delete at once.
 //! - [`discarded`] prints the records that a share group has discarded.
 //! - [`decode`] turns keys and values that have a schema into JSON.
 //! - [`partitioner`] maps keys to partitions as Kafka's clients do.
 
-pub(crate) mod conditions;
+mod conditions;
 mod decode;
 pub(crate) mod discarded;
 pub(crate) mod expiry;
+mod fields;
 pub(crate) mod lines;
 pub(crate) mod parse;
 pub(crate) mod partitioner;

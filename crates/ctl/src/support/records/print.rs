@@ -14,6 +14,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::decode::{Part, Parts};
+use crate::support::proto_files::ProtoArgs;
 use crate::support::schema_registry::RegistrySettings;
 
 /// How records are printed.
@@ -35,12 +36,16 @@ pub struct PrintArgs {
     pub raw: bool,
 
     /// Do not decode keys and values with the schema registry; --raw and hex never do
-    #[arg(long)]
+    #[arg(long, conflicts_with = "proto")]
     pub no_decode: bool,
 
     /// The schema registry.
     #[command(flatten)]
     pub registry: Box<RegistrySettings>,
+
+    /// Local Protobuf schemas.
+    #[command(flatten)]
+    pub proto: Box<ProtoArgs>,
 }
 
 /// The value of `--format`.

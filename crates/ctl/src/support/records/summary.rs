@@ -6,6 +6,8 @@ use chronik_admin_types::v1::{SkippedOffsets, ranges};
 use chronik_common::admin::units::{bytes, count};
 use serde::Serialize;
 
+use super::fields::Uncompared;
+
 /// The codes of [`NotRead`] that chronikctl assigns. Nodes assign those of [`SkippedOffsets`].
 pub(super) const OTHER_PARTITION: &str = "other_partition";
 pub(super) const OPEN_TRANSACTION: &str = "open_transaction";
@@ -27,6 +29,9 @@ pub(super) struct Summary {
     pub scanned_bytes: u64,
     pub elapsed_ms: u64,
     pub not_read: Vec<NotRead>,
+    /// The records of which it is unknown whether they meet the conditions on fields.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub not_compared: Vec<Uncompared>,
 }
 
 /// Offsets of a partition that were not read; without offsets, the whole partition.

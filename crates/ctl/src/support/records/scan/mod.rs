@@ -9,17 +9,20 @@ mod source;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::IsTerminal;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chronik_admin_types::v1::{PartitionOffsets, RecordOffsets, RecordPage, RecordView, SearchFilter};
 use chronik_common::admin::Envelope;
 use chronik_common::admin::command::{CommandError, CommonArgs, Console, Output, Report};
 use chronik_common::admin::units::{bytes, count};
+use chronik_schema::search::{Condition, is_json};
 use futures::future::join_all;
 use tokio::time::sleep;
 
 use self::source::{Failure, Source};
 use super::decode::{Parts, RecordDecoder};
+use super::fields::FieldSearch;
 use super::print::{PrintArgs, Printer};
 use super::range::RangeArgs;
 use super::summary::{self, NotRead, Summary, not_read_lines};
@@ -100,7 +103,9 @@ pub(crate) struct Scan<'a> {
     source: Source,
     console: &'a dyn Console,
     range: &'a RangeArgs,
+    /// The conditions that the nodes apply.
     filter: Option<SearchFilter>,
+    fields: FieldSearch,
     printer: Printer,
     decoder: Option<RecordDecoder>,
     /// Whether standard error is for programs.
@@ -119,18 +124,26 @@ impl<'a> Scan<'a> {
         topic: &str,
         range: &'a RangeArgs,
         print: &PrintArgs,
-        filter: Option<SearchFilter>,
+        search: Option<(SearchFilter, Vec<Condition>)>,
     ) -> Result<Self, CommandError> {
         range.check().map_err(CommandError::Usage)?;
         let printer = Printer::new(print, common.output, topic, std::io::stdout().is_terminal())?;
-        let decoder =
-            if printer.decodes() && !print.no_decode { call.decoder(&print.registry)? } else { None };
+        let (mut filter, conditions) = search.unzip();
+        let conditions = conditions.unwrap_or_default();
+        let decodes = !print.no_decode && (printer.decodes() || !conditions.is_empty());
+        let decoder = if decodes { call.decoder(&print.registry, &print.proto)?.map(Arc::new) } else { None };
+        let fields = FieldSearch::new(conditions, decoder.clone());
+        if let Some(filter) = filter.as_mut().filter(|_| !fields.is_local()) {
+            filter.fields = fields.equalities();
+        }
+        let decoder = decoder.filter(|_| printer.decodes());
         let (client, isolation) = (call.client(common)?, range.isolation.into());
         Ok(Self {
             source: Source { client, topic: topic.to_owned(), topic_id: None, isolation },
             console: call.session.console,
             range,
             filter,
+            fields,
             printer,
             decoder: decoder.map(|decoder| RecordDecoder::new(decoder, topic)),
             is_structured: matches!(common.output, Output::Json | Output::Yaml),
@@ -151,7 +164,7 @@ impl<'a> Scan<'a> {
             () = stdout::closed() => Err(Stop::PipeClosed),
         };
         self.summary.elapsed_ms = began.elapsed().as_millis() as u64;
-        let mut exit_code = if self.has_fault { INCOMPLETE } else { 0 };
+        let mut exit_code = if self.has_fault || self.fields.has_fault { INCOMPLETE } else { 0 };
         match outcome {
             Err(Stop::Failed(error)) => return Err(error),
             Err(Stop::PipeClosed) => return Ok(Report { text: String::new(), exit_code: 0 }),
@@ -164,7 +177,9 @@ impl<'a> Scan<'a> {
         }
         self.report()?;
         let unmatched = self.filter.as_ref().filter(|_| exit_code == 0 && self.summary.records == 0);
-        if let Some(ambiguity) = unmatched.and_then(conditions::ambiguity) {
+        if let Some(ambiguity) =
+            unmatched.and_then(|it| conditions::ambiguity(&self.fields.equalities(), &it.headers))
+        {
             return Err(CommandError::Usage(ambiguity));
         }
         Ok(Report { text: String::new(), exit_code })
@@ -305,8 +320,9 @@ impl<'a> Scan<'a> {
         while !queue.is_empty() {
             // No request is in flight while records are printed, because a pager may block the output for long.
             let group: Vec<_> = queue.drain(..queue.len().min(PARALLEL_REQUESTS)).collect();
+            let limit = self.remaining().filter(|_| !self.fields.is_local());
             let pages = group.iter().map(|(partition, offsets)| {
-                self.source.page(*partition, offsets.clone(), self.remaining(), self.filter.as_ref())
+                self.source.page(*partition, offsets.clone(), limit, self.filter.as_ref())
             });
             let pages = join_all(pages).await;
             for ((partition, offsets), page) in group.into_iter().zip(pages) {
@@ -333,11 +349,7 @@ impl<'a> Scan<'a> {
     }
 
     async fn print(&mut self, partition: i32, mut page: RecordPage) -> Result<(), Stop> {
-        let remaining = self.remaining().map_or(usize::MAX, |remaining| remaining as usize);
-        if let Some(first_unprinted) = page.records.get(remaining) {
-            page.next_offset = first_unprinted.offset;
-            page.records.truncate(remaining);
-        }
+        self.keep_matches(&mut page).await;
         self.write_records(partition, &page.records).await?;
         self.summary.scanned_records += page.scanned_records;
         self.summary.scanned_bytes += page.scanned_bytes;
@@ -350,6 +362,24 @@ impl<'a> Scan<'a> {
         }
         self.recover(partition);
         if self.remaining() == Some(0) { Err(Stop::Limit) } else { Ok(()) }
+    }
+
+    /// Removes the records that do not meet the conditions on fields, and ends the page at `--limit`.
+    async fn keep_matches(&mut self, page: &mut RecordPage) {
+        let (remaining, known_reasons) = (self.remaining(), self.summary.not_compared.len());
+        for record in std::mem::take(&mut page.records) {
+            if remaining == Some(page.records.len() as u64) {
+                page.next_offset = record.offset;
+                break;
+            }
+            if self.fields.matches(&self.source.topic, &record, &mut self.summary.not_compared).await {
+                page.records.push(record);
+            }
+        }
+        // With `--follow`, the summary may never come.
+        for new in self.summary.not_compared[known_reasons..].iter().filter(|_| self.range.follow) {
+            self.notify(&new.line());
+        }
     }
 
     /// Decoding waits, and may be interrupted, so the cursor moves with each write.
@@ -493,9 +523,10 @@ impl<'a> Scan<'a> {
             return;
         };
         let mut values = page.records.iter().filter_map(|record| record.value.as_deref()).peekable();
-        if values.peek().is_some() && !values.any(conditions::is_json) {
+        if values.peek().is_some() && !values.any(is_json) {
             self.notify(&format!(
-                "Warning: --field matches only JSON, and the first values of partition {partition} are not JSON; use --text."
+                "Warning: the first values of partition {partition} are not JSON; for --field to look into Avro or \
+                 Protobuf, pass --schema-registry or --proto."
             ));
         }
     }
@@ -537,8 +568,12 @@ impl<'a> Scan<'a> {
         }
         if is_search {
             self.console.note(&self.summary.search_line());
-            if self.decoder.is_some() {
-                self.console.note("The search compared the raw bytes, not the decoded JSON.");
+            let compares_bytes = |filter: &SearchFilter| filter.key.is_some() || !filter.text.is_empty();
+            if self.decoder.is_some() && self.filter.as_ref().is_some_and(compares_bytes) {
+                self.console.note("--key and --text compared the raw bytes, not the decoded JSON.");
+            }
+            for uncompared in &self.summary.not_compared {
+                self.console.note(&uncompared.line());
             }
         } else if self.summary.records == 0 && self.console.rewrites() && !self.range.follow {
             self.console.note("There are no records in this range.");

@@ -2,6 +2,9 @@
 //! Confluent's serializers.
 #![expect(clippy::unwrap_used, reason = "test helpers")]
 
+mod local;
+mod search;
+
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
@@ -9,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use chronik_schema::{Credentials, Decoder, RegistryConfig, check_url};
+use chronik_schema::{Credentials, Decoder, Field, RegistryConfig, check_url};
 use proptest::prelude::*;
 use prost::encoding::encode_varint;
 use serde_json::{Value, json};
@@ -24,7 +27,7 @@ impl Mock {
     /// `respond` gets the path of a request, and returns the status and the body.
     fn new(respond: impl Fn(&str) -> (u16, String) + Send + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let decoder = Decoder::new(config(&listener, Duration::from_mins(1))).unwrap();
+        let decoder = Decoder::new(Some(config(&listener, Duration::from_mins(1))), None).unwrap();
         let requests = Arc::new(AtomicUsize::new(0));
         let counter = Arc::clone(&requests);
         std::thread::spawn(move || {
@@ -57,7 +60,7 @@ impl Mock {
     /// Returns the JSON, or the reason why there is none.
     async fn decode(&self, id: u32, payload: &[u8]) -> String {
         let bytes = [&[0][..], &id.to_be_bytes(), payload].concat();
-        match self.decoder.decode("t-value", &bytes, None).await.unwrap() {
+        match self.decoder.decode("t", Field::Value, &bytes, &[]).await.unwrap() {
             Ok(decoded) => decoded.data.to_string(),
             Err(undecoded) => undecoded.error,
         }
@@ -108,7 +111,7 @@ fn record(name: &str, types: &[Value]) -> Value {
 async fn bytes_without_a_schema_id_cause_no_request() {
     let mock = Mock::avro(json!("int"));
     for bytes in [&b""[..], b"text", b"\0\0\0", b"\x01short", &7_u64.to_be_bytes(), b"\0\xff\xff\xff\xff"] {
-        assert!(mock.decoder.decode("t-value", bytes, None).await.is_none());
+        assert!(mock.decoder.decode("t", Field::Value, bytes, &[]).await.is_none());
     }
     assert_eq!(mock.requests(), 0);
 }
@@ -295,7 +298,7 @@ async fn an_id_and_its_references_are_resolved_in_the_context_of_the_subject() {
         (200, response.to_string())
     });
     assert_eq!(mock.decode(1, &[0]).await, "{}");
-    let other = mock.decoder.decode("other-value", &[0, 0, 0, 0, 1, 0], None).await;
+    let other = mock.decoder.decode("other", Field::Value, &[0, 0, 0, 0, 1, 0], &[]).await;
     assert_eq!(other.unwrap().unwrap().data.get(), "0");
 }
 
@@ -327,7 +330,7 @@ async fn a_failed_registry_is_not_queried_for_each_schema() {
     Mock::new(|_| (200, " ".repeat(5 << 20))).rejects(&[], "sent more than 4 MiB").await;
 
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-    let decoder = Decoder::new(config(&silent, Duration::from_millis(50))).unwrap();
+    let decoder = Decoder::new(Some(config(&silent, Duration::from_millis(50))), None).unwrap();
     Mock { decoder, requests: Arc::default() }.rejects(&[], "did not respond in time").await;
 }
 

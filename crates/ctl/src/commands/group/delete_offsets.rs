@@ -1,0 +1,99 @@
+//! `group delete-offsets`: deletes the committed offsets of a group in one topic.
+
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{DELETE_OFFSETS, DeleteOffsetsRequest, DeletedOffset, DeletedOffsets};
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::count;
+use chronik_common::screen::{hanging, width};
+use clap::Args;
+
+use super::offsets::DRY_RUN_NOTE;
+use crate::support::call::{Call, help_end, render_response};
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::table::{known, number, quantity, render, text};
+use crate::support::{completion, undo};
+
+/// The arguments of `group delete-offsets`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "group delete-offsets billing --topic orders-v1 --dry-run",
+    "group delete-offsets billing --topic orders-v1 --yes",
+]))]
+pub struct DeleteOffsetsArgs {
+    /// Name of the group; it may have members that read other topics
+    #[arg(add = completion::groups())]
+    pub group: String,
+
+    /// The topic; no member may be subscribed to it
+    #[arg(long, add = completion::topics())]
+    pub topic: String,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl DeleteOffsetsArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let effect = format!("delete the offsets of group {} in topic {}", self.group, self.topic);
+        let reason = self.change.intent.reason.clone();
+        let mut request = build!(DeleteOffsetsRequest { topic: self.topic, dry_run: true, reason });
+        if call.decides(&self.change) {
+            let plan = client.send(&DELETE_OFFSETS, [&self.group], &request).await?;
+            call.session.console.note(&describe(&plan, width()));
+        }
+        call.pass(&self.change, &effect, Risk::Destructive)?;
+        request.dry_run = self.change.dry_run;
+        let deleted = client.send(&DELETE_OFFSETS, [&self.group], &request).await?;
+        let note = if deleted.dry_run { DRY_RUN_NOTE } else { "" };
+        let names = || deleted.offsets.iter().map(|offset| name(&deleted, offset)).collect();
+        let table = |width| describe(&deleted, width) + note;
+        let report = render_response(&self.common, "OffsetsDeleted", &deleted, table, names)?;
+        Ok(undo::with_hint(report, call, &client, &self.common))
+    }
+}
+
+fn name(deleted: &DeletedOffsets, offset: &DeletedOffset) -> String {
+    format!("{}-{}", deleted.topic, offset.partition)
+}
+
+fn describe(deleted: &DeletedOffsets, width: Option<u16>) -> String {
+    let row = |offset: &DeletedOffset| {
+        vec![name(deleted, offset), offset.committed.to_string(), known(offset.lag, |lag| lag.to_string())]
+    };
+    let rows: Vec<_> = deleted.offsets.iter().map(row).collect();
+    let mut out = render(&[text("PARTITION", 0), number("COMMITTED", 0), quantity("LAG", 0)], &rows, width);
+    let sentence = format!(
+        "{} {} of group {}. If it reads {} again, auto.offset.reset decides where it starts.",
+        if deleted.dry_run { "This deletes" } else { "Deleted" },
+        count(rows.len() as u64, "offset"),
+        deleted.group,
+        deleted.topic,
+    );
+    out.push('\n');
+    hanging(&mut out, "", &sentence, width);
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_preview_shows_each_offset_and_the_consequence() {
+        let offset = |partition, lag| build!(DeletedOffset { partition, committed: 1_200, lag });
+        let offsets = vec![offset(0, Some(34)), offset(1, None)];
+        let plan = build!(DeletedOffsets {
+            group: "billing".into(),
+            topic: "orders".into(),
+            dry_run: true,
+            offsets
+        });
+        insta::assert_snapshot!("group_delete_offsets", describe(&plan, Some(80)));
+    }
+}

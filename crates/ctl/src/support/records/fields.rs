@@ -1,0 +1,128 @@
+//! Applies the conditions of `--field` to the records that the nodes send, and counts those that cannot be compared.
+//!
+//! Nodes know no schemas, and only `=`. If that suffices, they select the records, and this module only removes those
+//! whose numbers are equal after rounding.
+//!
+//! Must never: drop a record that was not compared without counting it.
+
+use std::sync::Arc;
+
+use chronik_admin_types::v1::{JsonField, RecordView};
+use chronik_common::admin::units::count;
+use chronik_schema::Decoder;
+use chronik_schema::search::{self, Condition, NotCompared};
+use serde::Serialize;
+
+/// How many different reasons are counted separately.
+const MAX_REASONS: usize = 10;
+const OTHER_REASONS: &str = "other reasons";
+
+/// Records that were not compared for the same reason, and the first of them.
+#[derive(Debug, Serialize)]
+pub(super) struct Uncompared {
+    pub records: u64,
+    partition: i32,
+    offset: i64,
+    reason: String,
+}
+
+impl Uncompared {
+    pub(super) fn line(&self) -> String {
+        let Self { records, partition, offset, reason } = self;
+        format!("Not compared: {}, first at {partition}:{offset}: {reason}.", count(*records, "record"))
+    }
+}
+
+pub(super) struct FieldSearch {
+    conditions: Vec<Condition>,
+    decoder: Option<Arc<Decoder>>,
+    /// Whether a record may have been missed.
+    pub has_fault: bool,
+}
+
+impl FieldSearch {
+    pub(super) fn new(conditions: Vec<Condition>, decoder: Option<Arc<Decoder>>) -> Self {
+        Self { conditions, decoder, has_fault: false }
+    }
+
+    /// Returns the conditions with `=`.
+    pub(super) fn equalities(&self) -> Vec<JsonField> {
+        self.conditions.iter().filter_map(Condition::for_nodes).collect()
+    }
+
+    fn has_comparison(&self) -> bool {
+        self.conditions.iter().any(|condition| condition.for_nodes().is_none())
+    }
+
+    /// Whether the nodes cannot apply the conditions, and so have to send every record.
+    pub(super) fn is_local(&self) -> bool {
+        !self.conditions.is_empty() && (self.decoder.is_some() || self.has_comparison())
+    }
+
+    /// Whether a record meets the conditions. If that is unknown, the record is counted in `uncompared`.
+    pub(super) async fn matches(
+        &mut self,
+        topic: &str,
+        record: &RecordView,
+        uncompared: &mut Vec<Uncompared>,
+    ) -> bool {
+        if self.conditions.is_empty() {
+            return true;
+        }
+        let (decoder, value) = (self.decoder.as_deref(), record.value.as_deref());
+        let why = match search::matches(&self.conditions, decoder, topic, value, &record.headers).await {
+            Ok(is_match) => return is_match,
+            Err(why) => why,
+        };
+        // With `=`, a value that is not JSON has never changed the exit code.
+        self.has_fault |= why != NotCompared::NotJson || self.has_comparison();
+        let mut reason = why.to_string();
+        if uncompared.len() >= MAX_REASONS && uncompared.iter().all(|known| known.reason != reason) {
+            OTHER_REASONS.clone_into(&mut reason);
+        }
+        match uncompared.iter_mut().find(|known| known.reason == reason) {
+            Some(known) => known.records += 1,
+            None => uncompared.push(Uncompared {
+                records: 1,
+                partition: record.partition,
+                offset: record.offset,
+                reason,
+            }),
+        }
+        false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn records_that_are_not_compared_are_counted_by_reason() {
+        for (condition, values, is_local, has_fault, lines) in [
+            ("a=1", &["x", "y"][..], false, false, &["2 records, first at 0:1: the value is not JSON"][..]),
+            (
+                "a>0",
+                &["x", r#"{"a":"b"}"#, "y"],
+                true,
+                true,
+                &["2 records", "1 record, first at 0:2: a>0: the field"],
+            ),
+            ("a>0", &[r#"{"a":0}"#], true, false, &[]),
+        ] {
+            let (mut search, mut uncompared) =
+                (FieldSearch::new(vec![condition.parse().unwrap()], None), Vec::new());
+            for (offset, value) in (0..).zip([r#"{"a":1}"#].iter().chain(values)) {
+                let record = RecordView { offset, value: Some((*value).into()), ..RecordView::default() };
+                assert_eq!(search.matches("t", &record, &mut uncompared).await, offset == 0);
+            }
+            assert_eq!(
+                (search.is_local(), search.has_fault, uncompared.len()),
+                (is_local, has_fault, lines.len())
+            );
+            for (found, expected) in uncompared.iter().zip(lines) {
+                assert!(found.line().contains(expected), "{}", found.line());
+            }
+        }
+    }
+}

@@ -1,0 +1,175 @@
+//! Reads `.proto` files and descriptor sets with their imports, and links them.
+//!
+//! Must never: read more than [`MAX_BYTES`], or follow an import twice.
+
+use std::collections::{HashMap, HashSet};
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use chronik_util::text_file;
+use prost::Message;
+use prost_reflect::FileDescriptor;
+use prost_reflect::prost_types::{FileDescriptorProto, FileDescriptorSet};
+
+use super::{Linker, is_built_in, parse_text};
+
+/// The size of all files together.
+const MAX_BYTES: u64 = 16 << 20;
+/// The most files, including those in descriptor sets. Linking takes quadratic time in their number.
+const MAX_FILES: usize = 512;
+
+/// Where a file is.
+#[derive(Clone, PartialEq, Eq, Hash)]
+enum Location {
+    /// At this canonical path.
+    Disk(PathBuf),
+    /// In a descriptor set, with this name.
+    Set(String),
+}
+
+struct Loader {
+    /// The directories in which imports are looked for, in order.
+    directories: Vec<PathBuf>,
+    /// The files of the descriptor sets, by name.
+    sets: HashMap<String, FileDescriptorProto>,
+    linker: Linker,
+    /// The files whose imports are being loaded.
+    open: HashSet<Location>,
+    /// The index in the pool of each file that has been linked.
+    linked: HashMap<Location, usize>,
+    /// The first import that was not found, and the file that has it. It is an error only if a type is missing.
+    missing: Option<(String, String)>,
+    remaining_bytes: u64,
+}
+
+/// Links the files. Returns the first of them; for a descriptor set, its last file.
+pub(super) fn load(paths: &[PathBuf], import_paths: &[PathBuf]) -> Result<FileDescriptor, String> {
+    if let Some(path) = import_paths.iter().find(|path| !path.is_dir()) {
+        return Err(format!("--proto-path {} is not a directory; check the path", path.display()));
+    }
+    let own = paths.iter().filter_map(|path| path.parent()).map(Path::to_path_buf);
+    let mut loader = Loader {
+        directories: import_paths.iter().cloned().chain(own).chain([PathBuf::new()]).collect(),
+        sets: HashMap::new(),
+        linker: Linker::new()?,
+        open: HashSet::new(),
+        linked: HashMap::new(),
+        missing: None,
+        remaining_bytes: MAX_BYTES,
+    };
+    let mut roots = Vec::new();
+    for path in paths {
+        if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("proto")) {
+            roots.push(Location::Disk(path.canonicalize().map_err(|error| unreadable(path, &error))?));
+        } else {
+            roots.extend(loader.read_set(path)?.into_iter().rev().map(Location::Set));
+        }
+    }
+    for root in &roots {
+        loader.link(root)?;
+    }
+    let first = roots.first().and_then(|root| loader.linked.get(root));
+    let first = first.and_then(|index| loader.linker.pool.files().nth(*index));
+    first.ok_or_else(|| "the files have only built-in types; pass your own schema with --proto".into())
+}
+
+impl Loader {
+    /// Returns the names of the files in a descriptor set.
+    fn read_set(&mut self, path: &Path) -> Result<Vec<String>, String> {
+        let set = FileDescriptorSet::decode(self.read(path)?.as_slice()).ok();
+        let set = set.filter(|set| !set.file.is_empty() && set.file.iter().all(|file| file.name.is_some()));
+        let set = set.ok_or_else(|| {
+            format!(
+                "{} is not a descriptor set; write one with protoc --include_imports --descriptor_set_out, or pass a \
+                 file whose name ends in .proto",
+                path.display()
+            )
+        })?;
+        let mut names = Vec::new();
+        for file in set.file.into_iter().filter(|file| !is_built_in(file.name())) {
+            names.push(file.name().to_owned());
+            self.sets.entry(file.name().to_owned()).or_insert(file);
+        }
+        Ok(names)
+    }
+
+    /// Links a file after its imports. [`MAX_FILES`] limits the recursion.
+    fn link(&mut self, location: &Location) -> Result<(), String> {
+        if self.linked.contains_key(location) {
+            return Ok(());
+        }
+        let name = match location {
+            Location::Disk(path) => path.display().to_string(),
+            Location::Set(name) => name.clone(),
+        };
+        if !self.open.insert(location.clone()) {
+            return Err(format!("{name} imports itself, directly or through other files; remove the cycle"));
+        }
+        if self.open.len() + self.linked.len() > MAX_FILES {
+            return Err(format!(
+                "the schema has more than {MAX_FILES} files; pass only those that the records need"
+            ));
+        }
+        let file = match location {
+            Location::Disk(path) => self.parse(path)?,
+            Location::Set(name) => self.sets.get(name).cloned().unwrap_or_default(),
+        };
+        for import in file.dependency.iter().filter(|import| !is_built_in(import)) {
+            match self.find(import) {
+                Some(location) => self.link(&location)?,
+                None => drop(self.missing.get_or_insert_with(|| (import.clone(), name.clone()))),
+            }
+        }
+        let index = self.linker.pool.files().len();
+        self.linker.add(file).map_err(|error| match &self.missing {
+            Some((import, importer)) => format!(
+                "{name}: {error}; the import \"{import}\" of {importer} was not found: pass the directory that has it \
+                 with --proto-path"
+            ),
+            None => format!("{name}: {error}"),
+        })?;
+        self.open.remove(location);
+        self.linked.insert(location.clone(), index);
+        Ok(())
+    }
+
+    fn find(&self, import: &str) -> Option<Location> {
+        if self.sets.contains_key(import) {
+            return Some(Location::Set(import.to_owned()));
+        }
+        let path =
+            self.directories.iter().map(|directory| directory.join(import)).find(|path| path.is_file())?;
+        path.canonicalize().ok().map(Location::Disk)
+    }
+
+    fn parse(&mut self, path: &Path) -> Result<FileDescriptorProto, String> {
+        let bytes = self.read(path)?;
+        // protoc accepts comments in other encodings.
+        let text =
+            String::from_utf8_lossy(text_file::content(&bytes).map_err(|error| unreadable(path, &error))?);
+        parse_text(&text).map_err(|error| {
+            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or(&text);
+            format!("{}:{}: {error}", path.display(), before.matches('\n').count() + 1)
+        })
+    }
+
+    fn read(&mut self, path: &Path) -> Result<Vec<u8>, String> {
+        let mut bytes = Vec::new();
+        let read =
+            File::open(path).and_then(|file| file.take(self.remaining_bytes + 1).read_to_end(&mut bytes));
+        let length = read.map_err(|error| unreadable(path, &error))?;
+        self.remaining_bytes = self.remaining_bytes.checked_sub(length as u64).ok_or_else(|| {
+            format!(
+                "with {}, the files exceed {} MiB; pass only those that the records need",
+                path.display(),
+                MAX_BYTES >> 20
+            )
+        })?;
+        Ok(bytes)
+    }
+}
+
+fn unreadable(path: &Path, error: &std::io::Error) -> String {
+    format!("cannot read {}: {}", path.display(), text_file::explain(error))
+}

@@ -1,0 +1,115 @@
+//! Protobuf schemas from local files, and the keys and values to which they apply.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use chronik_util::nearest;
+use prost_reflect::{DescriptorPool, MessageDescriptor};
+
+use super::{Protobuf, Root, files};
+use crate::schema::Schema;
+use crate::wire::Field;
+
+/// How many names an error lists.
+const MAX_LISTED: usize = 5;
+
+/// Protobuf schemas in local files.
+#[derive(Debug, Clone, Default)]
+pub struct ProtoFiles {
+    /// Files whose names end in `.proto`, and descriptor sets.
+    pub files: Vec<PathBuf>,
+    /// Where imports are looked for, before the directories of the files and the current directory.
+    pub import_paths: Vec<PathBuf>,
+    /// The message types of keys and values. Without any, values are read with the first file.
+    pub messages: Vec<MessageChoice>,
+}
+
+/// The message type of keys or values.
+#[derive(Debug, Clone)]
+pub struct MessageChoice {
+    /// The topic; `None` for all topics that have no choice of their own.
+    pub topic: Option<String>,
+    /// Whether it is the type of the keys or of the values.
+    pub field: Field,
+    /// Its name. The package may be left out if the rest is unique.
+    pub name: String,
+}
+
+pub(crate) struct LocalSchemas {
+    chosen: Vec<(MessageChoice, Arc<Schema>)>,
+    /// For the values of all topics, unless a message type is chosen.
+    first_file: Option<Arc<Schema>>,
+}
+
+impl LocalSchemas {
+    pub fn load(ProtoFiles { files, import_paths, messages }: ProtoFiles) -> Result<Self, String> {
+        let file = files::load(&files, &import_paths)?;
+        let schema = |root| Arc::new(Schema::Protobuf(Protobuf { root, bytes: 0 }));
+        let mut chosen: Vec<(MessageChoice, _)> = Vec::new();
+        for choice in messages {
+            if let Some((other, _)) =
+                chosen.iter().find(|(it, _)| it.topic == choice.topic && it.field == choice.field)
+            {
+                let (first, second) = (&other.name, &choice.name);
+                return Err(format!(
+                    "{first} and {second} are given for the same records; write TOPIC=NAME for each topic"
+                ));
+            }
+            let message = find(file.parent_pool(), &choice.name)?;
+            chosen.push((choice, schema(Root::Message(message))));
+        }
+        let first_file = chosen.is_empty().then(|| schema(Root::File(file)));
+        Ok(Self { chosen, first_file })
+    }
+
+    /// Returns the schema whose message type the user has chosen for these keys or values.
+    pub fn chosen(&self, topic: &str, field: Field) -> Option<&Arc<Schema>> {
+        let of = |topic| self.chosen.iter().find(|(it, _)| it.field == field && it.topic.as_deref() == topic);
+        of(Some(topic)).or_else(|| of(None)).map(|(_, schema)| schema)
+    }
+
+    /// Returns the schema that applies if no message type is chosen.
+    pub fn default_for(&self, field: Field) -> Option<&Arc<Schema>> {
+        self.first_file.as_ref().filter(|_| field == Field::Value)
+    }
+}
+
+fn find(pool: &DescriptorPool, name: &str) -> Result<MessageDescriptor, String> {
+    let name = name.trim_start_matches('.');
+    if let Some(message) = pool.get_message_by_name(name).filter(|message| !message.is_map_entry()) {
+        return Ok(message);
+    }
+    let is_own =
+        |message: &MessageDescriptor| !message.is_map_entry() && !super::is_built_in(&built_in_name(message));
+    let own: Vec<_> = pool.all_messages().filter(is_own).collect();
+    let suffix = format!(".{name}");
+    let fitting: Vec<_> =
+        own.iter().filter(|message| message.full_name().ends_with(&suffix)).cloned().collect();
+    match &*fitting {
+        [message] => Ok(message.clone()),
+        [] => {
+            let names: Vec<_> =
+                own.iter().flat_map(|message| [message.full_name(), message.name()]).collect();
+            let remedy = match nearest(name, &names) {
+                Some(similar) => format!("did you mean {similar}?"),
+                None if own.is_empty() => "they define none".to_owned(),
+                None => format!("they have {}", listed(&own)),
+            };
+            Err(format!("the Protobuf files have no message {name}; {remedy}"))
+        }
+        _ => Err(format!("several messages are named {name}; use one of {}", listed(&fitting))),
+    }
+}
+
+/// Returns the name of a message's file as a directory, because the built-in packages are linked as one file each.
+fn built_in_name(message: &MessageDescriptor) -> String {
+    format!("{}/", message.parent_file().name())
+}
+
+fn listed(messages: &[MessageDescriptor]) -> String {
+    let names: Vec<_> = messages.iter().take(MAX_LISTED).map(MessageDescriptor::full_name).collect();
+    match messages.len() - names.len() {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names.join(", ")),
+    }
+}

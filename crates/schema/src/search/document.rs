@@ -1,0 +1,89 @@
+//! Follows the path of a condition through JSON text, without converting its numbers.
+
+use std::fmt;
+
+use serde::Deserializer;
+use serde::de::{MapAccess, Visitor};
+use serde_json::value::RawValue;
+
+use super::Condition;
+use super::operand::Found;
+use crate::Format;
+
+/// How many levels are followed, as on the nodes. Each level reads its part of the text once more.
+const MAX_DEPTH: usize = 128;
+
+/// Whether any value at the condition's path meets it.
+pub(super) fn meets(condition: &Condition, json: &RawValue, format: Format) -> Result<bool, String> {
+    Descent { condition, format }.meets(json.get(), &condition.path, 0)
+}
+
+struct Descent<'a> {
+    condition: &'a Condition,
+    format: Format,
+}
+
+impl Descent<'_> {
+    fn meets(&self, json: &str, path: &[String], depth: usize) -> Result<bool, String> {
+        if depth > MAX_DEPTH {
+            return Err(format!("the value is nested more than {MAX_DEPTH} levels deep"));
+        }
+        let invalid = |_| "the value has an invalid escape sequence".to_owned();
+        let found = match (json.as_bytes().first(), path.split_first()) {
+            (Some(b'['), first) => {
+                let elements: Vec<&RawValue> = serde_json::from_str(json).map_err(invalid)?;
+                return match first.and_then(|(name, rest)| Some((name.parse::<usize>().ok()?, rest))) {
+                    Some((index, rest)) => self.any(elements.get(index).copied(), rest, depth),
+                    None => self.any(elements, path, depth),
+                };
+            }
+            (Some(b'{'), Some((name, rest))) => {
+                let members = serde_json::Deserializer::from_str(json).deserialize_map(Members(name));
+                return self.any(members.map_err(invalid)?, rest, depth);
+            }
+            (_, Some(_)) => return Ok(false),
+            (Some(b'{'), None) => Found::Object,
+            (Some(b'"'), None) => Found::String(serde_json::from_str(json).map_err(invalid)?),
+            (Some(b'n'), None) => Found::Null,
+            (Some(b't' | b'f'), None) => Found::Boolean(json),
+            (_, None) => Found::Number(json),
+        };
+        self.condition.operand.is_met(self.condition.operator, &found, self.format)
+    }
+
+    /// One value that matches decides, even if another cannot be compared.
+    fn any<'j>(
+        &self,
+        values: impl IntoIterator<Item = &'j RawValue>,
+        path: &[String],
+        depth: usize,
+    ) -> Result<bool, String> {
+        let mut outcome = Ok(false);
+        for value in values {
+            match self.meets(value.get(), path, depth + 1) {
+                Ok(true) => return Ok(true),
+                other => outcome = outcome.and(other),
+            }
+        }
+        outcome
+    }
+}
+
+/// Collects the members of an object that have this name.
+struct Members<'a>(&'a str);
+
+impl<'de> Visitor<'de> for Members<'_> {
+    type Value = Vec<&'de RawValue>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Self::Value, A::Error> {
+        let mut found = Vec::new();
+        while let Some((name, value)) = members.next_entry::<String, &RawValue>()? {
+            found.extend((name == self.0).then_some(value));
+        }
+        Ok(found)
+    }
+}

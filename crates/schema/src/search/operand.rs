@@ -1,0 +1,158 @@
+//! Compares a field with the value of a condition: numbers exactly, times as instants, and strings by code point.
+
+use std::cmp::Ordering;
+
+use jiff::civil::{Time, date};
+use jiff::fmt::temporal::Pieces;
+
+use super::Operator;
+use crate::Format;
+use crate::scalars::SECOND;
+
+/// The value of a condition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Operand {
+    pub text: String,
+    kind: Kind,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Kind {
+    Number(Number),
+    /// Nanoseconds since 1970.
+    Time(i128),
+    Text,
+}
+
+/// The value of a field.
+pub(super) enum Found<'a> {
+    Null,
+    Boolean(&'a str),
+    Number(&'a str),
+    String(String),
+    Object,
+}
+
+impl Operand {
+    pub fn new(text: &str) -> Self {
+        let kind = Number::parse(text).map(Kind::Number).or_else(|| instant(text).map(Kind::Time));
+        Self { text: text.to_owned(), kind: kind.unwrap_or(Kind::Text) }
+    }
+
+    /// Creates an operand that is a string, whatever it looks like.
+    pub fn literal(text: &str) -> Self {
+        Self { text: text.to_owned(), kind: Kind::Text }
+    }
+
+    /// Whether the text begins like a date, but is no time.
+    pub fn is_invalid_time(&self) -> bool {
+        self.kind == Kind::Text && begins_with_date(&self.text)
+    }
+
+    pub fn is_met(&self, operator: Operator, found: &Found<'_>, format: Format) -> Result<bool, String> {
+        let is_wanted = match operator {
+            Operator::Equal => return self.equals(found, format),
+            Operator::NotEqual => return self.equals(found, format).map(|equals| !equals),
+            Operator::Less => Ordering::is_lt,
+            Operator::LessOrEqual => Ordering::is_le,
+            Operator::Greater => Ordering::is_gt,
+            Operator::GreaterOrEqual => Ordering::is_ge,
+        };
+        Ok(self.order(found)?.is_some_and(is_wanted))
+    }
+
+    /// A string of JSON equals only the same text, as on the nodes.
+    fn equals(&self, found: &Found<'_>, format: Format) -> Result<bool, String> {
+        Ok(match (found, &self.kind) {
+            (Found::Null, _) => self.text == "null",
+            (Found::Boolean(text), _) => self.text == *text,
+            (Found::Number(_), Kind::Number(_)) => self.order(found)? == Some(Ordering::Equal),
+            (Found::String(text), Kind::Time(wanted)) if format != Format::Json => {
+                instant(text) == Some(*wanted)
+            }
+            (Found::String(text), _) => self.text == *text,
+            (Found::Number(_) | Found::Object, _) => false,
+        })
+    }
+
+    /// Compares the field with the operand. Null and NaN are neither less nor greater than anything.
+    fn order(&self, found: &Found<'_>) -> Result<Option<Ordering>, String> {
+        let mismatch = |why: &str| Err(why.to_owned());
+        let ordering = match (found, &self.kind) {
+            (Found::Null, _) => return Ok(None),
+            (Found::Boolean(_), _) => return mismatch("the field is true or false; use = or !="),
+            (Found::Object, _) => return mismatch("the field is an object; name one of its members"),
+            (Found::Number(text), Kind::Number(wanted)) => {
+                Number::parse(text).ok_or("the field's exponent is too large")?.compare(wanted)
+            }
+            (Found::Number(_), _) => return mismatch("the field is a number; compare it with a number"),
+            (Found::String(text), Kind::Number(wanted)) => match (Number::parse(text), text.as_str()) {
+                (Some(number), _) => number.compare(wanted),
+                (None, "Infinity") => Ordering::Greater,
+                (None, "-Infinity") => Ordering::Less,
+                (None, "NaN") => return Ok(None),
+                (None, _) => {
+                    return mismatch(r"the field is not a number; to compare text, write \ before the value");
+                }
+            },
+            (Found::String(text), Kind::Time(wanted)) => instant(text)
+                .ok_or(r"the field is not a time; to compare text, write \ before the value")?
+                .cmp(wanted),
+            (Found::String(text), Kind::Text) => text.cmp(&self.text),
+        };
+        Ok(Some(ordering))
+    }
+}
+
+/// A decimal number of any length: `sign` times 0.`digits` times ten to the power of `exponent`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Number {
+    /// -1, 0 or 1.
+    sign: i8,
+    exponent: i128,
+    /// Without leading and trailing zeros.
+    digits: String,
+}
+
+impl Number {
+    /// Reads a number in JSON's syntax, which has no leading zeros. So `01234` is a string.
+    fn parse(text: &str) -> Option<Self> {
+        let (sign, rest) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
+        let (mantissa, exponent) = rest.split_once(['e', 'E']).unwrap_or((rest, "0"));
+        let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, "0"));
+        let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+        if !is_digits(whole) || !is_digits(fraction) || (whole.len() > 1 && whole.starts_with('0')) {
+            return None;
+        }
+        let all = [whole, fraction].concat();
+        let significant = all.trim_start_matches('0');
+        let exponent =
+            i128::from(exponent.parse::<i64>().ok()?) + significant.len() as i128 - fraction.len() as i128;
+        Some(match significant.trim_end_matches('0') {
+            "" => Self { sign: 0, exponent: 0, digits: String::new() },
+            digits => Self { sign, exponent, digits: digits.to_owned() },
+        })
+    }
+
+    fn compare(&self, other: &Self) -> Ordering {
+        let magnitude = (self.exponent, &self.digits).cmp(&(other.exponent, &other.digits));
+        self.sign.cmp(&other.sign).then(if self.sign < 0 { magnitude.reverse() } else { magnitude })
+    }
+}
+
+fn begins_with_date(text: &str) -> bool {
+    let fits = |(byte, pattern): (u8, u8)| if pattern == b'-' { byte == b'-' } else { byte.is_ascii_digit() };
+    text.len() >= 10 && text.bytes().zip(*b"0000-00-00").all(fits)
+}
+
+/// Reads an ISO 8601 date or time as nanoseconds since 1970. Without an offset, it is in UTC.
+fn instant(text: &str) -> Option<i128> {
+    let pieces = Pieces::parse(text).ok().filter(|_| begins_with_date(text))?;
+    let offset = match pieces.to_numeric_offset() {
+        Some(offset) => offset.seconds(),
+        None if pieces.time_zone_annotation().is_some() => return None,
+        None => 0,
+    };
+    let local = pieces.date().to_datetime(pieces.time().unwrap_or(Time::midnight()));
+    Some(local.duration_since(date(1970, 1, 1).at(0, 0, 0, 0)).as_nanos() - i128::from(offset) * SECOND)
+}
