@@ -8,6 +8,7 @@ import cluster as clusters
 import pytest
 import wire
 from cluster import until
+from sessions import keep, literals, prompt, session
 
 pytestmark = pytest.mark.timeout(180)
 DENIED = 10
@@ -15,9 +16,14 @@ TOPIC_AUTHORIZATION_FAILED = 29
 
 
 @pytest.fixture(scope="module")
-def node():
+def single():
     with clusters.Cluster(1, settings=clusters.UNHURRIED | {"acl": {"enabled": True, "super_users": ["User:root"]}}) as running:
-        yield running.nodes[0]
+        yield running
+
+
+@pytest.fixture
+def node(single):
+    return single.nodes[0]
 
 
 def ctl(node, command, code=0):
@@ -50,6 +56,14 @@ def test_a_check_agrees_with_the_kafka_port_and_its_commands_allow_the_operation
     until(lambda: produce() == 0, "the producer is allowed")
     assert check("no_allow_acl", address="")["checks"][0]["other_hosts"] == ["127.0.0.1"]
     assert "acl.super_users" in ctl(node, "acl check --principal root --operation all --cluster")
+
+
+@session("acl check")
+def test_a_check_names_the_rule_and_the_missing_acl(single, node, tmp_path):
+    ctl(node, "acl create --principal shop --operation read --topic stock. --pattern-type prefixed")
+    with prompt(single, tmp_path) as terminal:
+        shot = terminal.run("chronikctl acl check --principal shop --consumer --topic stock.eu --group shop")
+        keep("acl check", [shot], literals(single, tmp_path))
 
 
 @pytest.mark.parametrize("query", ["", "principal=Group:a&operation=read", "principal=User:a&operation=all"])

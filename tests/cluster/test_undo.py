@@ -416,7 +416,7 @@ def test_acls_are_restored_only_for_admins_and_only_if_they_changed(three, admin
     assert status == 200 and not any(secret in json.dumps(body) for secret in ("confidential", "bootstrap"))
 
 
-@session("topic trim", "group copy-offsets", "undo")
+@session("topic trim", "group copy-offsets", "group delete-offsets", "undo")
 def test_changes_show_their_effect_and_how_to_undo_them(three, admin, tmp_path):
     known = literals(three, tmp_path)
     create(three, admin, "orders", **{"retention.ms": HOUR_MS})
@@ -437,6 +437,7 @@ def test_changes_show_their_effect_and_how_to_undo_them(three, admin, tmp_path):
         keep("group copy-offsets", [copied], known)
         again = copied.splitlines()[-2].strip()
         keep("undo", [altered, declined, confirmed(again), terminal.run(again)], known)
+        keep("group delete-offsets", [confirmed("chronikctl group delete-offsets billing --topic orders")], known)
 
 
 @pytest.mark.kills

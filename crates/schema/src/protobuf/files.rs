@@ -149,8 +149,19 @@ impl Loader {
         let text =
             String::from_utf8_lossy(text_file::content(&bytes).map_err(|error| unreadable(path, &error))?);
         parse_text(&text).map_err(|error| {
-            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or(&text);
-            format!("{}:{}: {error}", path.display(), before.matches('\n').count() + 1)
+            let (before, rest) =
+                error.span().and_then(|span| text.split_at_checked(span.start)).unwrap_or_default();
+            // protox-parse 0.10 uses this text for an invalid import too. Remove this when it has one of its own.
+            let cause = match error.to_string() {
+                cause if cause == "invalid group name" && rest.starts_with(['"', '\'']) => {
+                    "an import must be a relative path without backslashes, . and ..; use --proto-path"
+                        .to_owned()
+                }
+                cause => cause,
+            };
+            let line =
+                error.span().map(|_| format!(":{}", before.matches('\n').count() + 1)).unwrap_or_default();
+            format!("{}{line}: {cause}", path.display())
         })
     }
 

@@ -39,7 +39,7 @@ enum Labels {
     Numbered,
     /// Only the view that is shown has its name.
     Selected,
-    /// Only the keys.
+    /// Only the keys, and that of the users only while they are shown.
     Keys,
 }
 
@@ -73,11 +73,12 @@ impl Header {
             (Labels::Tight, SHORTEST_NAME, false),
             (Labels::Numbered, SHORTEST_NAME, false),
             (Labels::Selected, usual, true),
+            (Labels::Keys, SHORTEST_NAME, true),
         ]
         .into_iter()
         .map(header)
         .find(fits)
-        .unwrap_or_else(|| header((Labels::Keys, SHORTEST_NAME, true)))
+        .unwrap_or_else(|| header((Labels::Keys, SHORTEST_NAME, state.view != View::Users)))
     }
 }
 
@@ -107,7 +108,8 @@ pub(crate) fn displaced_clock(state: &State, columns: u16) -> Option<Line<'stati
 
 /// Returns the labels of the views. The one that is shown is in brackets.
 fn labels(shown: View, labels: Labels) -> Vec<(View, String)> {
-    let count = View::ALL.len() - usize::from(labels == Labels::Numbered && shown != View::Users);
+    let count = View::ALL.len()
+        - usize::from(matches!(labels, Labels::Numbered | Labels::Keys) && shown != View::Users);
     let labels = if labels == Labels::Numbered { Labels::Tight } else { labels };
     let label = |(index, view): (usize, View)| {
         let key = view.key();
