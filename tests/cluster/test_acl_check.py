@@ -67,7 +67,7 @@ def test_a_check_names_the_rule_and_the_missing_acl(single, node, tmp_path):
 
 
 @pytest.mark.parametrize("query", ["", "principal=Group:a&operation=read", "principal=User:a&operation=all"])
-def test_a_question_without_an_answer_is_rejected(node, query):
+def test_an_incomplete_or_meaningless_check_is_rejected(node, query):
     with pytest.raises(urllib.error.HTTPError) as rejection:
         node.admin(f"/admin/v1/acls/check?resource_type=topic&name=t&{query}")
     assert json.load(rejection.value)["code"] == "invalid_check"

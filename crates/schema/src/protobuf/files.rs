@@ -157,6 +157,9 @@ impl Loader {
                     "an import must be a relative path without backslashes, . and ..; use --proto-path"
                         .to_owned()
                 }
+                cause if cause.ends_with("found 'edition'") => {
+                    "only proto2 and proto3 are supported, not editions".into()
+                }
                 cause => cause,
             };
             let line =

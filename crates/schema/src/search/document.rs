@@ -7,7 +7,7 @@ use serde::de::{MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::Condition;
-use super::operand::Found;
+use super::operand::FieldValue;
 use crate::Format;
 
 /// How many levels are followed, as on the nodes. Each level reads its part of the text once more.
@@ -42,11 +42,11 @@ impl Descent<'_> {
                 return self.any(members.map_err(invalid)?, rest, depth);
             }
             (_, Some(_)) => return Ok(false),
-            (Some(b'{'), None) => Found::Object,
-            (Some(b'"'), None) => Found::String(serde_json::from_str(json).map_err(invalid)?),
-            (Some(b'n'), None) => Found::Null,
-            (Some(b't' | b'f'), None) => Found::Boolean(json),
-            (_, None) => Found::Number(json),
+            (Some(b'{'), None) => FieldValue::Object,
+            (Some(b'"'), None) => FieldValue::String(serde_json::from_str(json).map_err(invalid)?),
+            (Some(b'n'), None) => FieldValue::Null,
+            (Some(b't' | b'f'), None) => FieldValue::Boolean(json),
+            (_, None) => FieldValue::Number(json),
         };
         self.condition.operand.is_met(self.condition.operator, &found, self.format)
     }

@@ -25,7 +25,7 @@ enum Kind {
 }
 
 /// The value of a field.
-pub(super) enum Found<'a> {
+pub(super) enum FieldValue<'a> {
     Null,
     Boolean(&'a str),
     Number(&'a str),
@@ -49,7 +49,7 @@ impl Operand {
         self.kind == Kind::Text && begins_with_date(&self.text)
     }
 
-    pub fn is_met(&self, operator: Operator, found: &Found<'_>, format: Format) -> Result<bool, String> {
+    pub fn is_met(&self, operator: Operator, found: &FieldValue<'_>, format: Format) -> Result<bool, String> {
         let is_wanted = match operator {
             Operator::Equal => return self.equals(found, format),
             Operator::NotEqual => return self.equals(found, format).map(|equals| !equals),
@@ -62,31 +62,31 @@ impl Operand {
     }
 
     /// A string of JSON equals only the same text, as on the nodes.
-    fn equals(&self, found: &Found<'_>, format: Format) -> Result<bool, String> {
+    fn equals(&self, found: &FieldValue<'_>, format: Format) -> Result<bool, String> {
         Ok(match (found, &self.kind) {
-            (Found::Null, _) => self.text == "null",
-            (Found::Boolean(text), _) => self.text == *text,
-            (Found::Number(_), Kind::Number(_)) => self.order(found)? == Some(Ordering::Equal),
-            (Found::String(text), Kind::Time(wanted)) if format != Format::Json => {
+            (FieldValue::Null, _) => self.text == "null",
+            (FieldValue::Boolean(text), _) => self.text == *text,
+            (FieldValue::Number(_), Kind::Number(_)) => self.order(found)? == Some(Ordering::Equal),
+            (FieldValue::String(text), Kind::Time(wanted)) if format != Format::Json => {
                 instant(text) == Some(*wanted)
             }
-            (Found::String(text), _) => self.text == *text,
-            (Found::Number(_) | Found::Object, _) => false,
+            (FieldValue::String(text), _) => self.text == *text,
+            (FieldValue::Number(_) | FieldValue::Object, _) => false,
         })
     }
 
     /// Compares the field with the operand. Null and NaN are neither less nor greater than anything.
-    fn order(&self, found: &Found<'_>) -> Result<Option<Ordering>, String> {
+    fn order(&self, found: &FieldValue<'_>) -> Result<Option<Ordering>, String> {
         let mismatch = |why: &str| Err(why.to_owned());
         let ordering = match (found, &self.kind) {
-            (Found::Null, _) => return Ok(None),
-            (Found::Boolean(_), _) => return mismatch("the field is true or false; use = or !="),
-            (Found::Object, _) => return mismatch("the field is an object; name one of its members"),
-            (Found::Number(text), Kind::Number(wanted)) => {
+            (FieldValue::Null, _) => return Ok(None),
+            (FieldValue::Boolean(_), _) => return mismatch("the field is true or false; use = or !="),
+            (FieldValue::Object, _) => return mismatch("the field is an object; name one of its members"),
+            (FieldValue::Number(text), Kind::Number(wanted)) => {
                 Number::parse(text).ok_or("the field's exponent is too large")?.compare(wanted)
             }
-            (Found::Number(_), _) => return mismatch("the field is a number; compare it with a number"),
-            (Found::String(text), Kind::Number(wanted)) => match (Number::parse(text), text.as_str()) {
+            (FieldValue::Number(_), _) => return mismatch("the field is a number; compare it with a number"),
+            (FieldValue::String(text), Kind::Number(wanted)) => match (Number::parse(text), text.as_str()) {
                 (Some(number), _) => number.compare(wanted),
                 (None, "Infinity") => Ordering::Greater,
                 (None, "-Infinity") => Ordering::Less,
@@ -95,10 +95,10 @@ impl Operand {
                     return mismatch(r"the field is not a number; to compare text, write \ before the value");
                 }
             },
-            (Found::String(text), Kind::Time(wanted)) => instant(text)
+            (FieldValue::String(text), Kind::Time(wanted)) => instant(text)
                 .ok_or(r"the field is not a time; to compare text, write \ before the value")?
                 .cmp(wanted),
-            (Found::String(text), Kind::Text) => text.cmp(&self.text),
+            (FieldValue::String(text), Kind::Text) => text.cmp(&self.text),
         };
         Ok(Some(ordering))
     }

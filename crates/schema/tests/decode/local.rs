@@ -136,6 +136,7 @@ fn unusable_files_and_names_are_rejected_with_the_cause() {
         (one("a.proto", b"syntax = 'proto3';\r\n\r\nmessage A { int32 }"), "a.proto:3: expected"),
         (one("a.proto", b"message A { optional B b = 1; }"), "'B' is not defined"),
         (one("a.proto", b"import '../b.proto';"), "a.proto:1: an import must be a relative path"),
+        (one("a.proto", b"edition = '2023';"), "not editions"),
         (one("a.proto", &utf16), "save it as UTF-8"),
         (one("a.proto", nested.as_bytes()), "recursion limit"),
         (one("a.proto", &vec![b' '; 17 << 20]), "exceed 16 MiB"),

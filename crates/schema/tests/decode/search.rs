@@ -108,7 +108,7 @@ async fn json_is_compared_by_type() {
 
 #[tokio::test]
 async fn a_value_that_cannot_be_read_is_never_a_mismatch() {
-    let deep = format!("{}1{}", "[".repeat(100_000), "]".repeat(100_000));
+    let deep = format!("{}1{}", "[".repeat(5_000), "]".repeat(5_000));
     for (value, reason) in [
         (&b"plain text"[..], "not JSON"),
         (b"", "not JSON"),

@@ -34,7 +34,7 @@ impl ConsumerGroups {
             let detail = format!("group '{name}' is a share group, which has no committed offsets");
             return Err(conflict("nothing_committed", detail, "use kafka-share-groups --delete-offsets"));
         }
-        // Asked first, so that no failure or delay follows the change before it is audited.
+        // The leaders are queried first, so that no delay separates the change from its audit entry.
         let partitions = report.offsets.iter().filter(|at| at.0 == topic).map(|at| (at.0.as_str(), at.1));
         let bounds = self.bounds_of(&image, partitions.collect()).await;
         let revision =

@@ -326,19 +326,19 @@ mod tests {
 
     #[test]
     fn every_reason_is_explained_and_a_denial_has_its_remedy() {
-        let asked = wanted("--principal alice --operation describe --topic orders").unwrap().remove(0);
+        let request = wanted("--principal alice --operation describe --topic orders").unwrap().remove(0);
         let prefixed = AclEntry {
             name: "ord".into(),
             pattern_type: PatternType::Prefixed,
             operation: Operation::Read,
-            ..asked.clone()
+            ..request.clone()
         };
         let denial = AclEntry {
             principal: EVERY_PRINCIPAL.into(),
             name: WILDCARD.into(),
             permission: Permission::Deny,
             operation: Operation::All,
-            ..asked.clone()
+            ..request.clone()
         };
         let decisions = [
             build!(AclDecision { allowed: true, reason: AclReason::NotApplied }),
@@ -363,10 +363,11 @@ mod tests {
             build!(AclDecision { reason: AclReason::GuardedTopic }),
         ];
         let screens = decisions.map(|decision| {
-            let commands = remedies(&asked, &decision).iter().map(ToString::to_string).collect();
-            let (allowed, principal, name) = (decision.allowed, asked.principal.clone(), asked.name.clone());
+            let commands = remedies(&request, &decision).iter().map(ToString::to_string).collect();
+            let (allowed, principal, name) =
+                (decision.allowed, request.principal.clone(), request.name.clone());
             let check =
-                Check { operation: asked.operation, resource_type: asked.resource_type, name, decision };
+                Check { operation: request.operation, resource_type: request.resource_type, name, decision };
             describe(&Outcome { allowed, principal, host: None, checks: vec![check], commands }, Some(80))
         });
         insta::assert_snapshot!("acl_check", screens.join("---\n"));
