@@ -18,7 +18,7 @@ const FREQUENT_PER_SEC: f64 = 30.0;
 const MIN_FREQUENT_REQUESTS: u64 = 200;
 const TINY_REQUEST_BYTES: u64 = 1024;
 const MIN_SHORT_CONNECTIONS: u64 = 30;
-/// The least short connections per second of a producer for each record. Others need one per second.
+/// The least rate of producers that each send one record. Other short connections count from one per second.
 const MIN_PRODUCERS_PER_SEC: f64 = 0.2;
 
 pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>) -> Vec<Diagnosis> {
@@ -121,11 +121,12 @@ pub(super) fn has_mostly_short_connections(client: &Client) -> bool {
 /// Takes the sum of an application, because each new Java producer has another client id.
 pub(super) fn short_connections(application: &Client) -> Option<Diagnosis> {
     let Counters { short_connections: short, records, .. } = application.activity.counters;
-    let is_habit = short >= MIN_SHORT_CONNECTIONS && has_mostly_short_connections(application);
+    let is_habit = has_mostly_short_connections(application);
     let is_closed_by_node = application.errors().iter().any(|error| error.api.is_none());
     let is_per_record = (1..=short + short / 4).contains(&records);
-    let min_rate = if is_per_record { MIN_PRODUCERS_PER_SEC } else { 1.0 };
-    (is_habit && per_second(short, application.span_ms) >= min_rate && !is_closed_by_node).then(|| {
+    let (opened, min_rate) = if is_per_record { (records, MIN_PRODUCERS_PER_SEC) } else { (short, 1.0) };
+    let is_frequent = opened >= MIN_SHORT_CONNECTIONS && per_second(opened, application.span_ms) >= min_rate;
+    (is_habit && is_frequent && !is_closed_by_node).then(|| {
         let opened = format!("It has opened {} that ended within seconds", count(short, "connection"));
         let (cause, remedy) = if is_per_record {
             let cause =
