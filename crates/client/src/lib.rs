@@ -8,5 +8,6 @@ mod connection;
 mod security;
 
 pub use broker::Broker;
+pub use chronik_kafka::share_messages::SHARE_STATE_TAG;
 pub use connection::{Caller, Connection, Dialer, Failure, Stream, checked};
 pub use security::{Credentials, Login, Security, SecurityProvider, Tls};

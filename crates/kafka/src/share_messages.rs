@@ -15,6 +15,10 @@ use kafka_protocol::{
 
 use crate::schema::{Malformed, Reader};
 
+/// Chronik's tagged field in `DescribeShareGroupOffsets`. An empty one in a request for a single group requests the whole
+/// state of each partition, which the response has in the same field of the partition. Kafka ignores it.
+pub const SHARE_STATE_TAG: i32 = 20_000;
+
 /// The version that the library has.
 const BASE: i16 = 1;
 

@@ -3,13 +3,14 @@
 //!
 //! Most batches enter the log as they came, and nothing is copied. A batch is rewritten only if it is to have another codec
 //! (`compression.type`) or the leader's timestamp (`message.timestamp.type=LogAppendTime`), if the greatest
-//! timestamp in its header is not that of its records, or if it has an old message format.
+//! timestamp in its header is not that of its records, if it has an old message format, or if it is to name its [`Author`].
 //!
 //! Must never: change a record's key, value or headers, or what the batch says about its producer, by which a
 //! duplicate is recognised.
 
 use bytes::{Bytes, BytesMut};
 
+use super::author::Author;
 use super::batch::{BatchHeader, CRC_START, HEADER_LEN, LENGTH_OVERHEAD, LOG_APPEND_TIME};
 use super::compressing::{Compression, compress};
 use super::compression::{Codec, expand};
@@ -34,6 +35,8 @@ pub struct Rules {
     pub stamp: Option<i64>,
     /// The leader's clock, in ms since the epoch.
     pub now_ms: i64,
+    /// The mark that the batch gets after its validation.
+    pub author: Author,
 }
 
 impl Rules {
@@ -103,7 +106,7 @@ fn normalize(
     let compression = rules.compression.filter(|_| rules.recompresses(summary.codec));
     let is_header_right = BatchHeader::parse(&batch)?.max_timestamp == summary.max_timestamp;
     if compression.is_none() && rules.stamp.is_none() && is_header_right {
-        return Ok((batch, summary));
+        return Ok((rules.author.mark(batch), summary));
     }
     let payload = batch.get(HEADER_LEN..).unwrap_or_default();
     let timestamps = rules.timestamps(summary.max_timestamp);
@@ -124,7 +127,7 @@ fn within_limit(written: Bytes, rules: &Rules) -> Result<(Bytes, BatchSummary), 
     if header.size > max {
         return Err(BatchError::TooLarge { size: header.size, max });
     }
-    Ok((written, BatchSummary::of(&header)?))
+    Ok((rules.author.mark(written), BatchSummary::of(&header)?))
 }
 
 /// What the header of a rewritten batch says about time, in ms since the epoch.

@@ -11,6 +11,7 @@
 //! | [`error`] | batch errors and their Kafka error codes |
 //! | [`validate`] | validation of the batches of a Produce request |
 //! | [`incoming`], [`compressing`] | recompression and timestamps, as the topic requires |
+//! | [`Author`] | the marks of batches in a dead-letter topic |
 //! | [`compression`], [`records`] | decompressing and reading the records of a batch |
 //! | [`search`] | the conditions of an operator's search for records |
 //! | [`builder`] | batches that the broker itself writes |
@@ -29,6 +30,7 @@
 //! This core must never do I/O, read a clock, or change a record; and no input, however
 //! hostile, may make it panic or grow without bound.
 
+mod author;
 pub mod batch;
 pub mod builder;
 pub mod cleaning;
@@ -61,6 +63,7 @@ mod wire;
 pub mod write_times;
 mod zstd_frames;
 
+pub use author::Author;
 pub use batch::{BatchHeader, batches, patched_prefix};
 pub use builder::{BatchBuilder, gap};
 pub use cleaning::{AbortedRecords, Cleaned, Cleaning, LastOffsets, RecordFilter, visit_offsets};

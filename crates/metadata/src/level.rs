@@ -70,13 +70,15 @@ pub const FIRST_LEVEL: Level = 1;
 /// `__consumer_offsets` can have Streams groups.
 ///
 /// Level 19: the archive has timelines, and the metadata records rollbacks and clones. A WAL checkpoint can refer to
-/// states in earlier files.
+/// states in earlier files. Batches in dead-letter topics name their author, and lists of discarded records have an id.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 19 };
 
 /// The level from which a WAL checkpoint can refer to states in earlier files.
 pub const STATE_REFERENCE_LEVEL: Level = 19;
 /// The level from which the archive has timelines, and the metadata records rollbacks and clones.
 pub const TIMELINE_LEVEL: Level = 19;
+/// The level from which dead letters have an identity, and leaders export and import whole share states.
+pub const LETTER_IDENTITY_LEVEL: Level = 19;
 /// The level from which every node records the last uses of topics, users and keys.
 pub const USAGE_LEVEL: Level = 18;
 /// The level from which every node reads long lists of discarded records, and knows the requests about single offsets

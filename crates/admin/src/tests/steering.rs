@@ -2,9 +2,9 @@
 
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{
-    AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, OffsetsRedelivered,
-    OffsetsReport, PauseGroupRequest, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
-    ResetOffsetsRequest, SkipRecordsRequest,
+    AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, LettersRedelivered,
+    OffsetsRedelivered, OffsetsReport, PauseGroupRequest, RedeliverLettersRequest, RedeliverOffsetsRequest,
+    RedeliverRequest, RedeliveryResult, ResetOffsetsRequest, SkipRecordsRequest,
 };
 use futures::future::ready;
 
@@ -39,6 +39,15 @@ impl Steering for FakeNode {
 
     fn redeliver_offsets(&self, _: String, _: RedeliverOffsetsRequest) -> ResponseFuture<OffsetsRedelivered> {
         Box::pin(ready(Ok(OffsetsRedelivered::default())))
+    }
+
+    fn redeliver_letters(
+        &self,
+        _: String,
+        _: RedeliverLettersRequest,
+        _: Requester,
+    ) -> ResponseFuture<LettersRedelivered> {
+        Box::pin(ready(Ok(LettersRedelivered::default())))
     }
 
     fn alter_group(&self, group: String, _: AlterGroupRequest, _: Requester) -> ResponseFuture<AlteredGroup> {

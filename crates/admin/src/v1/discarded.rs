@@ -1,19 +1,21 @@
 //! The records that a share group has discarded: listing and redelivering them.
 
-use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::Uri;
+use axum::{Extension, Json};
 use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{
-    ChangedValue, DISCARDED_RECORDS, DiscardCause, DiscardFilter, DiscardedRecords, OffsetsRedelivered,
-    REDELIVER, REDELIVER_OFFSETS, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
+    ChangedValue, DISCARDED_RECORDS, DiscardCause, DiscardFilter, DiscardedRecords, LettersRedelivered,
+    OffsetsRedelivered, REDELIVER, REDELIVER_LETTERS, REDELIVER_OFFSETS, RedeliverLettersRequest,
+    RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
 };
 
 use super::observe::query::{Query, bad};
 use crate::api_error::ApiError;
 use crate::audit::{Audit, first_values};
 use crate::body::{RequestBody, read};
+use crate::caller::Principal;
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
 
@@ -37,6 +39,10 @@ impl RequestBody for RedeliverOffsetsRequest {
     const EXAMPLE: &str = r#"{"topic": "jobs", "partition": 0, "offsets": [7, 12], "dry_run": true}"#;
 }
 
+impl RequestBody for RedeliverLettersRequest {
+    const EXAMPLE: &str = r#"{"partition": 0, "offset": 0, "filter": {"topic": "jobs"}, "dry_run": true}"#;
+}
+
 pub(super) fn routes() -> Vec<Route> {
     const TAG: &str = "consumer groups";
     vec![
@@ -52,6 +58,10 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Deliver single records to their share group again, such as those that its dead letters name.")
             .query(&[NAME])
             .handler(redeliver_offsets),
+        Route::change(TAG, &REDELIVER_LETTERS)
+            .summary("Send one page of a share group's dead letters back. Also needs records:read, and records:write to republish.")
+            .query(&[NAME])
+            .handler(redeliver_letters),
     ]
 }
 
@@ -104,6 +114,29 @@ async fn redeliver_offsets(
         Vec::from_iter((*records > 0).then_some(ChangedValue { name, old: None, new }))
     };
     audit.record_values(backend.redeliver_offsets(group, request), values).await.map(Json)
+}
+
+async fn redeliver_letters(
+    State(backend): Backend,
+    Name(group): Name,
+    Extension(by): Extension<Principal>,
+    body: Body,
+) -> Result<Json<LettersRedelivered>, ApiError> {
+    let request: RedeliverLettersRequest = read(body).await?;
+    let audit =
+        Audit::new("group.redeliver", format!("group {group}"), request.dry_run, request.reason.as_ref());
+    let values = |page: &LettersRedelivered| {
+        let effects = page.partitions.iter().flat_map(|it| {
+            let effects = [("redelivered", &it.redelivered), ("republished", &it.republished)].into_iter();
+            effects.filter(|(_, offsets)| !offsets.is_empty()).map(move |(verb, offsets)| ChangedValue {
+                name: format!("{}-{}", it.topic, it.partition),
+                old: None,
+                new: Some(format!("{verb} {offsets}")),
+            })
+        });
+        first_values(effects)
+    };
+    audit.record_values(backend.redeliver_letters(group, request, by.into()), values).await.map(Json)
 }
 
 fn audited_values(redelivery: &RedeliveryResult) -> Vec<ChangedValue> {

@@ -5,9 +5,9 @@ use axum::extract::State;
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
     ALTER_GROUP, AlterGroupRequest, AlteredGroup, ChangedValue, DiscardFilter, DiscardedRecords, GROUP_PAUSE,
-    GroupPause, OffsetsRedelivered, OffsetsReport, PAUSE_GROUP, PauseGroupRequest, RESET_LIVE_OFFSETS,
-    RESUME_GROUP, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult, ResetOffsetsRequest,
-    SKIP_RECORDS, SkipRecordsRequest,
+    GroupPause, LettersRedelivered, OffsetsRedelivered, OffsetsReport, PAUSE_GROUP, PauseGroupRequest,
+    RESET_LIVE_OFFSETS, RESUME_GROUP, RedeliverLettersRequest, RedeliverOffsetsRequest, RedeliverRequest,
+    RedeliveryResult, ResetOffsetsRequest, SKIP_RECORDS, SkipRecordsRequest,
 };
 
 use super::group::offsets;
@@ -56,6 +56,14 @@ pub trait Steering: Send + Sync + 'static {
         group: String,
         request: RedeliverOffsetsRequest,
     ) -> ResponseFuture<OffsetsRedelivered>;
+    /// Sends one page of dead letters back. Problems: `forbidden` (403), `not_a_share_group`, `no_dead_letter_topic`, `topic_read_only`,
+    /// `feature_level_too_low` (409), `partition_unavailable` (503).
+    fn redeliver_letters(
+        &self,
+        group: String,
+        request: RedeliverLettersRequest,
+        by: Requester,
+    ) -> ResponseFuture<LettersRedelivered>;
     /// Changes the settings of a group, which need not exist. Problems: `invalid_config` (422), `dead_letter_loop`,
     /// `dead_letter_rights` (409).
     fn alter_group(

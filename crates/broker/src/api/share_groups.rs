@@ -37,16 +37,24 @@ impl ShareGroupApi for Node {
         &self,
         group: String,
         partitions: Vec<(Uuid, i32)>,
+        with_states: bool,
     ) -> impl Future<Output = Vec<Result<SharePosition, ResponseError>>> + Send + 'static {
         let leaders = SharePartitions::new(self.context.clone());
         async move {
-            let described = leaders.describe(&group, &partitions).await.into_iter();
+            let described = if with_states {
+                leaders.export(&group, &partitions).await
+            } else {
+                let described = leaders.describe(&group, &partitions).await.into_iter();
+                described.map(|result| result.map(|at| (at, None))).collect()
+            };
             described
+                .into_iter()
                 .map(|result| {
-                    result.map(|at| SharePosition {
+                    result.map(|(at, state)| SharePosition {
                         start_offset: at.start_offset,
                         leader_epoch: at.leader_epoch,
                         lag: at.lag,
+                        state,
                     })
                 })
                 .collect()

@@ -2,13 +2,29 @@
 
 use chronik_admin::{Requester, ResponseFuture, Steering};
 use chronik_admin_types::v1::{
-    AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, OffsetsRedelivered,
-    OffsetsReport, PauseGroupRequest, RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
-    ResetOffsetsRequest, SkipRecordsRequest,
+    AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, LettersRedelivered,
+    OffsetsRedelivered, OffsetsReport, PauseGroupRequest, RedeliverLettersRequest, RedeliverOffsetsRequest,
+    RedeliverRequest, RedeliveryResult, ResetOffsetsRequest, SkipRecordsRequest,
 };
 
 use super::problem::{problem, respond};
 use crate::Node;
+use crate::base::errors::{ErrorKind, ServiceError};
+
+/// Rejects a key that may not read dead letters or, if it `writes`, republish them.
+fn check_record_rights(by: &Requester, writes: bool) -> Result<(), ServiceError> {
+    let (has_rights, rights) = if writes {
+        (by.has_record_rights(), "the rights records:read and records:write")
+    } else {
+        (by.may_read_records(), "the right records:read")
+    };
+    if has_rights {
+        return Ok(());
+    }
+    let message = format!("sending these dead letters back requires {rights}");
+    let remedy = "use such a key; an admin can create one with chronikctl key create";
+    Err(ServiceError::new(ErrorKind::Forbidden, "forbidden", message, remedy))
+}
 
 impl Steering for Node {
     fn group_pause(&self, group: String) -> ResponseFuture<GroupPause> {
@@ -50,6 +66,19 @@ impl Steering for Node {
         request: RedeliverOffsetsRequest,
     ) -> ResponseFuture<OffsetsRedelivered> {
         respond(&self.consumer_groups, async move |groups| groups.redeliver_offsets(group, request).await)
+    }
+
+    fn redeliver_letters(
+        &self,
+        group: String,
+        request: RedeliverLettersRequest,
+        by: Requester,
+    ) -> ResponseFuture<LettersRedelivered> {
+        let (groups, records) = (self.consumer_groups.clone(), self.record_access.clone());
+        Box::pin(async move {
+            check_record_rights(&by, request.republish && !request.dry_run).map_err(problem)?;
+            groups.redeliver_letters(&records, &group, &request).await.map_err(problem)
+        })
     }
 
     fn alter_group(

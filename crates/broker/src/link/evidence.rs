@@ -279,7 +279,7 @@ impl Links {
     ) {
         let names: BTreeSet<String> = candidates.topics.iter().map(|(topic, _)| topic.name.clone()).collect();
         let topics = &names & &intact_topics(&candidates.image, survey.link, &survey.topology);
-        let (committed, unknown) = survey.committed(&topics, true).await;
+        let (committed, unknown) = survey.committed(&topics, true, self.imports_states()).await;
         evidence.blockers.extend(unknown);
         for (group, _) in committed.iter().filter(|(group, _)| group.is_active) {
             let warning = "it still has members at the source; what they commit from now on is not copied";

@@ -1,5 +1,5 @@
-//! Copies the start offsets and the settings of the source's share groups. Records beyond a start offset that were
-//! finished at the source are delivered again here.
+//! Copies the progress and the settings of the source's share groups. Where the source reports only a start offset, the
+//! later records that were finished there are delivered again here.
 //!
 //! Must never: change a group in a partition in which it has begun here.
 
@@ -9,14 +9,14 @@ use std::time::Duration;
 use chronik_common::admin::units::count;
 use chronik_link::shown;
 use chronik_link::source::{Offset, Source, SourceError, SourceGroup};
-use chronik_metadata::{Command, SHARE_GROUPS_LEVEL};
+use chronik_metadata::{Command, LETTER_IDENTITY_LEVEL, SHARE_GROUPS_LEVEL};
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
 use super::Links;
-use super::offsets::Committed;
+use super::offsets::{Committed, Ends};
 use super::survey::SourceBounds;
-use crate::coordinators::share_partitions::{ShareOffsets, SharePartitions};
+use crate::coordinators::share_partitions::{Progress, ShareOffsets, SharePartitions};
 use crate::data::group_config;
 
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
@@ -30,8 +30,9 @@ pub(super) async fn read(
     mut group: SourceGroup,
     topics: &BTreeSet<String>,
     is_promotion: bool,
+    with_states: bool,
 ) -> Result<(SourceGroup, Vec<Offset>), SourceError> {
-    let mut offsets = source.start_offsets(&mut group, topics).await?;
+    let mut offsets = source.start_offsets(&mut group, topics, with_states).await?;
     if !offsets.is_empty() {
         group.settings = source.group_settings(&group).await?;
     }
@@ -57,13 +58,20 @@ pub(super) struct Repetition {
 }
 
 impl Links {
+    /// Whether every node here can store the whole state of a share partition.
+    pub(super) fn imports_states(&self) -> bool {
+        self.context.metadata.image().level() >= LETTER_IDENTITY_LEVEL
+    }
+
     /// Returns the repetitions of the share groups. `bounds` must be older than `committed`, so that new records do
     /// not count as finished.
     pub(super) fn repetitions(&self, committed: &Committed, bounds: &SourceBounds) -> Vec<Repetition> {
         let of_group = |(group, offsets): &(SourceGroup, Vec<Offset>)| {
             let finished = offsets.iter().filter(|_| group.is_share_group).filter_map(|offset| {
                 let (topic, index, start, _) = offset;
-                let backlog = group.backlogs.get(&(topic.clone(), *index)).filter(|_| *start >= 0)?;
+                let at = (topic.clone(), *index);
+                let backlog =
+                    group.backlogs.get(&at).filter(|_| *start >= 0 && !group.states.contains_key(&at))?;
                 let log =
                     bounds.get(&self.context.group_of(&self.topic_id(offset)?, *index)?)?.as_ref().ok()?;
                 let after_start = log.high_watermark.saturating_sub(log.log_start.max(*start));
@@ -86,19 +94,27 @@ impl Links {
         committed.iter().filter_map(of_group).collect()
     }
 
-    /// Stores the `limited` start offsets and the settings. Returns false, and leaves the settings, if the group has
-    /// begun here in a partition of its `offsets`.
+    /// Stores the `limited` start offsets, or the states up to the `ends`, and the settings. Returns false, and leaves the
+    /// settings, if the group has begun here in a partition of its `offsets`.
     pub(super) async fn store_share_group(
         &self,
         group: &SourceGroup,
         offsets: &[Offset],
         limited: &[Offset],
+        ends: &Ends,
     ) -> Result<bool, String> {
         let has_begun =
             self.describe_shares(&group.name, offsets).await?.iter().any(|(_, here)| here.has_begun);
-        let starts = limited.iter().filter_map(|offset| Some((self.topic_id(offset)?, offset.1, offset.2)));
-        let starts: Vec<_> = starts.collect();
-        let imported = all(SharePartitions::new(self.context.clone()).import(&group.name, &starts).await)?;
+        let copies = limited.iter().filter_map(|offset| {
+            let (id, (topic, index, start, _)) = (self.topic_id(offset)?, offset);
+            let progress = match group.states.get(&(topic.clone(), *index)) {
+                Some(state) => Progress::State(state, *ends.get(&self.context.group_of(&id, *index)?)?),
+                None => Progress::StartOffset(*start),
+            };
+            Some(((id, *index), progress))
+        });
+        let copies: Vec<_> = copies.collect();
+        let imported = all(SharePartitions::new(self.context.clone()).import(&group.name, &copies).await)?;
         if has_begun || imported.contains(&false) {
             return Ok(false);
         }

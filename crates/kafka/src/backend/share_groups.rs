@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
@@ -9,7 +10,7 @@ use super::{Identity, ShareSettings};
 use crate::ShareSessions;
 
 /// The position of a share group in one partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SharePosition {
     /// The offset of the oldest unfinished record; -1 before the first fetch.
     pub start_offset: i64,
@@ -17,6 +18,8 @@ pub struct SharePosition {
     pub leader_epoch: i32,
     /// The number of unfinished records (KIP-1226); -1 before the first fetch.
     pub lag: i64,
+    /// The encoded state, if it was requested and the leader can report it.
+    pub state: Option<Bytes>,
 }
 
 /// What the handlers need of share groups beside their records. Partitions are topic ids with indexes, and exist.
@@ -41,6 +44,7 @@ pub trait ShareGroupApi {
         &self,
         group: String,
         partitions: Vec<(Uuid, i32)>,
+        with_states: bool,
     ) -> impl Future<Output = Vec<Result<SharePosition, ResponseError>>> + Send + 'static;
 
     /// Sets start offsets of a group without members, which is created if need be. -1 unsets an offset.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use kafka_protocol::messages::{GroupId, ListGroupsRequest, OffsetFetchRequest};
@@ -36,6 +37,8 @@ pub struct SourceGroup {
     pub settings: BTreeMap<String, String>,
     /// The unfinished records of a share group by topic and partition, once they are read, where the source reports them.
     pub backlogs: BTreeMap<(String, i32), i64>,
+    /// Likewise its whole states, in the encoding of [`ShareState`](chronik_log::share::ShareState).
+    pub states: BTreeMap<(String, i32), Bytes>,
 }
 
 type Offsets = Result<Vec<Offset>, SourceError>;
@@ -57,6 +60,7 @@ impl Source {
                 is_streams_group: group.group_type.eq_ignore_ascii_case("streams"),
                 settings: BTreeMap::new(),
                 backlogs: BTreeMap::new(),
+                states: BTreeMap::new(),
             });
             Ok(groups.collect())
         })

@@ -85,9 +85,16 @@ pub(super) struct DiscardList {
     /// The records that were dropped from the full list.
     pub(super) unlisted: u64,
     pub(super) is_long: bool,
+    /// See [`ShareState::list_id`](super::ShareState::list_id).
+    pub(super) id: Option<i64>,
 }
 
 impl DiscardList {
+    /// Whether two ranges can become one. Those from before the list's id stay apart from later ones.
+    fn can_join(id: Option<i64>, first: &Discarded, next: &Discarded) -> bool {
+        first.precedes(next) && id.is_none_or(|id| (first.at_ms < id) == (next.at_ms < id))
+    }
+
     pub(super) fn capacity(&self) -> usize {
         if self.is_long { LONG_LIST } else { SHORT_LIST }
     }
@@ -95,7 +102,7 @@ impl DiscardList {
     pub(super) fn push(&mut self, mut new: Discarded) {
         let total = &mut self.totals[new.cause as usize];
         *total = total.saturating_add_signed(length(&new.offsets));
-        if let Some(last) = self.ranges.pop_back_if(|last| last.precedes(&new)) {
+        if let Some(last) = self.ranges.pop_back_if(|last| Self::can_join(self.id, last, &new)) {
             new.offsets.start = last.offsets.start;
         }
         self.ranges.push_back(new);
@@ -107,7 +114,7 @@ impl DiscardList {
         let mut ranges: Vec<_> = self.ranges.iter().cloned().enumerate().collect();
         ranges.sort_by_key(|(_, range)| range.offsets.start);
         ranges.dedup_by(|(next_place, next), (place, range)| {
-            let is_adjacent = range.precedes(next);
+            let is_adjacent = Self::can_join(self.id, range, next);
             if is_adjacent {
                 (range.offsets.end, range.at_ms) = (next.offsets.end, range.at_ms.max(next.at_ms));
                 *place = (*place).max(*next_place);
@@ -149,6 +156,7 @@ impl DiscardList {
             unlisted: reader.u64()?,
             ranges: reader.list(if is_long { LONG_LIST } else { SHORT_LIST }, Discarded::decode)?,
             is_long,
+            id: None,
         })
     }
 }

@@ -27,6 +27,7 @@ pub struct Now {
 
 /// The group's settings. The default allows no acquisition.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent settings")]
 pub struct SharePolicy {
     /// How long a lock lasts.
     pub lock_duration: Duration,
@@ -44,6 +45,8 @@ pub struct SharePolicy {
     pub transfer_timeout: Duration,
     /// Whether every node can read a long list of discarded records.
     pub allows_long_list: bool,
+    /// Whether every node can read the id of that list.
+    pub allows_list_id: bool,
 }
 
 impl SharePolicy {
@@ -378,6 +381,7 @@ impl SharePartition {
 
     fn archive(&mut self, offsets: Range<i64>, cause: Cause, delivery_count: i16, now: Now) {
         if self.policy.has_dead_letters {
+            self.identify_list(now);
             let record = Unfinished { delivery_count, archiving: Some(cause) };
             self.change(offsets.clone(), Change::Update(offsets, record));
         } else {
@@ -385,7 +389,14 @@ impl SharePartition {
         }
     }
 
+    fn identify_list(&mut self, now: Now) {
+        if self.policy.allows_list_id && self.state.discarded.id.is_none() {
+            self.set_flags(|state| state.discarded.id = Some(now.wall_ms));
+        }
+    }
+
     fn discard(&mut self, offsets: Range<i64>, cause: Cause, delivery_count: i16, now: Now) {
+        self.identify_list(now);
         self.discards_until_join = self.discards_until_join.saturating_sub(1);
         let list = &self.state.discarded;
         let (capacity, is_full) = (list.capacity(), list.ranges.len() >= list.capacity());

@@ -14,6 +14,8 @@ use crate::wire::{DecodeError, Reader, put_i64, put_offsets, put_u64};
 const VERSION: u8 = 1;
 /// The same layout, with a long list of discarded records. Feature level 18.
 const LONG_LIST_VERSION: u8 = 2;
+/// The same layout after the list's id and a flag for a long list. Feature level 19.
+const LIST_ID_VERSION: u8 = 3;
 
 /// The state of a record. The numbers are Kafka's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -169,6 +171,12 @@ impl ShareState {
         self.discarded.unlisted
     }
 
+    /// Identifies the list of discarded records, which a deletion of the group or of the topic ends. It is the time of
+    /// the first discard at feature level 19, in ms since the epoch. Copies of the state keep it.
+    pub fn list_id(&self) -> Option<i64> {
+        self.discarded.id
+    }
+
     /// The states of the records from the start offset on, without new records.
     pub fn state_batches(&self) -> Vec<StateBatch> {
         let mut states = RangeMap::default();
@@ -255,7 +263,13 @@ impl ShareState {
     }
 
     pub(super) fn encode(&self, out: &mut BytesMut) {
-        out.put_u8(if self.discarded.is_long { LONG_LIST_VERSION } else { VERSION });
+        if let Some(id) = self.discarded.id {
+            out.put_u8(LIST_ID_VERSION);
+            put_i64(out, id);
+            out.put_u8(self.discarded.is_long.into());
+        } else {
+            out.put_u8(if self.discarded.is_long { LONG_LIST_VERSION } else { VERSION });
+        }
         put_u64(out, self.revision);
         put_i64(out, self.window_start);
         out.put_slice(&[self.is_paused, self.is_imported, self.is_at_auto_offset].map(u8::from));
@@ -269,9 +283,10 @@ impl ShareState {
 
     pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         reader.part("a share group");
-        let has_long_list = match reader.u8()? {
-            VERSION => false,
-            LONG_LIST_VERSION => true,
+        let (id, has_long_list) = match reader.u8()? {
+            VERSION => (None, false),
+            LONG_LIST_VERSION => (None, true),
+            LIST_ID_VERSION => (Some(reader.i64()?), reader.flag()?),
             version => return Err(DecodeError::Version(version)),
         };
         let mut state = Self {
@@ -280,7 +295,7 @@ impl ShareState {
             is_paused: reader.flag()?,
             is_imported: reader.flag()?,
             is_at_auto_offset: reader.flag()?,
-            discarded: DiscardList::decode(reader, has_long_list)?,
+            discarded: DiscardList { id, ..DiscardList::decode(reader, has_long_list)? },
             unfinished: RangeMap::default(),
         };
         for _ in 0..reader.u64()? {

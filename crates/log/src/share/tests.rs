@@ -438,6 +438,27 @@ fn a_corrupt_entry_is_rejected_or_leaves_a_state_that_can_be_stored() {
     }
 }
 
+#[test]
+fn a_list_gets_its_id_with_the_first_discard_that_allows_it_and_loses_it_with_the_group() {
+    let mut queue = Queue::new(4, 4);
+    queue.fetch("a", 4, false);
+    queue.ack("a", 0..1, Reject).unwrap();
+    assert_eq!(queue.commit().list_id(), None);
+    queue.policy.allows_list_id = true;
+    for offset in 1..3 {
+        queue.now.wall_ms = 10 * offset;
+        queue.ack("a", offset..offset + 1, Reject).unwrap();
+    }
+    let state = queue.commit();
+    let listed: Vec<_> = state.discarded().map(|range| (range.offsets.clone(), range.at_ms)).collect();
+    assert_eq!((state.list_id(), listed), (Some(10), vec![(0..1, 7), (1..3, 20)]));
+    queue.leader.reset("g", 0, None).unwrap();
+    assert_eq!(queue.commit().list_id(), Some(10));
+    queue.leader.delete("g", None).unwrap();
+    queue.leader.start("g", 0).unwrap();
+    assert_eq!(queue.commit().list_id(), None);
+}
+
 /// Rejects every second record.
 fn with_scattered_rejections(records: i64) -> Queue {
     let mut queue = Queue::new(records, 2);

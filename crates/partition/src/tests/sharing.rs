@@ -17,6 +17,7 @@ const POLICY: SharePolicy = SharePolicy {
     retry_backoff: RetryBackoff { initial: Duration::ZERO, max: Duration::ZERO },
     transfer_timeout: Duration::from_hours(1),
     allows_long_list: true,
+    allows_list_id: true,
 };
 
 fn fetch(member: &str) -> ShareFetch {

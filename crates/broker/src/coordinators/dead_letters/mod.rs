@@ -1,17 +1,20 @@
 //! Writes dead letters for the share partitions that this node leads. A record is committed as *archiving*, then its
 //! [`letter`] is committed in the dead-letter topic, and only then does the [`writer`] finish the record. A new leader
 //! repeats the last two steps, so a letter may be written twice.
+//! [`verdict`] decides what an operator's redelivery does with a letter.
 //!
 //! Must never: give up on a dead letter, write to a topic that has not opted in, exceed the rights of the principal that has
 //! configured the letters, or poll idle partitions.
 
-mod letter;
+pub(crate) mod letter;
+pub(crate) mod verdict;
 mod writer;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_log::share::ShareState;
 use chronik_raft::GroupId;
 use chronik_util::retry::Backoff;
 use futures::StreamExt;
@@ -94,6 +97,7 @@ async fn round(writer: &Writer, errors: &DeadLetterErrors, id: GroupId) -> Optio
     for (group, _) in source.share_groups() {
         // The cluster that an imported state comes from writes its dead letters, until the group begins here.
         let state = source.share_state(&group).filter(|state| !state.is_imported());
+        let list_id = state.as_ref().and_then(ShareState::list_id);
         let ranges: Vec<_> = state.map(|state| state.archiving().collect()).unwrap_or_default();
         if ranges.is_empty() {
             continue;
@@ -104,7 +108,8 @@ async fn round(writer: &Writer, errors: &DeadLetterErrors, id: GroupId) -> Optio
             continue;
         };
         let partition = topic.partitions.iter().position(|partition| partition.group == id)? as i32;
-        match writer.write(&source, &Origin { group: &group, topic: &topic.name, partition }, &ranges).await {
+        let origin = Origin { group: &group, topic: &topic.name, partition, list_id };
+        match writer.write(&source, &origin, &ranges).await {
             Ok(has_progress) => round.has_progress |= has_progress,
             Err(error) => {
                 let text = format!("{}; {}", error.message, error.remedy);

@@ -70,8 +70,10 @@ impl Writer {
         let mut originals = if settings.copies_dead_letters {
             self.read(source, origin, &mut pending).await?
         } else {
-            BTreeMap::new()
+            self.read_timestamps(source, origin, &mut pending).await
         };
+        let timestamps: BTreeMap<_, _> =
+            originals.iter().map(|(offset, it)| (*offset, it.timestamp_ms)).collect();
         let mut letters: Vec<_> = pending
             .iter()
             .map(|(offset, range)| origin.letter(*offset, range, originals.remove(offset)))
@@ -81,7 +83,7 @@ impl Writer {
         let append = |records| {
             let (partition, topic_id) =
                 (origin.partition % target.partitions.len() as i32, Some(target.id.to_string()));
-            self.records.write(
+            self.records.write_letters(
                 name,
                 WriteRecordsRequest { partition, records, topic_id, producer: None, reason: None },
             )
@@ -93,8 +95,9 @@ impl Writer {
             match (append(letters.drain(..len).collect()).await, &*batch) {
                 // A copy that the topic can never take must not stop the group. The headers lead to the original.
                 (Err(error), [(offset, range)]) if error.code == "invalid_records" => {
-                    append(vec![origin.letter(*offset, range, None)]).await.map_err(|_| error.clone())?;
-                    let Origin { group, topic, partition } = origin;
+                    let original = timestamps.get(offset).copied().map(without_content);
+                    append(vec![origin.letter(*offset, range, original)]).await.map_err(|_| error.clone())?;
+                    let Origin { group, topic, partition, .. } = origin;
                     warn!(
                         group,
                         topic,
@@ -165,6 +168,26 @@ impl Writer {
         Ok(page.records.into_iter().map(|record| (record.offset, record)).collect())
     }
 
+    /// Like [`Self::read`], for letters without copies. These do not wait for a record that cannot be read.
+    async fn read_timestamps(
+        &self,
+        source: &LivePartition,
+        origin: &Origin<'_>,
+        pending: &mut Vec<(i64, &Archiving)>,
+    ) -> BTreeMap<i64, RecordView> {
+        let mut in_page = pending.clone();
+        if origin.list_id.is_some()
+            && let Ok(records) = self.read(source, origin, &mut in_page).await
+        {
+            *pending = in_page;
+            return records
+                .into_iter()
+                .map(|(offset, it)| (offset, without_content(it.timestamp_ms)))
+                .collect();
+        }
+        BTreeMap::new()
+    }
+
     /// Returns the dead-letter topic, if it may be written. Creates it if the node's settings allow that.
     async fn target(&self, name: &str) -> Result<Topic, ServiceError> {
         let image = self.context.metadata.image();
@@ -185,6 +208,10 @@ impl Writer {
         dead_letter_topic::check(&self.context, &image, name)?;
         topic_named(&image, name).cloned()
     }
+}
+
+fn without_content(timestamp_ms: i64) -> RecordView {
+    RecordView { timestamp_ms, ..RecordView::default() }
 }
 
 async fn finish(

@@ -3,6 +3,8 @@
 //! Must never: write share state below its feature level, or let a group begin in a partition that is being
 //! restored, whose state is yet to be imported.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -10,6 +12,7 @@ use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
 
 use super::SharePartitions;
+use chronik_admin_types::v1::RecordBytes;
 use chronik_cluster::calls::{JsonCall, LeaderCall, Method};
 use chronik_log::epochs::leader_epoch;
 use chronik_log::share::{Refusal, ShareState};
@@ -19,6 +22,8 @@ use chronik_raft::GroupId;
 
 /// How long a leader may take for an operation.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
+/// The most bytes of states in one reply. Further partitions report only their offsets.
+const MAX_EXPORTED_BYTES: usize = 16 << 20;
 
 /// Operations on the state of one share group.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -35,13 +40,27 @@ impl JsonCall for ShareStateCall {
 
 impl LeaderCall for ShareStateCall {}
 
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) enum Operation {
     Describe,
     Initialize,
-    Import { start_offset: i64 },
-    Reset { start_offset: i64, revision: u64 },
-    Delete { revision: u64 },
+    /// Like `Describe`, with the whole state. Needs feature level 19.
+    Export,
+    Import {
+        start_offset: i64,
+    },
+    /// Imports an encoded state, in which the offsets from `end` on count as new. Needs feature level 19.
+    ImportState {
+        state: RecordBytes,
+        end: i64,
+    },
+    Reset {
+        start_offset: i64,
+        revision: u64,
+    },
+    Delete {
+        revision: u64,
+    },
 }
 
 /// The progress of a share group in a partition.
@@ -57,17 +76,26 @@ pub(crate) struct ShareOffsets {
 }
 
 /// The committed state after an operation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Outcome {
     pub(super) offsets: ShareOffsets,
     /// 0 if the group has no state.
     pub(super) revision: u64,
     /// False after an import for a group that has begun here.
     pub(super) is_applied: bool,
+    /// The encoded state, after an export.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) state: Option<RecordBytes>,
 }
 
 impl Outcome {
-    fn read(partition: &LivePartition, group: &str, is_applied: bool) -> Self {
+    /// Includes the state if `exported`, the bytes of the states in the reply so far, is given and within its limit.
+    fn read(
+        partition: &LivePartition,
+        group: &str,
+        is_applied: bool,
+        exported: Option<&AtomicUsize>,
+    ) -> Self {
         let (state, (log_start, end)) =
             (partition.share_state(group).unwrap_or_default(), partition.bounds());
         // Kafka reports no start offset before the first acknowledgement. Here a backlog is reported too.
@@ -78,7 +106,12 @@ impl Outcome {
             lag: lag.unwrap_or(-1),
             has_begun: state.start_offset().is_some() && !state.is_imported(),
         };
-        Self { offsets, revision: state.revision(), is_applied }
+        let encoded = exported.and_then(|exported| {
+            let encoded = state.to_bytes();
+            let earlier = exported.fetch_add(encoded.len(), Ordering::Relaxed);
+            (earlier < MAX_EXPORTED_BYTES).then(|| RecordBytes(encoded.into()))
+        });
+        Self { offsets, revision: state.revision(), is_applied, state: encoded }
     }
 }
 
@@ -97,12 +130,24 @@ pub(crate) fn error_code(error: &ShareError) -> ResponseError {
     }
 }
 
+/// Stores the copy of another cluster's state. A pause belongs to this cluster.
+async fn import(
+    partition: &Arc<LivePartition>,
+    group: &str,
+    mut state: ShareState,
+) -> Result<bool, ShareError> {
+    state.set_paused(partition.share_state(group).is_some_and(|present| present.is_paused()));
+    partition.import_share(group, Some(state)).await
+}
+
 impl SharePartitions {
     /// Runs the operations in partitions that this node leads.
     pub(crate) async fn respond(self, call: ShareStateCall) -> Result<Vec<Result<Outcome, i16>>, String> {
         let ShareStateCall { group, operations } = call;
+        let exported = AtomicUsize::new(0);
         let replies = operations.into_iter().map(async |(id, operation)| {
-            match tokio::time::timeout(LEADER_TIMEOUT, self.run_here(&group, id, operation)).await {
+            match tokio::time::timeout(LEADER_TIMEOUT, self.run_here(&group, id, operation, &exported)).await
+            {
                 Err(_) | Ok(Err(ShareError::NotLeader)) => Err(ResponseError::LeaderNotAvailable.code()),
                 Ok(result) => result.map_err(|error| error_code(&error).code()),
             }
@@ -110,28 +155,39 @@ impl SharePartitions {
         Ok(join_all(replies).await)
     }
 
-    async fn run_here(&self, group: &str, id: GroupId, operation: Operation) -> Result<Outcome, ShareError> {
+    async fn run_here(
+        &self,
+        group: &str,
+        id: GroupId,
+        operation: Operation,
+        exported: &AtomicUsize,
+    ) -> Result<Outcome, ShareError> {
         let image = self.context.metadata.image();
         let partition = self.context.partitions.get(id).filter(|_| image.level() >= SHARE_GROUPS_LEVEL);
         let partition = partition.ok_or(ShareError::NotLeader)?;
         let is_restoring = image.partition(id).is_none_or(|(_, _, assigned)| assigned.restoring.is_some());
-        let mut is_applied = true;
+        let (mut is_applied, exported) = (true, matches!(operation, Operation::Export).then_some(exported));
         match operation {
-            Operation::Describe => _ = partition.confirm_leadership().await.ok_or(ShareError::NotLeader)?,
+            Operation::Describe | Operation::Export => {
+                _ = partition.confirm_leadership().await.ok_or(ShareError::NotLeader)?;
+            }
             Operation::Initialize | Operation::Reset { .. } if is_restoring => {
                 return Err(ShareError::NotLeader);
             }
             Operation::Initialize => partition.initialize_share(group).await?,
             Operation::Import { start_offset } => {
-                let mut state = ShareState::from_batches(start_offset, &[]);
-                state.set_paused(partition.share_state(group).is_some_and(|present| present.is_paused()));
-                is_applied = partition.import_share(group, Some(state)).await?;
+                is_applied = import(&partition, group, ShareState::from_batches(start_offset, &[])).await?;
+            }
+            Operation::ImportState { state, end } => {
+                let mut state = ShareState::from_bytes(&state).map_err(|_| ShareError::Unavailable)?;
+                state.truncate(end);
+                is_applied = import(&partition, group, state).await?;
             }
             Operation::Reset { start_offset, revision } => {
                 partition.reset_share(group, start_offset, Some(revision)).await?;
             }
             Operation::Delete { revision } => partition.delete_share(group, Some(revision)).await?,
         }
-        Ok(Outcome::read(&partition, group, is_applied))
+        Ok(Outcome::read(&partition, group, is_applied, exported))
     }
 }

@@ -13,7 +13,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use chronik_cluster::calls::Timeouts;
+use chronik_metadata::LETTER_IDENTITY_LEVEL;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
@@ -30,6 +32,13 @@ const TIMEOUTS: Timeouts = Timeouts { response: Duration::from_millis(2_500), re
 const MAX_CONFLICTS: usize = 3;
 
 type TopicPartition = (Uuid, i32);
+
+/// The progress of a group in a partition of another cluster.
+pub(crate) enum Progress<'a> {
+    StartOffset(i64),
+    /// An encoded state, and the offset up to which the records are copied.
+    State(&'a [u8], i64),
+}
 
 /// The service for the state of share partitions. Its results are in the order of the partitions.
 #[derive(Clone)]
@@ -61,7 +70,7 @@ impl SharePartitions {
         // Only a group without state has revision 0.
         let create = Operation::Reset { start_offset: 0, revision: 0 };
         let created =
-            self.run(group, partitions.iter().map(|partition| (*partition, create)).collect()).await;
+            self.run(group, partitions.iter().map(|partition| (*partition, create.clone())).collect()).await;
         let exists = Err(ResponseError::FencedStateEpoch);
         let existing = partitions.iter().zip(&created).filter(|(_, result)| **result == exists);
         let existing: Vec<_> = existing.map(|(partition, _)| *partition).collect();
@@ -82,15 +91,30 @@ impl SharePartitions {
         self.run(group, operations.collect()).await.into_iter().map(|result| Ok(result?.offsets)).collect()
     }
 
-    /// Copies start offsets from another cluster. The result is false where the group has begun in this one.
+    /// Like [`Self::describe`], with the encoded states. They are absent below their feature level, and where a leader's
+    /// reply is full.
+    pub(crate) async fn export(
+        &self,
+        group: &str,
+        partitions: &[TopicPartition],
+    ) -> Vec<Result<(ShareOffsets, Option<Bytes>), ResponseError>> {
+        let can_export = self.context.metadata.image().level() >= LETTER_IDENTITY_LEVEL;
+        let operation = if can_export { Operation::Export } else { Operation::Describe };
+        let operations = partitions.iter().map(|partition| (*partition, operation.clone()));
+        let exported = |outcome: Outcome| (outcome.offsets, outcome.state.map(|state| Bytes::from(state.0)));
+        self.run(group, operations.collect()).await.into_iter().map(|result| result.map(exported)).collect()
+    }
+
+    /// Copies the progress of another cluster. The result is false where the group has begun in this one.
     pub(crate) async fn import(
         &self,
         group: &str,
-        offsets: &[(Uuid, i32, i64)],
+        copies: &[(TopicPartition, Progress<'_>)],
     ) -> Vec<Result<bool, ResponseError>> {
-        let operations = offsets
-            .iter()
-            .map(|&(topic, index, start_offset)| ((topic, index), Operation::Import { start_offset }));
+        let operations = copies.iter().map(|(partition, progress)| match *progress {
+            Progress::StartOffset(start_offset) => (*partition, Operation::Import { start_offset }),
+            Progress::State(state, end) => (*partition, Operation::ImportState { state: state.into(), end }),
+        });
         self.run(group, operations.collect()).await.into_iter().map(|result| Ok(result?.is_applied)).collect()
     }
 
@@ -160,7 +184,7 @@ impl SharePartitions {
             (0..).zip(&operations).filter_map(|(at, it)| Some((at, group_of(it)?))).collect();
         let request = |led: Vec<usize>| ShareStateCall {
             group: group.to_owned(),
-            operations: led.into_iter().map(|at| (groups[&at], operations[at].1)).collect(),
+            operations: led.into_iter().map(|at| (groups[&at], operations[at].1.clone())).collect(),
         };
         let unavailable = ResponseError::LeaderNotAvailable;
         let outcomes = |_, led: Vec<usize>, replies: Vec<_>| {
@@ -188,7 +212,7 @@ mod tests {
             alone.append(topic, timestamp).await;
         }
         let leaders = SharePartitions::new(alone.node().context.clone());
-        assert_eq!(leaders.import("imported", &[(topic, 0, 2)]).await, [Ok(true)]);
+        assert_eq!(leaders.import("imported", &[((topic, 0), Progress::StartOffset(2))]).await, [Ok(true)]);
         for (group, start_offset) in [("new", 0), ("imported", 2)] {
             assert_eq!(leaders.initialize_at_start(group, &[(topic, 0)]).await, [Ok(())]);
             let offsets = leaders.describe(group, &[(topic, 0)]).await[0].unwrap();

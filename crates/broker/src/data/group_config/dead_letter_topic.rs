@@ -81,7 +81,8 @@ fn flaw_in_settings(context: &Context, topic: &Topic) -> Option<String> {
     }
 }
 
-fn accepts_letters(topic: &Topic) -> bool {
+/// Whether the topic has opted in.
+pub(crate) fn accepts_letters(topic: &Topic) -> bool {
     topic.config.get(DEAD_LETTERS_ENABLE).is_some_and(|value| value == "true")
 }
 

@@ -14,7 +14,7 @@ use chronik_kafka::backend::{
     ConfigEntry, ConfigKind, ConfigSource, Failure, ShareOffsetReset, ShareSettings,
 };
 use chronik_log::share::{RetryBackoff, SharePolicy};
-use chronik_metadata::{JOB_QUEUE_LEVEL, MetadataImage};
+use chronik_metadata::{JOB_QUEUE_LEVEL, LETTER_IDENTITY_LEVEL, MetadataImage};
 use chronik_partition::AutoOffset;
 use chronik_util::now_ms;
 use kafka_protocol::error::ResponseError;
@@ -81,6 +81,7 @@ pub(crate) fn share_settings(config: &NodeConfig, image: &MetadataImage, group: 
         max_retry_backoff: millis(&MAX_RETRY_BACKOFF),
         transfer_timeout: millis(&TRANSFER_TIMEOUT),
         allows_long_list: image.level() >= JOB_QUEUE_LEVEL,
+        allows_list_id: image.level() >= LETTER_IDENTITY_LEVEL,
     }
 }
 
@@ -95,6 +96,7 @@ pub(crate) fn share_policy(settings: &ShareSettings) -> SharePolicy {
         retry_backoff: RetryBackoff { initial: settings.retry_backoff, max: settings.max_retry_backoff },
         transfer_timeout: settings.transfer_timeout,
         allows_long_list: settings.allows_long_list,
+        allows_list_id: settings.allows_list_id,
     }
 }
 

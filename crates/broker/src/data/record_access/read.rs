@@ -9,10 +9,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use chronik_admin_types::v1::{IsolationLevel, ReadRecordsRequest, RecordPage};
 use chronik_common::blocking;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
-use super::scanner::Scanner;
+use super::scanner::{AuthoredPage, Scanner};
 use super::{RecordAccess, partition_unavailable, same_topic};
 use crate::base::errors::{ServiceError, invalid, partition_named};
 use chronik_cluster::calls::{Call, Message, Method, read_json, write_json};
@@ -44,7 +45,7 @@ pub(crate) struct ReadCall {
 
 impl Call for ReadCall {
     const METHOD: Method = Method::ReadRecords;
-    /// The JSON of a `Result<RecordPage, String>`, which both sides convert on a thread that serves no requests.
+    /// The JSON of a `Result<AuthoredPage, String>`, which both sides convert on a thread that serves no requests.
     type Reply = Bytes;
 
     fn encode(self) -> Result<Message, String> {
@@ -70,6 +71,23 @@ impl RecordAccess {
         topic: &str,
         request: ReadRecordsRequest,
     ) -> Result<RecordPage, ServiceError> {
+        self.read_as(topic, request).await
+    }
+
+    /// Like [`Self::read`], for a dead-letter topic.
+    pub(crate) async fn read_with_authors(
+        &self,
+        topic: &str,
+        request: ReadRecordsRequest,
+    ) -> Result<AuthoredPage, ServiceError> {
+        self.read_as(topic, request).await
+    }
+
+    async fn read_as<Page: From<AuthoredPage> + DeserializeOwned + Send + 'static>(
+        &self,
+        topic: &str,
+        request: ReadRecordsRequest,
+    ) -> Result<Page, ServiceError> {
         check(&request)?;
         let partition = request.partition;
         let image = self.context.metadata.image();
@@ -80,11 +98,14 @@ impl RecordAccess {
         page.map_err(|reason| partition_unavailable(topic, partition, &reason))
     }
 
-    async fn read_at_leader(&self, call: ReadCall) -> Result<RecordPage, String> {
+    async fn read_at_leader<Page: From<AuthoredPage> + DeserializeOwned + Send + 'static>(
+        &self,
+        call: ReadCall,
+    ) -> Result<Page, String> {
         let leader = self.leader_for_reads(call.group)?;
         // The reply to a call is JSON, which a local read does not need.
         if leader == self.context.id() {
-            return self.read_here(call).await;
+            return self.read_here(call).await.map(Page::from);
         }
         let reply = self
             .context
@@ -103,7 +124,7 @@ impl RecordAccess {
         blocking::run(move || write_json(&page)).await.ok_or(INTERRUPTED)?
     }
 
-    async fn read_here(&self, ReadCall { group, request }: ReadCall) -> Result<RecordPage, String> {
+    async fn read_here(&self, ReadCall { group, request }: ReadCall) -> Result<AuthoredPage, String> {
         let partition = self.led(group).await?;
         let is_search = request.filter.is_some();
         let workers = if is_search { &self.searchers } else { &self.readers };
@@ -145,8 +166,10 @@ impl RecordAccess {
             }
         }
         let bounds = partition.empty_slice();
-        let end_offset = end_offset(&bounds, request.isolation);
-        Ok(RecordPage { log_start_offset: bounds.log_start_offset, end_offset, ..scanner.finish() })
+        let mut authored = scanner.finish();
+        authored.page.log_start_offset = bounds.log_start_offset;
+        authored.page.end_offset = end_offset(&bounds, request.isolation);
+        Ok(authored)
     }
 }
 

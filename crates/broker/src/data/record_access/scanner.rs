@@ -11,8 +11,9 @@ use chronik_admin_types::v1::{
 
 use chronik_log::records::headers;
 use chronik_log::search::Filter;
-use chronik_log::{BatchError, BatchHeader, Record, RecordSet};
+use chronik_log::{Author, BatchError, BatchHeader, Record, RecordSet};
 use chronik_partition::Slice;
+use serde::{Deserialize, Serialize};
 
 /// A page is full at this size. Its first record may be larger.
 const PAGE_BYTES: usize = 2 << 20;
@@ -27,12 +28,36 @@ const TURN_BYTES: usize = 16 << 20;
 /// The most skipped ranges in a page.
 const MAX_SKIPPED: usize = 100;
 
+/// A page, and the authors of its records. Its JSON can be read as that of the page.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct AuthoredPage {
+    #[serde(flatten)]
+    pub(crate) page: RecordPage,
+    /// The ascending offsets of the records whose author is known.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    authors: Vec<(i64, Author)>,
+}
+
+impl AuthoredPage {
+    pub(crate) fn author(&self, offset: i64) -> Author {
+        let found = self.authors.binary_search_by_key(&offset, |(offset, _)| *offset);
+        found.map_or(Author::Unknown, |at| self.authors[at].1)
+    }
+}
+
+impl From<AuthoredPage> for RecordPage {
+    fn from(authored: AuthoredPage) -> Self {
+        authored.page
+    }
+}
+
 pub(super) struct Scanner {
     partition: i32,
     end_offset: i64,
     max_records: usize,
     filter: Option<Filter>,
     page: RecordPage,
+    authors: Vec<(i64, Author)>,
     page_bytes: usize,
     is_full: bool,
 }
@@ -45,6 +70,7 @@ impl Scanner {
             max_records: request.max_records.map_or(usize::MAX, |most| most as usize),
             filter: request.filter.as_ref().map(Filter::new),
             page: RecordPage { next_offset: request.offset, ..RecordPage::default() },
+            authors: Vec::new(),
             page_bytes: 0,
             is_full: false,
         }
@@ -54,8 +80,8 @@ impl Scanner {
         &self.page
     }
 
-    pub(super) fn finish(self) -> RecordPage {
-        self.page
+    pub(super) fn finish(self) -> AuthoredPage {
+        AuthoredPage { page: self.page, authors: self.authors }
     }
 
     pub(super) fn is_done(&self) -> bool {
@@ -134,7 +160,7 @@ impl Scanner {
                 return Ok(());
             }
             if self.filter.as_ref().is_none_or(|filter| filter.matches(&record, bytes)) {
-                self.add(offset, &record, bytes);
+                self.add(offset, &record, bytes, Author::of(records.header()));
                 if self.is_full {
                     return Ok(());
                 }
@@ -147,7 +173,7 @@ impl Scanner {
     }
 
     /// Adds a record to the page, unless the page is full.
-    fn add(&mut self, offset: i64, record: &Record<'_>, bytes: &[u8]) {
+    fn add(&mut self, offset: i64, record: &Record<'_>, bytes: &[u8], author: Author) {
         let size = bytes.len() + RECORD_OVERHEAD + headers(bytes).count() * HEADER_OVERHEAD;
         if size > MAX_EXPANDED {
             let reason = "the record has too many headers; use a Kafka client".into();
@@ -158,6 +184,7 @@ impl Scanner {
             return;
         }
         self.page_bytes += size;
+        self.authors.extend((author != Author::Unknown).then_some((offset, author)));
         let header = |(key, value): (&[u8], Option<&[u8]>)| RecordHeader {
             key: key.into(),
             value: value.map(RecordBytes::from),
@@ -213,7 +240,7 @@ mod tests {
         }
         let mut scanner = Scanner::new(&request);
         scanner.scan(&slice);
-        scanner.finish()
+        scanner.finish().page
     }
 
     fn offsets(page: &RecordPage) -> (Vec<i64>, i64) {

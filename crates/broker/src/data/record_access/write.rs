@@ -53,6 +53,24 @@ impl RecordAccess {
         name: &str,
         request: WriteRecordsRequest,
     ) -> Result<WrittenRecords, ServiceError> {
+        self.append(name, request, false).await
+    }
+
+    /// Writes this broker's dead letters, which the leader marks as such.
+    pub(crate) async fn write_letters(
+        &self,
+        name: &str,
+        request: WriteRecordsRequest,
+    ) -> Result<WrittenRecords, ServiceError> {
+        self.append(name, request, true).await
+    }
+
+    async fn append(
+        &self,
+        name: &str,
+        request: WriteRecordsRequest,
+        has_letters: bool,
+    ) -> Result<WrittenRecords, ServiceError> {
         let WriteRecordsRequest { partition, records, producer, topic_id, reason: _ } = request;
         let image = self.context.metadata.image();
         let topic = self.writable_topic(&image, name, topic_id.as_deref())?;
@@ -64,7 +82,7 @@ impl RecordAccess {
         let batch = blocking::run(move || build(&records, producer, max_bytes, now_ms)).await;
         let batch = batch.ok_or_else(|| partition_unavailable(name, partition, "the node is stopping"))??;
         self.leader(group).map_err(|reason| partition_unavailable(name, partition, &reason))?;
-        match self.records.append_for_operator(group, batch, WRITE_TIMEOUT).await {
+        match self.records.append_for_operator(group, batch, has_letters, WRITE_TIMEOUT).await {
             Ok(at) => {
                 // Dead letters have no client that would record their write.
                 self.uses.note_topic(id, chronik_kafka::Use::Write);
@@ -139,7 +157,8 @@ fn build(
         return Ok(batch);
     }
     let limits = Limits { max_message_bytes: usize::MAX, ..Limits::default() };
-    let rules = Rules { limits, compression: Some(Compression::usual(Codec::Gzip)), stamp: None, now_ms };
+    let rules =
+        Rules { limits, compression: Some(Compression::usual(Codec::Gzip)), now_ms, ..Rules::default() };
     let compressed = prepare(batch, &rules).ok().map(|(batch, _)| batch);
     compressed.filter(|batch| batch.len() <= max_bytes).ok_or_else(|| {
         let message = format!(

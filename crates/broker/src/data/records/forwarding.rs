@@ -19,6 +19,9 @@ pub(crate) struct ForwardedBatch {
     /// The producer, if the batch is transactional.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) writer: Option<Writer>,
+    /// Whether a broker has built the batch from dead letters.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_letters: bool,
     #[serde(skip)]
     pub(super) records: Bytes,
 }

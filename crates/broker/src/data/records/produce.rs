@@ -16,14 +16,15 @@ use super::forwarding::{ForwardedBatch, ForwardedOutcome};
 use super::submission::{Submission, Submitted};
 use super::{Pipeline, Records};
 use crate::base::errors::{call_failure, from_code};
+use crate::data::group_config::dead_letter_topic::accepts_letters;
 use crate::data::transaction_registrar::Writer;
 use chronik_cluster::now_ms;
 use chronik_common::clock::system_ms;
 use chronik_kafka::backend::{
     Appended, Failure, InTransaction, ProduceBatch, ProduceOptions, ProduceOutcome,
 };
-use chronik_log::{BatchHeader, Codec, Compression, Limits, Rules, Sequenced};
-use chronik_metadata::{Topic, incoming, max_message_bytes, min_insync_replicas};
+use chronik_log::{Author, BatchHeader, Codec, Compression, Limits, Rules, Sequenced};
+use chronik_metadata::{LETTER_IDENTITY_LEVEL, Topic, incoming, max_message_bytes, min_insync_replicas};
 use chronik_partition::{AppendError, LivePartition};
 use chronik_raft::GroupId;
 use chronik_vitals::CommitWait;
@@ -36,6 +37,8 @@ pub(super) struct Offered {
     pub(super) insists: bool,
     /// The producer, if the batch is transactional.
     pub(super) writer: Option<Writer>,
+    /// Whether a broker has built the batch from dead letters.
+    pub(super) has_letters: bool,
 }
 
 /// A batch of a client's request, on its way to the leader's log.
@@ -111,7 +114,7 @@ impl Records {
         let writer = writer_of(header, options.transaction.as_deref())?;
         let sequenced = header.and_then(|header| header.sequenced());
         let insists = sequenced.is_some_and(|batch| conn.arrives(group, &batch));
-        let offered = Offered { records, acks: options.acks, insists, writer };
+        let offered = Offered { records, acks: options.acks, insists, writer, has_letters: false };
         let route = if self.context.leads(group) {
             Route::Here(submission.add(group, offered))
         } else {
@@ -202,19 +205,20 @@ impl Records {
         records: Bytes,
         timeout: Duration,
     ) -> Result<Appended, Failure> {
-        let offered = Offered { records, acks: 1, insists: false, writer: None };
+        let offered = Offered { records, acks: 1, insists: false, writer: None, has_letters: false };
         self.append_at_leader(group, offered, timeout).await
     }
 
-    /// Appends a batch from the admin API, here or at its leader. Its producer has no earlier batch in flight, so
-    /// a partition that has forgotten the producer accepts any sequence number.
+    /// Appends a batch from the admin API, or one of dead letters, here or at its leader. Its producer has no earlier
+    /// batch in flight, so a partition that has forgotten the producer accepts any sequence number.
     pub(crate) async fn append_for_operator(
         &self,
         group: GroupId,
         records: Bytes,
+        has_letters: bool,
         timeout: Duration,
     ) -> Result<Appended, Failure> {
-        let offered = Offered { records, acks: -1, insists: true, writer: None };
+        let offered = Offered { records, acks: -1, insists: true, writer: None, has_letters };
         self.append_at_leader(group, offered, timeout).await
     }
 
@@ -293,6 +297,8 @@ impl Records {
     fn rules(&self, topic: &Topic) -> Rules {
         let defaults = self.context.topic_defaults();
         let (incoming, now_ms) = (incoming(topic, &defaults), now_ms());
+        let marks = accepts_letters(topic) && self.context.metadata.image().level() >= LETTER_IDENTITY_LEVEL;
+        let author = if marks { Author::Client } else { Author::Unknown };
         let compression = incoming.compression.and_then(|(name, level)| {
             let codec = Codec::from_name(&name)?;
             Some(Compression { codec, level })
@@ -309,7 +315,7 @@ impl Records {
             max_record_bytes: incoming.max_record_bytes,
             ..Limits::default()
         };
-        Rules { limits, compression, stamp: incoming.stamps.then_some(now_ms), now_ms }
+        Rules { limits, compression, stamp: incoming.stamps.then_some(now_ms), now_ms, author }
     }
 
     fn forward(
@@ -319,10 +325,10 @@ impl Records {
         offered: Offered,
         timeout: Duration,
     ) -> impl Future<Output = Result<Appended, Failure>> + Send + 'static {
-        let Offered { records, acks, insists, writer } = offered;
+        let Offered { records, acks, insists, writer, has_letters } = offered;
         let timeout_ms = timeout.as_millis() as u64;
         *self.forwarded_bytes.lock().entry((group, leader)).or_default() += records.len() as u64;
-        let batch = ForwardedBatch { group, acks, timeout_ms, insists, writer, records };
+        let batch = ForwardedBatch { group, acks, timeout_ms, insists, writer, has_letters, records };
         let response = self.context.caller.call_node(leader, batch, timeout + Duration::from_secs(1));
         async move {
             match response.await.map_err(call_failure)? {
@@ -346,9 +352,9 @@ impl Records {
         self: Arc<Self>,
         batch: ForwardedBatch,
     ) -> BoxFuture<'static, Result<ForwardedOutcome, String>> {
-        let ForwardedBatch { group, acks, timeout_ms, insists, writer, records } = batch;
+        let ForwardedBatch { group, acks, timeout_ms, insists, writer, has_letters, records } = batch;
         let result = if self.context.leads(group) {
-            let offered = Offered { records, acks, insists, writer };
+            let offered = Offered { records, acks, insists, writer, has_letters };
             self.append_here(group, offered, Duration::from_millis(timeout_ms))
         } else {
             std::future::ready(Err(append_failure(AppendError::NotLeader))).boxed()

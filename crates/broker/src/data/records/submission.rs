@@ -22,7 +22,7 @@ use super::produce::{Offered, append_failure};
 use super::waiting::Waiting;
 use super::{Pipeline, Records};
 use chronik_kafka::backend::{Appended, Failure};
-use chronik_log::{BatchHeader, Rules, prepare_if_cheap};
+use chronik_log::{Author, BatchHeader, Rules, prepare_if_cheap};
 use chronik_partition::{AppendError, AppendedAt, Appending, Handover, LivePartition, NewBatch, Urgency};
 use chronik_raft::GroupId;
 use chronik_vitals::CommitWait;
@@ -91,7 +91,10 @@ impl<'a> Submission<'a> {
         let partition = self.records.context.partitions.get(group);
         let leader = partition.and_then(|led| Some((led.group()?.leads()?, led)));
         let (stage, stamp) = match self.records.admit(group, offered.acks, &mut self.rules) {
-            Ok((partition, rules)) => {
+            Ok((partition, mut rules)) => {
+                if offered.has_letters && rules.author == Author::Client {
+                    rules.author = Author::Broker;
+                }
                 let stamp = rules.stamp;
                 (self.queue(partition, offered, rules), stamp)
             }

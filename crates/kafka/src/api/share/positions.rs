@@ -1,6 +1,7 @@
 //! `DescribeShareGroupOffsets`: start offsets, and from version 1 on the lag (KIP-1226).
 //!
 //! As in Kafka, a group, topic or partition that does not exist has the start offset -1 and no error.
+//! A link also requests the whole states, with [`SHARE_STATE_TAG`].
 //!
 //! Must never: report -1 without an error for a partition whose leader did not respond.
 
@@ -36,13 +37,14 @@ use crate::{
     response::Hold,
     rights::Rights,
     session::Session,
+    share_messages::SHARE_STATE_TAG,
 };
 
 /// The response has the lag from this version on.
 const LAG: i16 = 1;
 /// How many groups of a request are read at a time.
 const CONCURRENT_GROUPS: usize = 16;
-const NO_POSITION: SharePosition = SharePosition { start_offset: -1, leader_epoch: 0, lag: -1 };
+const NO_POSITION: SharePosition = SharePosition { start_offset: -1, leader_epoch: 0, lag: -1, state: None };
 
 /// A topic of the response.
 struct Topic {
@@ -66,12 +68,14 @@ pub(super) fn describe<B: Backend>(
     let node = Arc::clone(&session.node);
     async move {
         let groups = each_once(request.groups, |group| group.group_id.clone());
+        let with_states = groups.len() == 1 && request.unknown_tagged_fields.contains_key(&SHARE_STATE_TAG);
         let mut frame = Writer::new(envelope);
         frame.throttle_time();
         frame.array(groups.len());
         let (node, rights) = (&*node, &rights);
-        let read =
-            |group: NamedGroup| async move { (group.group_id.clone(), read(node, rights, group).await) };
+        let read = |group: NamedGroup| async move {
+            (group.group_id.clone(), read(node, rights, group, with_states).await)
+        };
         let mut groups = stream::iter(groups).map(read).buffered(CONCURRENT_GROUPS);
         while let Some((id, result)) = groups.next().await {
             frame.string(Some(&id));
@@ -85,7 +89,12 @@ pub(super) fn describe<B: Backend>(
     .boxed()
 }
 
-async fn read(node: &impl Backend, rights: &Rights, group: NamedGroup) -> Result<Description, Failure> {
+async fn read(
+    node: &impl Backend,
+    rights: &Rights,
+    group: NamedGroup,
+    with_states: bool,
+) -> Result<Description, Failure> {
     check_group(node, rights, Operation::Describe, &group.group_id)?;
     let id = group.group_id.to_string();
     let topics = match group.topics {
@@ -103,7 +112,7 @@ async fn read(node: &impl Backend, rights: &Rights, group: NamedGroup) -> Result
                 .map(|index| (info.id, *index)),
         );
     }
-    let positions = node.share_positions(id, existing.iter().copied().collect()).await;
+    let positions = node.share_positions(id, existing.iter().copied().collect(), with_states).await;
     Ok(Description { topics, positions: existing.into_iter().zip(positions).collect() })
 }
 
@@ -146,17 +155,22 @@ impl Description {
             for index in &topic.partitions {
                 let result = match topic.info {
                     Err(error @ ResponseError::TopicAuthorizationFailed) => Err(error),
-                    _ => self.positions.get(&(id, *index)).copied().unwrap_or(Ok(NO_POSITION)),
+                    _ => self.positions.get(&(id, *index)).cloned().unwrap_or(Ok(NO_POSITION)),
                 };
-                let position = result.unwrap_or(NO_POSITION);
+                let (error, position) = (result.as_ref().err().copied(), result.unwrap_or(NO_POSITION));
                 frame.current.put_i32(*index);
                 frame.current.put_i64(position.start_offset);
                 frame.current.put_i32(position.leader_epoch);
                 if frame.envelope.version >= LAG {
                     frame.current.put_i64(position.lag);
                 }
-                frame.error(result.err().map(Failure::from).as_ref());
-                frame.tags(0);
+                frame.error(error.map(Failure::from).as_ref());
+                frame.tags(position.state.iter().len());
+                if let Some(state) = &position.state {
+                    frame.varint(SHARE_STATE_TAG as usize);
+                    frame.varint(state.len());
+                    frame.current.put_slice(state);
+                }
             }
             frame.tags(0);
         }

@@ -136,10 +136,16 @@ impl ShareGroupApi for Node {
         &self,
         _: String,
         partitions: Vec<(Uuid, i32)>,
+        with_states: bool,
     ) -> impl Future<Output = Vec<Result<SharePosition, ResponseError>>> + Send + 'static {
         let position = |(_, index)| match index {
             ELSEWHERE => Err(ResponseError::LeaderNotAvailable),
-            _ => Ok(SharePosition { start_offset: 42, leader_epoch: 5, lag: 7 }),
+            _ => Ok(SharePosition {
+                start_offset: 42,
+                leader_epoch: 5,
+                lag: 7,
+                state: with_states.then(|| "state".into()),
+            }),
         };
         ready(partitions.into_iter().map(position).collect())
     }

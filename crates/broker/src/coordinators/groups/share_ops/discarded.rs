@@ -13,8 +13,9 @@ use chronik_metadata::JOB_QUEUE_LEVEL;
 use super::changes::confirm;
 use super::leader::{Action, ShareReply};
 use super::ranges::{discard_cause, render};
-use crate::base::errors::{ServiceError, conflict, invalid, shortened};
+use crate::base::errors::{ServiceError, conflict, invalid, leaderless, shortened};
 use crate::coordinators::groups::ConsumerGroups;
+use crate::coordinators::share_partitions::SharePartitions;
 
 /// How many partitions send their lists at a time. This bounds the memory of a request.
 const PARTITIONS_AT_ONCE: usize = 32;
@@ -69,7 +70,7 @@ impl ConsumerGroups {
         RedeliverRequest { filter, dry_run, .. }: RedeliverRequest,
     ) -> Result<RedeliveryResult, ServiceError> {
         let partitions = self.filtered_partitions(&group, &filter).await?;
-        self.check_not_restoring(&partitions)?;
+        self.check_not_copied(&group, &partitions).await?;
         let replies = self.at_each_leader(&group, &partitions, Action::Redeliver { filter, dry_run }).await;
         let unlisted = |reply: &ShareReply| {
             if let ShareReply::Redelivered { unlisted, .. } = reply { *unlisted } else { 0 }
@@ -127,7 +128,7 @@ impl ConsumerGroups {
         let filter =
             DiscardFilter { topic: Some(topic), partition: Some(partition), ..DiscardFilter::default() };
         let partitions = self.filtered_partitions(&group, &filter).await?;
-        self.check_not_restoring(&partitions)?;
+        self.check_not_copied(&group, &partitions).await?;
         let request = OffsetRedelivery {
             offsets,
             includes_unlisted: include_unlisted,
@@ -146,7 +147,36 @@ impl ConsumerGroups {
         Ok(OffsetsRedelivered { records, offsets, deleted, deferred, unfinished, unlisted })
     }
 
-    async fn filtered_partitions(
+    /// A restore, a standby or a link would overwrite a redelivery with its next copy of the state.
+    pub(super) async fn check_not_copied(
+        &self,
+        group: &str,
+        partitions: &[(String, i32)],
+    ) -> Result<(), ServiceError> {
+        self.check_not_restoring(partitions)?;
+        let image = self.context.metadata.image();
+        let linked = partitions.iter().filter_map(|(name, index)| {
+            let id = image.topic(name)?.id;
+            image.linked(&id).map(|_| (format!("{name}-{index}"), (id, *index)))
+        });
+        let (names, ids): (Vec<_>, Vec<_>) = linked.unzip();
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let described = SharePartitions::new(self.context.clone()).describe(group, &ids).await;
+        for (name, offsets) in names.iter().zip(described) {
+            let offsets = offsets.map_err(|_| leaderless(name))?;
+            if offsets.start_offset >= 0 && !offsets.has_begun {
+                let detail =
+                    format!("a link still copies the state of group '{}' in {name}", shortened(group));
+                let remedy = "redeliver the records at the source, or after chronikctl link promote";
+                return Err(conflict("topic_read_only", detail, remedy));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn filtered_partitions(
         &self,
         group: &str,
         filter: &DiscardFilter,
@@ -167,7 +197,7 @@ impl ConsumerGroups {
     }
 }
 
-fn check(filter: &DiscardFilter) -> Result<(), (&'static str, &'static str)> {
+pub(super) fn check(filter: &DiscardFilter) -> Result<(), (&'static str, &'static str)> {
     if filter.partition.is_some() && filter.topic.is_none() {
         return Err(("the partition has no topic", "specify topic too"));
     }

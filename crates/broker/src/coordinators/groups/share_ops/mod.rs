@@ -3,11 +3,13 @@
 //!
 //! - [`leader`]: what a leader reports and changes; [`states`]: its reports, gathered for whole groups;
 //! - [`changes`]: pausing, skipping and resetting; [`discarded`]: listing and redelivering; [`ranges`]: their arithmetic;
-//! - [`redelivery`]: a leader's part in it; [`unattended`]: the poll for partitions that no member fetches.
+//! - [`letters`]: redelivering by dead letters; [`redelivery`]: a leader's part in both;
+//! - [`unattended`]: the poll for partitions that no member fetches.
 
 mod changes;
 mod discarded;
 mod leader;
+mod letters;
 mod ranges;
 mod redelivery;
 mod states;
