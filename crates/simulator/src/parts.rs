@@ -141,7 +141,7 @@ const CONFLICTS: [(Part, &[Part], &str); 8] = [
     (Standby, &[Link], "a run has one second cluster"),
     (Jobs, &[Shares], "both use the same group, with different rules"),
     (Jobs, &[Policies, Deletions], "the audit counts the backlog from the jobs that were written"),
-    (Jobs, &[Restores, Standby, Link], "the audit follows the dead letters of the original topics only"),
+    (Jobs, &[Restores, Standby, CopyRestores], "the audit does not follow topics back in time"),
     (Expiry, &[DateJumps], "the bounds on expiry assume that most clocks are correct"),
     (WrongClocks, &[DateJumps], "the nodes agree on the time only if most clocks are correct"),
     (

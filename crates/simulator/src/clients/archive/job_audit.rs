@@ -4,11 +4,13 @@
 //! 2. A job whose acceptance or rejection was confirmed is not waiting, and a rejected one is listed.
 //! 3. Each job that was rejected or reached the limit has a dead letter, and no other offset has one. A copy has the job's value.
 //! 4. The backlog of each partition is the number of jobs in its log that are neither accepted nor listed.
+//! 5. A job that a confirmed skip has named is listed, or was accepted.
 //!
 //! The views are read one after the other while locks expire, letters are written and logs are compacted. They must
 //! therefore agree with these rules eventually, which a lost or miscounted job never does.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use chronik_admin::{GroupAdmin, RecordStore, Steering};
 use chronik_admin_types::v1::{DiscardCause, DiscardFilter, GroupInfo, ReadRecordsRequest, RecordView};
@@ -26,32 +28,54 @@ const LOWEST_LIMIT: i16 = DELIVERY_LIMIT - 1;
 
 /// The name of a topic, and the index of a partition.
 pub type Place = (&'static str, i32);
-type Topics = BTreeMap<&'static str, Topic>;
-type ByOffset<T> = BTreeMap<Place, BTreeMap<i64, T>>;
+pub type Topics = BTreeMap<&'static str, Topic>;
+pub type ByOffset<T> = BTreeMap<Place, BTreeMap<i64, T>>;
 
 /// What the workload knows besides its topics and the members' ledger.
 #[derive(Default)]
 pub struct Jobs {
     /// The jobs of added partitions.
     pub added: BTreeMap<Place, Records>,
-    /// The greatest offset that a skip has named.
-    skipped_through: BTreeMap<Place, i64>,
+    /// The offsets of the table that the source of a migration had lost to compaction. The group may have passed them.
+    pub compacted_at_source: BTreeSet<i64>,
+    /// The offsets that a skip may have discarded.
+    skippable: BTreeSet<(Place, i64)>,
+    /// The offsets that a confirmed skip has named since their last redelivery.
+    skipped: BTreeSet<(Place, i64)>,
+    /// For a topic that was created again, the offset of the letters before which they belong to its predecessors.
+    first_letters: BTreeMap<&'static str, i64>,
     /// The jobs that have had a dead letter before their redelivery.
     redelivered: BTreeSet<(Place, i64)>,
 }
 
 /// The views of the operator.
+#[derive(Default)]
 pub struct Audit {
     pub backlog: i64,
     pub listed: ByOffset<DiscardCause>,
     /// The copies in each job's letters.
     pub letters: ByOffset<Vec<Record>>,
+    /// The offsets that the letters of deleted topics name, and whether each has the timestamp of its record.
+    pub earlier_letters: ByOffset<bool>,
 }
 
 impl Jobs {
-    pub fn allow_skip(&mut self, place: Place, through: i64) {
-        let greatest = self.skipped_through.entry(place).or_default();
-        *greatest = through.max(*greatest);
+    pub fn note_skip(&mut self, place: Place, offsets: Range<i64>, is_confirmed: bool) {
+        let each = offsets.map(|offset| (place, offset));
+        self.skipped.extend(each.clone().filter(|_| is_confirmed));
+        self.skippable.extend(each);
+    }
+
+    pub fn note_replacement(&mut self, topic: &'static str, first_letter: i64) {
+        self.first_letters.insert(topic, first_letter);
+        for offsets in [&mut self.skippable, &mut self.skipped, &mut self.redelivered] {
+            offsets.retain(|((name, _), _)| *name != topic);
+        }
+    }
+
+    /// The number of jobs of a partition that were ever redelivered.
+    pub fn redeliveries(&self, place: Place) -> u64 {
+        self.redelivered.range((place, 0)..(place, i64::MAX)).count() as u64
     }
 
     pub fn note_redelivery(
@@ -64,6 +88,7 @@ impl Jobs {
         for offset in offsets {
             notes.lock().queue_at((topics[place.0].id, place.1), GROUP).ledger.redeliver(*offset);
             self.redelivered.insert((place, *offset));
+            self.skipped.remove(&(place, *offset));
         }
     }
 
@@ -107,8 +132,8 @@ impl Jobs {
             let mut shares = group.share.iter().flat_map(|share| &share.partitions);
             shares.all(|it| it.acquired + it.archiving == 0).then_some(())?;
             let listed = listed(session, topics).await?;
-            let audit =
-                Audit { backlog: group.summary.lag?, listed, letters: letters(session, topics).await? };
+            let letters = letters(session, topics, &self.first_letters).await?;
+            let audit = Audit { backlog: group.summary.lag?, listed, ..letters };
             let checked = self.written(topics).try_for_each(|(place, written)| {
                 let mut notes = notes.lock();
                 let ledger = &notes.queue_at((topics[place.0].id, place.1), GROUP).ledger;
@@ -138,7 +163,7 @@ impl Jobs {
             let has_reason = match cause {
                 DiscardCause::Rejected => fate.may_be_rejected && has_letter,
                 DiscardCause::DeliveryLimit => fate.deliveries >= LOWEST_LIMIT && has_letter,
-                DiscardCause::Skipped => self.skipped_through.get(&place) >= Some(&offset),
+                DiscardCause::Skipped => self.skippable.contains(&(place, offset)),
                 DiscardCause::Retention => false,
             };
             if !has_reason || !written.contains_key(&offset) {
@@ -160,8 +185,12 @@ impl Jobs {
                 return Err(format!("offset {offset} was rejected, and is not listed"));
             }
             let may_wait = !fate.is_finished && in_log.contains_key(&offset);
-            (least, most) =
-                (least + i64::from(may_wait && !fate.may_be_accepted), most + i64::from(may_wait));
+            let may_be_passed = place.0 == TABLE && self.compacted_at_source.contains(&offset);
+            let waits = may_wait && !fate.may_be_accepted && !may_be_passed;
+            if waits && self.skipped.contains(&(place, offset)) {
+                return Err(format!("offset {offset} was skipped, and is not listed"));
+            }
+            (least, most) = (least + i64::from(waits), most + i64::from(may_wait));
         }
         if (least..=most).contains(&backlog.unwrap_or(0)) {
             Ok(())
@@ -184,7 +213,7 @@ fn place(topics: &Topics, name: &str, partition: i32) -> Place {
     (*topics.get_key_value(name).expect("the group reads only these topics").0, partition)
 }
 
-async fn listed(session: &mut Session, topics: &Topics) -> Option<ByOffset<DiscardCause>> {
+pub async fn listed(session: &mut Session, topics: &Topics) -> Option<ByOffset<DiscardCause>> {
     let list = async |node: chronik_broker::Node| {
         node.discarded_records(GROUP.id().into(), DiscardFilter::default(), usize::MAX).await
     };
@@ -197,8 +226,13 @@ async fn listed(session: &mut Session, topics: &Topics) -> Option<ByOffset<Disca
     Some(listed)
 }
 
-async fn letters(session: &mut Session, topics: &Topics) -> Option<ByOffset<Vec<Record>>> {
-    let (mut letters, mut offset) = (ByOffset::<Vec<Record>>::new(), 0);
+/// Returns an audit that has only the letters.
+async fn letters(
+    session: &mut Session,
+    topics: &Topics,
+    first_letters: &BTreeMap<&str, i64>,
+) -> Option<Audit> {
+    let (mut audit, mut offset) = (Audit::default(), 0);
     loop {
         let request =
             ReadRecordsRequest { offset, max_records: Some(1_000), ..ReadRecordsRequest::default() };
@@ -206,12 +240,18 @@ async fn letters(session: &mut Session, topics: &Topics) -> Option<ByOffset<Vec<
             session.call_any(async |node| node.read_records(LETTERS.into(), request).await).await?.ok()?;
         for letter in &page.records {
             let at = place(topics, &header::<String>(letter, "topic"), header(letter, "partition"));
-            let copies = letters.entry(at).or_default().entry(header(letter, "offset")).or_default();
+            if first_letters.get(at.0).is_some_and(|first| letter.offset < *first) {
+                let has_timestamp = letter.headers.iter().any(|it| it.key.ends_with(b".record.timestamp"));
+                let of_partition = audit.earlier_letters.entry(at).or_default();
+                *of_partition.entry(header(letter, "offset")).or_insert(true) &= has_timestamp;
+                continue;
+            }
+            let copies = audit.letters.entry(at).or_default().entry(header(letter, "offset")).or_default();
             copies.extend(Record::parse(letter.key.as_deref(), letter.value.as_deref()));
         }
         offset = page.next_offset;
         if offset >= page.end_offset {
-            return Some(letters);
+            return Some(audit);
         }
     }
 }

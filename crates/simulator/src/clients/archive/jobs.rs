@@ -1,32 +1,34 @@
 //! The workload of a job queue: one share group with dead letters and a retry delay, and an operator who skips and
-//! redelivers jobs, changes settings and quotas, adds partitions and transfers leaderships.
+//! redelivers jobs, changes settings and quotas, adds partitions, creates a topic again and transfers leaderships.
 //!
-//! Each round ends without members, with an [audit](super::job_audit) and a redelivery whose result must match it.
+//! Each round ends without members, with an [audit](super::job_audit) and a [redelivery](super::job_commands)
+//! whose result must match it. With a link, the group finishes its jobs in the promoted cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 
-use chronik_admin::{QuotaStore, Requester, Steering, TopicAdmin};
-use chronik_admin_types::build;
-use chronik_admin_types::v1::{
-    AlterGroupRequest, AlterTopicRequest, DiscardCause, DiscardFilter, RedeliverOffsetsRequest,
-    RedeliverRequest, SkipRecordsRequest,
-};
+use chronik_admin::{Observe, QuotaStore, Requester, Steering, TopicAdmin};
+use chronik_admin_types::v1::{AlterGroupRequest, AlterTopicRequest, DiscardCause};
+use chronik_metadata::LETTER_IDENTITY_LEVEL;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 
 use super::super::session::Session;
 use super::super::shares::{DELIVERY_LIMIT, LOCK_MS, RETRY_BACKOFF_MS, SharedNotes, admin};
 use super::super::{operator, table};
-use super::job_audit::{Audit, GROUP, Jobs, LETTERS, Place};
+use super::job_audit::{Audit, GROUP, Jobs, LETTERS};
+use super::link::Clusters;
 use super::queues::Consumers;
 use super::requests::{batch, until};
 use super::{TABLE, Workload};
+use crate::dns::Dns;
 use crate::parts::Part;
 
 /// The topic that gets further partitions, and their greatest number.
 const GROWING: &str = "two";
 const MAX_PARTITIONS: i32 = 3;
+/// The topic that is deleted and created again.
+const REPLACED: &str = "one";
 
 /// How much a run has checked.
 #[derive(Debug, Clone, Copy, Default)]
@@ -35,49 +37,124 @@ pub struct JobCounts {
     letters: usize,
     skipped: usize,
     redelivered: u64,
+    replaced_topics: u64,
+    migrated_letters: u64,
 }
 
 impl fmt::Display for JobCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { audits, letters, skipped, redelivered } = self;
+        let Self { audits, letters, skipped, redelivered, replaced_topics, migrated_letters } = self;
         write!(
             f,
-            "{audits} audits, {letters} dead letters, {skipped} skipped and {redelivered} redelivered jobs"
+            "{audits} audits, {letters} dead letters, {skipped} skipped and {redelivered} redelivered jobs, \
+             {replaced_topics} replaced topics, {migrated_letters} letters sent back after a migration"
         )
     }
 }
 
 impl Workload {
-    /// Works until the run is over, and then lets the group finish every job.
+    /// Works until the run is over, migrates to the `target` if there is one, and then lets the group finish every job.
     pub(super) async fn run_jobs(
         &mut self,
-        session: &mut Session,
+        source: &mut Session,
+        mut target: Option<Session>,
+        dns: &Dns,
         notes: &SharedNotes,
     ) -> Result<(), String> {
-        self.set_up_jobs(session).await?;
-        let mut jobs = Jobs::default();
-        loop {
-            let is_last = session.now() >= self.ends_at;
-            let consumers = Consumers::start_in(&[GROUP], session, notes);
-            for _ in 0..if is_last { 0 } else { self.random.random_range(30..90) } {
-                self.job_step(session, &mut jobs).await?;
-                session.rest().await;
-            }
-            jobs.wait_for_group(session, &self.topics, notes, is_last).await?;
-            consumers.stop().await?;
-            let audit = jobs.audit(session, &self.topics, notes).await?;
-            let counts = &mut self.counts.jobs;
-            counts.audits += 1;
-            counts.letters = audit.letters.values().map(BTreeMap::len).sum();
-            let causes = audit.listed.values().flat_map(BTreeMap::values);
-            counts.skipped = counts.skipped.max(causes.filter(|it| **it == DiscardCause::Skipped).count());
-            if is_last && audit.backlog == 0 {
-                return Ok(());
-            } else if !is_last {
-                let redelivered = self.redeliver_jobs(session, &mut jobs, &audit, notes).await?;
-                self.counts.jobs.redelivered += redelivered;
-            }
+        self.set_up_jobs(source).await?;
+        if let Some(target) = &mut target {
+            Clusters { source, target, dns }.create_link().await?;
         }
+        let mut jobs = Jobs::default();
+        while source.now() < self.ends_at {
+            let mut audit = self.job_round(source, &mut jobs, notes, false).await?;
+            if self.random.random_ratio(1, 3) {
+                // The letters of the old topic then meet the jobs of the new one.
+                self.replace_topic(source, &mut jobs).await?;
+                audit = self.job_round(source, &mut jobs, notes, false).await?;
+            }
+            self.counts.jobs.redelivered += self.redeliver_jobs(source, &mut jobs, &audit, notes).await?;
+        }
+        let session = match &mut target {
+            Some(target) => {
+                self.migrate_jobs(&mut Clusters { source, target, dns }, &mut jobs, notes).await?;
+                target
+            }
+            None => source,
+        };
+        while self.job_round(session, &mut jobs, notes, true).await?.backlog != 0 {}
+        Ok(())
+    }
+
+    /// Lets the members work, and makes an audit. Unless the round `is_last`, the producer and the operator work too.
+    async fn job_round(
+        &mut self,
+        session: &mut Session,
+        jobs: &mut Jobs,
+        notes: &SharedNotes,
+        is_last: bool,
+    ) -> Result<Audit, String> {
+        let consumers = Consumers::start_in(&[GROUP], session, notes);
+        for _ in 0..if is_last { 0 } else { self.random.random_range(30..90) } {
+            self.job_step(session, jobs).await?;
+            session.rest().await;
+        }
+        jobs.wait_for_group(session, &self.topics, notes, is_last).await?;
+        consumers.stop().await?;
+        let audit = jobs.audit(session, &self.topics, notes).await?;
+        let counts = &mut self.counts.jobs;
+        counts.audits += 1;
+        counts.letters = audit.letters.values().map(BTreeMap::len).sum();
+        let causes = audit.listed.values().flat_map(BTreeMap::values);
+        counts.skipped = counts.skipped.max(causes.filter(|it| **it == DiscardCause::Skipped).count());
+        Ok(audit)
+    }
+
+    /// Deletes a topic and creates it again. The group must have no members, and no letter may be due.
+    async fn replace_topic(&mut self, session: &mut Session, jobs: &mut Jobs) -> Result<(), String> {
+        let id = self.topics[REPLACED].id;
+        until!(format!("no transaction is open in {REPLACED}"), session.offsets(REPLACED, Some(id)).await);
+        session.trace(format_args!("deletes {REPLACED} and creates it again"));
+        session.delete(REPLACED, true).await?;
+        self.topics.remove(REPLACED);
+        self.create_topics(session).await?;
+        let (_, letters) = until!("the letters have offsets", session.offsets(LETTERS, None).await);
+        jobs.note_replacement(REPLACED, letters.end);
+        self.counts.jobs.replaced_topics += 1;
+        Ok(())
+    }
+
+    /// Promotes the copies while jobs wait. The ledger continues, so the target must neither repeat nor lose a job, and
+    /// must send back the letters of the source.
+    async fn migrate_jobs(
+        &mut self,
+        both: &mut Clusters<'_>,
+        jobs: &mut Jobs,
+        notes: &SharedNotes,
+    ) -> Result<(), String> {
+        until!("the other workloads end", self.is_alone().then_some(()));
+        for session in [&mut *both.source, &mut *both.target] {
+            until!("both clusters are upgraded", {
+                let snapshot = session.call_any(async |node| node.cluster_snapshot().await).await?.ok()?;
+                (snapshot.image.level() >= LETTER_IDENTITY_LEVEL).then_some(())
+            });
+        }
+        let (table, growing) = (self.topics[TABLE].id, self.topics[GROWING].id);
+        self.promote_copies(both).await?;
+        for index in 1..MAX_PARTITIONS {
+            let mut notes = notes.lock();
+            let queue = notes.queue_at((growing, index), GROUP).clone();
+            *notes.queue_at((self.topics[GROWING].id, index), GROUP) = queue;
+        }
+        let (_, left) = until!("the source's table is read", both.source.read_all(TABLE, table).await);
+        let written = self.topics[TABLE].records.keys().copied();
+        jobs.compacted_at_source = written.filter(|offset| !left.contains_key(offset)).collect();
+        let audit = jobs.audit(both.target, &self.topics, notes).await?;
+        for place in audit.letters.keys() {
+            self.counts.jobs.migrated_letters +=
+                self.redeliver_letters(both.target, jobs, *place, &audit, notes).await?;
+        }
+        Ok(())
     }
 
     async fn set_up_jobs(&mut self, session: &mut Session) -> Result<(), String> {
@@ -155,21 +232,6 @@ impl Workload {
             .await;
     }
 
-    /// Skips up to one of the newest jobs. The request may take effect at any later time, or never.
-    async fn skip_jobs(&mut self, session: &mut Session, jobs: &mut Jobs, name: &'static str) {
-        let newest = self.topics[name].records.keys().rev().take(20).copied();
-        let Some(through) = newest.choose(&mut self.random) else { return };
-        jobs.allow_skip((name, 0), through);
-        let request = build!(SkipRecordsRequest {
-            topic: Some(name.into()),
-            partition: Some(0),
-            through: Some(through)
-        });
-        let response =
-            session.call_any(async |node| node.skip_records(GROUP.id().into(), request).await).await;
-        session.trace(format_args!("skips {name} through {through}: {response:?}"));
-    }
-
     /// Writes to a further partition, which it adds if necessary.
     async fn write_to_added(&mut self, session: &mut Session, jobs: &mut Jobs) -> Result<(), String> {
         let index = self.random.random_range(1..MAX_PARTITIONS);
@@ -192,64 +254,4 @@ impl Workload {
         written.extend((base..).zip(records));
         Ok(())
     }
-
-    /// Redelivers the jobs of one partition, by cause or by their dead letters. Returns their number.
-    async fn redeliver_jobs(
-        &mut self,
-        session: &mut Session,
-        jobs: &mut Jobs,
-        audit: &Audit,
-        notes: &SharedNotes,
-    ) -> Result<u64, String> {
-        let Some((&place, listed)) = audit.listed.iter().choose(&mut self.random) else { return Ok(0) };
-        let cause = listed.values().copied().choose(&mut self.random).filter(|_| self.random.random());
-        let letters = audit.letters.get(&place).filter(|_| self.random.random());
-        let is_selected = |offset: &i64, listed_cause: DiscardCause| match letters {
-            Some(letters) => letters.contains_key(offset),
-            None => cause.is_none_or(|cause| cause == listed_cause),
-        };
-        let selected = listed.iter().filter(|(offset, cause)| is_selected(offset, **cause));
-        let selected: BTreeSet<_> = selected.map(|(offset, _)| *offset).collect();
-        let (offsets, mut attempts) = (letters.map(|letters| letters.keys().copied().collect::<Vec<_>>()), 0);
-        let (records, deleted) = until!(format!("jobs of {place:?} are redelivered"), {
-            attempts += 1;
-            request_redelivery(session, place, cause, offsets.clone()).await
-        });
-        session.trace(format_args!(
-            "redelivers {selected:?} of {place:?}: {records} records, {deleted:?} deleted"
-        ));
-        let selected = &selected - &deleted.iter().copied().collect();
-        // An earlier attempt may have had the effect. Compaction may have removed records that the audit has seen.
-        let least = if attempts > 1 || place.0 == TABLE { 0 } else { selected.len() };
-        if !(least..=selected.len()).contains(&(records as usize)) {
-            return Err(format!("The redelivery of {selected:?} in {place:?} reports {records} records."));
-        }
-        jobs.note_redelivery(place, &selected, &self.topics, notes);
-        Ok(records)
-    }
-}
-
-/// Returns the number of redelivered records and, for single offsets, those that stay listed because they are deleted.
-async fn request_redelivery(
-    session: &mut Session,
-    (topic, partition): Place,
-    cause: Option<DiscardCause>,
-    offsets: Option<Vec<i64>>,
-) -> Option<(u64, Vec<i64>)> {
-    let (group, topic) = (GROUP.id().to_owned(), topic.to_owned());
-    if let Some(offsets) = offsets {
-        let request =
-            RedeliverOffsetsRequest { topic, partition, offsets, ..RedeliverOffsetsRequest::default() };
-        let response =
-            session.call_any(async |node| node.redeliver_offsets(group, request).await).await?.ok()?;
-        return Some((response.records, response.deleted));
-    }
-    let filter =
-        DiscardFilter { topic: Some(topic), partition: Some(partition), cause, ..DiscardFilter::default() };
-    let request = RedeliverRequest { filter, ..RedeliverRequest::default() };
-    let response = session.call_any(async |node| node.redeliver(group, request).await).await?.ok()?;
-    response
-        .unconfirmed
-        .is_empty()
-        .then(|| (response.partitions.iter().map(|it| it.records).sum(), Vec::new()))
 }

@@ -282,6 +282,10 @@ impl Workload {
         self.transactional = None;
         self.checkpoints.clear();
         self.counts.promotions += 1;
+        // The job queue waits for the feature level that copies whole states, and finishes its backlog itself.
+        if self.has(Part::Jobs) {
+            return Ok(());
+        }
         if let Some(notes) = &self.shares {
             notes.lock().queues.values_mut().for_each(|queue| queue.ledger.forget_window());
         }

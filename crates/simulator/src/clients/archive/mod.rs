@@ -7,6 +7,7 @@
 mod checks;
 pub mod histories;
 mod job_audit;
+mod job_commands;
 mod jobs;
 mod link;
 mod linked_archive;
@@ -149,7 +150,7 @@ impl Workload {
         self.add_producer(primary).await?;
         self.create_topics(primary).await?;
         if let Some(notes) = self.shares.clone().filter(|_| self.has(Part::Jobs)) {
-            return self.run_jobs(primary, &notes).await;
+            return self.run_jobs(primary, secondary, dns, &notes).await;
         }
         let (mut target, mut standby) =
             if self.has(Part::Link) { (secondary, None) } else { (None, secondary) };
