@@ -212,13 +212,18 @@ def test_a_skip_discards_the_record_that_holds_up_the_window_and_keeps_delayed_o
         assert set(queue.discarded()) == {3, 4, 20}
 
 
-def test_a_link_counts_the_finished_records_that_a_delayed_one_makes_it_repeat(nodes, topic):
+class Level18(clusters.Node):
+    def environment(self):
+        return super().environment() | {"CHRONIK_NEWEST_FEATURE_LEVEL": "18"}
+
+
+def test_a_link_that_copies_only_start_offsets_counts_the_finished_records_that_it_repeats(nodes, topic):
     queue = Queue(nodes, topic)
     with queue.member() as member:
         delay_first_records(queue, member, 1)
         queue.produce(["job"] * 2_100)
         work(member, 2_100)
-    with clusters.Cluster(1, settings=clusters.UNHURRIED | {"broker": BROKER}) as target:
+    with clusters.Cluster(1, Level18, settings=clusters.UNHURRIED | {"broker": BROKER}) as target:
         ctl = target.any_node().ctl
         assert ctl("link", "create", "old", "--bootstrap", nodes.bootstrap, "--topics", topic).returncode == 0
         until(lambda: ctl("link", "promote", topic, "--dry-run").returncode == 0, "the topic is copied", SECONDS)
@@ -246,7 +251,10 @@ def test_dead_letters_wait_until_their_topic_accepts_them(nodes, topic):
         values = {"topic": topic, "partition": 0, "offset": offset, "group": topic, "delivery.count": count, "message": message}
         return {f"__dlq.errors.{name}": str(value) for name, value in values.items()}
 
-    assert queue.letters() == [
+    letters = queue.letters()
+    assert len({it.pop("__dlq.errors.list.id") for _, it in letters}) == 1
+    assert all(int(it.pop("__dlq.errors.record.timestamp")) > 0 for _, it in letters)
+    assert letters == [
         ("bad", {"trace": "t"} | headers(0, 1, "Offset rejected by client.")),
         (None, headers(2, 1, "Offset rejected by client.")),
         ("flaky", {"trace": "t"} | headers(3, 2, "Offset delivery count exceeded the threshold.")),

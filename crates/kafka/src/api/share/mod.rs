@@ -40,7 +40,8 @@ pub(super) fn start<B: Backend>(
             query::run(session, move |session| groups::describe(session, rights, client, envelope, request))
         }
         ApiKey::DescribeShareGroupOffsets => {
-            let request = request.decode()?;
+            // Transcoding would drop a link's tagged field.
+            let request = request.decode_as_sent()?;
             query::run(session, move |session| positions::describe(session, rights, envelope, request))
         }
         ApiKey::AlterShareGroupOffsets => offsets::alter(session, rights, envelope, request.decode()?),

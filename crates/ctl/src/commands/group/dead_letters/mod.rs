@@ -119,9 +119,11 @@ impl Pass<'_> {
         let mut summary =
             Summary { group: group.clone(), dead_letter_topic: self.topic.to_owned(), ..Summary::default() };
         for bounds in log.partitions {
+            let without_match =
+                if filter.since_ms.is_some() { bounds.end_offset } else { bounds.log_start_offset };
             let mut request = build!(RedeliverLettersRequest {
                 partition: bounds.partition,
-                offset: bounds.offset_at.unwrap_or(bounds.log_start_offset),
+                offset: bounds.offset_at.unwrap_or(without_match),
                 end_offset: Some(bounds.end_offset),
                 topic_id: Some(log.topic_id.clone()),
                 filter: filter.clone(),
