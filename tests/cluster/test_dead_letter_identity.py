@@ -15,6 +15,7 @@ from waiting import until
 
 ACCEPT, RELEASE, REJECT = AcknowledgeType.ACCEPT, AcknowledgeType.RELEASE, AcknowledgeType.REJECT
 SETTINGS = clusters.UNHURRIED | {"broker": queues.QUICK}
+CONSUMERS = [clients.CONFLUENT, clients.FRANZ_GO, pytest.param(clients.JAVA, marks=pytest.mark.slow)]
 INCOMPLETE = 10
 INVALID_RECORD = 87
 
@@ -157,7 +158,7 @@ def test_a_client_cannot_write_the_mark_of_a_broker(nodes, topic):
         assert connection.produce(queue.letters, 0, letter).error == INVALID_RECORD
 
 
-@pytest.mark.parametrize("client", [clients.CONFLUENT, clients.FRANZ_GO, pytest.param(clients.JAVA, marks=pytest.mark.slow)], ids=str)
+@pytest.mark.parametrize("client", CONSUMERS, ids=str)
 def test_consumers_read_the_batches_of_both_authors(nodes, topic, client):
     queue = Queue(nodes, topic).create()
     queue.reject("real")
@@ -214,7 +215,8 @@ def test_sending_letters_back_needs_the_rights_to_records(nodes, topic):
         return 200
 
     read, write = "records:read", "records:write"
-    assert [status([write], False), status([read], True), status([read], False), status([read, write], True)] == [403, 403, 200, 200]
+    assert (status([write], False), status([read], True)) == (403, 403)
+    assert (status([read], False), status([read, write], True)) == (200, 200)
 
 
 def test_letters_from_before_the_upgrade_are_republished_and_later_forgeries_are_not(topic):

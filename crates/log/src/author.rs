@@ -65,7 +65,7 @@ mod tests {
         let mut builder = BatchBuilder::new();
         builder.push(1, None, Some(b"first"));
         builder.push(2, None, Some(b"second"));
-        prepare(builder.finish().unwrap(), &Rules { author, compression, ..Rules::default() }).unwrap().0
+        prepare(builder.finish().unwrap(), &Rules { compression, author, ..Rules::default() }).unwrap().0
     }
 
     #[test]
