@@ -1,6 +1,5 @@
 """Streams groups (KIP-1071) as operators meet them. `test_streams.py` runs a real application."""
 
-import contextlib
 import json
 import subprocess
 
@@ -13,11 +12,11 @@ import pytest
 import s3
 import security
 from consumer_cases import configure
-from definitions import Definitions
+from defined_client import connected
 from group_cases import commit_fields
 from members import QUICK
 from streams_cases import DESCRIBE, HEARTBEAT, joining, new_group, owning, reading, wait_ready, word_count
-from transcript import Client, errors
+from transcript import errors
 from upgrading import Level11Node
 from waiting import until
 
@@ -29,17 +28,6 @@ MISSING_INTERNAL_TOPICS, TOPIC_DENIED, GROUP_DENIED, UNSUPPORTED_VERSION = 3, 29
 def node():
     with clusters.Cluster(1, node_class=security.LoginNode, settings=SETTINGS) as running:
         yield running.nodes[0]
-
-
-@contextlib.contextmanager
-def connected(address, prefix):
-    definitions = Definitions(clients.TESTS / ".deps" / "kafka")
-    client = Client(address, definitions, {}, {})
-    client.common = {definitions.names[key]: [high] for key, (_, high) in client.connection.api_versions().items()}
-    client.prefix = prefix
-    with contextlib.closing(client.connection):
-        client.succeed("FindCoordinator", coordinator_keys=["any"])
-        yield client
 
 
 def ctl(node, *arguments):
@@ -123,7 +111,7 @@ def test_the_changelog_of_an_application_is_not_pruned_and_its_deletion_names_th
         wait_ready(c, joining(group, "a", [reading(source, state_changelog_topics=[{"name": changelog}])]))
         plan = ctl(node, "apply", "-f", file, "--prune", "--yes")
         assert (plan["changes"], plan["streams_topics"]) == ([], [changelog])
-        assert f"the Streams application {group}," in ctl(node, "topic", "delete", changelog, "--dry-run")["message"]
+        assert f"Streams application {group} would lose" in ctl(node, "topic", "delete", changelog, "--dry-run")["message"]
         (matched,) = ctl(node, "topic", "delete", "--match", f"{group}-counts-*", "--dry-run")["objects"]
         assert f"needed by Streams application {group}" in matched["plan"]
         assert f"Streams application {group}" in [it["client_id"] for it in ctl(node, "topic", "clients", changelog)["clients"]]

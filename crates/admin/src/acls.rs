@@ -88,7 +88,7 @@ async fn create_acls(State(backend): Backend, body: Body) -> Result<Response, Ap
 }
 
 /// Spells the principal's type and the address as clients have them: both are compared as text.
-fn normalize(entry: &mut AclEntry) {
+pub(super) fn normalize(entry: &mut AclEntry) {
     if let Some((kind, name)) = entry.principal.split_once(':')
         && kind.eq_ignore_ascii_case("User")
     {

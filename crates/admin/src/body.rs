@@ -82,8 +82,13 @@ pub(super) async fn read<T: RequestBody>(body: Body) -> Result<T, ApiError> {
 
 /// Receives a body without parsing it.
 pub(super) async fn receive<T: RequestBody>(body: Body) -> Result<Bytes, ApiError> {
-    to_bytes(body, MAX_BODY).await.map_err(|_| {
-        let detail = format!("the body was not received or is larger than {MAX_BODY} bytes");
+    receive_at_most::<T>(body, MAX_BODY).await
+}
+
+/// Like [`receive`], for a route with its own limit in bytes.
+pub(super) async fn receive_at_most<T: RequestBody>(body: Body, limit: usize) -> Result<Bytes, ApiError> {
+    to_bytes(body, limit).await.map_err(|_| {
+        let detail = format!("the body was not received or is larger than {limit} bytes");
         ApiError::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, hint::<T>())
     })
 }

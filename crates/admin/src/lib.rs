@@ -75,6 +75,7 @@ pub use records::{RecordClient, RecordStore};
 pub use settings::SettingsStore;
 pub use starting::StartingNode;
 pub use users::UserStore;
+pub use v1::DependantLookup;
 pub use v1::{
     BackupAdmin, GroupAdmin, Linking, NodeAdmin, Observe, PartitionAdmin, Steering, TopicAdmin,
     TransactionAdmin, UndoAdmin, UsageStore,
@@ -99,6 +100,7 @@ pub trait AdminBackend:
     + TransactionAdmin
     + Observe
     + DryRun
+    + DependantLookup
     + Steering
     + Linking
     + RecordStore

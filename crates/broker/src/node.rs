@@ -11,6 +11,7 @@ use crate::base::audit::Audit;
 use crate::base::context::{Context, topic_defaults};
 use crate::base::last_lines::LastLines;
 use crate::base::ports::Ports;
+use crate::changes::dependants::Dependants;
 use crate::changes::topic_changes::TopicChanges;
 use crate::changes::undo::Undo;
 use crate::coordinators::groups::ConsumerGroups;
@@ -37,6 +38,7 @@ pub struct Node {
     pub(crate) topics: Arc<Topics>,
     pub(crate) topic_changes: Arc<TopicChanges>,
     pub(crate) undo: Arc<Undo>,
+    pub(crate) dependants: Arc<Dependants>,
     pub(crate) consumer_groups: Arc<ConsumerGroups>,
     pub(crate) transactions: Arc<Transactions>,
     pub(crate) access: Arc<Access>,
@@ -104,12 +106,21 @@ impl Node {
         let placement =
             Arc::new(Placement::new(context.clone(), audit.clone(), loads.clone(), archive.clone()));
         let (groups, moves) = (consumer_groups.clone(), placement.clone());
+        let usage = Arc::new(Usage::open(context.clone(), clients.uses().clone(), kept_in.as_deref()));
+        let dependants = Arc::new(Dependants {
+            context: context.clone(),
+            consumer_groups: consumer_groups.clone(),
+            access: access.clone(),
+            usage: usage.clone(),
+            clients: clients.clone(),
+            traffic: ports.traffic.clone(),
+        });
         let topic_changes = Arc::new(TopicChanges::new(
             context.clone(),
             topics.clone(),
             consumer_groups.clone(),
             records.clone(),
-            clients.clone(),
+            dependants.clone(),
         ));
         Self {
             record_access: Arc::new(RecordAccess::new(
@@ -118,8 +129,14 @@ impl Node {
                 topics.clone(),
                 clients.uses().clone(),
             )),
-            usage: Arc::new(Usage::open(context.clone(), clients.uses().clone(), kept_in.as_deref())),
-            undo: Arc::new(Undo::new(context.clone(), topic_changes.clone(), consumer_groups.clone())),
+            usage,
+            undo: Arc::new(Undo::new(
+                context.clone(),
+                topic_changes.clone(),
+                consumer_groups.clone(),
+                dependants.clone(),
+            )),
+            dependants,
             topic_changes,
             access: access.clone(),
             status: Arc::new(StatusService::new(

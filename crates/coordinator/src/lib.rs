@@ -20,8 +20,10 @@
 
 pub mod consumer;
 pub mod group;
+mod incidents;
 mod memory_budget;
 pub mod offsets;
+mod recent_fetches;
 pub mod records;
 mod service;
 mod shard;
@@ -34,6 +36,8 @@ mod wire;
 
 use std::time::Duration;
 
+pub use incidents::{Eviction, EvictionCause, Incident};
+pub use service::readers::{Position, PositionMatch, Reader};
 pub use service::{
     Client, Coordinator, GroupDeletion, GroupReport, GroupRequest, MayDescribe, MemberReport, StreamsReport,
     SubtopologyReport, TasksReport, partition_for,

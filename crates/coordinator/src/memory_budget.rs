@@ -12,6 +12,8 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::CoordinatorConfig;
+use crate::incidents::Incidents;
+use crate::recent_fetches::RecentFetches;
 
 /// A member that needs no more bytes than this may also use the last quarter of the budget.
 const ORDINARY: usize = 16 << 10;
@@ -65,6 +67,8 @@ pub struct GroupMemory {
     pub offsets: Arc<MemoryBudget>,
     /// When a commit was last rejected because `offsets` was full.
     pub last_rejection: Mutex<Option<Instant>>,
+    pub(crate) incidents: Incidents,
+    pub(crate) fetches: Mutex<RecentFetches>,
 }
 
 impl GroupMemory {
@@ -74,6 +78,8 @@ impl GroupMemory {
             members: MemoryBudget::new(config.members_max_bytes),
             offsets: MemoryBudget::new(config.offsets_max_bytes),
             last_rejection: Mutex::default(),
+            incidents: Incidents::default(),
+            fetches: Mutex::default(),
         })
     }
 }

@@ -17,6 +17,7 @@ pub mod entry;
 pub mod exact;
 pub mod findings;
 pub mod gathering;
+pub mod group_events;
 pub mod note;
 pub mod recorder;
 pub mod redundancy;

@@ -23,6 +23,7 @@ use uuid::Uuid;
 
 use super::{
     backend::{Identity, ProduceOutcome},
+    offset_resets::OffsetResets,
     recent_uses::RecentUses,
 };
 
@@ -51,6 +52,7 @@ pub enum Use {
 pub struct Clients {
     table: Arc<Mutex<ClientTable>>,
     uses: RecentUses,
+    resets: Arc<OffsetResets>,
 }
 
 #[derive(Debug, Default)]
@@ -110,21 +112,28 @@ impl Clients {
         &self.uses
     }
 
+    /// The consumers whose offsets were out of range.
+    pub fn resets(&self) -> &OffsetResets {
+        &self.resets
+    }
+
     /// Returns the clients that have used a topic recently.
     pub fn of(&self, topic: Uuid, now: Instant) -> RecentClients {
+        let (clients, is_incomplete) = self.select(Some(topic), now);
+        RecentClients { clients: clients.into_iter().map(|(_, client)| client).collect(), is_incomplete }
+    }
+
+    /// Returns the recent clients of one topic or of all, each with its topic, and whether some are missing.
+    pub fn select(&self, topic: Option<Uuid>, now: Instant) -> (Vec<(Uuid, RecentClient)>, bool) {
         let known = self.table.lock();
         let age = |at: Option<Instant>| at.map(|at| now.duration_since(at)).filter(|age| *age < RETENTION);
-        let recent =
-            known.last.iter().filter(|(key, _)| key.topic == topic).map(|(key, last)| RecentClient {
-                client_id: key.client_id.clone(),
-                by: key.by.clone(),
-                wrote: age(last.wrote),
-                read: age(last.read),
-            });
-        RecentClients {
-            clients: recent.filter(|client| client.wrote.or(client.read).is_some()).collect(),
-            is_incomplete: age(known.left_out).is_some(),
-        }
+        let selected = known.last.iter().filter(|(key, _)| topic.is_none_or(|topic| key.topic == topic));
+        let recent = selected.filter(|(_, last)| age(last.wrote).or(age(last.read)).is_some());
+        let clients = recent.map(|(key, last)| {
+            let (client_id, by) = (key.client_id.clone(), key.by.clone());
+            (key.topic, RecentClient { client_id, by, wrote: age(last.wrote), read: age(last.read) })
+        });
+        (clients.collect(), age(known.left_out).is_some())
     }
 
     /// Records the use of a topic by a client that has no Kafka connection.

@@ -23,6 +23,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::{
+    offset_resets::UnfinishedResets,
     record_bytes::{BytesByTopic, ClientBytes, RecordApi},
     request::Incoming,
     telemetry::{ClientReport, FiguresByClient, Instance},
@@ -55,6 +56,7 @@ pub struct ConnectionStats {
     /// The number of requests and the age when the activity was last taken.
     taken: Mutex<(u64, Duration)>,
     pub(crate) telemetry: Mutex<Instance>,
+    pub(crate) resets: UnfinishedResets,
 }
 
 impl ConnectionStats {
@@ -76,6 +78,7 @@ impl ConnectionStats {
             activity: Mutex::default(),
             taken: Mutex::default(),
             telemetry: Mutex::default(),
+            resets: UnfinishedResets::default(),
         }
     }
 

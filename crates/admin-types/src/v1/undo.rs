@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, ChangedValue, Effect, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, ChangedValue, DependantList, Effect, Endpoint, HttpMethod, Resource, Scope};
 
 /// Undoes the change of an audit entry.
 pub const UNDO: Endpoint<UndoRequest, UndoResult> = Endpoint::new(
@@ -56,6 +56,9 @@ pub struct UndoResult {
     /// For a dry run on topic settings, or on the brokers' default retention: the records that would be deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effect: Option<Effect>,
+    /// For topic settings and ACLs: the dependants that the undo affects. Absent if there are none.
+    #[serde(default, skip_serializing_if = "DependantList::affects_none")]
+    pub dependants: DependantList,
     /// Further consequences, and parts of the change that stay.
     #[serde(default)]
     pub warnings: Vec<String>,

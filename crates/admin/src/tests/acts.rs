@@ -174,6 +174,15 @@ impl GroupAdmin for FakeNode {
     }
 }
 
+impl crate::DependantLookup for FakeNode {
+    fn dependants(
+        &self,
+        _request: chronik_admin_types::v1::DependantsRequest,
+    ) -> ResponseFuture<chronik_admin_types::v1::DependantList> {
+        Box::pin(std::future::ready(Ok(chronik_admin_types::v1::DependantList::default())))
+    }
+}
+
 impl UndoAdmin for FakeNode {
     fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoResult> {
         self.changes((object, change, dry_run), true, UndoResult::default())

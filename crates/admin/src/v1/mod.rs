@@ -8,6 +8,7 @@
 //! Must never: know anything of the broker.
 
 mod backup;
+mod dependants;
 mod discarded;
 mod group;
 mod link;
@@ -23,6 +24,7 @@ mod usage;
 use axum::http::StatusCode;
 
 pub use backup::BackupAdmin;
+pub use dependants::DependantLookup;
 pub use group::GroupAdmin;
 pub use link::Linking;
 pub use node::NodeAdmin;
@@ -49,6 +51,7 @@ pub(super) fn routes() -> Vec<Route> {
         group::routes,
         steering::routes,
         discarded::routes,
+        dependants::routes,
         undo::routes,
         usage::routes,
         transaction::routes,

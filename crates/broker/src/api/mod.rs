@@ -8,6 +8,7 @@
 
 mod access;
 mod admin;
+mod dependants;
 mod dry_run;
 mod kafka;
 mod link;

@@ -51,6 +51,7 @@ pub(crate) struct Context {
     pub(crate) groups: Groups,
     pub(crate) liveness: Liveness,
     pub(crate) partitions: Partitions,
+    pub(crate) deleted_ranges: super::deleted_ranges::DeletedRanges,
     pub(crate) caller: Caller,
     pub(crate) automation: Automation,
     pub(crate) voter_selector: VoterSelector,

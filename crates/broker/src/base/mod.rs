@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod context;
+pub(crate) mod deleted_ranges;
 pub(crate) mod errors;
 pub(crate) mod expiry;
 mod failures;

@@ -14,7 +14,7 @@ use super::watchers::{follow_leadership, follow_metadata};
 use crate::base::audit::COUNTING_INTERVAL;
 use crate::base::context::{Context, topic_defaults};
 use crate::base::tasks::Task;
-use crate::coordinators::groups::{ConsumerGroups, UNATTENDED_POLL_INTERVAL};
+use crate::coordinators::groups::{ConsumerGroups, GroupWatcher, UNATTENDED_POLL_INTERVAL};
 use crate::coordinators::share_partitions::SharePartitions;
 use crate::coordinators::{dead_letters, transactions};
 use crate::data::group_config::{share_policy, share_settings};
@@ -66,6 +66,7 @@ pub(super) fn start_tasks(node: &Node, serving: &Handle) {
     tasks.every("audit", COUNTING_INTERVAL, &node.audit, async |audit| audit.note_counted());
     tasks.spawn("producer ids", &node.topics, producer_ids::refill);
     history::start_tasks(&node.history);
+    GroupWatcher::start(&node.consumer_groups, node.clients.clone(), node.history.recorder.clone());
     transactions::start_tasks(&node.transactions);
     node.status.start_tasks(&node.history);
     node.archive.start_tasks();

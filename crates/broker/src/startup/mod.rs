@@ -203,6 +203,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     let live_config = LiveConfig::new(config.clone(), metadata.clone(), groups.clone());
     let read_index = ReadIndex::new(metadata.clone(), groups.clone(), caller.clone());
     let context = Context {
+        deleted_ranges: crate::base::deleted_ranges::DeletedRanges::default(),
         config,
         live_config,
         metadata,

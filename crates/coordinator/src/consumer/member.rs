@@ -9,6 +9,7 @@ use super::delivery::Delivery;
 use super::fences::PositionSource;
 use super::{Assignor, Partition};
 use crate::group::{Protocol, size_of_protocols};
+use crate::incidents::EvictionCause;
 
 /// The approximate size of a member without its strings and partitions, in bytes.
 const MEMBER_BYTES: usize = 1_200;
@@ -128,6 +129,11 @@ impl<T: Ord, P> Member<T, P> {
 
     pub(crate) fn has_reached(&self, assignment_epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == assignment_epoch
+    }
+
+    /// The timeout that has expired, once the [deadline](Self::deadline) has passed.
+    pub(crate) fn expired_timeout(&self, now_ms: u64) -> EvictionCause {
+        if self.session_deadline <= now_ms { EvictionCause::Session } else { EvictionCause::Rebalance }
     }
 
     pub(crate) fn deadline(&self) -> u64 {

@@ -51,6 +51,7 @@ use self::assignment::ResolvedRegex;
 use self::fences::Fences;
 use self::storage::Outdated;
 use crate::group::{GroupLimits, Now};
+use crate::incidents::{Eviction, EvictionCause};
 use crate::{Catalog, GroupSettings, KnownTopic};
 
 /// A topic id and a partition.
@@ -228,16 +229,26 @@ impl ConsumerGroup {
     }
 
     /// Removes the members whose session or rebalance timeout has expired, and ends the fences that are due.
-    pub fn tick(&mut self, now: Now) {
+    pub fn tick(&mut self, now: Now) -> Vec<Eviction> {
         self.expire_fences(now);
         let expired = self.members().filter(|member| member.deadline() <= now.monotonic_ms);
-        let expired: Vec<_> = expired.map(|member| (member.id.clone(), member.session_deadline)).collect();
-        for (id, session_deadline) in expired {
-            let timeout = if session_deadline <= now.monotonic_ms { "session" } else { "rebalance" };
+        let expired: Vec<_> =
+            expired.map(|it| (it.id.clone(), it.expired_timeout(now.monotonic_ms))).collect();
+        let mut evictions = Vec::new();
+        for (id, cause) in expired {
+            let timeout = if cause == EvictionCause::Session { "session" } else { "rebalance" };
             tracing::info!(group = ?self.id, member = ?id, "{timeout} timeout expired; removing the member");
+            evictions.extend(self.eviction(&id, cause));
             self.remove_member(&id, now);
         }
         self.wake_at = self.members().map(Member::deadline).min();
+        evictions
+    }
+
+    /// Describes the eviction of a member; `None` if there is no such member.
+    pub(crate) fn eviction(&self, id: &StrBytes, cause: EvictionCause) -> Option<Eviction> {
+        let Profile { client_id, client_host, .. } = &self.members.get(id)?.profile;
+        Some(Eviction { client_id: client_id.clone(), host: client_host.clone(), cause })
     }
 
     /// Starts the next session of a member.

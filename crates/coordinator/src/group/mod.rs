@@ -23,6 +23,7 @@ pub use join::Join;
 pub use members::{Member, Members, Protocol, size_of_protocols};
 pub use session::{Leave, LeaveResults, Sync};
 
+use super::incidents::Eviction;
 use super::records::{GroupMetadata, MemberMetadata};
 
 /// The number of a parked request. The shard knows which client waits for its response.
@@ -201,6 +202,8 @@ pub struct Effects {
     pub syncs: Vec<(Ticket, SyncReply)>,
     /// Metadata to commit, in this order.
     pub appends: Vec<Append>,
+    /// The members that were removed after a timeout.
+    pub evictions: Vec<Eviction>,
 }
 
 impl Effects {

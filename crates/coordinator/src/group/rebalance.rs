@@ -7,6 +7,7 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
 use super::{AfterAppend, Append, Effects, Group, JoinTimer, Now, State, Synced};
+use crate::incidents::{Eviction, EvictionCause};
 
 /// The least time between two attempts to complete a rebalance that no member joins, in milliseconds. A
 /// client may request a rebalance timeout of 0, and the timer must not fire without a pause.
@@ -65,12 +66,23 @@ impl Group {
             return;
         }
         tracing::info!(group = %self.id, member = %id, "member session timed out; removing the member");
-        self.drop_member(id, effects);
+        self.evict(id, EvictionCause::Session, effects);
         match self.state {
             State::Stable | State::CompletingRebalance => self.prepare_rebalance(now, effects),
             State::PreparingRebalance => self.complete_join_if_all_joined(now, effects),
             State::Empty | State::Dead => {}
         }
+    }
+
+    fn evict(&mut self, id: &StrBytes, cause: EvictionCause, effects: &mut Effects) {
+        effects.evictions.extend(self.eviction(id, cause));
+        self.drop_member(id, effects);
+    }
+
+    /// Describes the eviction of a member; `None` if there is no such member.
+    pub(crate) fn eviction(&self, id: &StrBytes, cause: EvictionCause) -> Option<Eviction> {
+        let member = self.members.get(id)?;
+        Some(Eviction { client_id: member.client_id.clone(), host: member.client_host.clone(), cause })
     }
 
     fn sync_expired(&mut self, now: Now, effects: &mut Effects) {
@@ -81,7 +93,7 @@ impl Group {
         }
         tracing::info!(group = %self.id, members = missing.len(), "members did not sync in time; removing them");
         for id in &missing {
-            self.drop_member(id, effects);
+            self.evict(id, EvictionCause::Rebalance, effects);
         }
         self.prepare_rebalance(now, effects);
     }
@@ -180,7 +192,7 @@ impl Group {
             self.evicted_session = Some(session);
         }
         for id in &absent {
-            self.drop_member(id, effects);
+            self.evict(id, EvictionCause::Rebalance, effects);
         }
         if !self.members.elect_joined_leader() && !self.members.is_empty() {
             // Only absent static members are left: go on when they return or their sessions end.

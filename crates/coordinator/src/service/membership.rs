@@ -15,6 +15,7 @@ use kafka_protocol::protocol::StrBytes;
 use super::{Client, Coordinator, GroupRequest, code, detached, detached_bytes, detached_option};
 use crate::OffsetStore;
 use crate::group::{Join, JoinRejected, JoinReply, Joined, Leave, Protocol, Sync, Synced, size_of_protocols};
+use crate::shard::Shard;
 
 /// Kafka's limit of names (`Topic.MAX_NAME_LENGTH`), which its clients apply to instance ids.
 const MAX_NAME: usize = 249;
@@ -79,7 +80,7 @@ impl<S: OffsetStore> GroupRequest<S> for LeaveGroupRequest {
         let result = if self.group_id.is_empty() {
             Err(ResponseError::InvalidGroupId)
         } else {
-            coordinator.leave(&self.group_id, leaving.clone()).await
+            coordinator.leave(&self.group_id, leaving.clone(), names_poll_timeout(&self)).await
         };
         match result {
             Err(error) => LeaveGroupResponse::default().with_error_code(error.code()),
@@ -159,12 +160,14 @@ impl<S: OffsetStore> Coordinator<S> {
         &self,
         group_id: &StrBytes,
         leaving: Vec<Leave>,
+        is_poll_timeout: bool,
     ) -> Result<Vec<Result<(), ResponseError>>, ResponseError> {
         let (partition, group) = (self.partition_of(group_id)?, detached(group_id));
+        let leave = if is_poll_timeout { Shard::leave_after_poll_timeout } else { Shard::leave };
         self.call_and_confirm(
             partition,
             |_| true,
-            move |shard, responder| drop(responder.send(shard.leave(&group, &leaving))),
+            move |shard, responder| drop(responder.send(leave(shard, &group, &leaving))),
         )
         .await
     }
@@ -199,6 +202,13 @@ impl<S: OffsetStore> Coordinator<S> {
         )
         .await
     }
+}
+
+/// Whether a consumer leaves because of `max.poll.interval.ms`. Java's reason is "consumer poll timeout has expired."
+fn names_poll_timeout(request: &LeaveGroupRequest) -> bool {
+    let is_timeout =
+        |reason: &StrBytes| reason.contains("poll timeout") || reason.contains("max.poll.interval");
+    matches!(&*request.members, [member] if member.reason.as_ref().is_some_and(is_timeout))
 }
 
 fn leaving_members(api_version: i16, request: &LeaveGroupRequest) -> Vec<Leave> {

@@ -10,6 +10,7 @@ mod deletion;
 mod group_deletion;
 mod membership;
 mod pending;
+pub(crate) mod readers;
 mod reporting;
 mod share_state;
 mod shares;

@@ -117,15 +117,23 @@ impl<S: OffsetStore> Coordinator<S> {
     /// # Errors
     /// The error of a partition whose groups cannot be loaded: without them the report would not be complete.
     pub async fn report(&self) -> Result<Vec<GroupReport>, ResponseError> {
+        self.collect_from_groups(|entry, catalog| Some(reported(entry, catalog))).await
+    }
+
+    /// Returns the results of `select` for the groups of every partition that this node leads.
+    pub(super) async fn collect_from_groups<T: Send + 'static>(
+        &self,
+        select: impl Fn(&Entry, &dyn Catalog) -> Option<T> + Clone + Send + 'static,
+    ) -> Result<Vec<T>, ResponseError> {
         for partition in 0..self.store.partitions() {
             // All shards start here, so that they load at the same time.
             self.leadership_changed(partition);
         }
         let mut groups = Vec::new();
         for partition in self.led_partitions() {
-            let store = self.store.clone();
+            let (store, select) = (self.store.clone(), select.clone());
             let of_shard = self.call_shard(partition, move |shard, responder| {
-                let groups = shard.groups().map(|entry| reported(entry, &*store));
+                let groups = shard.groups().filter_map(|entry| select(entry, &*store));
                 let _ = responder.send(Ok(groups.collect::<Vec<_>>()));
             });
             match of_shard.await {
@@ -151,7 +159,7 @@ impl<S: OffsetStore> Coordinator<S> {
     }
 }
 
-fn reported(entry: &Entry, catalog: &dyn Catalog) -> GroupReport {
+pub(super) fn reported(entry: &Entry, catalog: &dyn Catalog) -> GroupReport {
     let Entry { group, consumer, streams, offsets, .. } = entry;
     if let Some(share) = &entry.share_group {
         return GroupReport { group: group.id().to_string(), ..share_group(share, catalog) };

@@ -23,6 +23,7 @@ use super::Shard;
 use super::offsets::subscriptions;
 use crate::consumer::ConsumerGroup;
 use crate::group::{Group, State};
+use crate::incidents::Incident;
 use crate::offsets::{Offsets, TopicPartition};
 
 /// Returns the partitions of a group whose offsets have expired by `now_ms` (milliseconds since 1970). A group that is
@@ -75,16 +76,23 @@ impl Shard {
                 .or_else(|| entry.streams.as_ref()?.empty_since_ms());
             let usage = entry.subscribed_topics().map(|topics| (empty_since, topics));
             let expired = expired(&entry.group, usage, &entry.offsets, now_ms, retention_ms);
-            let no_receiver = oneshot::channel().0;
+            let (responder, stored) = oneshot::channel();
+            if !expired.is_empty() {
+                let with_offset = |(topic, partition): &TopicPartition| {
+                    Some((topic.clone(), *partition, entry.offsets.get(topic, *partition)?.offset))
+                };
+                let incident = Incident::OffsetsExpired(expired.iter().filter_map(with_offset).collect());
+                self.memory.incidents.note(&id, incident, Some(stored));
+            }
             if expired.len() == entry.offsets.len() && entry.group.has_no_members() && !entry.has_members() {
                 if entry.group.begin_delete().is_ok() {
                     tracing::info!(group = %id, offsets = expired.len(), "deleting an unused group");
-                    self.store_deletion(&id, expired, no_receiver);
+                    self.store_deletion(&id, expired, responder);
                 }
             } else if !expired.is_empty() {
                 tracing::info!(group = %id, offsets = expired.len(), "deleting expired offsets");
                 let changes = expired.into_iter().map(|partition| (partition, None)).collect();
-                self.change_offsets(&id, changes, no_receiver);
+                self.change_offsets(&id, changes, responder);
             }
         }
     }

@@ -9,6 +9,7 @@
 mod consumer_log;
 mod consumers;
 mod copied;
+mod evidence;
 mod expiry;
 mod load;
 mod offsets;
@@ -82,7 +83,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    fn has_members(&self) -> bool {
+    pub(crate) fn has_members(&self) -> bool {
         !self.group.members().is_empty()
             || self.consumer.as_ref().is_some_and(|consumer| !consumer.is_empty())
             || self.share_group.as_ref().is_some_and(|share| !share.members().is_empty())
@@ -275,6 +276,7 @@ impl Shard {
     }
 
     fn carry_out(&mut self, group: &StrBytes, effects: Effects) {
+        self.memory.incidents.note_evictions(group, effects.evictions);
         for (ticket, reply) in effects.joins {
             if let Some(responder) = self.joins.remove(&ticket) {
                 let _ = responder.send(Ok(reply));
@@ -369,13 +371,13 @@ impl Shard {
             if let Some(entry) = self.groups.get_mut(&group) {
                 entry.scheduled = None;
                 if let Some(consumer) = &mut entry.consumer {
-                    consumer.tick(now);
+                    self.memory.incidents.note_evictions(&group, consumer.tick(now));
                     self.store_changes(&group);
                 } else if let Some(share) = &mut entry.share_group {
                     share.tick(now);
                     self.store_changes(&group);
                 } else if let Some(streams) = &mut entry.streams {
-                    streams.tick(now);
+                    self.memory.incidents.note_evictions(&group, streams.tick(now));
                     self.store_changes(&group);
                 } else {
                     let effects = entry.group.tick(now);

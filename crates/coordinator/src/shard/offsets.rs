@@ -209,6 +209,7 @@ impl Shard {
         selection: &Selection,
         stored: Responder<()>,
     ) {
+        self.remember_fetch(group, by, selection);
         // Consumers name their partitions. A request for all of them comes from a tool.
         let must_wait = selection.as_ref().and_then(|selected| {
             self.with_consumer(group, |consumer, env, _| {

@@ -42,6 +42,7 @@ use self::profile::TaskOffsets;
 use self::tasks::TaskHolders;
 use crate::consumer::{Environment, Member, State};
 use crate::group::{GroupLimits, Now};
+use crate::incidents::Eviction;
 
 /// The group type and protocol type of Streams groups.
 pub const STREAMS: &str = "streams";
@@ -179,13 +180,21 @@ impl StreamsGroup {
     }
 
     /// Removes the members whose session or rebalance timeout has expired.
-    pub fn tick(&mut self, now: Now) {
+    pub fn tick(&mut self, now: Now) -> Vec<Eviction> {
+        let eviction = |member: &StreamsMember| Eviction {
+            client_id: member.profile.client_id.clone(),
+            host: member.profile.client_host.clone(),
+            cause: member.expired_timeout(now.monotonic_ms),
+        };
         let expired = self.members().filter(|member| member.deadline() <= now.monotonic_ms);
-        for id in expired.map(|member| member.id.clone()).collect::<Vec<_>>() {
+        let (ids, evictions): (Vec<_>, _) =
+            expired.map(|member| (member.id.clone(), eviction(member))).unzip();
+        for id in ids {
             tracing::info!(group = ?self.id, member = ?id, "session or rebalance timeout expired; removing the member");
             self.remove_member(&id, now);
         }
         self.wake_at = self.members().map(Member::deadline).min();
+        evictions
     }
 
     fn restart_session(&mut self, id: &StrBytes, env: &Environment<'_>) {

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use chronik_admin_types::v1::{Event, EventPage, FINDING_KIND, LIST_EVENTS};
+use chronik_admin_types::v1::{Event, EventPage, LIST_EVENTS};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
 use chronik_common::admin::{AdminClient, EventItem, StreamEvent};
 use chronik_common::screen::visible;
@@ -166,7 +166,7 @@ fn line(event: &Event, output: Output) -> Result<String, CommandError> {
 }
 
 fn kind_of(event: &Event) -> String {
-    event.finding().map_or_else(|| word(event.kind), |_| FINDING_KIND.to_owned())
+    event.subkind().map_or_else(|| word(event.kind), str::to_owned)
 }
 
 fn print(line: &str) -> Result<(), CommandError> {

@@ -12,7 +12,7 @@ use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::{self, Preview, Warning};
 use crate::support::table::{Column, facts, known, prose, render, text};
 use crate::support::undo::with_hint;
-use crate::support::{completion, effect, time};
+use crate::support::{completion, dependants, effect, time};
 
 /// The arguments of `undo`.
 #[derive(Debug, Clone, Args)]
@@ -48,7 +48,8 @@ impl UndoArgs {
                 text: describe(&plan, width()),
                 deletes_records: needs_yes && plan.effect.is_some(),
             };
-            let risk = if needs_yes { Risk::Destructive } else { Risk::Harmless };
+            let affects_any = call.decides(&self.change) && plan.dependants.affects_any();
+            let risk = if needs_yes || affects_any { Risk::Destructive } else { Risk::Harmless };
             preview::confirm(call, &self.change, &what, preview, &hazards, risk)?
         };
         request.dry_run = self.change.dry_run;
@@ -80,6 +81,7 @@ fn summary(result: &UndoResult) -> String {
         sentences.push(effect::COMPACTION.trim().to_owned());
     }
     sentences.extend(result.warnings.iter().cloned().chain(result.effect.as_ref().and_then(deletion)));
+    sentences.extend(dependants::sentences(&result.dependants));
     if !result.dry_run && result.outcome != UndoOutcome::Undone {
         sentences.push(verdict(result).trim().to_owned());
     }
@@ -119,6 +121,7 @@ fn describe(response: &UndoResult, width: Option<u16>) -> String {
         out.push('\n');
         hanging(&mut out, "", &warning, width);
     }
+    out += &dependants::render(&response.dependants, width);
     let topic = response.object.strip_prefix("topic ");
     out + &response.effect.as_ref().map(|effect| effect::details(topic, effect, width)).unwrap_or_default()
 }

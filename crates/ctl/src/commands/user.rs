@@ -4,21 +4,24 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use chronik_admin_types::build;
 use chronik_admin_types::v1::{
-    CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, USER_USAGE, UserView,
+    CreateUserRequest, DeleteUserRequest, DependantsRequest, NewPassword, SetPasswordRequest, USER_USAGE,
+    UserView,
 };
 use chronik_common::CommandLine;
+use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::{AdminClient, Proposal};
-use chronik_common::screen::{hanging, visible, width};
+use chronik_common::screen::{visible, width};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::dependants;
 use crate::support::input::password_file;
 use crate::support::pattern::MatchArgs;
-use crate::support::preview::validate;
+use crate::support::preview::{validate, validate_with};
 use crate::support::table::{Column, facts, known, prose, render, text};
 use crate::support::time;
 use crate::support::usage::{ANY_USE, LastUses, OLD_PASSWORD};
@@ -222,11 +225,11 @@ impl CreateArgs {
             CreateUserRequest { name: self.given.name, password, reason: self.change.intent.reason };
         if self.change.dry_run {
             let report = validate(&client, &self.common, &effect, Proposal::CreateUser(&request)).await?;
-            warn(call, None, request.password.as_deref());
+            warn_of_spaces(call, request.password.as_deref());
             return Ok(report);
         }
         let new = client.create_user(&request).await?;
-        warn(call, None, request.password.as_deref());
+        warn_of_spaces(call, request.password.as_deref());
         shown(&self.common, &new, "is created")
     }
 }
@@ -235,24 +238,23 @@ impl PasswordArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let effect = format!("change the password of {}", self.given.name);
-        let warning = self.warning(&client).await;
-        if let Some(warning) = warning.as_ref().filter(|_| call.decides(&self.change)) {
-            call.session.console.note(warning);
-        }
-        call.pass(&self.change, &effect, Risk::Destructive)?;
-        // A user at a terminal has seen it. Scripts parse standard error after a failure, so they get it last.
-        let warning = warning.filter(|_| !call.decides(&self.change));
+        let keeps_current = self.keep_old.is_some_and(|time| !time.is_zero());
+        let set_passwords = BTreeMap::from([(self.given.name.clone(), keeps_current)]);
+        let affected = dependants::find(&client, &build!(DependantsRequest { set_passwords })).await;
+        dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
         let password = self.given.password()?;
         let keep_old_ms = self.keep_old.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-        let request = SetPasswordRequest { password, keep_old_ms, reason: self.change.intent.reason };
+        let request = SetPasswordRequest { password, keep_old_ms, reason: self.change.intent.reason.clone() };
         if self.change.dry_run {
             let proposal = Proposal::SetPassword(&self.given.name, &request);
-            let report = validate(&client, &self.common, &effect, proposal).await?;
-            warn(call, warning, request.password.as_deref());
+            let report = validate_with(&client, &self.common, &effect, proposal, Some(&affected)).await?;
+            dependants::warn(call, &self.change, &affected);
+            warn_of_spaces(call, request.password.as_deref());
             return Ok(report);
         }
         let new = client.set_password(&self.given.name, &request).await?;
-        warn(call, warning, request.password.as_deref());
+        dependants::warn(call, &self.change, &affected);
+        warn_of_spaces(call, request.password.as_deref());
         // Standard output ends with the password, which scripts may rely on.
         if new.old_password_until_ms.is_some() && call.session.console.is_attended() {
             let describe = CommandLine::new("user describe").operand(&new.name).to_string();
@@ -264,29 +266,13 @@ impl PasswordArgs {
         }
         shown(&self.common, &new, "has a new password")
     }
-
-    /// Names the clients that have used a password which this change ends.
-    async fn warning(&self, client: &AdminClient) -> Option<String> {
-        let (name, keeps_current) = (&self.given.name, self.keep_old.is_some_and(|time| !time.is_zero()));
-        let uses = LastUses::fetch(client, &USER_USAGE, Some(name)).await;
-        let clients = uses.affected_by_new_password(name, keeps_current)?;
-        let ended =
-            if keeps_current { "the password before the current one" } else { "all earlier passwords" };
-        let text = format!(
-            "This change ends {ended} at once. These clients fail at their next login unless they have a later password: {clients}."
-        );
-        let mut out = String::new();
-        hanging(&mut out, "Warning: ", &text, width());
-        Some(out.trim_end().to_owned())
-    }
 }
 
-/// Prints a warning, and another one if a password from a file begins or ends with white space.
-fn warn(call: &Call<'_>, warning: Option<String>, password: Option<&str>) {
-    let spaces = "Warning: the password begins or ends with white space, which clients must send too.";
-    let spaces = password.filter(|password| password.trim() != *password).map(|_| spaces);
-    for text in warning.as_deref().into_iter().chain(spaces) {
-        call.session.console.note(text);
+fn warn_of_spaces(call: &Call<'_>, password: Option<&str>) {
+    if password.is_some_and(|password| password.trim() != password) {
+        call.session
+            .console
+            .note("Warning: the password begins or ends with white space, which clients must send too.");
     }
 }
 
@@ -322,16 +308,15 @@ impl DeleteArgs {
             Some(rules) => rules.render(name, call, &self.common, width),
             None => "\nIts ACLs and quotas stay, but the node did not list them.\n".to_owned(),
         };
-        let preview = async || {
-            let uses = LastUses::fetch(&client, &USER_USAGE, Some(name)).await;
-            let rules = UserRules::fetch(&client, name).await.ok();
-            uses.clients(name, width()) + &remaining(rules.as_ref(), width())
-        };
+        let preview = async || remaining(UserRules::fetch(&client, name).await.ok().as_ref(), width());
+        let affected =
+            dependants::find(&client, &build!(DependantsRequest { delete_users: vec![name.clone()] })).await;
         let request = DeleteUserRequest { reason: self.change.intent.reason.clone() };
         if self.change.dry_run {
-            let mut report =
-                validate(&client, &self.common, &effect, Proposal::DeleteUser(name, &request)).await?;
+            let proposal = Proposal::DeleteUser(name, &request);
+            let mut report = validate_with(&client, &self.common, &effect, proposal, Some(&affected)).await?;
             if self.common.output.is_for_people() {
+                report.text += &dependants::render_verdict(&affected, width());
                 report.text += &preview().await;
             }
             return Ok(report);
@@ -342,8 +327,9 @@ impl DeleteArgs {
         {
             call.session.console.note(text.trim_start());
         }
-        call.pass(&self.change, &effect, Risk::Destructive)?;
+        dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
         client.delete_user(name, &request).await?;
+        dependants::warn(call, &self.change, &affected);
         let rules = UserRules::fetch(&client, name).await.ok();
         let text = |width| {
             format!(

@@ -8,6 +8,7 @@ pub(crate) mod client_metrics;
 pub(crate) mod completion;
 pub(crate) mod confirm;
 pub(crate) mod contexts;
+pub(crate) mod dependants;
 pub(crate) mod effect;
 pub(crate) mod help;
 pub(crate) mod input;

@@ -3,7 +3,7 @@
 //! Must never: stop a script that needed no `--yes` in an earlier release, or write to standard error before an error
 //! that a script parses.
 
-use chronik_admin_types::v1::{Hazard, Hazards};
+use chronik_admin_types::v1::{DependantList, Hazard, Hazards};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, unconfirmed_warning};
 use chronik_common::admin::{AdminClient, AdminError, Proposal};
 use chronik_common::screen::{hanging, width};
@@ -11,6 +11,7 @@ use serde::Serialize;
 
 use super::call::{Call, render_response};
 use super::confirm::{ChangeArgs, Risk};
+use super::dependants::WithDependants;
 
 /// The end of the output of a dry run.
 pub(crate) const DRY_RUN: &str = "\nNothing was changed: this was a dry run.\n";
@@ -116,13 +117,24 @@ pub(crate) async fn validate(
     what: &str,
     proposal: Proposal<'_>,
 ) -> Result<Report, CommandError> {
+    validate_with(client, common, what, proposal, None).await
+}
+
+/// Like [`validate`]. JSON and YAML get the dependants.
+pub(crate) async fn validate_with(
+    client: &AdminClient,
+    common: &CommonArgs,
+    what: &str,
+    proposal: Proposal<'_>,
+    dependants: Option<&DependantList>,
+) -> Result<Report, CommandError> {
     client.dry_run(proposal).await?;
     let mut text = String::new();
     hanging(&mut text, "", &format!("This would {what}."), width());
     render_response(
         common,
         "DryRun",
-        &Validated { change: what, dry_run: true },
+        &WithDependants { result: &Validated { change: what, dry_run: true }, dependants },
         |_| text + DRY_RUN,
         Vec::new,
     )

@@ -122,15 +122,6 @@ impl LastUses {
         out
     }
 
-    /// Names the clients of a user whose present password is still valid, and would no longer be after a change.
-    pub(crate) fn affected_by_new_password(&self, name: &str, keeps_current: bool) -> Option<String> {
-        let clients = self.report.objects.get(name)?.clients.iter();
-        let affected = clients
-            .filter(|it| (it.old_password || !keeps_current) && !self.report.rejected_clients.contains(it))
-            .map(|it| format!("{} on {} ({} ago)", it.client_id, it.host, self.age(it.last_use_ms)));
-        Some(affected.collect::<Vec<_>>().join(", ")).filter(|names| !names.is_empty())
-    }
-
     /// Renders the clients of a user or key, and the [caveat](Self::caveat).
     pub(crate) fn clients(&self, name: &str, width: Option<u16>) -> String {
         let Some(usage) = self.report.objects.get(name).filter(|usage| !usage.clients.is_empty()) else {

@@ -9,8 +9,8 @@ use axum::response::Response;
 use axum::{Extension, Json};
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{
-    AuditEntry, Event, EventKind, EventPage, FINDING_KIND, LIST_EVENTS, Role, STREAM_EVENTS, TIMELINE,
-    TimelinePage,
+    AuditEntry, Event, EventKind, EventPage, LIST_EVENTS, Role, STREAM_EVENTS, TIMELINE, TimelinePage,
+    event_subkind,
 };
 use chronik_history::timeline::{may_concern, timeline};
 use chronik_history::{Entry, Page, Wanted};
@@ -51,7 +51,7 @@ pub(super) fn routes() -> Vec<Route> {
                 LIMIT,
                 ("since_ms", "earliest time, in milliseconds since the Unix epoch"),
                 UNTIL,
-                ("kind", "only events of this EventKind, or finding for those of health findings"),
+                ("kind", "only events of this EventKind, or of finding, member_evicted, offsets_expired, unread_deleted or records_skipped"),
                 ("object", "a substring of the object's name"),
             ]).handler(journal),
         Route::read("cluster", &TIMELINE)
@@ -70,13 +70,13 @@ async fn journal(backend: Backend, uri: Uri) -> Result<Json<EventPage>, ApiError
     let since_ms: Option<i64> = query.number("since_ms")?;
     let limit = query.limit(USUAL_LIMIT)?;
     let until_ms = query.number("until_ms")?;
-    let only_findings = query.get("kind") == Some(FINDING_KIND);
-    let kind = query.get("kind").filter(|_| !only_findings).map(kind_named).transpose()?;
+    let subkind = query.get("kind").and_then(event_subkind);
+    let kind = query.get("kind").filter(|_| subkind.is_none()).map(kind_named).transpose()?;
     let object = query.get("object").map(str::to_owned);
     let fits = move |entry: &Entry| {
         entry.clone().into_event().is_some_and(|event| {
             kind.is_none_or(|kind| event.kind == kind)
-                && (!only_findings || event.finding().is_some())
+                && (subkind.is_none() || event.subkind() == subkind)
                 && object.as_ref().is_none_or(|part| event.concerns(part))
         })
     };

@@ -9,13 +9,11 @@ use chronik_metadata::{BrokerId, Command, Topic, deletes_records, retention_byte
 use chronik_raft::GroupId;
 
 use super::TopicChanges;
-use super::effect::{Loss, Losses, Removal, TopicQuery, TopicReply};
+use super::effect::Losses;
+use crate::changes::topic_query::{BrokerChanges, Loss, Removal, TopicQuery, TopicReply};
 
 /// The topic settings that decide which records retention deletes. Their defaults have the prefix `log.`.
 const RETENTION_SETTINGS: [&str; 3] = ["cleanup.policy", "retention.bytes", "retention.ms"];
-
-/// Broker settings by name; `None` removes one.
-pub(super) type Changes = BTreeMap<String, Option<String>>;
 
 impl TopicChanges {
     /// The effect of changing the settings of one broker, or of all; `None` if they do not concern retention.
@@ -23,7 +21,7 @@ impl TopicChanges {
     pub(crate) async fn effect_of_defaults(
         &self,
         broker: Option<BrokerId>,
-        changes: Changes,
+        changes: BrokerChanges,
     ) -> Option<Effect> {
         let mut changed = RETENTION_SETTINGS.to_vec();
         changed.retain(|name| changes.contains_key(&format!("log.{name}")));
@@ -98,7 +96,7 @@ impl TopicChanges {
     pub(super) async fn losses_by_defaults(
         &self,
         broker: Option<BrokerId>,
-        changes: Changes,
+        changes: BrokerChanges,
     ) -> Result<Vec<(String, Vec<Loss>)>, String> {
         let mut image = (*self.context.metadata.image()).clone();
         image

@@ -1,92 +1,30 @@
 //! The effect of a change of a topic, before it is made: which records are deleted, which groups have not read them, and which
 //! clients use the topic at the moment.
 //!
-//! The leaders of the partitions say which records are deleted, by the rules of retention; every node says which clients it has
-//! served lately. One call between nodes carries both questions ([`TopicQuery`]). It is encoded as JSON, because only people
-//! ask.
+//! The leaders of the partitions report which records are deleted, by the rules of retention. The groups and clients are those of
+//! the lookup of dependants.
 //!
 //! Must never: guess. Nodes that do not answer are named, and what they know is missing in the sums.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{Effect, GroupLoss, TopicClient, TopicClients};
-use serde::{Deserialize, Serialize};
+use chronik_admin_types::v1::{Effect, GroupLoss, TopicClients};
+use futures::future::OptionFuture;
 use tokio::task::coop::consume_budget;
-use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::TopicChanges;
-use super::clients::{dependants, merged, with_groups};
-use super::default_retention::Changes;
 use crate::base::context::groups_of;
 use crate::base::errors::{ServiceError, topic_named};
+use crate::changes::dependants::{Changes, EVERYTHING, Lookup, TopicChange};
+use crate::changes::topic_query::{Loss, Removal, TopicQuery, TopicReply};
 use crate::coordinators::groups::unread;
-use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, Timeouts};
+use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
 use chronik_coordinator::GroupReport;
-use chronik_metadata::{BrokerId, Topic};
-use chronik_raft::GroupId;
-
-/// Which records of a topic are deleted.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) enum Removal {
-    /// All of them.
-    All,
-    /// The records that the next retention check deletes if these are the topic's settings.
-    Expired(BTreeMap<String, String>),
-    /// The records before these offsets, by partition. Older versions do not understand this.
-    Before(BTreeMap<i32, i64>),
-}
-
-/// What one node asks of another about the topic of this id.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) enum TopicQuery {
-    /// Which records are deleted in the partitions that the node leads.
-    Losses(Uuid, Removal),
-    /// Which clients of the node have used the topic lately.
-    Clients(Uuid),
-    /// Which records of any topic are deleted after these changes of broker settings. Older versions do not understand
-    /// this request.
-    LossesByDefaults(Option<BrokerId>, Changes),
-    /// Like `LossesByDefaults`, and which of these partitions the response covers. Older versions do not
-    /// understand this request.
-    LossesByDefaultsIn(Option<BrokerId>, Changes, Vec<GroupId>),
-}
-
-/// The answer to a [`TopicQuery`].
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum TopicReply {
-    Losses(Vec<Loss>),
-    LossesByTopic(Vec<(String, Vec<Loss>)>),
-    LossesIn(Vec<(String, Vec<Loss>)>, Vec<GroupId>),
-    Clients { clients: Vec<TopicClient>, is_incomplete: bool },
-}
-
-impl JsonCall for TopicQuery {
-    const METHOD: Method = Method::Effect;
-    type Reply = TopicReply;
-}
-
-impl LeaderCall for TopicQuery {
-    fn for_older_nodes(&self) -> Option<Self> {
-        let Self::LossesByDefaultsIn(broker, changes, _) = self else { return None };
-        Some(Self::LossesByDefaults(*broker, changes.clone()))
-    }
-}
-
-/// The records of one partition that are deleted: those from the log start offset up to `until`, which is excluded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Loss {
-    pub(crate) partition: i32,
-    pub(crate) log_start: i64,
-    pub(crate) until: i64,
-    pub(crate) bytes: u64,
-    /// Records that can be undeleted now, and no longer after a deletion by a shorter retention.
-    #[serde(default)]
-    pub(crate) forfeited: i64,
-}
+use chronik_metadata::Topic;
 
 /// The records of a topic that are deleted.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -104,6 +42,23 @@ impl Losses {
 
     pub(crate) fn bytes(&self) -> u64 {
         self.known.iter().fold(0, |sum, loss| sum.saturating_add(loss.bytes))
+    }
+
+    /// The sum of [`Loss::forfeited`].
+    pub(super) fn forfeited(&self) -> i64 {
+        self.known.iter().fold(0, |sum, loss| loss.forfeited.saturating_add(sum))
+    }
+
+    /// The effect of these losses on the dependants of the topic.
+    pub(super) fn effect(&self, topic: &Topic, lookup: &Lookup) -> Effect {
+        Effect {
+            records: self.records(),
+            bytes: self.bytes(),
+            groups: self.of_groups(&topic.name, &lookup.groups),
+            unknown_partitions: self.unknown.clone(),
+            clients: lookup.topic_clients(topic),
+            missing_nodes: lookup.missing_nodes.clone(),
+        }
     }
 
     /// The groups that have not read all of the deleted records, the greatest loss first.
@@ -129,30 +84,16 @@ impl Losses {
 }
 
 impl TopicChanges {
-    /// The effect of a change of the topic that deletes the records in `going`.
+    /// The effect of a change that deletes the records in `going`, and otherwise leaves the topic as it is.
     pub(crate) async fn effect(&self, topic: &Topic, going: Option<Removal>) -> Effect {
-        self.effect_and_forfeited(topic, going).await.0
+        let losses = OptionFuture::from(going.map(|going| self.losses(topic, going)));
+        let (losses, lookup) = tokio::join!(losses, self.dependants_of(TopicChange::none(topic)));
+        losses.unwrap_or_default().effect(topic, &lookup)
     }
 
-    /// Like [`Self::effect`], with the sum of [`Loss::forfeited`].
-    pub(super) async fn effect_and_forfeited(&self, topic: &Topic, going: Option<Removal>) -> (Effect, i64) {
-        let losses = async {
-            match going {
-                Some(going) => self.losses(topic, going).await,
-                None => Losses::default(),
-            }
-        };
-        let (losses, (clients, reports, missing_nodes)) = tokio::join!(losses, self.users_of(topic));
-        let forfeited = losses.known.iter().fold(0, |sum, loss| loss.forfeited.saturating_add(sum));
-        let effect = Effect {
-            records: losses.records(),
-            bytes: losses.bytes(),
-            groups: losses.of_groups(&topic.name, &reports),
-            unknown_partitions: losses.unknown,
-            clients,
-            missing_nodes,
-        };
-        (effect, forfeited)
+    /// The lookup behind every preview of one topic.
+    pub(super) async fn dependants_of(&self, change: TopicChange<'_>) -> Lookup {
+        self.dependants.find(Changes::of_topic(change), EVERYTHING).await
     }
 
     /// Asks the leaders of the topic's partitions which records are deleted.
@@ -173,34 +114,9 @@ impl TopicChanges {
 
     pub(crate) async fn topic_clients(&self, topic: String) -> Result<TopicClients, ServiceError> {
         let image = self.context.metadata.image();
-        let (clients, _, missing_nodes) = self.users_of(topic_named(&image, &topic)?).await;
-        Ok(TopicClients { topic, clients, missing_nodes })
-    }
-
-    /// The clients that have used a topic lately, all consumer groups, and the nodes whose answers are missing or incomplete.
-    async fn users_of(&self, topic: &Topic) -> (Vec<TopicClient>, Vec<GroupReport>, Vec<BrokerId>) {
-        let image = self.context.metadata.image();
-        let calls = self.context.caller.call_nodes(
-            self.context.members(),
-            TopicQuery::Clients(topic.id),
-            CALL_TIMEOUT,
-        );
-        let (replies, (reports, silent)) = tokio::join!(calls, self.consumer_groups.group_reports());
-        let (mut clients, mut missing) = (Vec::new(), BTreeSet::from_iter(silent));
-        for (node, reply) in replies {
-            let Ok(TopicReply::Clients { clients: its, is_incomplete }) = reply else {
-                missing.insert(node);
-                continue;
-            };
-            clients.extend(its);
-            if is_incomplete {
-                missing.insert(node);
-            }
-        }
-        let reports: Vec<GroupReport> = reports.into_iter().map(|(_, report)| report).collect();
-        clients.extend(dependants(&image, topic, &reports));
-        let clients = with_groups(merged(clients), &topic.name, &reports);
-        (clients, reports, missing.into_iter().collect())
+        let found = topic_named(&image, &topic)?;
+        let lookup = self.dependants_of(TopicChange::none(found)).await;
+        Ok(TopicClients { clients: lookup.topic_clients(found), missing_nodes: lookup.missing_nodes, topic })
     }
 
     /// Responds as the leader of partitions, or as the node of clients.
@@ -215,11 +131,8 @@ impl TopicChanges {
                 TopicReply::LossesIn(losses?, led)
             }
             TopicQuery::Losses(topic, going) => TopicReply::Losses(self.confirmed_losses(topic, going).await),
-            TopicQuery::Clients(topic) => {
-                let recent = self.clients.of(topic, Instant::now());
-                let clients = recent.clients.into_iter().map(super::clients::shown).collect();
-                TopicReply::Clients { clients, is_incomplete: recent.is_incomplete }
-            }
+            TopicQuery::Clients(topic) => self.dependants.clients_here(topic),
+            TopicQuery::AllClients => self.dependants.all_clients_here(),
         })
     }
 

@@ -3,7 +3,6 @@
 //! The answer describes the result in one line, with old and new values. A dry run also says what is lost and
 //! which clients are affected ([`effect`]).
 
-mod clients;
 mod default_retention;
 mod effect;
 mod trim;
@@ -13,7 +12,7 @@ use std::sync::Arc;
 
 use chronik_admin_types::v1::{
     AlterTopicRequest, ChangedValue, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics,
-    Effect, Hazard, TopicAnswer, UndeleteTopicRequest, streams_application_ids,
+    DependantList, Effect, Hazard, TopicAnswer, UndeleteTopicRequest,
 };
 use chronik_common::admin::units::{bytes, count};
 use chronik_common::{CommandLine, nearest};
@@ -24,16 +23,15 @@ use crate::base::context::Context;
 use crate::base::errors::{
     ServiceError, TIMEOUT, conflict, invalid, shortened, topic_named, unknown, unknown_topic,
 };
+use crate::changes::dependants::{Dependants, EVERYTHING, TopicChange};
+pub(crate) use crate::changes::topic_query::Removal;
 use crate::coordinators::groups::ConsumerGroups;
-use crate::data::group_config::dead_letter_topic;
 use crate::data::records::{Records, Undeletion};
 use crate::data::topics::internal::check_deletion;
 use crate::data::topics::{NewTopic, Topics};
 use chronik_cluster::ProposalError;
 use chronik_history::values_of_topic;
-use chronik_kafka::Clients;
 use chronik_metadata::{Command, MetadataError, Topic, TopicDefaults, retention_bytes, retention_ms};
-pub(crate) use effect::Removal;
 
 /// How many partitions get their records back at the same time.
 const UNDELETED_AT_ONCE: usize = 16;
@@ -44,8 +42,7 @@ pub(crate) struct TopicChanges {
     topics: Arc<Topics>,
     consumer_groups: Arc<ConsumerGroups>,
     records: Arc<Records>,
-    /// Which Kafka clients lately used which topic.
-    clients: Arc<Clients>,
+    dependants: Arc<Dependants>,
 }
 
 impl TopicChanges {
@@ -54,9 +51,9 @@ impl TopicChanges {
         topics: Arc<Topics>,
         consumer_groups: Arc<ConsumerGroups>,
         records: Arc<Records>,
-        clients: Arc<Clients>,
+        dependants: Arc<Dependants>,
     ) -> Self {
-        Self { context, topics, consumer_groups, records, clients }
+        Self { context, topics, consumer_groups, records, dependants }
     }
 
     pub(crate) async fn create_topic(
@@ -83,6 +80,15 @@ impl TopicChanges {
         topic: String,
         request: AlterTopicRequest,
     ) -> Result<TopicAnswer, ServiceError> {
+        Ok(self.alter_with_dependants(topic, request).await?.0)
+    }
+
+    /// Like [`Self::alter_topic`]. A dry run also returns the dependants that the change affects.
+    pub(crate) async fn alter_with_dependants(
+        &self,
+        topic: String,
+        request: AlterTopicRequest,
+    ) -> Result<(TopicAnswer, DependantList), ServiceError> {
         let AlterTopicRequest { partitions, config: changes, dry_run, .. } = request;
         let image = self.context.metadata.image();
         let before = topic_named(&image, &topic)?;
@@ -106,16 +112,21 @@ impl TopicChanges {
         let defaults = &self.context.topic_defaults();
         let changes = changed_values(before, &altered, defaults);
         let mut message = altered_text(&topic, &changes, dry_run);
-        let mut effect = None;
-        if dry_run {
+        let change = TopicChange::alteration(before, &altered);
+        let (effect, lookup) = if dry_run {
             let kept = |topic| (retention_ms(topic, defaults), retention_bytes(topic, defaults));
             let keeps_other = kept(before) != kept(&altered);
-            let going = keeps_other.then(|| Removal::Expired(altered.config.clone()));
+            let expired = keeps_other.then(|| self.losses(before, Removal::Expired(altered.config.clone())));
             let compactable =
-                hazards.contains(&Hazard::Compaction).then(|| self.effect(before, Some(Removal::All)));
-            let ((expected, forfeited), compactable) =
-                tokio::join!(self.effect_and_forfeited(before, going), OptionFuture::from(compactable));
-            message.extend(compactable.as_ref().map(compactable_text));
+                hazards.contains(&Hazard::Compaction).then(|| self.losses(before, Removal::All));
+            let (expired, compactable, lookup) = tokio::join!(
+                OptionFuture::from(expired),
+                OptionFuture::from(compactable),
+                self.dependants_of(change)
+            );
+            let expired = expired.unwrap_or_default();
+            let (expected, forfeited) = (expired.effect(before, &lookup), expired.forfeited());
+            message.extend(compactable.map(|all| compactable_text(&all.effect(before, &lookup))));
             if keeps_other {
                 message += &expired_text(&expected);
             }
@@ -123,12 +134,13 @@ impl TopicChanges {
                 message =
                     format!("{message}; the earlier deletion of {} becomes permanent", records(forfeited));
             }
-            effect = Some(expected);
-        }
-        if let Some(warning) = dead_letter_topic::warning_after_change(&self.context, &image, &altered) {
-            message = format!("{message}. Warning: {warning}");
-        }
-        Ok(TopicAnswer { topic, partitions: altered.partitions.len() as u64, message, changes, effect })
+            (Some(expected), lookup)
+        } else {
+            (None, self.dependants.find_in_metadata(change, EVERYTHING))
+        };
+        message += &lookup.warning();
+        let partitions = altered.partitions.len() as u64;
+        Ok((TopicAnswer { topic, partitions, message, changes, effect }, lookup.affected()))
     }
 
     pub(crate) async fn delete_topic(
@@ -149,10 +161,14 @@ impl TopicChanges {
         let partitions = found.partitions.len() as u64;
         let mut changes = Vec::new();
         let (effect, extent) = if dry_run {
-            let effect = self.effect(found, Some(Removal::All)).await;
+            let (losses, lookup) = tokio::join!(
+                self.losses(found, Removal::All),
+                self.dependants_of(TopicChange::deletion(found))
+            );
+            let effect = losses.effect(found, &lookup);
             let records = format!("{} ({})", records(effect.records), bytes(effect.bytes));
             let extent = extent_text(&records, partitions, effect.unknown_partitions.len());
-            (Some(effect), extent)
+            (Some(effect), extent + &lookup.warning())
         } else {
             let losses = self.losses(found, Removal::All).await;
             let bound = if losses.unknown.is_empty() { "" } else { "at least " };
@@ -161,22 +177,8 @@ impl TopicChanges {
             self.topics.delete(found, for_good, TIMEOUT).await.map_err(|e| self.topic_error(&topic, e))?;
             (None, extent_text(&records(losses.records()), partitions, losses.unknown.len()))
         };
-        let warning = if dry_run { self.streams_warning(&topic).await } else { None };
-        let message =
-            format!("topic {topic} {}: {extent}{}", done("deleted", dry_run), warning.unwrap_or_default());
+        let message = format!("topic {topic} {}: {extent}", done("deleted", dry_run));
         Ok(TopicAnswer { topic, partitions, message, changes, effect })
-    }
-
-    /// Groups have no offsets in a changelog, so the count of unread records does not show this loss.
-    async fn streams_warning(&self, topic: &str) -> Option<String> {
-        streams_application_ids(topic).next()?;
-        let (reports, _) = self.consumer_groups.group_reports().await;
-        let reports: Vec<_> = reports.into_iter().map(|(_, report)| report).collect();
-        let application = clients::streams_application(topic, &reports)?;
-        Some(format!(
-            ". Warning: by its name it is an internal topic of the Streams application {application}, which would lose \
-             the state in it and continue with an empty topic"
-        ))
     }
 
     /// The deleted topics that can be brought back, the last one first.

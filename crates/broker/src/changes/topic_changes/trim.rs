@@ -12,11 +12,11 @@ use futures::{StreamExt, TryStreamExt, stream};
 use kafka_protocol::error::ResponseError;
 
 use super::TopicChanges;
-use super::effect::{Loss, Removal};
 use crate::base::errors::{
     ErrorKind, ServiceError, TIMEOUT, conflict, invalid, leaderless, partition_named, topic_named,
     unavailable,
 };
+use crate::changes::topic_query::{Loss, Removal};
 use crate::data::records::Pipeline;
 
 /// How many partitions are searched or trimmed at the same time.

@@ -24,6 +24,7 @@ use uuid::Uuid;
 
 use crate::base::context::Context;
 use crate::base::errors::{ServiceError, TIMEOUT, conflict, topic_replaced};
+use crate::changes::dependants::{Changes, Dependants, EVERYTHING};
 use crate::changes::node_settings;
 use crate::changes::topic_changes::TopicChanges;
 use crate::coordinators::groups::ConsumerGroups;
@@ -33,6 +34,7 @@ pub(crate) struct Undo {
     context: Arc<Context>,
     topic_changes: Arc<TopicChanges>,
     consumer_groups: Arc<ConsumerGroups>,
+    dependants: Arc<Dependants>,
 }
 
 impl Undo {
@@ -40,8 +42,9 @@ impl Undo {
         context: Arc<Context>,
         topic_changes: Arc<TopicChanges>,
         consumer_groups: Arc<ConsumerGroups>,
+        dependants: Arc<Dependants>,
     ) -> Self {
-        Self { context, topic_changes, consumer_groups }
+        Self { context, topic_changes, consumer_groups, dependants }
     }
 
     /// Undoes a change of `object`, which is named as in the audit log. The response lacks the fields that describe
@@ -131,8 +134,9 @@ impl Undo {
             Subject::Topic { .. } => {
                 let config = revision.earlier();
                 let request = AlterTopicRequest { config, dry_run: true, ..AlterTopicRequest::default() };
-                let altered = self.topic_changes.alter_topic(topic.to_owned(), request).await?;
-                (plan.changes, plan.effect) = (altered.changes, altered.effect);
+                let (altered, dependants) =
+                    self.topic_changes.alter_with_dependants(topic.to_owned(), request).await?;
+                (plan.changes, plan.effect, plan.dependants) = (altered.changes, altered.effect, dependants);
                 plan.destructive = plan
                     .effect
                     .as_ref()
@@ -155,8 +159,16 @@ impl Undo {
                         .extend(own.node_id.map(|id| format!("Node {id} keeps its own {}.", own.name)));
                 }
             }
-            Subject::Quota { .. } | Subject::Acl { .. } => {
+            Subject::Quota { .. } => plan.destructive = values.iter().any(|value| value.old.is_none()),
+            Subject::Acl { binding } => {
                 plan.destructive = values.iter().any(|value| value.old.is_none());
+                let (entry, none) = (vec![binding.clone()], Vec::new());
+                let changes = if plan.destructive {
+                    Changes::of_acls(none, entry)
+                } else {
+                    Changes::of_acls(entry, none)
+                };
+                plan.dependants = self.dependants.find(changes, EVERYTHING).await.affected();
             }
         }
         Ok(plan)

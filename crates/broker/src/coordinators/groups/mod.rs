@@ -4,15 +4,18 @@
 //! - [`reset`], [`offsets`]: where a reset takes their offsets; [`steering`]: changes to running groups;
 //! - [`restore`], [`linked`]: offsets from a backup or a link; [`share`]: share groups at their coordinator;
 //! - [`offset_changes`]: operators' changes of offsets; [`revisions`]: their execution at the coordinator;
-//! - [`lags`]: how far they are behind; [`share_ops`]: share groups for operators; [`configs`]: changes of their settings.
+//! - [`lags`]: how far they are behind; [`share_ops`]: share groups for operators; [`configs`]: changes of their settings;
+//! - [`events`]: evictions, expired offsets and unread records; [`readers`]: the groups that are at an offset.
 
 mod bounds;
 mod configs;
+mod events;
 mod lags;
 mod linked;
 mod offset_changes;
 mod offsets;
 mod queries;
+mod readers;
 mod reports;
 mod reset;
 mod restore;
@@ -43,6 +46,7 @@ use chronik_kafka::ShareSessions;
 use chronik_kafka::backend::Identity;
 use chronik_metadata::CONSUMER_OFFSETS;
 
+pub(crate) use events::GroupWatcher;
 use lags::Lags;
 pub(crate) use lags::{TopicLag, TopicLags, USABLE, expiring, share_findings, stuck_groups};
 pub(crate) use offsets::unread;

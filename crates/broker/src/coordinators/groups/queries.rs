@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, Timeouts};
-use chronik_coordinator::{GroupReport, SteeringError};
+use chronik_coordinator::{GroupReport, Position, Reader, SteeringError};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS};
 use chronik_raft::GroupId;
 use kafka_protocol::error::ResponseError;
@@ -54,6 +54,9 @@ pub(crate) enum GroupQuery {
     /// What there is to read from these offsets on, in these partitions, as far as the node leads them. Older
     /// versions do not understand this request.
     Unread(Vec<(GroupId, i64)>),
+    /// The groups that these positions select, and which of these partitions of `__consumer_offsets` the response covers.
+    /// Older versions do not understand this request.
+    Readers(Vec<GroupId>, Vec<Position>),
     /// Read or change share groups in the partitions that the node leads. Only nodes of feature level 15 have any.
     Share(Vec<ShareTask>),
     /// Like `SetOffsets`, for the start offsets of a share group.
@@ -70,6 +73,7 @@ pub(crate) enum GroupReply {
     Offsets(OffsetsReply),
     Bounds(Vec<(GroupId, i64, i64)>),
     Unread(Vec<Unread>),
+    Readers(Vec<Reader>, Vec<GroupId>),
     Share(Vec<(usize, ShareReply)>),
     /// An error code of the Kafka protocol.
     Refused(i16),
@@ -90,6 +94,7 @@ impl LeaderCall for GroupQuery {
             | Self::Bounds(_)
             | Self::ConfirmedBounds(_)
             | Self::Unread(_)
+            | Self::Readers(..)
             | Self::CopyOffsets(..)
             | Self::RegisterShares(..) => true,
             Self::Share(tasks) => tasks.iter().all(ShareTask::is_read),
@@ -182,6 +187,11 @@ impl ConsumerGroups {
             GroupQuery::ListIn(partitions) => {
                 let (reports, led) = self.context.while_leading(partitions, coordinator.report()).await;
                 reports.map(|reports| GroupReply::GroupsIn(reports, led))
+            }
+            GroupQuery::Readers(partitions, positions) => {
+                let (readers, led) =
+                    self.context.while_leading(partitions, coordinator.readers(positions)).await;
+                readers.map(|readers| GroupReply::Readers(readers, led))
             }
             GroupQuery::Describe(group) => coordinator
                 .report_one(&group)

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_common::CommandLine;
-use chronik_common::admin::units::count;
 use chronik_common::config::settings;
-use chronik_metadata::{DEAD_LETTERS_ENABLE, MetadataImage, Topic, compaction, max_message_bytes};
+use chronik_metadata::{
+    DEAD_LETTERS_ENABLE, MetadataImage, Topic, TopicDefaults, compaction, max_message_bytes,
+};
 
 use super::dead_letter_prefix;
 use super::dead_letter_rights::{copies, target};
@@ -61,18 +62,19 @@ pub(crate) fn unusable<'a>(
 pub(crate) fn flaw(context: &Context, image: &MetadataImage, name: &str) -> Option<String> {
     match check(context, image, name) {
         Err(error) => Some(format!("{}; {}", error.message, error.remedy)),
-        Ok(()) => flaw_in_settings(context, image.topic(name)?),
+        Ok(()) => flaw_in_settings(&context.topic_defaults(), image.topic(name)?),
     }
 }
 
-fn flaw_in_settings(context: &Context, topic: &Topic) -> Option<String> {
-    let (name, defaults) = (&topic.name, context.topic_defaults());
+/// Like [`flaw`], for the settings of a topic alone.
+pub(crate) fn flaw_in_settings(defaults: &TopicDefaults, topic: &Topic) -> Option<String> {
+    let name = &topic.name;
     if !accepts_letters(topic) {
         Some(format!("topic '{name}' does not accept dead letters; set {DEAD_LETTERS_ENABLE}=true"))
-    } else if compaction(topic, &defaults).is_some() {
+    } else if compaction(topic, defaults).is_some() {
         let effect = "so it rejects letters without a key and keeps only one for each key";
         Some(format!("topic '{name}' is compacted, {effect}; set its cleanup.policy to delete"))
-    } else if (max_message_bytes(topic, &defaults) as usize) < HEADERS_BYTES {
+    } else if (max_message_bytes(topic, defaults) as usize) < HEADERS_BYTES {
         Some(format!(
             "topic '{name}' may reject a letter's headers; set its max.message.bytes to {HEADERS_BYTES} or more"
         ))
@@ -83,19 +85,6 @@ fn flaw_in_settings(context: &Context, topic: &Topic) -> Option<String> {
 
 fn accepts_letters(topic: &Topic) -> bool {
     topic.config.get(DEAD_LETTERS_ENABLE).is_some_and(|value| value == "true")
-}
-
-/// The warning about a topic whose new settings do not suit the groups that send their dead letters to it.
-pub(crate) fn warning_after_change(
-    context: &Context,
-    image: &MetadataImage,
-    altered: &Topic,
-) -> Option<String> {
-    let mut groups = configured(image).filter(|(_, name)| *name == altered.name);
-    let (first, others) = (groups.next()?.0, groups.count());
-    let others = if others > 0 { format!(" and {}", count(others as u64, "other")) } else { String::new() };
-    let flaw = flaw_in_settings(context, altered)?;
-    Some(format!("group {}{others} cannot keep dead letters here: {flaw}", shortened(first)))
 }
 
 /// The warnings about the settings of a group that reads `sources`.

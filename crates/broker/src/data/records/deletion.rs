@@ -114,7 +114,8 @@ impl Records {
                 partition.propose_log_start(offset).await
             }
         };
-        let deleted = tokio::time::timeout(timeout, deletion).await;
+        let deleted =
+            tokio::time::timeout(timeout, self.context.note_deleted(&partition, offset, deletion)).await;
         let timed_out = |_| {
             let waited = timeout.as_millis();
             let what = format!("no quorum responded within {waited} ms; the records may still be deleted");

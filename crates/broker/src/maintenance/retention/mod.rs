@@ -255,7 +255,7 @@ impl Maintenance {
         Ok(log_start)
     }
 
-    async fn delete_expired(&self, partition: &LivePartition) -> Result<(), String> {
+    async fn delete_expired(&self, partition: &Arc<LivePartition>) -> Result<(), String> {
         let (_lock, group) = (partition.lock_log_start().await, partition.id());
         if partition.ready_term().is_none() {
             partition.reset_source_silence();
@@ -294,6 +294,7 @@ impl Maintenance {
         let may_be_last_copy = image.is_linked(group) && partition.deleted().is_none();
         let is_kept = (is_shortened || may_be_last_copy) && self.context.keeps_deleted_records(group);
         let deletion = self.delete(partition, found.below, rule.retention, is_kept);
+        let deletion = self.context.note_deleted(partition, found.below, deletion);
         if let Some(log_start) = self.propose(partition, deletion).await? {
             let (topic, index) = (&topic.name, partition.index());
             debug!(topic, partition = index, log_start, "retention deleted records");

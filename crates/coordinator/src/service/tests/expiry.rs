@@ -19,6 +19,8 @@ async fn an_unused_group_expires_with_its_offsets() {
     assert_eq!(commit_simple(&c, 8, 0, 100).await, 0);
     until(|| node.log.records.lock().last().is_some_and(|(_, (_, value))| value.is_none())).await;
     until_gone(&c).await;
+    let expired = crate::Incident::OffsetsExpired(vec![(topic("t").0, 0, 100)]);
+    assert_eq!(c.next_incidents().await, [(StrBytes::from_static_str("g"), expired)]);
     let after = coordinator(&Node::leading(&node.log, 2));
     assert_eq!(after.call(5, ListGroupsRequest::default()).await.groups.len(), 0);
     assert_eq!(committed(&after).await, []);

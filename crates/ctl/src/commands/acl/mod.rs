@@ -5,7 +5,10 @@ mod entries;
 use std::collections::BTreeMap;
 
 use chronik_acl::{Operation, PatternType};
-use chronik_admin_types::v1::{AclEntry, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{
+    AclEntry, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest, DependantList, DependantsRequest,
+};
 use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::grouped;
@@ -16,6 +19,7 @@ use serde::Serialize;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::dependants::{self, WithDependants};
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, prose, render, text, word};
 use crate::support::{rule_warnings, truncation, undo};
@@ -186,20 +190,19 @@ impl CreateArgs {
         let warnings: Vec<_> =
             acls.iter().flat_map(|entry| rule_warnings::of_new_acl(entry.clone().into())).collect();
         let client = call.client(&self.common)?;
-        call.pass(&self.change, "create access control entries", Risk::Harmless)?;
-        let request = CreateAclsRequest { acls, reason: self.change.intent.reason };
+        let affected =
+            dependants::find(&client, &build!(DependantsRequest { create_acls: acls.clone() })).await;
+        dependants::confirm(call, &self.change, "create access control entries", Risk::Harmless, &affected)?;
+        let request = CreateAclsRequest { acls, reason: self.change.intent.reason.clone() };
         if self.change.dry_run {
             client.dry_run(Proposal::CreateAcls(&request)).await?;
             rule_warnings::print(call, warnings);
-            return changed(
-                &self.common,
-                "AclsPlanned",
-                &ChangedAcls { acls: request.acls },
-                "To be created",
-            );
+            let acls = ChangedAcls { acls: request.acls };
+            return planned(&self.common, "AclsPlanned", &acls, "To be created", Some(&affected));
         }
         let created = client.create_acls(&request).await?;
         rule_warnings::print(call, warnings);
+        dependants::warn(call, &self.change, &affected);
         Ok(undo::with_hint(
             changed(&self.common, "AclsCreated", &created, "Created")?,
             call,
@@ -216,16 +219,23 @@ impl DeleteArgs {
         let ChangeArgs { dry_run, intent } = &self.change;
         let mut request = DeleteAclsRequest { filters, dry_run: true, reason: intent.reason.clone() };
         let selected = client.delete_acls(&request).await?;
-        if *dry_run || selected.acls.is_empty() {
+        if selected.acls.is_empty() {
             return changed(&self.common, "AclsSelected", &selected, "To be deleted");
+        }
+        let affected =
+            dependants::find(&client, &build!(DependantsRequest { delete_acls: selected.acls.clone() }))
+                .await;
+        if *dry_run {
+            return planned(&self.common, "AclsSelected", &selected, "To be deleted", Some(&affected));
         }
         let effect = match &*selected.acls {
             [entry] => format!("delete \"{entry}\""),
             entries => format!("delete {} access control entries", entries.len()),
         };
-        call.pass(&self.change, &effect, Risk::Destructive)?;
+        dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
         request.dry_run = false;
         let deleted = client.delete_acls(&request).await?;
+        dependants::warn(call, &self.change, &affected);
         Ok(undo::with_hint(
             changed(&self.common, "AclsDeleted", &deleted, "Deleted")?,
             call,
@@ -240,13 +250,27 @@ fn names(acls: &[AclEntry]) -> Vec<String> {
 }
 
 fn changed(common: &CommonArgs, kind: &str, acls: &ChangedAcls, done: &str) -> Result<Report, CommandError> {
+    planned(common, kind, acls, done, None)
+}
+
+/// Renders entries, and for a dry run the dependants that their change would affect.
+fn planned(
+    common: &CommonArgs,
+    kind: &str,
+    acls: &ChangedAcls,
+    done: &str,
+    dependants: Option<&DependantList>,
+) -> Result<Report, CommandError> {
     let describe = |width| {
         if acls.acls.is_empty() {
             return "No matching entries.\n".to_owned();
         }
-        format!("{done}:\n{}", table(&acls.acls, None, width))
+        let verdict = dependants.map(|it| dependants::render_verdict(it, width)).unwrap_or_default();
+        format!("{done}:\n{}{verdict}", table(&acls.acls, None, width))
     };
-    render_response(common, kind, acls, describe, || names(&acls.acls))
+    render_response(common, kind, &WithDependants { result: acls, dependants }, describe, || {
+        names(&acls.acls)
+    })
 }
 
 fn listed(acls: &Acls, sort: Option<Sort>, width: Option<u16>) -> String {

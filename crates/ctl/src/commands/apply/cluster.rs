@@ -5,7 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
-use chronik_admin_types::v1::{Acls, GROUP_CONFIGS, LIST_GROUPS, TopicDefinition, TopicDetail};
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{
+    Acls, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, TopicDefinition, TopicDetail,
+};
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::units::grouped;
 use chronik_common::admin::{AdminClient, AdminError};
@@ -16,6 +19,7 @@ use super::state::{Section, State, Topic};
 /// How many requests are in flight at once. A node accepts 128 admin connections.
 pub(super) const IN_FLIGHT: usize = 32;
 
+use crate::support::dependants;
 use crate::support::table::word;
 
 /// Reads these sections. On an older node the settings of each topic cost a request, so they are read only if `needs_details` says so.
@@ -66,10 +70,17 @@ pub(super) async fn read(
     Err(CommandError::Foreign { text, code: "forbidden", exit_code: 4 })
 }
 
-/// Returns the names of all groups, or `None` if a coordinator did not respond.
-pub(super) async fn group_names(client: &AdminClient) -> Result<Option<BTreeSet<String>>, AdminError> {
-    let list = client.fetch(&LIST_GROUPS, [], &[]).await?;
-    Ok(list.missing_nodes.is_empty().then(|| list.groups.into_iter().map(|it| it.group).collect()))
+/// Returns the Streams applications that use these topics, or `None` if some may be missing.
+pub(super) async fn streams_applications(
+    client: &AdminClient,
+    delete_topics: Vec<String>,
+) -> Option<BTreeSet<String>> {
+    let list = dependants::find(client, &build!(DependantsRequest { delete_topics })).await;
+    let is_application = |it: &Dependant| it.kind == DependantKind::StreamsApplication;
+    // The applications come first, so a truncated list has them all if it ends with another kind.
+    let has_all = list.omitted == 0 || !list.affected.last().is_some_and(is_application);
+    let is_complete = has_all && list.hidden == 0 && list.unknown_because.is_empty();
+    is_complete.then(|| list.affected.into_iter().filter(is_application).map(|it| it.name).collect())
 }
 
 async fn topics(

@@ -35,7 +35,7 @@ use self::syntax::Format;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::{Warning, later_losses};
-use crate::support::rule_warnings;
+use crate::support::{dependants, rule_warnings};
 
 /// The largest file, in bytes.
 const MAX_FILE: u64 = 64 << 20;
@@ -184,11 +184,10 @@ impl ApplyArgs {
         }
         let confirmation = plan.confirmation();
         let has_hazards = plan.changes.iter().any(|change| !change.destructive.is_empty());
+        let needs_consent = call.decides(&change) && (has_hazards || plan.dependants.affects_any());
         let risk = match &confirmation.phrase {
             Some(phrase) => Risk::Final(phrase),
-            None if confirmation.is_destructive || (has_hazards && call.decides(&change)) => {
-                Risk::Destructive
-            }
+            None if confirmation.is_destructive || needs_consent => Risk::Destructive,
             None => Risk::Harmless,
         };
         call.pass(&change, &confirmation.effect, risk)?;
@@ -267,8 +266,12 @@ impl FileArgs {
         let mut state = cluster::read(client, &file.state.sections(), needs_details).await?;
         state.cluster_id = cluster_id;
         let mut plan = Plan::new(file, &state, self.prune);
-        if plan.needs_groups() {
-            plan.keep_streams_topics(cluster::group_names(client).await?.as_ref());
+        let candidates = plan.streams_candidates();
+        if !candidates.is_empty() {
+            plan.keep_streams_topics(cluster::streams_applications(client, candidates).await.as_ref());
+        }
+        if let Some(request) = plan.dependants_request() {
+            plan.dependants = dependants::find(client, &request).await;
         }
         for blocker in &mut plan.blockers {
             call.address(blocker);

@@ -7,8 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use chronik_acl::{Binding, Permission, host_text};
+use chronik_admin_types::build;
 use chronik_admin_types::v1::{
-    ChangedValue, Hazards, QuotaEntity, TopicAnswer, quota_entity_text, streams_application_ids,
+    ChangedValue, DependantList, DependantsRequest, Hazards, QuotaEntity, TopicAlteration, TopicAnswer,
+    quota_entity_text, streams_application_ids,
 };
 use chronik_common::CommandLine;
 use chronik_common::admin::units::count;
@@ -176,6 +178,9 @@ pub(super) struct Plan {
     /// The internal topics of Streams applications that the file does not list. They are never deleted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub streams_topics: Vec<String>,
+    /// The clients, groups and links that the changes affect.
+    #[serde(skip_serializing_if = "DependantList::affects_none")]
+    pub dependants: DependantList,
     /// Why the file cannot be applied.
     pub blockers: Vec<String>,
 }
@@ -249,9 +254,30 @@ impl Plan {
         plan
     }
 
-    /// Whether [`Self::keep_streams_topics`] depends on the groups.
-    pub fn needs_groups(&self) -> bool {
-        self.changes.iter().chain(&self.unlisted).any(|change| change.deletes_streams_topic(None))
+    /// The topics that [`Self::keep_streams_topics`] keeps if their application exists.
+    pub fn streams_candidates(&self) -> Vec<String> {
+        let deletions =
+            self.changes.iter().chain(&self.unlisted).filter(|change| change.deletes_streams_topic(None));
+        deletions.map(|change| change.name.clone()).collect()
+    }
+
+    /// The request for the dependants of all changes; `None` if they cannot have any.
+    pub fn dependants_request(&self) -> Option<DependantsRequest> {
+        let mut request = DependantsRequest::default();
+        for change in &self.changes {
+            match change.step.clone() {
+                Step::AlterTopic { name, partitions, config } => {
+                    request.alter_topics.insert(name, build!(TopicAlteration { partitions, config }));
+                }
+                Step::DeleteTopic(name) => request.delete_topics.push(name),
+                Step::DeleteUser(name) => request.delete_users.push(name),
+                Step::CreateAcl(acl) => request.create_acls.push(acl.into()),
+                Step::DeleteAcl(acl) => request.delete_acls.push(acl.into()),
+                Step::CreateTopic(..) | Step::CreateUser(_) | Step::AlterQuota(..) | Step::AlterGroup(..) => {
+                }
+            }
+        }
+        (request != DependantsRequest::default()).then_some(request)
     }
 
     /// Removes the deletions of the topics that Streams applications have created for their state. If not all `groups`

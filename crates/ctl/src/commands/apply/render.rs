@@ -7,6 +7,7 @@ use chronik_common::admin::units::{count, grouped};
 use chronik_common::screen::{hanging, line, paragraph};
 
 use super::plan::{Action, Change, Plan, Status};
+use crate::support::dependants;
 use crate::support::effect::render_effect;
 use crate::support::preview::later_losses;
 
@@ -37,6 +38,7 @@ pub(super) fn plan(plan: &Plan, width: Option<u16>) -> String {
         let [create, alter, delete] = by_action(plan);
         paragraph(&mut out, format_args!("Plan: {create} to create, {alter} to alter, {delete} to delete."));
     }
+    out += &dependants::render(&plan.dependants, width);
     if !plan.unlisted.is_empty() {
         out += "\nNot in the file, and kept without --prune:\n";
         for change in plan.unlisted.iter().take(UNLISTED_SHOWN) {

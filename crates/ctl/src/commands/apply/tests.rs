@@ -410,7 +410,7 @@ fn pruning_keeps_the_internal_topics_of_streams_applications() {
     let found = format!("topics: [{}]", names.map(|name| format!("{{name: {name}}}")).join(", "));
     let deleted = |groups: Option<&[&str]>| {
         let mut plan = plan("topics: []", &found, true);
-        assert!(plan.needs_groups());
+        assert!(!plan.streams_candidates().is_empty());
         plan.keep_streams_topics(
             groups.map(|all| all.iter().map(|name| (*name).to_owned()).collect()).as_ref(),
         );

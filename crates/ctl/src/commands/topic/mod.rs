@@ -12,8 +12,10 @@ mod undelete;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
+use chronik_admin_types::build;
 use chronik_admin_types::v1::{
-    AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, TOPIC_USAGE, TopicAnswer, TopicDetail,
+    AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, DependantList, DependantsRequest, TOPIC_USAGE,
+    TopicAlteration, TopicAnswer, TopicDetail,
 };
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
@@ -37,7 +39,7 @@ use crate::support::pattern::MatchArgs;
 use crate::support::preview::{self, Preview, Warning};
 use crate::support::table::{facts, render, text, whole};
 use crate::support::usage::{LastUses, READ, WRITE};
-use crate::support::{completion, effect, undo};
+use crate::support::{completion, dependants, effect, undo};
 
 /// The subcommands for topics.
 #[derive(Debug, Clone, Subcommand)]
@@ -332,8 +334,19 @@ pub(crate) async fn alter(
         let plan = client.alter_topic(topic, &request).await?;
         Ok(Preview { text: effect::render_effect(&plan, width()), deletes_records: effect::deletes(&plan) })
     };
-    // To add partitions deletes nothing.
-    let warning = if request.config.is_empty() && !call.is_protected() {
+    // To add partitions deletes nothing, but it can stop a Streams application.
+    let mut affected = DependantList::default();
+    if partitions.is_some() && !change.dry_run && !change.intent.yes {
+        let alteration = build!(TopicAlteration { partitions, config: request.config.clone() });
+        let alter_topics = BTreeMap::from([(topic.to_owned(), alteration)]);
+        affected = dependants::find(&client, &build!(DependantsRequest { alter_topics })).await;
+    }
+    let warning = if call.decides(&change) && !affected.affects_none() {
+        let (mut preview, hazards) = client.with_hazards(dry_run).await?;
+        // The dry run names the known dependants itself.
+        preview.text.extend((!affected.affects_any()).then(|| dependants::render(&affected, width())));
+        preview::confirm(call, &change, &what, preview, &hazards, Risk::Destructive)?
+    } else if request.config.is_empty() && !call.is_protected() {
         call.pass(&change, &what, Risk::Harmless).map(|()| Warning::default())?
     } else {
         preview::review(call, &client, &change, &what, dry_run).await?
@@ -341,6 +354,7 @@ pub(crate) async fn alter(
     request.dry_run = change.dry_run;
     let report = done(common, "TopicAltered", &client.alter_topic(topic, &request).await?)?;
     warning.print(call);
+    dependants::warn(call, &change, &affected);
     Ok(undo::with_hint(report, call, &client, common))
 }
 

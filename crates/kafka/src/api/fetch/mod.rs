@@ -208,6 +208,7 @@ impl<B: Backend> Fetch<B> {
             share = Box::pin(self.budget_first_batch()).await;
         }
         self.confirm_unknown().await;
+        self.note_resets();
         self.count_outcomes();
         let FetchState { id, selection, watch, .. } = &mut self.state;
         let framed =
@@ -293,6 +294,15 @@ impl<B: Backend> Fetch<B> {
             }
         }
         activity.count_errors(&collector.errors);
+    }
+
+    fn note_resets(&self) {
+        let selection = &self.state.selection;
+        let outcomes = selection.due_partitions().filter_map(|Partition { topic, read, outcome, .. }| {
+            let topic = selection.topics[*topic].found.as_ref().ok()?;
+            Some(((topic.id, read.partition), read.offset, outcome.error))
+        });
+        self.connection.resets.note(outcomes, &self.connection, self.node.clients().resets());
     }
 
     fn record_bytes(&self) -> usize {

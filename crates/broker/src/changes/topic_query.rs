@@ -1,0 +1,76 @@
+//! The call between nodes that previews use. It is encoded as JSON, because it is rare.
+
+use std::collections::BTreeMap;
+
+use chronik_admin_types::v1::TopicClient;
+use chronik_cluster::calls::{JsonCall, LeaderCall, Method};
+use chronik_metadata::BrokerId;
+use chronik_raft::GroupId;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+/// Broker settings by name; `None` removes one.
+pub(crate) type BrokerChanges = BTreeMap<String, Option<String>>;
+
+/// Which records of a topic are deleted.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) enum Removal {
+    /// All of them.
+    All,
+    /// The records that the next retention check deletes if these are the topic's settings.
+    Expired(BTreeMap<String, String>),
+    /// The records before these offsets, by partition. Older versions do not understand this.
+    Before(BTreeMap<i32, i64>),
+}
+
+/// What one node asks of another about the topic of this id.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) enum TopicQuery {
+    /// Which records are deleted in the partitions that the node leads.
+    Losses(Uuid, Removal),
+    /// Which clients of the node have used the topic lately.
+    Clients(Uuid),
+    /// Which clients of the node have used any topic lately, and which are connected. Older versions do not understand this
+    /// request.
+    AllClients,
+    /// Which records of any topic are deleted after these changes of broker settings. Older versions do not understand
+    /// this request.
+    LossesByDefaults(Option<BrokerId>, BrokerChanges),
+    /// Like `LossesByDefaults`, and which of these partitions the response covers. Older versions do not
+    /// understand this request.
+    LossesByDefaultsIn(Option<BrokerId>, BrokerChanges, Vec<GroupId>),
+}
+
+/// The answer to a [`TopicQuery`].
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum TopicReply {
+    Losses(Vec<Loss>),
+    LossesByTopic(Vec<(String, Vec<Loss>)>),
+    LossesIn(Vec<(String, Vec<Loss>)>, Vec<GroupId>),
+    Clients { clients: Vec<TopicClient>, is_incomplete: bool },
+    AllClients { recent: Vec<(Uuid, TopicClient)>, connected: Vec<TopicClient>, is_incomplete: bool },
+}
+
+impl JsonCall for TopicQuery {
+    const METHOD: Method = Method::Effect;
+    type Reply = TopicReply;
+}
+
+impl LeaderCall for TopicQuery {
+    fn for_older_nodes(&self) -> Option<Self> {
+        let Self::LossesByDefaultsIn(broker, changes, _) = self else { return None };
+        Some(Self::LossesByDefaults(*broker, changes.clone()))
+    }
+}
+
+/// The records of one partition that are deleted: those from the log start offset up to `until`, which is excluded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Loss {
+    pub(crate) partition: i32,
+    pub(crate) log_start: i64,
+    pub(crate) until: i64,
+    pub(crate) bytes: u64,
+    /// Records that can be undeleted now, and no longer after a deletion by a shorter retention.
+    #[serde(default)]
+    pub(crate) forfeited: i64,
+}

@@ -1,0 +1,148 @@
+//! Looks up and shows whom a change of topics, users or ACLs affects.
+//!
+//! Must never: fail a command or stop a script because of the lookup, or show a failed lookup as one that found nothing.
+
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{DependantList, DependantsRequest, FIND_DEPENDANTS};
+use chronik_common::admin::command::CommandError;
+use chronik_common::admin::units::count;
+use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::screen::{hanging, width};
+use serde::Serialize;
+
+use super::call::Call;
+use super::confirm::{ChangeArgs, Risk};
+
+/// How many dependants are shown.
+const SHOWN: usize = 20;
+
+/// A result in JSON and YAML, with the dependants if they were looked up.
+#[derive(Serialize)]
+pub(crate) struct WithDependants<'a, T> {
+    #[serde(flatten)]
+    pub result: &'a T,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dependants: Option<&'a DependantList>,
+}
+
+/// Returns the dependants that the changes affect. After a failure, the list has its reason.
+pub(crate) async fn find(client: &AdminClient, request: &DependantsRequest) -> DependantList {
+    client.send(&FIND_DEPENDANTS, [], request).await.unwrap_or_else(|error| {
+        let reason = match error {
+            AdminError::Refused { problem, .. } if problem.status == 404 => {
+                "the node has an older version".to_owned()
+            }
+            error => format!("the lookup failed: {error}"),
+        };
+        build!(DependantList { unknown_because: vec![reason] })
+    })
+}
+
+/// Lets a change pass, or returns why not. A user sees the dependants first, and has to confirm if there are any.
+/// `risk` applies otherwise.
+pub(crate) fn confirm(
+    call: &Call<'_>,
+    change: &ChangeArgs,
+    what: &str,
+    risk: Risk<'_>,
+    dependants: &DependantList,
+) -> Result<(), CommandError> {
+    if call.decides(change) {
+        note(call, dependants);
+    }
+    let needs_consent = call.decides(change) && dependants.affects_any() && risk == Risk::Harmless;
+    call.pass(change, what, if needs_consent { Risk::Destructive } else { risk })
+}
+
+/// Prints the dependants that [`confirm`] has not shown. Call it after the last request: scripts parse standard error
+/// after a failure.
+pub(crate) fn warn(call: &Call<'_>, change: &ChangeArgs, dependants: &DependantList) {
+    if !call.decides(change) {
+        note(call, dependants);
+    }
+}
+
+fn note(call: &Call<'_>, dependants: &DependantList) {
+    if !dependants.affects_none() {
+        call.session.console.note(render(dependants, width()).trim());
+    }
+}
+
+/// Renders a paragraph; empty if nothing is affected.
+pub(crate) fn render(dependants: &DependantList, width: Option<u16>) -> String {
+    let mut out = String::new();
+    if dependants.affects_any() {
+        out += "\nWarning: the change affects these dependants:\n";
+    }
+    for line in lines(dependants) {
+        hanging(&mut out, "  - ", &line, width);
+    }
+    if let Some(text) = unknown(dependants) {
+        out += if dependants.affects_any() { "" } else { "\n" };
+        hanging(&mut out, "Warning: ", &text, width);
+    }
+    out
+}
+
+/// Like [`render`], for a dry run, which also states that nothing is affected.
+pub(crate) fn render_verdict(dependants: &DependantList, width: Option<u16>) -> String {
+    if !dependants.affects_none() {
+        return render(dependants, width);
+    }
+    let mut out = "\n".to_owned();
+    hanging(
+        &mut out,
+        "",
+        "No connected or recent client, and no running group, is known to be affected.",
+        width,
+    );
+    out
+}
+
+/// Renders the dependants as sentences, for a summary in one paragraph.
+pub(crate) fn sentences(dependants: &DependantList) -> impl Iterator<Item = String> {
+    let known = dependants.affects_any().then(|| format!("Warning: {}.", lines(dependants).join("; ")));
+    known.into_iter().chain(unknown(dependants).map(|text| format!("Warning: {text}")))
+}
+
+fn lines(DependantList { affected, omitted, hidden, .. }: &DependantList) -> Vec<String> {
+    let others = omitted + affected.len().saturating_sub(SHOWN) as u64;
+    let others = (others > 0).then(|| format!("and {}", count(others, "other")));
+    let hidden = (*hidden > 0).then(|| {
+        if affected.is_empty() {
+            format!("{} that you may not see", count(*hidden, "dependant"))
+        } else {
+            format!("and {} that you may not see", count(*hidden, "other"))
+        }
+    });
+    affected.iter().take(SHOWN).map(ToString::to_string).chain(others).chain(hidden).collect()
+}
+
+fn unknown(dependants: &DependantList) -> Option<String> {
+    let whom = if dependants.affects_any() { "further dependants" } else { "any client or group" };
+    let reasons = dependants.unknown_because.join(", and ");
+    (!reasons.is_empty()).then(|| format!("whether the change affects {whom} is unknown, because {reasons}."))
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_acl::ResourceType;
+    use chronik_admin_types::v1::{Dependant, DependantKind};
+
+    use super::*;
+
+    #[test]
+    fn names_are_escaped_and_hidden_or_unknown_dependants_are_stated() {
+        let client = Dependant::new(DependantKind::Client, "shop\n\u{1b}[2J", ResourceType::Topic, "orders");
+        let client = build!(Dependant { consequence: "would fail".into(), ..client });
+        let text = render(&build!(DependantList { affected: vec![client; 22], omitted: 5, hidden: 3 }), None);
+        assert!(text.ends_with("  - and 7 others\n  - and 3 others that you may not see\n"), "{text}");
+        assert!(!text.contains('\u{1b}') && text.lines().count() == 24, "{text}");
+        let unknown = build!(DependantList { unknown_because: vec!["the node has an older version".into()] });
+        assert_eq!(
+            render_verdict(&unknown, None),
+            "\nWarning: whether the change affects any client or group is unknown, because the node has an older version.\n"
+        );
+        assert_eq!(render(&DependantList::default(), None), "");
+    }
+}
