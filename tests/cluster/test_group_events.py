@@ -1,5 +1,6 @@
 """Evictions, expired offsets and unread records that a group loses are events, and nothing else is reported as such."""
 
+import concurrent.futures
 import contextlib
 import json
 
@@ -10,7 +11,7 @@ import linking
 import pytest
 import streams_cases
 import wire
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, TopicPartition
 from defined_client import connected
 from group_cases import commit_fields, join_fields
 from members import QUICK
@@ -57,17 +58,25 @@ def trim(cluster, topic, offset):
     run(cluster, "topic", "trim", topic, "--before-offset", offset, "--yes")
 
 
+def wait_end(consumer, at_least=0):
+    def ends():
+        errors = (it for it in consumer.consume(1000, 0.2) if it.error())
+        return [it.offset() for it in errors if it.error().code() == KafkaError._PARTITION_EOF and it.offset() >= at_least]
+
+    return until(ends, "it reaches the end", SECONDS)[-1]
+
+
 @contextlib.contextmanager
-def consuming(cluster, group, topic, reset, subscribes=True):
+def consuming(cluster, group, topic, reset, subscribes=True, protocol="classic"):
     """A consumer with the default client id, which has reached the end of the topic and committed."""
     settings = {"group.id": group, "auto.offset.reset": reset, "enable.partition.eof": True, "enable.auto.commit": False}
-    with contextlib.closing(Consumer({"bootstrap.servers": cluster.bootstrap, "log_level": 0} | settings)) as consumer:
+    settings |= {"bootstrap.servers": cluster.bootstrap, "log_level": 0, "group.protocol": protocol}
+    with contextlib.closing(Consumer(settings)) as consumer:
         if subscribes:
             consumer.subscribe([topic])
         else:
             consumer.assign([TopicPartition(topic, 0)])
-        (end,) = until(lambda: [it for it in consumer.consume(1000, 0.2) if it.error()], "it reaches the end", SECONDS)
-        consumer.commit(offsets=[TopicPartition(topic, 0, end.offset())], asynchronous=False)
+        consumer.commit(offsets=[TopicPartition(topic, 0, wait_end(consumer))], asynchronous=False)
         yield consumer
 
 
@@ -106,6 +115,36 @@ def test_a_jump_names_its_group_and_the_skipped_offsets_and_a_reset_is_none(one,
     assert wait_event(one, "records_skipped", latest)["message"].endswith("from 10 to 99 (50 to 99 still in the log)")
     assert wait_event(one, "records_skipped", earliest)["message"].endswith(f"{topic}-0 from 10 to 49")
     assert events(one, "records_skipped", reset) == []
+
+
+@pytest.mark.parametrize("policy", ["latest", "error"])
+def test_a_running_consumer_that_a_trim_overtakes_jumps_unless_an_operator_moves_it(one, topic, policy):
+    fill(one, topic, 10)
+    linking.commit(one, topic, topic, 0)
+    with consuming(one, topic, topic, policy, protocol="consumer") as consumer:
+        partitions = [TopicPartition(topic, 0)]
+        consumer.pause(partitions)
+        linking.append(one.nodes[0].address, topic, wire.record_batch([b"x"] * 90))
+        trim(one, topic, 50)
+        consumer.resume(partitions)
+        if policy == "error":
+            until(lambda: (it := consumer.poll(0.2)) and "out of range" in str(it.error()), "it fails", SECONDS)
+            arguments = ("group", "reset-offsets", topic, "--topic", topic, "--to-latest", "--live", "--yes")
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                reset = pool.submit(run, one, *arguments)
+                wait_end(consumer, 100)
+                reset.result(SECONDS)
+        else:
+            wait_end(consumer, 100)
+    if policy == "latest":
+        assert wait_event(one, "records_skipped", topic)["message"].endswith("from 10 to 99 (50 to 99 still in the log)")
+    else:
+        # The node records jumps in their order, so a later one shows that there is none.
+        later = f"{topic}-later"
+        linking.commit(one, later, topic, 0)
+        with consuming(one, later, topic, "latest"):
+            wait_event(one, "records_skipped", later)
+        assert events(one, "records_skipped", topic) == []
 
 
 def test_retention_reports_the_unread_records_but_no_transaction_markers(one, topic):

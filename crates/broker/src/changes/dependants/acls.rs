@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use chronik_acl::{Authorizer, Binding, Operation, PatternType, ResourceType, Settings, Who, operations_on};
+use chronik_acl::{
+    Authorizer, Binding, Operation, PatternType, Permission, ResourceType, Settings, Who, operations_on,
+};
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{Dependant, DependantKind, TopicClient};
 use chronik_common::blocking;
@@ -81,7 +83,9 @@ impl AclChange {
         active: &[Dependant],
     ) -> (Vec<Dependant>, bool) {
         let mut resources = BTreeMap::<&str, BTreeSet<_>>::new();
-        for Binding { principal, resource, .. } in self.created.iter().chain(&self.deleted) {
+        // A first grant ends all other rights on its resource, which is its purpose.
+        let denials = self.created.iter().filter(|it| it.permission == Permission::Deny);
+        for Binding { principal, resource, .. } in denials.chain(&self.deleted) {
             if principal != chronik_acl::EVERY_PRINCIPAL || !is_recorded(resource.kind) {
                 resources.entry(principal).or_default().insert(resource);
             }
