@@ -127,7 +127,7 @@ def test_changes_under_a_streams_application_get_a_warning(one, topic, tmp_path)
         assert affected(ctl(one, f"undo {last} --dry-run")) == [("streams_application", group, None, changelog)]
 
         file = tmp_path / "topics.yaml"
-        file.write_text(f"apiVersion: chronik/v1\nkind: ClusterState\ntopics:\n  - name: {source}\n    partitions: 3\n")
+        file.write_text(f"topics:\n  - name: {source}\n    partitions: 3\n")
         assert affected(ctl(one, f"diff -f {file}", 10)) == [("streams_application", group, None, source)]
         assert f"{application} can stop" in run(one, f"topic alter {source} --partitions 2")[1], "a script continues"
 
