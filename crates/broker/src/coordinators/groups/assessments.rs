@@ -39,7 +39,7 @@ impl ConsumerGroups {
             (self.traffic.consumers(&ConsumerSelection::Members), self.context.metadata.image());
         let examination = Examination::new(&groups, &members, &image, now_ms());
         let (readers, is_complete) = match examination.readers() {
-            Some(selection) => self.readers(selection).await,
+            Some(selection) => self.fetch_positions(selection).await,
             None => (Vec::new(), true),
         };
         let mut by_group = BTreeMap::<_, Vec<_>>::new();
@@ -50,7 +50,7 @@ impl ConsumerGroups {
     }
 
     /// The selected connections of all nodes, and whether every live node has responded.
-    async fn readers(&self, selection: ConsumerSelection) -> (Vec<ConsumerConnection>, bool) {
+    async fn fetch_positions(&self, selection: ConsumerSelection) -> (Vec<ConsumerConnection>, bool) {
         let call = self.context.caller.call_nodes(
             self.context.members(),
             GroupQuery::Consumers(selection),

@@ -4,17 +4,21 @@
 //! - [`reset`], [`offsets`]: where a reset takes their offsets; [`steering`]: changes to running groups;
 //! - [`restore`], [`linked`]: offsets from a backup or a link; [`share`]: share groups at their coordinator;
 //! - [`offset_changes`], [`offset_deletion`]: operators' changes of offsets; [`revisions`]: their execution at the coordinator;
-//! - [`lags`]: how far they are behind; [`share_ops`]: share groups for operators; [`configs`]: changes of their settings.
+//! - [`lags`]: how far they are behind; [`share_ops`]: share groups for operators; [`configs`]: changes of their settings;
+//! - [`assessments`]: why their consumers do not advance;
+//! - [`events`]: evictions, expired offsets and unread records; [`readers`]: the groups that are at an offset.
 
 mod assessments;
 mod bounds;
 mod configs;
+mod events;
 mod lags;
 mod linked;
 mod offset_changes;
 mod offset_deletion;
 mod offsets;
 mod queries;
+mod readers;
 mod reports;
 mod reset;
 mod restore;
@@ -45,6 +49,7 @@ use chronik_kafka::backend::Identity;
 use chronik_kafka::{ShareSessions, Traffic};
 use chronik_metadata::CONSUMER_OFFSETS;
 
+pub(crate) use events::GroupWatcher;
 use lags::Lags;
 pub(crate) use lags::{TopicLag, TopicLags, USABLE, expiring, share_findings, stuck_groups};
 pub(crate) use offsets::unread;
