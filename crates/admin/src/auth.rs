@@ -2,7 +2,8 @@
 //!
 //! A request needs the [`Access`] that its endpoint declares. The cluster's first key, configured or drawn,
 //! has the id `bootstrap` and may do everything; all other keys have the form `id.secret`. Records need a
-//! right instead, which `admin` includes and other keys are granted.
+//! right instead, which `admin` includes and other keys are granted. A person shows a [token](super::tokens) instead of
+//! a key.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -17,6 +18,7 @@ use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_history::Recorder;
 use chronik_history::entry::{READ_RECORDS, WRITE_RECORDS};
 use chronik_util::unauthenticated::ConnectionHandle;
+use chronik_util::{CommandLine, now_ms};
 use parking_lot::Mutex;
 use subtle::ConstantTimeEq;
 use tokio::time::Instant;
@@ -24,12 +26,14 @@ use tokio::time::Instant;
 use super::AdminBackend;
 use super::access::{DeclaredAccess, topic_in_path};
 use super::api_error::ApiError;
-use super::caller::{Caller, Principal, on_behalf};
+use super::binding;
+use super::caller::{BOOTSTRAP, Caller, Principal, on_behalf};
 use super::forward::{Forwarded, SERVED_BY};
 use super::keys::{FirstKey, StoredKey, by_secret, id_of};
 use super::limiter::FailureLimiter;
 use super::records::AccessLog;
 use super::rejected_requests::RejectedRequests;
+use super::tokens::{identify_holder, offered_token};
 
 /// The address that a request comes from. It is one of the request's extensions.
 #[derive(Debug, Clone, Copy)]
@@ -68,27 +72,39 @@ impl Authenticator {
         self.refused.clone()
     }
 
-    fn admit(&self, request: &Request, access: Access) -> Result<Caller, ApiError> {
+    /// Returns the principal of a request's key or token. A configured key can look like a token, so keys go first.
+    async fn authenticate(&self, headers: &HeaderMap) -> Result<Principal, ApiError> {
+        let by_key = identify(|id| self.backend.key(id), &self.backend.first_key(), headers);
+        match offered_token(headers) {
+            Some(token) if by_key.is_err() => Ok(identify_holder(&*self.backend, token).await?),
+            _ => by_key,
+        }
+    }
+
+    fn admit(
+        &self,
+        request: &Request,
+        authenticated: Result<Principal, ApiError>,
+        access: Access,
+    ) -> Result<Caller, ApiError> {
         let extensions = request.extensions();
         let forwarded = extensions.get::<Forwarded>();
         let peer = extensions.get::<PeerAddress>().map(|peer| peer.0);
         let note =
             |refusal: &ApiError, key: Option<&str>| self.refused.note(refusal.status(), peer, request, key);
-        let principal = match forwarded {
-            Some(Forwarded(principal)) => principal.clone(),
-            None => identify(|id| self.backend.key(id), &self.backend.first_key(), request.headers())
-                .map_err(|refusal| {
-                    let peer = peer.filter(|_| refusal.code() == UNAUTHORIZED);
-                    let wait = peer.and_then(|peer| self.failures.lock().failed(peer, Instant::now()).err());
-                    wait.map_or(refusal, ApiError::too_many_failures)
-                })
-                .inspect_err(|refusal| note(refusal, offered(request.headers()).and_then(id_of)))?,
-        };
+        let principal = authenticated
+            .map_err(|refusal| {
+                let peer = peer.filter(|_| refusal.code() == UNAUTHORIZED);
+                let wait = peer.and_then(|peer| self.failures.lock().failed(peer, Instant::now()).err());
+                wait.map_or(refusal, ApiError::too_many_failures)
+            })
+            .inspect_err(|refusal| note(refusal, offered(request.headers()).and_then(id_of)))?;
         let host = peer.map(|peer| peer.to_canonical().to_string()).unwrap_or_default();
-        if forwarded.is_none() {
+        if forwarded.is_none() && !principal.has_token() {
             self.backend.note_key_use(&principal.key_id, &host);
         }
-        allow(&principal, access.admitted_role())
+        binding::allow_use(&*self.backend, principal.kafka_principal.as_deref())
+            .and_then(|()| allow(&principal, access.admitted_role()))
             .inspect_err(|refusal| note(refusal, Some(&principal.key_id)))?;
         if let Some(right) = access.right()
             && let Err(refusal) = allow_right(&principal, right)
@@ -110,7 +126,12 @@ pub(super) async fn require_key(
     next: Next,
 ) -> Response {
     let access = declared.of(&request);
-    match authenticator.admit(&request, access) {
+    let forwarded = request.extensions().get::<Forwarded>().map(|forwarded| forwarded.0.clone());
+    let authenticated = match forwarded {
+        Some(principal) => Ok(principal),
+        None => authenticator.authenticate(request.headers()).await,
+    };
+    match authenticator.admit(&request, authenticated, access) {
         Ok(caller) => {
             if let Some(handle) = request.extensions().get::<Arc<ConnectionHandle>>() {
                 handle.mark_authenticated();
@@ -132,14 +153,29 @@ pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), ApiError>
         return Ok(());
     }
     let (needed, has) = (name(needed), name(principal.role));
-    Err(Problem::new(
-        403,
-        "forbidden",
-        "Forbidden",
-        format!("this request requires the role {needed}; the key {} has the role {has}", principal.key_id),
-        format!("use a key with the role {needed}; an admin can create one: chronikctl key create"),
-    )
-    .into())
+    let detail =
+        format!("this request requires the role {needed}; {} has the role {has}", principal.described());
+    let hint = if principal.has_token() {
+        format!("an admin can grant you the role {needed} under [[oidc.grants]]")
+    } else {
+        format!("use a key with the role {needed}; an admin can create one: chronikctl key create")
+    };
+    Err(Problem::new(403, "forbidden", "Forbidden", detail, hint).into())
+}
+
+/// Whether the key or token of an open stream is still valid. If so, the stream counts as a use of the key.
+pub(super) fn renew(backend: &dyn AdminBackend, principal: &Principal, host: &str) -> bool {
+    if let Some(at_ms) = principal.token_expires_at_ms {
+        return now_ms() < at_ms;
+    }
+    let is_valid = match principal.key_id.as_str() {
+        BOOTSTRAP => !matches!(backend.first_key(), FirstKey::Revoked),
+        id => backend.key(id).is_some_and(|key| !key.has_expired()),
+    };
+    if is_valid {
+        backend.note_key_use(&principal.key_id, host);
+    }
+    is_valid
 }
 
 /// Rejects a key that lacks a right.
@@ -147,12 +183,16 @@ fn allow_right(principal: &Principal, needed: Right) -> Result<(), ApiError> {
     if Right::in_effect(principal.role, &principal.allow).contains(&needed) {
         return Ok(());
     }
-    let detail =
-        format!("this request requires the right {needed}, which the key {} lacks", principal.key_id);
+    let detail = format!("this request requires the right {needed}, which {} lacks", principal.described());
     let role = name(principal.role);
-    let hint = format!(
-        "an admin can create a key with it: chronikctl key create NAME --role {role} --allow {needed}"
-    );
+    let hint = if principal.has_token() {
+        format!("an admin can add {needed} to allow in your rule under [[oidc.grants]]")
+    } else {
+        let create = CommandLine::new("chronikctl key create NAME").option("--role", role);
+        let create = create.option("--allow", needed);
+        let create = principal.kafka_principal.iter().fold(create, |line, it| line.option("--principal", it));
+        format!("an admin can create a key with it: {create}")
+    };
     Err(Problem::new(403, "forbidden", "Forbidden", detail, hint).into())
 }
 
@@ -196,6 +236,8 @@ pub(super) fn identify(
             key_name: key.view.name,
             role: key.view.role,
             allow: key.allow,
+            kafka_principal: key.principal,
+            token_expires_at_ms: None,
         });
     }
     if matches!(first, FirstKey::Unknown) {
@@ -229,7 +271,7 @@ pub(super) fn offered(headers: &HeaderMap) -> Option<&[u8]> {
     scheme.eq_ignore_ascii_case(b"bearer ").then_some(key)
 }
 
-const UNAUTHORIZED: &str = "unauthorized";
+pub(super) const UNAUTHORIZED: &str = "unauthorized";
 
 fn unauthorized(detail: &str) -> ApiError {
     Problem::new(

@@ -16,12 +16,12 @@ use serde::{Deserialize, Serialize};
 /// The id of the key that is configured, or was drawn at the first start.
 pub(super) const BOOTSTRAP: &str = "bootstrap";
 
-/// An authenticated key. It is one of the request's extensions.
+/// An authenticated key, or the holder of a token. It is one of the request's extensions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Principal {
-    /// The id of the key.
+    /// The id of the key, or `oidc:` and the subject of the token. No two callers share one.
     pub key_id: String,
-    /// Its name.
+    /// The name of the key or of the person.
     #[serde(default)]
     pub key_name: String,
     /// What it allows.
@@ -29,12 +29,41 @@ pub(super) struct Principal {
     /// The rights that were granted in addition. A node of an earlier version forwards none.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub allow: BTreeSet<Right>,
+    /// The Kafka principal whose ACLs limit the caller, such as `User:team-a`. Authentication admits such a caller
+    /// only while this node applies ACLs and every node knows this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[expect(clippy::struct_field_names, reason = "Kafka has principals of its own")]
+    pub kafka_principal: Option<String>,
+    /// When the caller's token expires, in milliseconds since 1970; `None` for a key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token_expires_at_ms: Option<i64>,
 }
 
 impl Principal {
     /// The cluster's first key, which may do everything.
     pub(super) fn bootstrap() -> Self {
-        Self { key_id: BOOTSTRAP.into(), key_name: String::new(), role: Role::Admin, allow: BTreeSet::new() }
+        Self {
+            key_id: BOOTSTRAP.into(),
+            key_name: String::new(),
+            role: Role::Admin,
+            allow: BTreeSet::new(),
+            kafka_principal: None,
+            token_expires_at_ms: None,
+        }
+    }
+
+    /// Whether the caller has shown a token instead of a key.
+    pub(super) fn has_token(&self) -> bool {
+        self.token_expires_at_ms.is_some()
+    }
+
+    /// Names the caller in a sentence.
+    pub(super) fn described(&self) -> String {
+        if self.has_token() {
+            format!("the token of {:?}", self.key_name)
+        } else {
+            format!("the key {}", self.key_id)
+        }
     }
 }
 
@@ -64,7 +93,7 @@ impl Requester {
 }
 
 impl From<Principal> for Requester {
-    fn from(Principal { key_id, key_name, role, allow }: Principal) -> Self {
+    fn from(Principal { key_id, key_name, role, allow, .. }: Principal) -> Self {
         Self { key_id, key_name, is_admin: role == Role::Admin, rights: Right::in_effect(role, &allow) }
     }
 }

@@ -15,7 +15,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
-    CREATE_KEY, CreatedKey, KeyInfo, KeyList, KeyView, LIST_KEYS, NewKeyRequest, REVOKE_KEY,
+    CREATE_KEY, ChangedValue, CreatedKey, KeyInfo, KeyList, KeyView, LIST_KEYS, NewKeyRequest, REVOKE_KEY,
     RevokeKeyRequest, Right, Role,
 };
 use chronik_admin_types::{Problem, build};
@@ -27,6 +27,7 @@ use uuid::Uuid;
 
 use super::api_error::ApiError;
 use super::audit::Audit;
+use super::binding::{self, BindingObstacle};
 use super::caller::{self, BOOTSTRAP};
 use super::dry_run::{self, Proposal};
 use super::idempotency::Repeated;
@@ -47,6 +48,8 @@ pub struct StoredKey {
     pub hash: String,
     /// When it expires, in milliseconds since 1970.
     pub expires_at_ms: Option<i64>,
+    /// The Kafka principal whose ACLs limit it.
+    pub principal: Option<String>,
 }
 
 impl StoredKey {
@@ -90,6 +93,10 @@ pub trait KeyStore: Send + Sync + 'static {
     /// Revokes a key; `bootstrap` is the id of the one that the cluster has drawn. No effect if there is none of that
     /// id. Problem: `no_leader` (503).
     fn revoke_key(&self, id: String) -> ResponseFuture<()>;
+    /// Why no caller can be bound to a Kafka principal on this node now, if there is a reason.
+    fn binding_obstacle(&self) -> Option<BindingObstacle>;
+    /// Whether `/metrics` needs a key. It does not change while the node runs.
+    fn metrics_require_key(&self) -> bool;
 }
 
 /// Returns the key that a text of the form `id.secret` proves, even if it has expired.
@@ -98,9 +105,10 @@ pub(super) fn by_secret(lookup: impl FnOnce(&str) -> Option<StoredKey>, offered:
     proven_key(lookup(id)?, secret)
 }
 
-/// Returns the key of this id if `secret` is its secret and it has not expired.
+/// Returns the key of this id if it may log in at the Kafka port: `secret` is its secret, and it has not expired. A
+/// bound key may not, because it would be another principal there, without the limits of its role.
 pub fn key_with_secret<K: KeyStore + ?Sized>(keys: &K, id: &str, secret: &str) -> Option<StoredKey> {
-    proven_key(keys.key(id)?, secret).filter(|key| !key.has_expired())
+    proven_key(keys.key(id)?, secret).filter(|key| !key.has_expired() && key.principal.is_none())
 }
 
 fn proven_key(key: StoredKey, secret: &str) -> Option<StoredKey> {
@@ -153,10 +161,11 @@ async fn list_keys(State(backend): Backend) -> Json<KeyList> {
         keys.insert(0, first_view());
     }
     let with_rights = |key: KeyView| {
-        let (granted, expires_at_ms) =
-            backend.key(&key.id).map(|stored| (stored.allow, stored.expires_at_ms)).unwrap_or_default();
+        let stored =
+            backend.key(&key.id).map(|stored| (stored.allow, stored.expires_at_ms, stored.principal));
+        let (granted, expires_at_ms, principal) = stored.unwrap_or_default();
         let allow = Right::in_effect(key.role, &granted);
-        KeyInfo::new(key, allow, expires_at_ms)
+        build!(KeyInfo { principal, ..KeyInfo::new(key, allow, expires_at_ms) })
     };
     Json(build!(KeyList { keys: keys.into_iter().map(with_rights).collect() }))
 }
@@ -167,6 +176,10 @@ async fn create_key(State(backend): Backend, body: Body) -> Result<Response, Api
         let detail = "the lifetime of a key must be between a second and 3,650 days";
         let hint = "omit it for a key that never expires";
         return Err(Problem::new(422, "invalid_request", "Unprocessable Content", detail, hint).into());
+    }
+    let principal = request.principal;
+    if let Some(principal) = &principal {
+        binding::allow_creation(&*backend, principal)?;
     }
     let expires_at_ms = request.expires_in_ms.map(|ms| now_ms().saturating_add_unsigned(ms));
     let (_, id) = Uuid::new_v4().as_u64_pair();
@@ -181,18 +194,25 @@ async fn create_key(State(backend): Backend, body: Body) -> Result<Response, Api
     let allow = Right::in_effect(key.role, &request.allow);
     // The role admin includes every right, so such a key needs no feature level.
     let granted = if key.role == Role::Admin { BTreeSet::new() } else { request.allow };
-    let stored = StoredKey { view: key.clone(), allow: granted, hash: hash(&secret), expires_at_ms };
+    let stored = StoredKey {
+        view: key.clone(),
+        allow: granted,
+        hash: hash(&secret),
+        expires_at_ms,
+        principal: principal.clone(),
+    };
     let audit = Audit::new("key.create", format!("key {}", key.id), dry_run, request.reason.as_ref());
+    let audit = match principal.clone() {
+        Some(new) => audit.with_value(ChangedValue { name: "principal".into(), old: None, new: Some(new) }),
+        None => audit,
+    };
     if dry_run {
         return audit.record(backend.validate(Proposal::CreateKey(stored))).await.map(|()| dry_run::passed());
     }
     audit.record(backend.create_key(stored)).await?;
     let secret = format!("{}.{secret}", key.id);
-    Ok((
-        StatusCode::CREATED,
-        Extension(shown_once(&key.id)),
-        Json(CreatedKey::new(KeyInfo::new(key, allow, expires_at_ms), secret)),
-    )
+    let key = build!(KeyInfo { principal, ..KeyInfo::new(key, allow, expires_at_ms) });
+    Ok((StatusCode::CREATED, Extension(shown_once(&key.id)), Json(CreatedKey::new(key, secret)))
         .into_response())
 }
 
@@ -243,9 +263,10 @@ fn must_stay(backend: &dyn AdminBackend, key: &KeyView) -> Option<Problem> {
         );
     }
     let others = first.valid().map(|_| first_view()).into_iter().chain(backend.keys());
-    // If only expiring admin keys were left, their expiry would lock all admins out.
+    // If only expiring admin keys were left, their expiry would lock all admins out. A bound key manages no keys.
     let is_lasting_admin = |key: &KeyView| {
-        key.role == Role::Admin && backend.key(&key.id).is_none_or(|key| key.expires_at_ms.is_none())
+        key.role == Role::Admin
+            && backend.key(&key.id).is_none_or(|key| key.expires_at_ms.is_none() && key.principal.is_none())
     };
     if !is_lasting_admin(key)
         || others.into_iter().any(|other| is_lasting_admin(&other) && other.id != key.id)
@@ -254,7 +275,7 @@ fn must_stay(backend: &dyn AdminBackend, key: &KeyView) -> Option<Problem> {
     }
     refuse(
         "last_admin_key",
-        "this is the last key with the role admin that never expires, and one is required to manage keys",
+        "this is the last key with the role admin that is not bound and never expires, and one is required to manage keys",
         "create another key with the role admin and no expiry first: chronikctl key create",
     )
 }

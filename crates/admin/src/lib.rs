@@ -16,6 +16,7 @@ mod api;
 mod api_error;
 mod audit;
 mod auth;
+mod binding;
 mod body;
 mod bundle;
 mod caller;
@@ -46,6 +47,7 @@ mod starting;
 mod status;
 #[cfg(test)]
 mod tests;
+mod tokens;
 mod traffic;
 mod users;
 mod v1;
@@ -59,6 +61,7 @@ use futures::future::BoxFuture;
 
 pub use acls::AclStore;
 pub use api::{AdminPort, Api};
+pub use binding::BindingObstacle;
 pub use caller::Requester;
 pub use chronik_admin_types::v1::Probe;
 pub use dry_run::{DryRun, Proposal};
@@ -74,6 +77,7 @@ pub use quotas::QuotaStore;
 pub use records::{RecordClient, RecordStore};
 pub use settings::SettingsStore;
 pub use starting::StartingNode;
+pub use tokens::{TokenChecker, TokenError};
 pub use users::UserStore;
 pub use v1::{
     BackupAdmin, GroupAdmin, Linking, NodeAdmin, Observe, PartitionAdmin, Steering, TopicAdmin,
@@ -103,6 +107,7 @@ pub trait AdminBackend:
     + Linking
     + RecordStore
     + KeyStore
+    + TokenChecker
     + UserStore
     + UsageStore
     + QuotaStore

@@ -7,7 +7,7 @@ use axum::http::Uri;
 use axum::routing::MethodRouter;
 use axum::{Extension, Router, middleware};
 use chronik_admin_types::Problem;
-use chronik_admin_types::v1::Access;
+use chronik_admin_types::v1::{Access, METRICS};
 use chronik_util::nearest;
 
 use super::access::DeclaredAccess;
@@ -51,7 +51,13 @@ pub(super) fn routes() -> Vec<Route> {
 pub(super) fn router(backend: Arc<dyn AdminBackend>, authenticator: Authenticator) -> Router {
     let rejected = authenticator.refused();
     let record_requests = Arc::new(RecordRequests::new(authenticator.access_log()));
-    let (open, keyed): (_, Vec<_>) = routes().into_iter().partition(|route| route.access == Access::Open);
+    let mut all = routes();
+    if backend.metrics_require_key() {
+        all.iter_mut()
+            .filter(|route| route.path == METRICS.path)
+            .for_each(|route| route.access = Access::Read);
+    }
+    let (open, keyed): (_, Vec<_>) = all.into_iter().partition(|route| route.access == Access::Open);
     let declared = Arc::new(DeclaredAccess::new(&keyed));
     let (confirmed, others) = keyed.into_iter().partition(stale_metadata::applies_to);
     serving(confirmed)

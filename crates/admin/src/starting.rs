@@ -23,6 +23,7 @@ use super::auth::{PeerAddress, identify, offered};
 use super::keys::id_of;
 use super::rejected_requests::{Counts, RejectedRequests};
 use super::stale_metadata::accepts_stale;
+use super::tokens::offered_token;
 use super::{FirstKey, Readiness, StoredKey};
 
 const STARTING: &str = "starting";
@@ -56,8 +57,12 @@ async fn health(State(node): Node) -> (StatusCode, Json<Health>) {
 }
 
 async fn other_route(State(node): Node, Extension(rejected): Counts, request: Request) -> Response {
-    if let Err(error) = identify(|id| node.key(id), &node.first_key(), request.headers()) {
-        if let Some(key) = offered(request.headers()) {
+    let identified = identify(|id| node.key(id), &node.first_key(), request.headers());
+    // No ACLs apply yet, so a bound key gets no diagnosis.
+    if !identified.as_ref().is_ok_and(|principal| principal.kafka_principal.is_none()) {
+        if let (Err(error), Some(key), None) =
+            (identified, offered(request.headers()), offered_token(request.headers()))
+        {
             let peer = request.extensions().get::<PeerAddress>().map(|peer| peer.0);
             rejected.note(error.status(), peer, &request, id_of(key));
         }

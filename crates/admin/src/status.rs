@@ -29,7 +29,7 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Members of the metadata group.")
             .handler(members),
         Route::text("cluster", &METRICS, "application/openmetrics-text")
-            .summary("Metrics of this node.")
+            .summary("Metrics of this node. With the setting metrics_require_key, they need the role read.")
             .handler(metrics),
         Route::read("nodes", &STORAGE)
             .summary("What this node's WAL holds, and why.")

@@ -7,7 +7,7 @@ use super::section::Section;
 use super::shown::at;
 
 /// The prefix of the principal of every user.
-const USER: &str = "User:";
+pub(super) const USER: &str = "User:";
 
 /// How access control lists are applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -2,8 +2,8 @@
 //!
 //! The flat form lists every node under `[[peers]]`. The older `[cluster]` form has the addresses of this node and of a
 //! few seed nodes. The tables `[cluster.raft]`, `[cluster.storage]`, `[bind]`, `[advertise]`, `[[listeners]]`,
-//! `[admin_tls]`, `[node_tls]`, `[oauthbearer]`, `[object_store]`, `[acl]`, `[health]` and `[broker]` may accompany
-//! either.
+//! `[admin_tls]`, `[node_tls]`, `[oauthbearer]`, `[oidc]`, `[object_store]`, `[acl]`, `[health]` and `[broker]` may
+//! accompany either.
 
 use std::path::{Path, PathBuf};
 
@@ -17,6 +17,7 @@ use super::log_format::log_format;
 use super::node_tls::NodeTlsSettings;
 use super::oauthbearer::OAuthBearerSettings;
 use super::object_store::ObjectStoreSettings;
+use super::oidc::OidcSettings;
 use super::outside::whole_number;
 use super::section::{Section, SourceFile, parse};
 use super::tls::TlsSettings;
@@ -80,6 +81,7 @@ pub(super) fn parse_on_host(file: &SourceFile, hostname: Option<&str>) -> Result
     if let Some(section) = root.table("oauthbearer")? {
         layer.oauthbearer = OAuthBearerSettings::from_section(section)?;
     }
+    layer.oidc = root.table("oidc")?.map(OidcSettings::from_section).transpose()?;
     if let Some(section) = root.table("object_store")? {
         layer.object_store = ObjectStoreSettings::from_section(section)?;
     }

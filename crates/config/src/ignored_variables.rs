@@ -62,6 +62,11 @@ const FILE_ONLY: &[&str] = &[
     "oauthbearer.expected_issuer",
     "oauthbearer.jwks_endpoint_url",
     "oauthbearer.sub_claim_name",
+    "oidc.audience",
+    "oidc.grants",
+    "oidc.issuer",
+    "oidc.jwks_endpoint_url",
+    "oidc.name_claim",
 ];
 
 /// The variables that a node reads beside those of settings.
@@ -83,6 +88,9 @@ const TOOL_VARIABLES: &[&str] = &[
     "ADMIN_CA_FILE",
     "ADMIN_CERT_FILE",
     "ADMIN_KEY_FILE",
+    "ADMIN_LOGIN_FILE",
+    "ADMIN_TOKEN",
+    "ADMIN_TOKEN_FILE",
     "ADMIN_URL",
     "ASSUMED_NODES",
     "CONTEXT",

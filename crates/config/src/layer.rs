@@ -14,6 +14,7 @@ use super::log_format::LogFormat;
 use super::node_tls::NodeTlsSettings;
 use super::oauthbearer::OAuthBearerSettings;
 use super::object_store::ObjectStoreSettings;
+use super::oidc::OidcSettings;
 use super::tls::TlsSettings;
 use super::{ApiKey, Peer, Seed};
 use chronik_util::HostPort;
@@ -120,6 +121,7 @@ pub(super) struct Layer {
     pub log_format: Setting<LogFormat>,
     pub object_store: ObjectStoreSettings,
     pub oauthbearer: OAuthBearerSettings,
+    pub oidc: Option<OidcSettings>,
     pub acl: AclSettings,
     pub health: HealthSettings,
     pub newest_feature_level: Setting<u32>,
@@ -151,6 +153,7 @@ impl Layer {
             // Only files can have these tables.
             listeners: lower.listeners,
             oauthbearer: lower.oauthbearer,
+            oidc: lower.oidc,
             acl: lower.acl,
             node_tls: lower.node_tls,
             health: lower.health,

@@ -10,7 +10,7 @@ use super::section::{Section, parse};
 use super::shown::at;
 
 /// The claim that holds the user's name, unless the file names another one.
-const SUBJECT: &str = "sub";
+pub(super) const SUBJECT: &str = "sub";
 
 /// How OAUTHBEARER tokens are checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,22 +33,8 @@ pub(super) struct OAuthBearerSettings {
 impl OAuthBearerSettings {
     /// Reads the `[oauthbearer]` table.
     pub(super) fn from_section(mut section: Section<'_>) -> Result<Self, ConfigError> {
-        const REMEDY: &str = "write it as \"https://HOST/PATH\" or \"file:///PATH\"";
-        let keys = section.text("jwks_endpoint_url")?;
-        let keys = section.required("jwks_endpoint_url", keys)?;
-        let keys: Located<Url> = parse(keys, REMEDY)?;
-        if !matches!(keys.value.scheme(), "https" | "http" | "file") {
-            let problem = format!("keys cannot be fetched over {}", keys.value.scheme());
-            return Err(ConfigError::new(Kind::BadValue, &keys.origin, problem, REMEDY));
-        }
-        if !keys.value.username().is_empty() || keys.value.password().is_some() {
-            // The address is logged, and shown wherever the configuration is.
-            let problem =
-                "this URL contains a user name or password, and the setting is not kept secret".to_owned();
-            return Err(ConfigError::new(Kind::BadValue, &keys.origin, problem, REMEDY));
-        }
         let settings = Self {
-            jwks_endpoint_url: Some(keys),
+            jwks_endpoint_url: Some(keys_url(&mut section)?),
             expected_issuer: section.text("expected_issuer")?,
             expected_audience: section.texts("expected_audience")?,
             sub_claim_name: section.text("sub_claim_name")?,
@@ -81,6 +67,25 @@ impl OAuthBearerSettings {
             },
         })
     }
+}
+
+/// Takes the address of an issuer's public keys, which a table must have.
+pub(super) fn keys_url(section: &mut Section<'_>) -> Result<Located<Url>, ConfigError> {
+    const REMEDY: &str = "write it as \"https://HOST/PATH\" or \"file:///PATH\"";
+    let keys = section.text("jwks_endpoint_url")?;
+    let keys = section.required("jwks_endpoint_url", keys)?;
+    let keys: Located<Url> = parse(keys, REMEDY)?;
+    if !matches!(keys.value.scheme(), "https" | "http" | "file") {
+        let problem = format!("keys cannot be fetched over {}", keys.value.scheme());
+        return Err(ConfigError::new(Kind::BadValue, &keys.origin, problem, REMEDY));
+    }
+    if !keys.value.username().is_empty() || keys.value.password().is_some() {
+        // The address is logged, and shown wherever the configuration is.
+        let problem =
+            "this URL contains a user name or password, and the setting is not kept secret".to_owned();
+        return Err(ConfigError::new(Kind::BadValue, &keys.origin, problem, REMEDY));
+    }
+    Ok(keys)
 }
 
 impl OAuthBearerConfig {

@@ -90,7 +90,7 @@ const PORT_FOR_NODES: &str = "all interfaces, with this node's port in `peers`; 
 const ITSELF: &str = "this node in `peers`";
 
 #[rustfmt::skip]
-const SETTINGS: [Setting; 44] = [
+const SETTINGS: [Setting; 49] = [
     setting("acl.allow_everyone_if_no_acl_found", Takes::Boolean, None, "true", "Allow all operations on resources that no ACL matches."),
     setting("acl.enabled", Takes::Boolean, None, "true", "Authorize Kafka clients with ACLs. When disabled, all operations are allowed. Use the same value on all nodes."),
     by("none", setting("acl.super_users", Takes::List, None, "[\"User:admin\"]", "Principals that bypass ACLs: `\"User:NAME\"`.")),
@@ -133,6 +133,11 @@ const SETTINGS: [Setting; 44] = [
     by("none", setting("object_store.prefix", Takes::Text, Some("S3_PREFIX"), "\"chronik\"", "Prefix of all object names.")),
     by("`us-east-1`", setting("object_store.region", Takes::Text, Some("S3_REGION"), "\"us-west-2\"", "The region of the bucket. If unset, `AWS_REGION` or `AWS_DEFAULT_REGION` takes precedence over the default.")),
     by("none", setting("object_store.secret_key", Takes::Text, Some("S3_SECRET_KEY"), "\"correct-horse\"", "The secret for `object_store.access_key`. It is never shown.")),
+    by("none", setting("oidc.audience", Takes::Text, None, "\"chronik-admin\"", "The audience (`aud`) of tokens for the admin API. It must differ from those of `oauthbearer.expected_audience`.")),
+    by("none: tokens grant nothing", setting("oidc.grants", Takes::List, None, "[{ claim = \"groups\", value = \"ops\", role = \"read\" }]", "Rules that map a claim to a role and a principal, one `[[oidc.grants]]` table each. The first that matches applies.")),
+    by("none: no tokens", setting("oidc.issuer", Takes::Text, None, "\"https://login.example.com\"", "The OpenID Connect provider whose tokens the admin API accepts (`iss`). See single-sign-on.md.")),
+    by("none", setting("oidc.jwks_endpoint_url", Takes::Text, None, "\"https://login.example.com/keys\"", "The public keys of that provider: `https://…`, or `file:///…`, which is reloaded when it changes.")),
+    by("`sub`", setting("oidc.name_claim", Takes::Text, None, "\"email\"", "The token claim that names a person in the audit log.")),
     by("none: a single node", setting("peers", Takes::List, Some("CHRONIK_CLUSTER_PEERS"), "n1:9092:9291:5001", "The cluster's nodes, one `[[peers]]` table each (`id`, `kafka`, `wal`, `raft`). The variable takes `host:kafka:wal:raft,…` and numbers the nodes from 1.")),
     by("3, or the number of nodes if fewer", setting("replication_factor", Takes::Number(1, 255), Some("CHRONIK_REPLICATION_FACTOR"), "1", "Default replication factor for new topics.")),
 ];
@@ -179,6 +184,12 @@ fn in_file(name: &str, value: &str) -> String {
         }
         Some((table @ "oauthbearer", key)) if key != "jwks_endpoint_url" => {
             format!("[{table}]\njwks_endpoint_url = \"file:///jwks.json\"\n{key} = {value}\n")
+        }
+        Some((table @ "oidc", key)) => {
+            let needed =
+                ["issuer", "audience", "jwks_endpoint_url"].into_iter().filter(|needed| *needed != key);
+            needed
+                .fold(format!("[{table}]\n{key} = {value}\n"), |file, key| file + key + " = \"file:///a\"\n")
         }
         Some((table @ "object_store", key)) => {
             let needed = [("backend", "s3"), ("bucket", "b"), ("access_key", "a"), ("secret_key", "s")];
@@ -235,7 +246,8 @@ fn every_setting_is_described_and_nothing_else() {
     let listeners = configured("[[listeners]]\nname = \"outside\"\nbind = \"0.0.0.0:9094\"\n", &[]);
     let oauthbearer = configured(&in_file("oauthbearer.sub_claim_name", "\"azp\""), &[]);
     let object_store = configured(&in_file("object_store.prefix", "\"p\""), &[]);
-    let shown = [peers, seeds, tls, node_tls, oauthbearer, object_store, listeners]
+    let oidc = configured(&in_file("oidc.name_claim", "\"email\""), &[]);
+    let shown = [peers, seeds, tls, node_tls, oauthbearer, oidc, object_store, listeners]
         .map(|config| config.unwrap().view().entries)
         .into_iter()
         .flatten();

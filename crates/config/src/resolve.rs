@@ -33,7 +33,9 @@ pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
     let wal_file_size = wal_file_size(&layer, message_max_bytes)?;
     let data_dir = value(&layer.data_dir, PathBuf::from("./data"));
     let declared = &layer.declared;
-    let origins = Origins::of(&layer);
+    let mut origins = Origins::of(&layer);
+    let (oauthbearer, acl) = (layer.oauthbearer.resolve(), layer.acl.resolve()?);
+    origins.oidc = layer.oidc.map(|oidc| oidc.resolve(oauthbearer.as_ref(), &acl)).transpose()?;
     Ok(NodeConfig {
         node_id,
         rack: declared.get(&settings::RACK),
@@ -64,8 +66,8 @@ pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
         log_format: value(&layer.log_format, LogFormat::default()),
         object_store: layer.object_store.resolve()?,
         health: layer.health.resolve()?,
-        oauthbearer: layer.oauthbearer.resolve(),
-        acl: layer.acl.resolve()?,
+        oauthbearer,
+        acl,
         admin_api_key: layer.admin_api_key.map(|key| key.value),
         admin_tls: layer.admin_tls.resolve("admin_tls", "the admin API")?,
         node_tls: layer.node_tls.resolve(),

@@ -64,6 +64,9 @@ declare! {
     /// host of `bind.admin`; 0 for none.
     PROBE_PORT: u16 = ("probe_port", "CHRONIK_PROBE_PORT", integer(0, 65_535, 0));
 
+    /// Require an API key or a token for `/metrics`, which names topics, groups and clients. See security.md.
+    METRICS_REQUIRE_KEY: bool = ("metrics_require_key", "CHRONIK_METRICS_REQUIRE_KEY", Values::Boolean(false));
+
     /// Join the cluster without `chronikctl add-node`.
     AUTO_JOIN: bool = ("auto_join", "CHRONIK_AUTO_JOIN", Values::Boolean(false));
 

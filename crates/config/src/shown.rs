@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use super::declaration::{DeclaredValues, Values};
 use super::layer::{Layer, Setting};
 use super::listener::ListenerSettings;
+use super::oidc::{OidcConfig, OidcSettings};
 use super::{
     Formation, NodeConfig, NodeTlsConfig, OAuthBearerConfig, ObjectStoreConfig, Origin, Protection, TlsFiles,
     TrustedProxies, listener, settings,
@@ -26,6 +27,7 @@ pub struct Origins {
     pub(super) variable_warnings: Vec<String>,
     /// By the name of the listener.
     pub(super) proxies: BTreeMap<String, TrustedProxies>,
+    pub(super) oidc: Option<OidcConfig>,
 }
 
 impl Origins {
@@ -61,6 +63,7 @@ impl Origins {
             .chain(layer.health.origins())
             .chain(layer.acl.origins())
             .chain(layer.oauthbearer.origins())
+            .chain(layer.oidc.iter().flat_map(OidcSettings::origins))
             .chain(layer.object_store.origins())
             .chain(layer.admin_tls.origins_of_admin())
             .chain(layer.node_tls.origins());
@@ -145,6 +148,7 @@ impl NodeConfig {
         }
         values.extend(self.node_tls.iter().flat_map(NodeTlsConfig::values));
         values.extend(self.oauthbearer.iter().flat_map(OAuthBearerConfig::values));
+        values.extend(self.origins.oidc.iter().flat_map(OidcConfig::values));
         values.extend(self.object_store.iter().flat_map(ObjectStoreConfig::values));
         let has_listeners = !self.further_listeners.is_empty() || !self.origins.proxies.is_empty();
         if has_listeners || self.kafka_protection != Protection::default() {

@@ -115,6 +115,7 @@ impl Note {
             ?reason,
             result,
             key = log_field(key_id),
+            person = change.person().and_then(log_field),
             principal = log_field(principal),
             host = log_field(host),
             times,

@@ -33,4 +33,8 @@ pub struct AccessKey {
     /// When it expires, in milliseconds since 1970. An expired key stays until it is revoked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at_ms: Option<i64>,
+    /// The Kafka principal whose ACLs limit it, such as `User:team-a`. A version that does not know this field
+    /// rejects the whole key, because unknown fields are denied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub principal: Option<String>,
 }

@@ -71,6 +71,7 @@ pub const FIRST_LEVEL: Level = 1;
 ///
 /// Level 19: the archive has timelines, and the metadata records rollbacks and clones. A WAL checkpoint can refer to
 /// states in earlier files.
+/// API keys can be bound to a Kafka principal.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 19 };
 
 /// The level from which a WAL checkpoint can refer to states in earlier files.
@@ -84,6 +85,8 @@ pub const USAGE_LEVEL: Level = 18;
 pub const JOB_QUEUE_LEVEL: Level = 18;
 /// The level from which every coordinator can load Streams groups.
 pub const STREAMS_GROUPS_LEVEL: Level = 18;
+/// The level from which every node limits a bound caller of the admin API to the ACLs of its principal.
+pub const BOUND_KEY_LEVEL: Level = 19;
 /// The level from which every node rejects an expired API key.
 const KEY_EXPIRY_LEVEL: Level = 18;
 /// The level from which nodes write segments that older versions cannot read.
@@ -231,6 +234,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::SetListeners { id: _, listeners: _ }
         | Command::CreateAcls { bindings: _ }
         | Command::DeleteAcls { bindings: _ } => ACCESS_LEVEL,
+        Command::CreateKey { key } if key.principal.is_some() => BOUND_KEY_LEVEL,
         Command::CreateKey { key } if key.expires_at_ms.is_some() => KEY_EXPIRY_LEVEL,
         Command::CreateKey { key } if !key.allow.is_empty() => RECORD_ACCESS_LEVEL,
         Command::Tracked { command } => level_of(command).max(REVISION_LEVEL),

@@ -5,12 +5,14 @@
 //!
 //! Must never: show a token in a log, or keep it longer than the login takes.
 
+mod claims;
 mod keys;
 mod provider;
 mod token;
 
 use std::fmt;
 
+pub use claims::Claims;
 pub use keys::{KeySet, KeySetError};
 pub use token::{Holder, TokenRules};
 

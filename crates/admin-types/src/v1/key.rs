@@ -58,13 +58,16 @@ pub struct KeyInfo {
     /// When it expires, in milliseconds since 1970; absent if it never does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at_ms: Option<i64>,
+    /// The Kafka principal whose ACLs limit it, such as `User:team-a`; absent if it is not bound.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub principal: Option<String>,
 }
 
 impl KeyInfo {
-    /// Describes a key with the rights in effect.
+    /// Describes an unbound key with the rights in effect.
     pub fn new(key: KeyView, allow: BTreeSet<Right>, expires_at_ms: Option<i64>) -> Self {
         let KeyView { id, name, role, created_at_ms, created_by } = key;
-        Self { id, name, role, created_at_ms, created_by, allow, expires_at_ms }
+        Self { id, name, role, created_at_ms, created_by, allow, expires_at_ms, principal: None }
     }
 }
 
@@ -83,6 +86,9 @@ pub struct NewKeyRequest {
     /// The key's lifetime in milliseconds, from a second to 3,650 days. It requires feature level 18.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_in_ms: Option<u64>,
+    /// The Kafka principal whose ACLs limit the key, such as `User:team-a`. It requires ACLs and feature level 19.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub principal: Option<String>,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -91,7 +97,7 @@ pub struct NewKeyRequest {
 impl NewKeyRequest {
     /// Requests a key that has only the rights of its role, and never expires.
     pub fn new(name: String, role: Role) -> Self {
-        Self { name, role, allow: BTreeSet::new(), expires_in_ms: None, reason: None }
+        Self { name, role, allow: BTreeSet::new(), expires_in_ms: None, principal: None, reason: None }
     }
 }
 
@@ -121,13 +127,16 @@ pub struct CreatedKey {
     /// When it expires, in milliseconds since 1970; absent if it never does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at_ms: Option<i64>,
+    /// The Kafka principal whose ACLs limit it, such as `User:team-a`; absent if it is not bound.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub principal: Option<String>,
 }
 
 impl CreatedKey {
     /// Adds the secret to a key.
     pub fn new(key: KeyInfo, secret: String) -> Self {
-        let KeyInfo { id, name, role, created_at_ms, created_by, allow, expires_at_ms } = key;
-        Self { id, name, role, created_at_ms, created_by, secret, allow, expires_at_ms }
+        let KeyInfo { id, name, role, created_at_ms, created_by, allow, expires_at_ms, principal } = key;
+        Self { id, name, role, created_at_ms, created_by, secret, allow, expires_at_ms, principal }
     }
 }
 

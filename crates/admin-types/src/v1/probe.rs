@@ -15,7 +15,7 @@ pub const READINESS: Endpoint<(), Probe, 0> =
 /// Reports whether this node can serve all partitions.
 pub const NODE_HEALTH: Endpoint<(), Health, 0> =
     Endpoint::new(HttpMethod::Get, "/admin/health", Access::Open, &[Resource::Cluster]);
-/// Returns the metrics of this node.
+/// Returns the metrics of this node. With the setting `metrics_require_key`, it needs the role `read`.
 pub const METRICS: Endpoint<(), Document, 0> = Endpoint::new(
     HttpMethod::Get,
     "/metrics",

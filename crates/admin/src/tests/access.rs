@@ -23,6 +23,8 @@ pub(super) struct FakeAccess {
     first_revoked: AtomicBool,
     neighbour: OnceLock<Api>,
     node_id: OnceLock<i32>,
+    pub(super) binding_obstacle: Mutex<Option<BindingObstacle>>,
+    pub(super) metrics_require_key: AtomicBool,
 }
 
 impl FakeAccess {
@@ -54,6 +56,14 @@ impl KeyStore for FakeNode {
         self.access.keys.lock().unwrap().remove(&id);
         self.access.first_revoked.fetch_or(id == "bootstrap", Ordering::SeqCst);
         Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn binding_obstacle(&self) -> Option<BindingObstacle> {
+        *self.access.binding_obstacle.lock().unwrap()
+    }
+
+    fn metrics_require_key(&self) -> bool {
+        self.access.metrics_require_key.load(Ordering::SeqCst)
     }
 }
 
@@ -161,7 +171,7 @@ impl Neighbours for FakeNode {
 
 impl Served {
     /// Starts node 2 beside this one.
-    fn with_neighbour(&self) -> Arc<FakeNode> {
+    pub(super) fn with_neighbour(&self) -> Arc<FakeNode> {
         let neighbour = Arc::new(FakeNode::default());
         neighbour.access.node_id.set(2).unwrap();
         let recorder = neighbour.observer.recorder.clone();
@@ -347,7 +357,7 @@ async fn passed_on(served: &Served, to: i32, forwarded: bool, path: &str, body: 
         key_id: "k1".into(),
         key_name: "one".into(),
         role: chronik_admin_types::v1::Role::Operator,
-        allow: [].into(),
+        ..Principal::bootstrap()
     };
     let recorder = served.node.observer.recorder.clone();
     let caller = Caller { principal, host: String::new(), forwarded, recorder };

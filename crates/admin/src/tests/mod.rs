@@ -2,6 +2,7 @@
 
 mod access;
 mod acts;
+mod authentication;
 mod changes;
 mod documented;
 mod links;
@@ -216,7 +217,10 @@ async fn served() -> Served {
 }
 
 async fn served_within(limits: Limits) -> Served {
-    let node = Arc::new(FakeNode::default());
+    serving(Arc::default(), limits).await
+}
+
+async fn serving(node: Arc<FakeNode>, limits: Limits) -> Served {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let stop = CancellationToken::new();

@@ -11,7 +11,7 @@ use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{duration, seconds_between};
 use chronik_common::now_ms;
-use chronik_common::screen::width;
+use chronik_common::screen::{visible, width};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -82,6 +82,7 @@ pub struct DescribeArgs {
     "key create grafana --role read",
     "key create ci --role operator -o name > ci.key",
     "key create support --role read --allow records:read --expires-in 30d",
+    "key create team-a --role operator --principal User:team-a",
 ]))]
 pub struct CreateArgs {
     /// Name that describes the key's purpose
@@ -98,6 +99,10 @@ pub struct CreateArgs {
     /// Lifetime of the key, such as 90d [default: it never expires]
     #[arg(long, value_name = "TIME", value_parser = chronik_util::input::duration)]
     pub expires_in: Option<Duration>,
+
+    /// Kafka principal whose ACLs also limit the key, such as User:team-a
+    #[arg(long)]
+    pub principal: Option<String>,
 
     /// Dry-run and confirmation options.
     #[command(flatten)]
@@ -219,7 +224,7 @@ impl DescribeArgs {
         };
         let uses = LastUses::fetch(&client, &KEY_USAGE, Some(&self.id)).await;
         let expires = |at_ms| format!("{} UTC ({})", time::moment(at_ms), expiry(at_ms));
-        let head = facts(&[
+        let mut head = vec![
             ("Key", key.id.clone()),
             ("Name", key.name.clone()),
             ("Role", role_and_rights(key.role, &key.allow)),
@@ -227,8 +232,11 @@ impl DescribeArgs {
             ("Created by", known(key.created_by.as_ref(), Clone::clone)),
             ("Expires", key.expires_at_ms.map_or_else(|| "never".into(), expires)),
             ("Last use", uses.fact(&key.id, ANY_USE)),
-        ]);
-        let table = |width| head + &uses.clients(&key.id, width);
+        ];
+        if let Some(principal) = &key.principal {
+            head.insert(3, ("Principal", principal.clone()));
+        }
+        let table = |width| facts(&head) + &uses.clients(&key.id, width);
         render_response(&self.common, "Key", &uses.attach(&key.id, key), table, || vec![key.id.clone()])
     }
 }
@@ -237,12 +245,14 @@ impl CreateArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let (role, allow) = (self.role.into(), self.allow.into_iter().map(Right::from).collect());
-        let effect = format!("create a key of role {}", role_and_rights(role, &allow));
+        let bound = binding(self.principal.as_deref());
+        let effect = format!("create a key of role {}{bound}", role_and_rights(role, &allow));
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let expires_in_ms = self.expires_in.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
         let request = build!(NewKeyRequest {
             allow,
             expires_in_ms,
+            principal: self.principal,
             reason: self.change.intent.reason,
             ..NewKeyRequest::new(self.name, role)
         });
@@ -295,15 +305,20 @@ fn role_and_rights(role: Role, allow: &BTreeSet<Right>) -> String {
     }
 }
 
+fn binding(principal: Option<&str>) -> String {
+    principal.map(|principal| format!(" for {}", visible(principal))).unwrap_or_default()
+}
+
 fn created(key: &CreatedKey) -> String {
     let until = key
         .expires_at_ms
         .map(|at_ms| format!(", and expires at {} UTC", time::moment(at_ms)))
         .unwrap_or_default();
     format!(
-        "Key {} of role {} is created{until}. Its secret is shown only once; keep it in a file that only you can read:\n{}\n",
+        "Key {} of role {}{} is created{until}. Its secret is shown only once; keep it in a file that only you can read:\n{}\n",
         key.id,
         role_and_rights(key.role, &key.allow),
+        binding(key.principal.as_deref()),
         key.secret
     )
 }
@@ -322,7 +337,8 @@ fn expiry(at_ms: i64) -> String {
 fn table(keys: &[KeyInfo], uses: &LastUses, sort: Sort, width: Option<u16>) -> String {
     let rank = |column, usual| if sort == column { 0 } else { usual };
     let has_expiry = keys.iter().any(|key| key.expires_at_ms.is_some());
-    let columns = [
+    let has_principal = keys.iter().any(|key| key.principal.is_some());
+    let mut columns = vec![
         text("ID", 0),
         text("ROLE", 0),
         text("NAME", 0),
@@ -332,10 +348,13 @@ fn table(keys: &[KeyInfo], uses: &LastUses, sort: Sort, width: Option<u16>) -> S
         text("LAST USE", rank(Sort::LastUse, 2)),
         text("EXPIRES", rank(Sort::Expires, if has_expiry { 0 } else { 4 })),
     ];
+    if has_principal {
+        columns.insert(3, text("PRINCIPAL", 0));
+    }
     let rows: Vec<_> = keys
         .iter()
         .map(|key @ KeyInfo { allow, expires_at_ms, .. }| {
-            vec![
+            let mut row = vec![
                 key.id.clone(),
                 word(key.role),
                 key.name.clone(),
@@ -348,7 +367,11 @@ fn table(keys: &[KeyInfo], uses: &LastUses, sort: Sort, width: Option<u16>) -> S
                 known(key.created_by.as_ref(), ToString::to_string),
                 uses.cell(&key.id, ANY_USE),
                 expires_at_ms.map_or_else(|| "never".into(), expiry),
-            ]
+            ];
+            if has_principal {
+                row.insert(3, known(key.principal.as_ref(), Clone::clone));
+            }
+            row
         })
         .collect();
     render(&columns, &rows, width) + &uses.caveat(width)

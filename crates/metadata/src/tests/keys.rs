@@ -14,6 +14,7 @@ fn key(id: &str) -> AccessKey {
         created_at_ms: 1_000,
         created_by: "bootstrap".into(),
         expires_at_ms: None,
+        principal: None,
     }
 }
 
@@ -95,4 +96,16 @@ fn only_an_expiring_key_needs_nodes_that_know_expiry() {
     assert_eq!(crate::level_of(&creation(AccessKey { expires_at_ms: Some(2_000), ..key("k1") })), 18);
     assert_eq!(crate::level_of(&creation(key("k1"))), crate::FIRST_LEVEL);
     assert!(!serde_json::to_string(&key("k1")).unwrap().contains("expires"));
+}
+
+#[test]
+fn a_bound_key_needs_nodes_that_know_bindings_and_keeps_its_principal() {
+    let bound = AccessKey { principal: Some("User:a".into()), expires_at_ms: Some(2_000), ..key("k1") };
+    assert_eq!(crate::level_of(&creation(bound.clone())), 19);
+    let mut json = serde_json::json!(bound);
+    assert_eq!(serde_json::from_value::<AccessKey>(json.clone()).unwrap(), bound);
+    assert!(!serde_json::to_string(&key("k1")).unwrap().contains("principal"));
+    // An older version treats `principal` as this one treats any unknown field.
+    json["later"] = true.into();
+    assert!(serde_json::from_value::<AccessKey>(json).is_err());
 }

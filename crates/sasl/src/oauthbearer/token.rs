@@ -8,7 +8,7 @@ use jsonwebtoken::errors::{Error, ErrorKind};
 use jsonwebtoken::{Algorithm, Validation};
 use serde_json::{Map, Value};
 
-use super::{KeySet, provider};
+use super::{Claims, KeySet, provider};
 use crate::SaslError;
 use crate::message::is_user_name;
 
@@ -48,6 +48,19 @@ impl TokenRules {
     /// # Errors
     /// The token is not accepted; the error says why.
     pub fn check(&self, token: &str, keys: &KeySet, now: Duration) -> Result<Holder, SaslError> {
+        self.check_with_claims(token, keys, now).map(|(holder, _)| holder)
+    }
+
+    /// Like [`Self::check`], and returns the token's claims too.
+    ///
+    /// # Errors
+    /// The token is not accepted; the error says why.
+    pub fn check_with_claims(
+        &self,
+        token: &str,
+        keys: &KeySet,
+        now: Duration,
+    ) -> Result<(Holder, Claims), SaslError> {
         provider::install();
         let header = jsonwebtoken::decode_header(token).map_err(|error| match error.kind() {
             // The header is JSON, but has an algorithm such as `none`.
@@ -61,7 +74,10 @@ impl TokenRules {
         for key in keys.candidates(&header) {
             match jsonwebtoken::decode(token, key, &validation).map_err(rejection) {
                 Err(SaslError::UnknownKey) => {}
-                decoded => return self.holder(&decoded?.claims, now.as_secs_f64()),
+                decoded => {
+                    let claims: Map<String, Value> = decoded?.claims;
+                    return Ok((self.holder(&claims, now.as_secs_f64())?, claims.into()));
+                }
             }
         }
         Err(SaslError::UnknownKey)

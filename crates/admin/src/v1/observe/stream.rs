@@ -1,7 +1,7 @@
 //! Server-sent events: their format, and the limits on streams.
 //!
 //! Must never: buffer more for a slow reader than its channel holds, or send anything after the reader's key was
-//! revoked.
+//! revoked or its token has expired.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -20,8 +20,8 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::api_error::ApiError;
-use crate::caller::{self, BOOTSTRAP};
-use crate::{AdminBackend, FirstKey};
+use crate::caller::{self, Principal};
+use crate::{AdminBackend, auth};
 
 /// Streams served at one time. The other connections remain for plain requests.
 pub(super) const MAX_STREAMS: usize = 64;
@@ -93,25 +93,16 @@ impl Sink {
     }
 }
 
-/// The key that a stream was opened with. It may be revoked or expire while the stream is open.
+/// The key or token that a stream was opened with. It may be revoked or expire while the stream is open.
 struct Right {
     backend: Arc<dyn AdminBackend>,
-    key_id: Option<String>,
+    principal: Option<Principal>,
     host: String,
 }
 
 impl Right {
-    /// Whether the key is still valid. If so, the stream counts as a use of it.
     fn holds(&self) -> bool {
-        let Some(id) = self.key_id.as_deref() else { return true };
-        let is_valid = match id {
-            BOOTSTRAP => !matches!(self.backend.first_key(), FirstKey::Revoked),
-            id => self.backend.key(id).is_some_and(|key| !key.has_expired()),
-        };
-        if is_valid {
-            self.backend.note_key_use(id, &self.host);
-        }
-        is_valid
+        self.principal.as_ref().is_none_or(|principal| auth::renew(&*self.backend, principal, &self.host))
     }
 }
 
@@ -135,8 +126,8 @@ pub(super) fn open(
     place: OwnedSemaphorePermit,
     endless: &Endless,
 ) -> (Response, Sink) {
-    let (key_id, host) = caller::current().map(|caller| (caller.principal.key_id, caller.host)).unzip();
-    let right = Right { backend: backend.clone(), key_id, host: host.unwrap_or_default() };
+    let (principal, host) = caller::current().map(|caller| (caller.principal, caller.host)).unzip();
+    let right = Right { backend: backend.clone(), principal, host: host.unwrap_or_default() };
     endless.is_stream.store(true, Ordering::Release);
     let over = endless.over.clone().drop_guard();
     let (messages, receiver) = mpsc::channel(WAITING);

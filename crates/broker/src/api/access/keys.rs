@@ -2,11 +2,12 @@
 
 use chronik_admin_types::v1::KeyView;
 use chronik_common::config::ApiKey;
+use chronik_config::settings::METRICS_REQUIRE_KEY;
 
 use crate::Node;
 use crate::api::problem::problem;
-use chronik_admin::{FirstKey, KeyStore, ResponseFuture, StoredKey};
-use chronik_metadata::{AccessKey, AdminKey, Command, FIRST_KEY, MetadataImage};
+use chronik_admin::{BindingObstacle, FirstKey, KeyStore, ResponseFuture, StoredKey};
+use chronik_metadata::{AccessKey, AdminKey, BOUND_KEY_LEVEL, Command, FIRST_KEY, MetadataImage};
 
 impl KeyStore for Node {
     fn key(&self, id: &str) -> Option<StoredKey> {
@@ -32,6 +33,17 @@ impl KeyStore for Node {
         };
         Box::pin(async move { access.change_keys(Command::RevokeKey { id }, revoked).await.map_err(problem) })
     }
+
+    fn binding_obstacle(&self) -> Option<BindingObstacle> {
+        if self.access.acl_settings().is_none() {
+            return Some(BindingObstacle::NoAcls);
+        }
+        (self.context.metadata.image().level() < BOUND_KEY_LEVEL).then_some(BindingObstacle::OldNodes)
+    }
+
+    fn metrics_require_key(&self) -> bool {
+        self.context.config.get(&METRICS_REQUIRE_KEY)
+    }
 }
 
 pub(crate) fn stored_key(image: &MetadataImage, id: &str) -> Option<StoredKey> {
@@ -41,6 +53,7 @@ pub(crate) fn stored_key(image: &MetadataImage, id: &str) -> Option<StoredKey> {
         allow: key.allow.clone(),
         hash: key.hash.clone(),
         expires_at_ms: key.expires_at_ms,
+        principal: key.principal.clone(),
     })
 }
 
@@ -64,8 +77,9 @@ fn view(key: &AccessKey) -> KeyView {
     }
 }
 
-pub(in crate::api) fn access_key(StoredKey { view, allow, hash, expires_at_ms }: StoredKey) -> AccessKey {
+pub(in crate::api) fn access_key(key: StoredKey) -> AccessKey {
+    let StoredKey { view, allow, hash, expires_at_ms, principal } = key;
     let KeyView { id, name, role, created_at_ms, created_by } = view;
     let (created_at_ms, created_by) = (created_at_ms.unwrap_or_default(), created_by.unwrap_or_default());
-    AccessKey { id, name, role, allow, hash, created_at_ms, created_by, expires_at_ms }
+    AccessKey { id, name, role, allow, hash, created_at_ms, created_by, expires_at_ms, principal }
 }

@@ -3,5 +3,6 @@
 mod acls;
 pub(super) mod keys;
 pub(super) mod quotas;
+mod tokens;
 mod usage;
 pub(super) mod users;

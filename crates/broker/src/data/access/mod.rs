@@ -12,6 +12,7 @@ pub(crate) mod users;
 
 use std::sync::Arc;
 
+use chronik_config::OidcConfig;
 use chronik_quota::Meters;
 
 use crate::base::audit::Audit;
@@ -27,14 +28,18 @@ pub(crate) struct Access {
     acls: Acls,
     /// What clients and their dead letters have used of their quotas.
     pub(crate) meters: Arc<Meters>,
-    /// Checks tokens; `None` if no tokens are accepted.
+    /// Checks the tokens of Kafka clients; `None` if no tokens are accepted.
     pub(crate) tokens: Option<Arc<Tokens>>,
+    /// The same for the admin API.
+    pub(crate) admin_tokens: Option<Arc<Tokens>>,
 }
 
 impl Access {
     pub(crate) fn new(context: Arc<Context>, audit: Audit) -> Self {
         let acls = Acls::new(&context.config.acl, &context.metadata.image());
         let tokens = context.config.oauthbearer.clone().map(|config| Arc::new(Tokens::new(config)));
-        Self { context, audit, acls, meters: Arc::default(), tokens }
+        let admin_tokens =
+            OidcConfig::of(&context.config).map(|oidc| Arc::new(Tokens::new(oidc.tokens.clone())));
+        Self { context, audit, acls, meters: Arc::default(), tokens, admin_tokens }
     }
 }

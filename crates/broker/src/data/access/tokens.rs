@@ -1,4 +1,4 @@
-//! Checks the tokens with which Kafka clients log in, using the issuers' public keys. The keys are read or
+//! Checks the tokens of Kafka clients or of the admin API, using the issuers' public keys. The keys are read or
 //! fetched again while the node runs, because issuers change them.
 //!
 //! Must never: drop the known keys because new ones cannot be had.
@@ -9,16 +9,16 @@ use std::time::Duration;
 use chronik_common::config::OAuthBearerConfig;
 use chronik_common::{download, now_ms};
 use chronik_sasl::SaslError;
-use chronik_sasl::oauthbearer::{Holder, KeySet};
+use chronik_sasl::oauthbearer::{Claims, Holder, KeySet};
 use chronik_status::TokenKeysReport;
 use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
-use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-use crate::base::tasks::{Task, Tasks};
+use crate::base::tasks::Tasks;
 
 /// The largest set of keys that is read or fetched, in bytes.
 const LARGEST: usize = 1 << 20;
@@ -70,25 +70,30 @@ impl Tokens {
         Some(TokenKeysReport { error, has_keys: self.keys.lock().is_some() })
     }
 
-    /// Checks a token, and returns whose it is. The issuer may have rotated its keys, so a token with an unknown key
-    /// is rejected only by keys that were read after it arrived.
+    /// Checks the token of a Kafka client, and returns whose it is.
     pub(crate) async fn holder(&self, token: &str) -> Result<Holder, SaslError> {
+        self.verify(token, REFRESH_WAIT).await.map(|(holder, _)| holder)
+    }
+
+    /// Checks a token. The issuer may have rotated its keys, so a token with an unknown key is rejected only by keys
+    /// that were read after it arrived. It waits at most `wait` for them.
+    pub(crate) async fn verify(&self, token: &str, wait: Duration) -> Result<(Holder, Claims), SaslError> {
         let arrived = Some(Instant::now());
         match self.check(token) {
             Err(SaslError::UnknownKey) => self.unknown.notify_one(),
             checked => return checked,
         }
         let mut refreshed = self.refreshed.subscribe();
-        let is_fresh = timeout(REFRESH_WAIT, refreshed.wait_for(|began| *began >= arrived)).await.is_ok();
+        let is_fresh = timeout(wait, refreshed.wait_for(|began| *began >= arrived)).await.is_ok();
         match self.check(token) {
             Err(SaslError::UnknownKey) if !is_fresh => Err(SaslError::KeysNotRefreshed),
             checked => checked,
         }
     }
 
-    fn check(&self, token: &str) -> Result<Holder, SaslError> {
+    fn check(&self, token: &str) -> Result<(Holder, Claims), SaslError> {
         let keys = self.keys.lock().clone().ok_or(SaslError::NoKeys)?;
-        self.config.rules.check(token, &keys, Duration::from_millis(now_ms().unsigned_abs()))
+        self.config.rules.check_with_claims(token, &keys, Duration::from_millis(now_ms().unsigned_abs()))
     }
 
     /// Keeps the keys up to date with the file or the address. Returns after the first attempt to get them, even if that
@@ -97,25 +102,43 @@ impl Tokens {
         let attempted = CancellationToken::new();
         let service = (self.clone(), attempted.clone());
         tasks.spawn("token keys", &service, |(tokens, attempted), task| {
-            tokens.run(attempted.drop_guard(), task)
+            let mut first_attempt = Some(attempted.drop_guard());
+            let url = tokens.config.keys.clone();
+            tokens.run(move |renewed| {
+                drop(first_attempt.take());
+                task.record_reported(renewed);
+                if let Err(cause) = renewed {
+                    error!(%url, cause, "cannot read the keys for tokens; the ones already known stay in use");
+                }
+            })
         });
         attempted.cancelled().await;
     }
 
-    async fn run(self: Arc<Self>, first_attempt: DropGuard, task: Task) {
+    /// Like [`Self::start`], for the admin API. It returns at once, because API keys must work without the issuer.
+    /// Failures are reported as those of any other task.
+    pub(crate) fn start_for_admins(self: &Arc<Self>, tasks: &Tasks) {
+        tasks.spawn("admin token keys", self, |tokens, task| {
+            let url = tokens.config.keys.clone();
+            tokens.run(move |renewed| {
+                task.record(
+                    renewed.map_err(|cause| format!("cannot read oidc.jwks_endpoint_url {url}: {cause}")),
+                );
+            })
+        });
+    }
+
+    /// `report` gets the result of each attempt.
+    async fn run(self: Arc<Self>, mut report: impl FnMut(Result<(), &str>)) {
         let is_file = self.config.keys.scheme() == "file";
-        let (mut known, mut first_attempt) = (Vec::new(), Some(first_attempt));
+        let mut known = Vec::new();
         loop {
             let renewed = self.renew(&mut known).await;
-            drop(first_attempt.take());
-            task.record_reported(renewed.as_ref().copied());
+            report(renewed.as_ref().copied().map_err(String::as_str));
             let interval = match renewed {
                 Ok(()) if is_file => FILE_INTERVAL,
                 Ok(()) => ADDRESS_INTERVAL,
-                Err(cause) => {
-                    error!(url = %self.config.keys, cause, "cannot read the keys for tokens; the ones already known stay in use");
-                    PAUSE
-                }
+                Err(_) => PAUSE,
             };
             let on_demand = async {
                 sleep(PAUSE).await;

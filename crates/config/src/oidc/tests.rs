@@ -1,0 +1,104 @@
+//! The `[oidc]` table, and the rights that its rules grant.
+
+use chronik_sasl::oauthbearer::Claims;
+use chronik_util::{Right, Role};
+use serde_json::{Map, Value, json};
+
+use super::*;
+use crate::section::SourceFile;
+use crate::{file, resolve};
+
+const HEAD: &str = r#"
+acl = { enabled = true, super_users = ["User:root"] }
+oauthbearer = { jwks_endpoint_url = "file:///keys", expected_audience = ["kafka"] }
+[oidc]
+issuer = "https://login.test"
+audience = "admin"
+jwks_endpoint_url = "https://login.test/keys"
+name_claim = "email"
+"#;
+const GRANTS: &str = r#"grants = [
+    { claim = "sub", value = "boss", role = "admin", principal = "User:root" },
+    { claim = "groups", value = "team-a", role = "read", allow = ["records:read"], principal = "User:team-a" },
+    { claim = "groups", value = "staff", role = "read", principal_claim = "login" },
+    { claim = "groups", value = "ops", role = "operator" },
+]"#;
+
+fn configured(text: &str) -> Result<OidcConfig, String> {
+    let file = SourceFile { name: "node.toml".into(), text: text.into() };
+    let config = file::parse_file(&file).and_then(resolve::resolve).map_err(|error| error.to_string())?;
+    Ok(OidcConfig::of(&config).unwrap().clone())
+}
+
+fn person_under(grants: &str, claims: Value) -> Result<Person, Denial> {
+    let claims: Map<String, Value> = serde_json::from_value(claims).unwrap();
+    configured(&format!("{HEAD}{grants}")).unwrap().person("s1".into(), &Claims::from(claims))
+}
+
+fn person(claims: Value) -> Result<Person, Denial> {
+    person_under(GRANTS, claims)
+}
+
+#[test]
+fn nothing_is_granted_by_default() {
+    let claims = json!({"groups": ["admin"], "role": "admin", "email": "a@b"});
+    assert_eq!(person_under("", claims.clone()), Err(Denial::NoGrant("a@b".into())));
+    assert_eq!(person(claims), Err(Denial::NoGrant("a@b".into())));
+}
+
+#[test]
+fn only_the_first_matching_rule_applies() {
+    let expected = Person {
+        subject: "s1".into(),
+        name: "a@b".into(),
+        role: Role::Read,
+        allow: [Right::ReadRecords].into(),
+        principal: Some("User:team-a".into()),
+    };
+    assert_eq!(person(json!({"groups": ["ops", "team-a"], "email": "a@b"})), Ok(expected));
+    let operator = person(json!({"groups": "ops"})).unwrap();
+    assert_eq!((operator.role, operator.principal, &*operator.name), (Role::Operator, None, "s1"));
+}
+
+#[test]
+fn a_claim_becomes_a_principal_but_never_a_privileged_one() {
+    let principal =
+        |login| person(json!({"groups": ["staff", "ops"], "login": login})).map(|it| it.principal);
+    assert_eq!(principal(json!("ann")), Ok(Some("User:ann".into())));
+    for name in ["root", "ANONYMOUS"] {
+        assert_eq!(principal(json!(name)), Err(Denial::Privileged(format!("User:{name}"))));
+    }
+    // The later rule for `ops` would grant an unbound role.
+    for unusable in [json!(null), json!(""), json!("*"), json!(["ann"]), json!("a\nb")] {
+        assert_eq!(principal(unusable), Err(Denial::NoPrincipal("login".into())));
+    }
+    assert_eq!(person(json!({"sub": "boss"})).unwrap().principal.as_deref(), Some("User:root"));
+}
+
+#[test]
+fn a_token_that_is_also_for_the_kafka_port_grants_nothing() {
+    assert_eq!(person(json!({"groups": "ops", "aud": ["admin", "kafka"]})), Err(Denial::KafkaAudience));
+    assert!(person(json!({"groups": "ops", "aud": ["admin", "web"]})).is_ok());
+}
+
+#[test]
+fn mistakes_are_rejected_with_a_remedy() {
+    let valid = format!("{HEAD}{GRANTS}");
+    for (from, to, expected) in [
+        ("audience = \"admin\"", "audience = \"kafka\"", "also in oauthbearer.expected_audience"),
+        ("audience = \"admin\"", "", "audience is missing"),
+        ("issuer = \"https://login.test\"", "", "issuer is missing"),
+        ("https://login.test/keys", "http://login.test/keys", "use https:// or file://"),
+        ("role = \"operator\"", "role = \"root\"", "use one of read, operator, admin"),
+        (", role = \"operator\"", "", "role is missing"),
+        ("records:read", "records", "use one of records:read, records:write"),
+        ("User:team-a", "team-a", "must begin with \"User:\""),
+        ("User:team-a", "User:*", "wildcard"),
+        ("principal_claim", "principal = \"User:a\", principal_claim", "keep one of the two"),
+        ("principal = \"User:team-a\"", "principle = \"User:team-a\"", "did you mean principal?"),
+    ] {
+        let error = configured(&valid.replace(from, to)).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+    assert!(configured(&valid.replace("https://login.test/keys", "http://127.0.0.1:1/keys")).is_ok());
+}
