@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs what the tests of real clients need, by package name and only what is missing:
-# Debian packages, and in tests/ a Python environment, kafkajs, franz-go, and Kafka's own tools and programs.
+# Debian packages, and in tests/ a Python environment, kafkajs, oidc-provider, franz-go, and Kafka's own tools and programs.
 # install.sh --all: also Kafka 3.9, old clients, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, nginx, haproxy,
 # MinIO, packaging and container tools and Kubernetes, for the slow tests.
 # install.sh maintenance: like install.sh, and also all other client libraries, nginx and haproxy; --all includes them.
@@ -208,7 +208,7 @@ kafka_adapter() {
     java -XX:TieredStopAtLevel=1 -cp '.deps/kafka-adapter:.deps/kafka-suites/*' chronik.adapter.Hooks .deps/kafka-adapter
 }
 
-kafkajs() {
+npm_packages() {
     npm ci --prefix clients/js --silent --no-fund --no-audit
 }
 
@@ -232,7 +232,7 @@ if [ "${1:-}" = kafka-suites ]; then
     exit
 fi
 once .venv clients/requirements.txt -- python_environment
-once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- kafkajs
+once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- npm_packages
 once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go franz-go .
 once .deps/load clients/go/load/*.go clients/go/go.mod clients/go/go.sum -- go_build clients/go load ./load
 once .deps/share-worker clients/go/shareworker/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go share-worker ./shareworker

@@ -257,9 +257,11 @@ impl Cli {
                 | Command::Assess(_)
         );
         let in_use = if local { None } else { self.context_in_use(nodes_are_named, &environment)? };
-        let environment = match &in_use {
-            Some(in_use) => overlay(environment, in_use)?,
-            None => environment,
+        let environment = match (&in_use, &self.context) {
+            (Some(in_use), _) => overlay(environment, in_use)?,
+            // `context login` and `context logout` choose their context themselves.
+            (None, Some(name)) => environment.without("CHRONIK_CONTEXT").or("CHRONIK_CONTEXT", name),
+            (None, None) => environment,
         };
         let program = contexts::program(in_use.as_ref());
         let session = Session { program: &program, environment: &environment, console: terminal };
@@ -323,7 +325,7 @@ impl Command {
             Self::Apply(args) => args.run(call).await,
             Self::Cert(command) => command.run(call),
             Self::Config(command) => command.run(call).await,
-            Self::Context(command) => command.run(call),
+            Self::Context(command) => command.run(call).await,
             Self::Traffic(args) => args.run(call).await,
             Self::Doctor(args) => args.run(call).await,
             Self::Debug(command) => command.run(call).await,

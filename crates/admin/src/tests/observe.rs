@@ -277,7 +277,7 @@ async fn events_are_streamed_as_they_happen_and_resumed_where_they_broke_off() {
     happens(&served, "before");
     let mut reader = Reader::open(&served, "/admin/v1/events", "").await;
     // The stream reports events from its start, which its first keep-alive marks.
-    reader.until(": alive").await;
+    assert!(reader.until(": alive").await.ends_with("id: 0\n: alive"));
     happens(&served, "first");
     let (name, data) = reader.next().await;
     assert_eq!(name, "event");

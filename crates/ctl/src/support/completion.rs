@@ -14,6 +14,7 @@ use chronik_admin_types::v1::{LIST_AUDIT, LIST_GROUPS, LIST_KEYS, TransactionSta
 use chronik_common::admin::command::CommonArgs;
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::config::Environment;
+use chronik_login::Login;
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 
 use super::contexts::{File, choose, overlay};
@@ -254,6 +255,10 @@ fn client() -> Option<AdminClient> {
         Some(in_use) => overlay(environment, &in_use).ok()?,
         None => environment,
     };
+    // This process may exit before a slow provider responds, which would lose the new refresh token.
+    if environment.get(super::contexts::LOGIN_VARIABLE).is_some_and(|path| Login::at(path).is_refresh_due()) {
+        return None;
+    }
     CommonArgs::default().client(&environment).ok()
 }
 

@@ -1,7 +1,7 @@
 //! The contexts file: clusters by name, so that nobody has to type addresses.
 //!
-//! Everything except [`File::read`] and [`File::write`] is pure. The file never holds a key, only the name of the file
-//! that does.
+//! The file never holds a key, only the name of the file that does. The tokens of a context's login are in a private
+//! file beside it.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
@@ -10,11 +10,23 @@ use std::path::{Path, PathBuf};
 use chronik_common::CommandLine;
 use chronik_common::admin::command::{CHRONIKCTL, CommandError};
 use chronik_common::config::Environment;
+use chronik_login::{Login, Provider};
 use chronik_util::text_file;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use super::schema_registry::RegistrySettings;
+
+/// The variable through which a context gives its login to the admin client.
+pub const LOGIN_VARIABLE: &str = "CHRONIK_ADMIN_LOGIN_FILE";
+/// The variables that give the admin client a key or a token.
+pub const CREDENTIAL_VARIABLES: [&str; 5] = [
+    "CHRONIK_ADMIN_API_KEY",
+    "CHRONIK_ADMIN_API_KEY_FILE",
+    "CHRONIK_ADMIN_TOKEN",
+    "CHRONIK_ADMIN_TOKEN_FILE",
+    LOGIN_VARIABLE,
+];
 
 /// The contents of the contexts file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,6 +70,9 @@ pub struct Context {
     /// The registry that has the schemas of the cluster's records.
     #[serde(default, skip_serializing_if = "RegistrySettings::is_empty")]
     pub schema_registry: RegistrySettings,
+    /// The provider of the last `context login`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<Provider>,
 }
 
 /// A colour that every terminal has.
@@ -88,6 +103,16 @@ impl File {
     /// Returns the path of the file.
     pub fn path(&self) -> &Path {
         &self.0
+    }
+
+    /// Returns the login of a context, which need not exist. Any name gives a file of its own in `logins`.
+    pub fn login(&self, context: &str) -> Login {
+        let escape = |byte: u8| match byte {
+            b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' => char::from(byte).to_string(),
+            _ => format!("%{byte:02x}"),
+        };
+        let name: String = context.bytes().map(escape).collect();
+        Login::at(self.0.with_file_name("logins").join(name + ".json"))
     }
 
     /// Reads the contexts. A file that does not exist has none.
@@ -180,23 +205,23 @@ pub fn unknown(name: &str, contexts: &Contexts) -> CommandError {
 }
 
 /// Removes the variables for everything that a context defines.
-fn without_overridden(environment: Environment, context: &Context) -> Environment {
+fn without_overridden(environment: Environment, context: &Context, is_logged_in: bool) -> Environment {
+    let has_credential = is_logged_in || context.api_key_file.is_some();
     let has_certificate = context.cert_file.is_some() || context.key_file.is_some();
     let variables = [
         ("CHRONIK_ADMIN_URL", true),
-        ("CHRONIK_ADMIN_API_KEY", context.api_key_file.is_some()),
-        ("CHRONIK_ADMIN_API_KEY_FILE", context.api_key_file.is_some()),
         ("CHRONIK_ADMIN_CA_FILE", context.ca_file.is_some()),
         ("CHRONIK_ADMIN_CERT_FILE", has_certificate),
         ("CHRONIK_ADMIN_KEY_FILE", has_certificate),
     ];
-    let overridden = variables.into_iter().filter(|(_, is_defined)| *is_defined);
+    let credentials = CREDENTIAL_VARIABLES.map(|name| (name, has_credential));
+    let overridden = variables.into_iter().chain(credentials).filter(|(_, is_defined)| *is_defined);
     let environment = overridden.fold(environment, |environment, (name, _)| environment.without(name));
     context.schema_registry.without_overridden(environment)
 }
 
 /// Gives the variables the values of the context. A context that `--context` names replaces their values; any other
-/// fills only those that are not set.
+/// fills only those that are not set. While the context is logged in, its login replaces its key.
 ///
 /// # Errors
 /// If the context has no address, or its key file cannot be read.
@@ -206,8 +231,11 @@ pub fn overlay(mut environment: Environment, in_use: &InUse) -> Result<Environme
         let text = format!("context \"{}\" has no address; repeat \"context add\" with --admin", in_use.name);
         return Err(CommandError::Usage(text));
     }
+    let login =
+        in_use.context.login.as_ref().and(File::of(&environment)).map(|file| file.login(&in_use.name));
+    let is_logged_in = login.as_ref().is_some_and(Login::exists);
     if in_use.named_by_flag {
-        environment = without_overridden(environment, &in_use.context);
+        environment = without_overridden(environment, &in_use.context, is_logged_in);
     }
     let mut environment = environment.or("CHRONIK_ADMIN_URL", admin.join(","));
     let files = [
@@ -220,10 +248,13 @@ pub fn overlay(mut environment: Environment, in_use: &InUse) -> Result<Environme
             environment = environment.or(name, file.display().to_string());
         }
     }
-    let has_key =
-        environment.get("CHRONIK_ADMIN_API_KEY").or(environment.get("CHRONIK_ADMIN_API_KEY_FILE")).is_some();
-    let needed = api_key_file.as_ref().filter(|_| !has_key);
-    let Some(path) = needed else {
+    if CREDENTIAL_VARIABLES.iter().any(|name| environment.get(name).is_some()) {
+        return Ok(environment);
+    }
+    if let Some(login) = login.filter(|_| is_logged_in || api_key_file.is_none()) {
+        return Ok(environment.or(LOGIN_VARIABLE, login.path().display().to_string()));
+    }
+    let Some(path) = api_key_file else {
         return Ok(environment);
     };
     let key = text_file::read(path).map_err(|error| {
@@ -304,6 +335,33 @@ mod tests {
         };
         assert_eq!(values(full).unwrap(), "p:1 own - ca cert key");
         assert!(values(Context::default()).unwrap_err().to_string().contains("has no address"));
+    }
+
+    #[test]
+    fn a_login_replaces_the_key_of_its_context_and_yields_to_variables_unless_the_flag_names_it() {
+        let home = tempfile::tempdir().unwrap();
+        let key = home.path().join("key");
+        std::fs::write(&key, "own").unwrap();
+        let base = Environment::from_iter([("HOME", home.path().to_str().unwrap())]);
+        let login = File::of(&base).unwrap().login("../Prod");
+        assert!(login.path().ends_with(".config/chronik/logins/%2e%2e%2f%50rod.json"));
+        let context = Context {
+            admin: vec!["p:1".into()],
+            api_key_file: Some(key),
+            login: Some(Provider::default()),
+            ..Context::default()
+        };
+        let credentials = |token: &str, named_by_flag| {
+            let in_use = InUse { name: "../Prod".into(), context: context.clone(), named_by_flag };
+            let overlaid = overlay(base.clone().or("CHRONIK_ADMIN_TOKEN", token), &in_use).unwrap();
+            CREDENTIAL_VARIABLES.into_iter().filter(|name| overlaid.get(name).is_some()).collect::<Vec<_>>()
+        };
+        assert_eq!(credentials("", false), ["CHRONIK_ADMIN_API_KEY"]);
+        std::fs::create_dir_all(login.path().parent().unwrap()).unwrap();
+        std::fs::write(login.path(), "").unwrap();
+        assert_eq!(credentials("", false), [LOGIN_VARIABLE]);
+        assert_eq!(credentials("a.b.c", false), ["CHRONIK_ADMIN_TOKEN"]);
+        assert_eq!(credentials("a.b.c", true), [LOGIN_VARIABLE]);
     }
 
     #[test]

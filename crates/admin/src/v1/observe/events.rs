@@ -207,7 +207,7 @@ async fn put(page: Page, is_admin: bool, sent: &mut NewestIds, sink: &Sink) -> b
         return false;
     }
     if page.entries.is_empty() && page.waiting.is_empty() {
-        return sink.put(sign_of_life()).await;
+        return sink.put(sign_of_life(page.next.saturating_sub(1))).await;
     }
     let recorded = page.entries.into_iter().map(|(offset, entry)| (Some(offset), entry));
     let waiting = page.waiting.into_iter().map(|entry| (None, entry));

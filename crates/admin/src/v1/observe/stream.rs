@@ -68,9 +68,10 @@ pub(super) fn message(name: &str, id: Option<&str>, data: &impl Serialize) -> By
     text.into()
 }
 
-/// A comment, which readers ignore. It shows that the connection is alive.
-pub(super) fn sign_of_life() -> Bytes {
-    Bytes::from_static(b": alive\n\n")
+/// A comment that shows that the connection is alive. Its id lets a reader resume without a gap, even if it has had no
+/// event yet.
+pub(super) fn sign_of_life(id: i64) -> Bytes {
+    format!("id: {id}\n: alive\n\n").into()
 }
 
 /// The sending end of a stream.

@@ -1,5 +1,6 @@
 //! The errors of the admin client.
 
+use super::credential::{NO_TOKEN, TOKEN_REJECTED};
 use crate::admin::Problem;
 
 /// A failed attempt to reach one node.
@@ -17,8 +18,8 @@ pub enum AdminError {
     /// No node could be reached.
     #[error("{}", describe_unreachable(.0))]
     Unreachable(Vec<Attempt>),
-    /// The key is missing or wrong.
-    #[error("{url} does not accept the admin API key: {}; {}", .problem.detail, .problem.hint)]
+    /// The key or token is missing or wrong.
+    #[error("{}", describe_problem(.url, "does not accept the admin API key", .problem))]
     Unauthorized {
         /// The node.
         url: String,
@@ -26,7 +27,7 @@ pub enum AdminError {
         problem: Box<Problem>,
     },
     /// A node returned an error.
-    #[error("{url} rejected the request: {}; {}", .problem.detail, .problem.hint)]
+    #[error("{}", describe_problem(.url, "rejected the request", .problem))]
     Refused {
         /// The node.
         url: String,
@@ -111,6 +112,14 @@ fn describe_unreachable(attempts: &[Attempt]) -> String {
         }
     };
     format!("{problem}: {}; {remedy}", list(attempts))
+}
+
+fn describe_problem(url: &str, verdict: &str, Problem { title, detail, hint, .. }: &Problem) -> String {
+    match title.as_str() {
+        NO_TOKEN => format!("{detail}; {hint}"),
+        TOKEN_REJECTED => format!("{url} rejected the request: {detail}; {hint}"),
+        _ => format!("{url} {verdict}: {detail}; {hint}"),
+    }
 }
 
 fn list(attempts: &[Attempt]) -> String {

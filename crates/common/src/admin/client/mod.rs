@@ -1,13 +1,14 @@
 //! An admin API client that tries one node after another until one responds. Any node can respond for the
 //! whole cluster, and forwards a change to the node that must apply it.
 //!
-//! It must never send the API key to any address but the configured nodes: an address in a response, or the
+//! It must never send the API key or token to any address but the configured nodes: an address in a response, or the
 //! target of a redirect, is untrusted. If only another node has the data, the contacted node fetches it.
 //!
 //! It must never apply a change twice. A read may be retried on the next node for any reason; a change only
 //! under the rules of [`AdminClient::change`].
 
 mod connections;
+mod credential;
 mod dry_run;
 mod endpoint;
 mod erasure;
@@ -40,11 +41,11 @@ use reqwest::RequestBuilder;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use self::credential::NO_TOKEN;
 use self::endpoint::Target;
 use self::exchange::{Reply, exchange};
 use self::rounds::Rounds;
 use self::transport::{Transport, proxy_warning};
-use super::API_KEY_HEADER;
 use crate::admin::Problem;
 use crate::admin::StorageReport;
 use crate::admin::{
@@ -54,6 +55,7 @@ use crate::admin::{
 use crate::admin::{Health, Members, Status};
 use crate::config::ApiKey;
 
+pub(super) use credential::{Credential, Token};
 pub use dry_run::Proposal;
 pub use error::{AdminError, Attempt};
 pub use exchange::REQUEST_TIMEOUT;
@@ -66,14 +68,14 @@ pub use v1::{NodeBundle, Query};
 
 /// Problem codes with which a node says that it has changed nothing, so that the change may be sent again: to another
 /// node, or to the same one later.
-const NOTHING_DONE: [&str; 3] = ["no_leader", "starting", "key_unknown"];
+const NOTHING_DONE: [&str; 4] = ["no_leader", "starting", "key_unknown", "token_keys_unknown"];
 
 /// Asks the nodes of one cluster.
 #[derive(Debug, Clone)]
 pub struct AdminClient {
     transport: Transport,
     urls: Vec<AdminUrl>,
-    key: Option<ApiKey>,
+    credential: Option<Credential>,
     /// Index of the node that responded last. It is asked first, so that a node that is down costs its
     /// timeout once and not with every request.
     first: Arc<AtomicUsize>,
@@ -106,13 +108,17 @@ impl AdminClient {
         Ok(Self {
             transport: Transport::new(&urls, &trust)?,
             urls,
-            key,
+            credential: key.map(Credential::Key),
             first: Arc::default(),
             stale: Arc::default(),
             undoable: Arc::default(),
             hazards: Arc::default(),
             context: None,
         })
+    }
+
+    pub(super) fn with_credential(self, credential: Credential) -> Self {
+        Self { credential: Some(credential), ..self }
     }
 
     /// Notes the name of the context that the addresses come from.
@@ -202,7 +208,7 @@ impl AdminClient {
                     Reply::NotSent(attempt) | Reply::Lost(attempt) | Reply::GatewayError(attempt) => {
                         unreachable.push(attempt);
                     }
-                    Reply::Problem { url, problem } if problem.status >= 500 => {
+                    Reply::Problem { url, problem } if problem.status >= 500 && problem.title != NO_TOKEN => {
                         refused = Some(AdminError::Refused { url, problem }.or_earlier(refused));
                     }
                     Reply::Problem { url, problem } => return Err(refusal(url, problem)),
@@ -277,7 +283,7 @@ impl AdminClient {
         &self,
         url: &AdminUrl,
         path: &str,
-        request: impl FnOnce(&reqwest::Client, reqwest::Url) -> RequestBuilder,
+        request: impl Fn(&reqwest::Client, reqwest::Url) -> RequestBuilder,
         rounds: &mut Rounds,
     ) -> Reply<T> {
         let name = url.to_string();
@@ -285,11 +291,26 @@ impl AdminClient {
             Ok(route) => route,
             Err(cause) => return Reply::NotSent(Attempt { url: name, cause }),
         };
-        let mut request = request(&self.transport.clients(url).requests, route);
-        if let Some(key) = &self.key {
-            request = request.header(API_KEY_HEADER, key.reveal());
-        }
-        let (reply, headers) = exchange(name, request).await;
+        let (mut secret, mut may_repeat) = (self.secret(&name).await, true);
+        let (reply, headers) = loop {
+            let sent = match secret {
+                Ok(secret) => secret,
+                Err(problem) => return Reply::Problem { url: name, problem },
+            };
+            let request = sent.add_to(request(&self.transport.clients(url).requests, route.clone()));
+            let (mut problem, headers) = match exchange(name.clone(), request).await {
+                (Reply::Problem { problem, .. }, headers) => (problem, headers),
+                other => break other,
+            };
+            if std::mem::take(&mut may_repeat)
+                && let Some(successor) = self.successor(&name, &sent, &problem).await.transpose()
+            {
+                secret = successor;
+                continue;
+            }
+            sent.label(&mut problem);
+            break (Reply::Problem { url: name, problem }, headers);
+        };
         rounds.note(&reply, &headers);
         let header = |name| headers.get(name)?.to_str().ok();
         if let Some(ids) = header(UNDO_HEADER) {

@@ -1,7 +1,9 @@
 //! Decides whether a request goes to all addresses again. The address of a load balancer stands for several nodes,
 //! and may lead to one that is stopped or starting until the balancer's next probe.
 //!
-//! Must never: delay the error of nodes that are reached directly.
+//! A node that has yet to fetch a provider's new signing key does so within ten seconds, so it gets further rounds too.
+//!
+//! Must never: delay any other error of nodes that are reached directly.
 
 use std::time::Duration;
 
@@ -18,19 +20,20 @@ const BALANCER_TIMEOUT: Duration = Duration::from_secs(15);
 pub(super) struct Rounds {
     deadline: Instant,
     backoff: Backoff,
-    /// Whether a balancer has failed to reach a serving node in this round.
-    has_balancer_failed: bool,
+    /// Whether a balancer has failed to reach a serving node in this round, or a node lacks a signing key.
+    may_recover: bool,
 }
 
 impl Rounds {
     pub(super) fn new() -> Self {
         let deadline = Instant::now() + BALANCER_TIMEOUT;
-        Self { deadline, backoff: Backoff::GROWING, has_balancer_failed: false }
+        Self { deadline, backoff: Backoff::GROWING, may_recover: false }
     }
 
     pub(super) fn note<T>(&mut self, reply: &Reply<T>, headers: &HeaderMap) {
-        self.has_balancer_failed |= match reply {
+        self.may_recover |= match reply {
             Reply::GatewayError(_) => true,
+            Reply::Problem { problem, .. } if problem.code == "token_keys_unknown" => true,
             // A node sends neither header.
             Reply::Problem { problem, .. } => {
                 problem.code == "starting" && (headers.contains_key(SERVER) || headers.contains_key(VIA))
@@ -41,7 +44,7 @@ impl Rounds {
 
     /// Pauses before the next round. Returns `false` at once if there is none.
     pub(super) async fn pause_before_next(&mut self) -> bool {
-        std::mem::take(&mut self.has_balancer_failed) && self.backoff.pause_before(self.deadline).await
+        std::mem::take(&mut self.may_recover) && self.backoff.pause_before(self.deadline).await
     }
 }
 
@@ -52,7 +55,7 @@ mod tests {
     use crate::admin::client::Attempt;
 
     #[tokio::test]
-    async fn only_a_failure_of_a_balancer_gets_another_round_and_only_until_the_deadline() {
+    async fn only_a_failure_that_ends_soon_gets_another_round_and_only_until_the_deadline() {
         let attempt = || Attempt { url: "http://a:1".into(), cause: "cause".into() };
         let problem = |code: &str| Reply::<()>::Problem {
             url: "http://a:1".into(),
@@ -66,6 +69,7 @@ mod tests {
             (Reply::Lost(attempt()), &direct, false),
             (problem("starting"), &proxied, true),
             (problem("starting"), &direct, false),
+            (problem("token_keys_unknown"), &direct, true),
             (problem("no_leader"), &proxied, false),
         ] {
             rounds.note(&reply, headers);

@@ -81,7 +81,11 @@ impl Decoder {
 
     fn end_event(&mut self) -> Option<Frame> {
         let (event, id, data) = (std::mem::take(&mut self.event), self.id.take(), self.data.take());
-        data.map(|data| Frame { event, id, data })
+        match data {
+            Some(data) => Some(Frame { event, id, data }),
+            // An id without data only advances the reader's position.
+            None => id.is_some().then(|| Frame { event: String::new(), id, data: String::new() }),
+        }
     }
 }
 
@@ -113,6 +117,11 @@ mod tests {
         let mut decoder = Decoder::new(20);
         assert_eq!(decoder.push(b"data: 0123456789\n"), Ok(vec![]));
         assert!(decoder.push(b"data: 0123456789\n").is_err());
+    }
+
+    #[test]
+    fn a_keep_alive_can_carry_the_position() {
+        assert_eq!(Decoder::new(20).push(b"id: 7\n: alive\n\n"), Ok(vec![frame("", Some("7"), "")]));
     }
 
     #[test]

@@ -12,10 +12,10 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
+use super::credential::Secret;
 use super::exchange::{innermost, open};
 use super::sse::{Decoder, Frame, LARGEST_EVENT};
-use super::{AdminClient, AdminError, AdminUrl, Attempt};
-use crate::admin::API_KEY_HEADER;
+use super::{AdminClient, AdminError, AdminUrl, Attempt, refusal};
 
 /// How many items may wait for the reader.
 const QUEUE: usize = 16;
@@ -159,8 +159,8 @@ impl<T: Understand> Stream<T> {
     async fn read_from(&mut self, index: usize, url: &AdminUrl) -> Result<(bool, AdminError), Unread> {
         let name = url.to_string();
         let lost = |cause: String| AdminError::Unreachable(vec![Attempt { url: name.clone(), cause }]);
-        let mut response = match self.open(url, &name).await {
-            Ok(response) => response,
+        let (mut response, mut secret) = match self.open(url, &name).await {
+            Ok(opened) => opened,
             Err(error) => return Ok((false, error)),
         };
         self.client.note_response(index, ());
@@ -170,6 +170,15 @@ impl<T: Understand> Stream<T> {
         loop {
             let chunk = match timeout(SILENCE, response.chunk()).await {
                 Ok(Ok(Some(chunk))) => chunk,
+                // The node has ended the stream because its token has expired. The reader need not know.
+                Ok(Ok(None)) if self.has_successor(&name, &secret).await => {
+                    (response, secret) = match self.open(url, &name).await {
+                        Ok(opened) => opened,
+                        Err(error) => return Ok((served, error)),
+                    };
+                    decoder = Decoder::new(LARGEST_EVENT);
+                    continue;
+                }
                 Ok(Ok(None)) => return Ok((served, lost("the node closed the stream".into()))),
                 Ok(Err(error)) => return Ok((served, lost(innermost(&error)))),
                 Err(_) => return Ok((served, lost(format!("no data received for {} s", SILENCE.as_secs())))),
@@ -193,15 +202,38 @@ impl<T: Understand> Stream<T> {
         }
     }
 
-    async fn open(&self, url: &AdminUrl, name: &str) -> Result<reqwest::Response, AdminError> {
+    async fn has_successor(&self, name: &str, secret: &Secret) -> bool {
+        self.client.secret(name).await.is_ok_and(|current| current != *secret)
+    }
+
+    /// Opens the stream, with a new token if the node rejects the first. Returns the secret that it has accepted.
+    async fn open(&self, url: &AdminUrl, name: &str) -> Result<(reqwest::Response, Secret), AdminError> {
+        let no_secret = |problem| refusal(name.to_owned(), problem);
+        let mut secret = self.client.secret(name).await.map_err(no_secret)?;
+        let mut opened = self.open_with(url, name, &secret).await;
+        if let Err(AdminError::Unauthorized { problem, .. } | AdminError::Refused { problem, .. }) = &opened
+            && let Some(successor) = self.client.successor(name, &secret, problem).await.map_err(no_secret)?
+        {
+            secret = successor;
+            opened = self.open_with(url, name, &secret).await;
+        }
+        if let Err(AdminError::Unauthorized { problem, .. }) = &mut opened {
+            secret.label(problem);
+        }
+        Ok((opened?, secret))
+    }
+
+    async fn open_with(
+        &self,
+        url: &AdminUrl,
+        name: &str,
+        secret: &Secret,
+    ) -> Result<reqwest::Response, AdminError> {
         let unreachable =
             |cause: String| AdminError::Unreachable(vec![Attempt { url: name.to_owned(), cause }]);
         let route = url.route(self.route).map_err(unreachable)?;
         let mut request = self.client.transport.clients(url).streams.get(route);
-        request = request.header("accept", "text/event-stream");
-        if let Some(key) = &self.client.key {
-            request = request.header(API_KEY_HEADER, key.reveal());
-        }
+        request = secret.add_to(request.header("accept", "text/event-stream"));
         if let Some(id) = &self.last_id {
             request = request.header("last-event-id", id);
         }

@@ -1,15 +1,16 @@
-//! Which nodes to ask, and with which key.
+//! Which nodes to ask, and with which key or token.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use chronik_login::Login;
 use chronik_util::text_file;
 use clap::{Args, ValueEnum};
 
 use super::CommandError;
 use crate::CommandLine;
 use crate::admin::ADMIN_KEY_FILE;
-use crate::admin::client::{AdminClient, AdminUrl, ClientTls};
+use crate::admin::client::{AdminClient, AdminUrl, ClientTls, Credential, Token};
 use crate::config::{ApiKey, CLUSTER_CONFIG_FILE, Environment, Flags, Formation, NodeConfig, load};
 
 /// The settings that locate a standalone node.
@@ -78,8 +79,33 @@ impl CommonArgs {
     /// If a flag, a variable or the configuration cannot be used, or if there is no API key.
     pub fn client(&self, environment: &Environment) -> Result<AdminClient, CommandError> {
         let (urls, config) = self.target_nodes(environment)?;
-        let key = self.find_key(environment, config)?;
-        AdminClient::with_tls(urls, Some(key), &self.tls(environment)).map_err(CommandError::Usage)
+        let credential = match self.find_token(environment)? {
+            Some(token) => token,
+            None => Credential::Key(self.find_key(environment, config)?),
+        };
+        let client =
+            AdminClient::with_tls(urls, None, &self.tls(environment)).map_err(CommandError::Usage)?;
+        Ok(client.with_credential(credential))
+    }
+
+    /// Returns the token of `CHRONIK_ADMIN_TOKEN`, of its `_FILE`, or of a context's login, unless a key is given.
+    fn find_token(&self, environment: &Environment) -> Result<Option<Credential>, CommandError> {
+        let key = environment.get("CHRONIK_ADMIN_API_KEY").or(environment.get("CHRONIK_ADMIN_API_KEY_FILE"));
+        if self.api_key_file.is_some() || key.is_some() {
+            return Ok(None);
+        }
+        if let Some(token) = environment.get("CHRONIK_ADMIN_TOKEN") {
+            let token = Token::parse(token).map_err(|cause| {
+                CommandError::Usage(format!(
+                    "CHRONIK_ADMIN_TOKEN: {cause}; an API key belongs in CHRONIK_ADMIN_API_KEY"
+                ))
+            })?;
+            return Ok(Some(Credential::Token(token)));
+        }
+        let file = environment.get("CHRONIK_ADMIN_TOKEN_FILE").map(|path| Credential::TokenFile(path.into()));
+        Ok(file.or_else(|| {
+            environment.get("CHRONIK_ADMIN_LOGIN_FILE").map(|path| Credential::Login(Login::at(path)))
+        }))
     }
 
     /// Returns the addresses that [`Self::client`] contacts.

@@ -1,11 +1,14 @@
 //! `context`: manages the clusters that this machine knows by name.
 
+mod login;
+
 use std::path::{Path, PathBuf};
 
 use chronik_common::admin::AdminUrl;
 use chronik_common::admin::command::{CommandError, Output, Report, present};
 use clap::{Args, Subcommand};
 
+use self::login::{LoginArgs, LogoutArgs, end_login};
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::contexts::{Colour, Context, Contexts, File, unknown};
@@ -35,6 +38,11 @@ pub enum ContextCommand {
     Add(Box<AddArgs>),
     /// Remove a context
     Remove(NameArgs),
+    /// Log in to a context's cluster as yourself, through an OpenID Connect provider
+    #[expect(clippy::doc_markdown, reason = "this is a help text")]
+    Login(Box<LoginArgs>),
+    /// End the login of a context, and delete its token
+    Logout(LogoutArgs),
 }
 
 /// The arguments of `context list`.
@@ -118,7 +126,7 @@ pub struct AddArgs {
 
 impl ContextCommand {
     /// Runs the command, which reads and may replace the contexts file.
-    pub(crate) fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let Some(file) = File::of(call.session.environment) else {
             return Err(CommandError::Usage(
                 "cannot locate the contexts file; set HOME or XDG_CONFIG_HOME".into(),
@@ -131,31 +139,37 @@ impl ContextCommand {
             Self::Use(args) => change(&file, contexts, |contexts| make_current(contexts, args.name)),
             Self::Add(mut args) => {
                 args.make_paths_absolute(call.session.environment.get("HOME"))?;
-                change(&file, contexts, |contexts| add(contexts, *args))
+                let name = args.name.clone();
+                let report = change(&file, contexts, |contexts| add(contexts, *args))?;
+                end_login(call, &file, &name, report).await
             }
-            Self::Remove(args) => change(&file, contexts, |contexts| remove(contexts, &args.name)),
+            Self::Remove(args) => {
+                let report = change(&file, contexts, |contexts| remove(contexts, &args.name))?;
+                end_login(call, &file, &args.name, report).await
+            }
+            Self::Login(args) => args.run(call, &file, &contexts).await,
+            Self::Logout(args) => args.run(call, &file, &contexts).await,
         }
     }
 }
 
 impl AddArgs {
-    /// A context must work in every directory. Shells leave the tilde in `--ca-file=~/ca.pem` as it is.
     fn make_paths_absolute(&mut self, home: Option<&str>) -> Result<(), CommandError> {
         let files = [&mut self.api_key_file, &mut self.ca_file, &mut self.cert_file, &mut self.key_file];
         let registry = [&mut self.schema_registry.password_file, &mut self.schema_registry.ca_file];
-        for path in files.into_iter().chain(registry).flatten() {
-            if let (Ok(below), Some(home)) = (path.strip_prefix("~"), home) {
-                *path = Path::new(home).join(below);
-            }
-            *path = std::path::absolute(&*path).map_err(|error| {
-                CommandError::Usage(format!(
-                    "cannot locate {}: {error}; use an absolute path",
-                    path.display()
-                ))
-            })?;
-        }
-        Ok(())
+        files.into_iter().chain(registry).flatten().try_for_each(|path| make_absolute(path, home))
     }
+}
+
+/// A context must work in every directory. Shells leave the tilde in `--ca-file=~/ca.pem` as it is.
+fn make_absolute(path: &mut PathBuf, home: Option<&str>) -> Result<(), CommandError> {
+    if let (Ok(below), Some(home)) = (path.strip_prefix("~"), home) {
+        *path = Path::new(home).join(below);
+    }
+    *path = std::path::absolute(&*path).map_err(|error| {
+        CommandError::Usage(format!("cannot locate {}: {error}; use an absolute path", path.display()))
+    })?;
+    Ok(())
 }
 
 fn change(
@@ -205,6 +219,7 @@ fn add(contexts: &mut Contexts, args: AddArgs) -> Result<String, CommandError> {
         read_only,
         colour,
         schema_registry,
+        login: None,
     };
     let replaced = contexts.contexts.insert(name.clone(), context).is_some();
     let first = contexts.contexts.len() == 1;
@@ -302,6 +317,12 @@ fn show(contexts: &Contexts, args: ShowArgs) -> Result<Report, CommandError> {
                 ("Registry user", known(registry.user.as_ref(), Clone::clone)),
                 ("Registry password file", file(&registry.password_file)),
                 ("Registry CA file", file(&registry.ca_file)),
+            ]);
+        }
+        if let Some(provider) = &context.login {
+            rows.extend([
+                ("Login issuer", provider.issuer.clone()),
+                ("Login client", provider.client_id.clone()),
             ]);
         }
         facts(&rows)
