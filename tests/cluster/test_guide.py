@@ -40,6 +40,7 @@ NOT_RUN = {
     ("data/backup.md", "sh"): "a standby takes a second cluster; test_archive.py has both",
     ("diagnosis/client-metrics.md", "sh"): "it needs running clients; test_client_metrics.py has the tool and the clients",
     ("applications/share-groups.md", "sh"): "they need running share consumers; test_share_operations.py has them",
+    ("setup/single-sign-on.md", "sh"): "they need a provider; test_single_sign_on.py starts one",
     ("data/schemas.md", "sh"): "they need a schema registry; test_schemas.py starts one",
 }
 # The help of every command, with its examples.

@@ -45,7 +45,7 @@ ALL_OPTIONS = {
         "host": "kafka-{ordinal}.example.com",
         "annotations": {"example.com/hostname": "kafka-{ordinal}.example.com"},
     },
-    "serviceMonitor": {"enabled": True, "interval": "1m", "labels": {"release": "prometheus"}},
+    "serviceMonitor": {"enabled": True, "interval": "1m", "keySecret": "scraper", "labels": {"release": "prometheus"}},
     "podDisruptionBudget": {"enabled": True},
     "config": "threads = 4\n[broker]\nnum_partitions = 6",
     "extraEnv": [{"name": "RUST_LOG", "value": "debug"}],
@@ -165,6 +165,8 @@ def test_all_options_are_accepted(api):
 
     services = api.items("services")
     assert services["chronik-external-4"]["metadata"]["annotations"]["example.com/hostname"] == "kafka-4.example.com"
+    (endpoint,) = api.get("servicemonitors/chronik")["spec"]["endpoints"]
+    assert endpoint["authorization"] == {"credentials": {"name": "scraper", "key": "api-key"}}
     selector = api.get("servicemonitors/chronik")["spec"]["selector"]["matchLabels"].items()
     assert [name for name, service in services.items() if selector <= service["metadata"]["labels"].items()] == [
         "chronik-headless"

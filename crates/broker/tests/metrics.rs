@@ -23,7 +23,8 @@ fn reference() -> String {
     let mut text = String::from(
         "# Metrics\n\n\
          Generated from the broker's table by `UPDATE=1 cargo test -p chronik-broker --test metrics`.\n\n\
-         Every node serves `GET /metrics` on its admin port, without a key, in OpenMetrics text. A family that \
+         Every node serves `GET /metrics` on its admin port, in OpenMetrics text. It needs no key unless \
+         [`metrics_require_key`](../setup/security.md#protecting-the-metrics) is set. A family that \
          the node has not measured is absent. Every node reports the cluster-wide values, so take their \
          `max`, not their `sum`. Each replica reports its partition's term and offsets; only the leader \
          reports in-sync replicas and lag.\n\n\

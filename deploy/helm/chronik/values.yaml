@@ -112,6 +112,8 @@ serviceMonitor:
   enabled: false
   interval: 15s
   labels: {}
+  # For nodes with metrics_require_key: a Secret whose entry api-key is an API key with the role read.
+  keySecret: ""
 
 prometheusRule:
   # The alerts of this release. Needs serviceMonitor.

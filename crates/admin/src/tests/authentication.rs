@@ -1,10 +1,16 @@
 //! Bound keys, tokens, and protected metrics.
 
+use axum::http::Method;
+use axum::response::IntoResponse;
 use chronik_admin_types::v1::{AuditPage, CreatedKey, KeyList, Role};
 use chronik_config::{Denial, Person};
+use chronik_history::Entry;
 use futures::future::BoxFuture;
 
 use super::*;
+use crate::caller::{Caller, on_behalf};
+use crate::forward::{self, Call};
+use crate::tokens::identify_holder;
 
 const BOUND_ADMIN: &str = r#"{"name": "a", "role": "admin", "principal": "User:team-a"}"#;
 
@@ -142,12 +148,19 @@ async fn people_with_one_name_have_their_own_audit_entries_and_idempotency_keys(
 }
 
 #[tokio::test]
-async fn a_person_is_known_to_the_node_that_a_request_is_forwarded_to() {
+async fn the_node_that_makes_a_forwarded_change_names_the_person() {
     let served = served().await;
-    let _neighbour = served.with_neighbour();
-    let response = served.with_token("GET", "/admin/v1/nodes/2/config", "s.operator.60000").await;
-    assert_eq!(response.status, 200);
-    assert!(response.head.contains("x-chronik-served-by: 2"), "{}", response.head);
+    let neighbour = served.with_neighbour();
+    let principal = identify_holder(&*served.node, "s.operator.60000").await.unwrap();
+    let recorder = served.node.observer.recorder.clone();
+    let caller = Caller { principal, host: String::new(), forwarded: false, recorder };
+    let call = Call::new(&Method::POST, &"/admin/rebalance".parse().unwrap());
+    let response =
+        on_behalf(caller, async { forward::to(&*served.node, 2, call).await.into_response() }).await;
+    assert_eq!(response.status(), 202);
+    let entries = neighbour.observer.recorder.waiting(usize::MAX);
+    let [Entry::Change(change)] = &entries[..] else { panic!("{entries:?}") };
+    assert_eq!((change.person(), &*change.key_id), (Some("ann@example.com"), "oidc:s"));
 }
 
 #[tokio::test]

@@ -150,6 +150,17 @@ fn replace(path: &Path, text: &str) -> io::Result<()> {
     std::fs::rename(&new, path)
 }
 
+/// A context must work in every directory. Shells leave the tilde in `--ca-file=~/ca.pem` as it is.
+pub fn make_absolute(path: &mut PathBuf, home: Option<&str>) -> Result<(), CommandError> {
+    if let (Ok(below), Some(home)) = (path.strip_prefix("~"), home) {
+        *path = Path::new(home).join(below);
+    }
+    *path = std::path::absolute(&*path).map_err(|error| {
+        CommandError::Usage(format!("cannot locate {}: {error}; use an absolute path", path.display()))
+    })?;
+    Ok(())
+}
+
 /// The context that a command uses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InUse {

@@ -18,6 +18,10 @@ spec:
       path: /metrics
       scheme: {{ include "chronik.adminScheme" . }}
       interval: {{ .Values.serviceMonitor.interval }}
+      {{- with .Values.serviceMonitor.keySecret }}
+      authorization:
+        credentials: {name: {{ quote . }}, key: api-key}
+      {{- end }}
       {{- with .Values.tls.secretName }}
       tlsConfig:
         # Prometheus connects to IP addresses, which the certificate does not have.

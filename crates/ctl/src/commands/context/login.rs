@@ -11,10 +11,9 @@ use chronik_common::screen::visible;
 use chronik_login::{LoginError, Logout, Prompt, Provider};
 use clap::Args;
 
-use super::make_absolute;
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
-use crate::support::contexts::{Contexts, File, InUse, choose, overlay, unknown};
+use crate::support::contexts::{Contexts, File, InUse, choose, make_absolute, overlay, unknown};
 
 /// The arguments of `context login`.
 #[derive(Debug, Clone, Default, Args)]
@@ -35,7 +34,8 @@ pub struct LoginArgs {
     #[arg(long, value_name = "ID")]
     pub client_id: Option<String>,
 
-    /// Scopes to request, separated by commas, instead of those for an identity and a refresh token
+    /// Scopes to request, separated by commas, instead of openid and offline_access
+    #[expect(clippy::doc_markdown, reason = "this is a help text")]
     #[arg(long, value_name = "SCOPES", value_delimiter = ',')]
     pub scope: Vec<String>,
 

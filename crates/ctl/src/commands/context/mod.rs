@@ -2,7 +2,7 @@
 
 mod login;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use chronik_common::admin::AdminUrl;
 use chronik_common::admin::command::{CommandError, Output, Report, present};
@@ -11,7 +11,7 @@ use clap::{Args, Subcommand};
 use self::login::{LoginArgs, LogoutArgs, end_login};
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
-use crate::support::contexts::{Colour, Context, Contexts, File, unknown};
+use crate::support::contexts::{Colour, Context, Contexts, File, make_absolute, unknown};
 use crate::support::schema_registry::RegistrySettings;
 use crate::support::table::{Column, facts, known, prose, render, text, word};
 
@@ -159,17 +159,6 @@ impl AddArgs {
         let registry = [&mut self.schema_registry.password_file, &mut self.schema_registry.ca_file];
         files.into_iter().chain(registry).flatten().try_for_each(|path| make_absolute(path, home))
     }
-}
-
-/// A context must work in every directory. Shells leave the tilde in `--ca-file=~/ca.pem` as it is.
-fn make_absolute(path: &mut PathBuf, home: Option<&str>) -> Result<(), CommandError> {
-    if let (Ok(below), Some(home)) = (path.strip_prefix("~"), home) {
-        *path = Path::new(home).join(below);
-    }
-    *path = std::path::absolute(&*path).map_err(|error| {
-        CommandError::Usage(format!("cannot locate {}: {error}; use an absolute path", path.display()))
-    })?;
-    Ok(())
 }
 
 fn change(
