@@ -12,6 +12,7 @@ import urllib.request
 import pytest
 from cluster import UNHURRIED, Cluster, Node, ctl_binary
 from identity_provider import IdentityProvider
+from terminal import Terminal
 from waiting import until
 
 pytestmark = pytest.mark.timeout(600)
@@ -181,6 +182,16 @@ def test_commands_and_streams_continue_across_refreshes(cluster, provider, desk)
         follower.kill()
         follower.wait()
     assert provider.set()["revocations"] == 0, "no refresh token was spent twice"
+
+
+@pytest.mark.slow
+def test_top_continues_across_refreshes(provider, desk):
+    provider.set(seconds=2)
+    assert desk.log_in("u-21", OPERATOR)[0] == 0
+    with Terminal([ctl_binary(), "top", "--view", "topics"], desk.environment | {"LANG": "C.UTF-8"}) as terminal:
+        until(lambda: provider.set()["refreshes"] >= 3, terminal.screen, 120, 0.2)
+        desk.ok("topic", "create", "a-late-topic")
+        terminal.wait("a-late-topic", seconds=60)
 
 
 def test_ci_passes_a_token_and_its_expiry_ends_a_dashboard(cluster, provider, desk):

@@ -64,7 +64,8 @@ fn commands(command: &clap::Command) -> Vec<Vec<String>> {
 /// The commands that change no cluster: they only read, or write local files.
 const NOT_CHANGING: &str = "\
     acl list, assess, audit, backup list, backup status, backup verify, cert create, cert renew, client list, \
-    completions, config list, config view, context add, context list, context remove, context show, context use, \
+    completions, config list, config view, context add, context list, context login, context logout, \
+    context remove, context show, context use, \
     debug bundle, demo, diff, doctor, events, export, group describe, group discarded, group list, health, \
     key describe, key list, link describe, \
     link list, link verify, node can-stop, node describe, node list, operation list, operation show, \

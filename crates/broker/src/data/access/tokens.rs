@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-use crate::base::tasks::Tasks;
+use crate::base::tasks::{Task, Tasks};
 
 /// The largest set of keys that is read or fetched, in bytes.
 const LARGEST: usize = 1 << 20;
@@ -104,7 +104,7 @@ impl Tokens {
         tasks.spawn("token keys", &service, |(tokens, attempted), task| {
             let mut first_attempt = Some(attempted.drop_guard());
             let url = tokens.config.keys.clone();
-            tokens.run(move |renewed| {
+            tokens.run(task, move |task, renewed| {
                 drop(first_attempt.take());
                 task.record_reported(renewed);
                 if let Err(cause) = renewed {
@@ -120,7 +120,7 @@ impl Tokens {
     pub(crate) fn start_for_admins(self: &Arc<Self>, tasks: &Tasks) {
         tasks.spawn("admin token keys", self, |tokens, task| {
             let url = tokens.config.keys.clone();
-            tokens.run(move |renewed| {
+            tokens.run(task, move |task, renewed| {
                 task.record(
                     renewed.map_err(|cause| format!("cannot read oidc.jwks_endpoint_url {url}: {cause}")),
                 );
@@ -129,12 +129,12 @@ impl Tokens {
     }
 
     /// `report` gets the result of each attempt.
-    async fn run(self: Arc<Self>, mut report: impl FnMut(Result<(), &str>)) {
+    async fn run(self: Arc<Self>, task: Task, mut report: impl FnMut(&Task, Result<(), &str>)) {
         let is_file = self.config.keys.scheme() == "file";
         let mut known = Vec::new();
         loop {
             let renewed = self.renew(&mut known).await;
-            report(renewed.as_ref().copied().map_err(String::as_str));
+            report(&task, renewed.as_ref().copied().map_err(String::as_str));
             let interval = match renewed {
                 Ok(()) if is_file => FILE_INTERVAL,
                 Ok(()) => ADDRESS_INTERVAL,
