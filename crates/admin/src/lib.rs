@@ -17,6 +17,7 @@ mod api;
 mod api_error;
 mod audit;
 mod auth;
+mod binding;
 mod body;
 mod bundle;
 mod caller;
@@ -47,6 +48,7 @@ mod starting;
 mod status;
 #[cfg(test)]
 mod tests;
+mod tokens;
 mod traffic;
 mod users;
 mod v1;
@@ -60,6 +62,7 @@ use futures::future::BoxFuture;
 
 pub use acls::AclStore;
 pub use api::{AdminPort, Api};
+pub use binding::BindingObstacle;
 pub use caller::Requester;
 pub use chronik_admin_types::v1::Probe;
 pub use dry_run::{DryRun, Proposal};
@@ -75,6 +78,7 @@ pub use quotas::QuotaStore;
 pub use records::{RecordClient, RecordStore};
 pub use settings::SettingsStore;
 pub use starting::StartingNode;
+pub use tokens::{TokenChecker, TokenError};
 pub use users::UserStore;
 pub use v1::DependantLookup;
 pub use v1::{
@@ -106,6 +110,7 @@ pub trait AdminBackend:
     + Linking
     + RecordStore
     + KeyStore
+    + TokenChecker
     + UserStore
     + UsageStore
     + QuotaStore

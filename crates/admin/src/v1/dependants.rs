@@ -46,6 +46,6 @@ async fn find(
     if request.changes_access() {
         allow(&principal, Role::Admin)?;
     }
-    request.create_acls.iter_mut().for_each(normalize);
+    for entry in &mut request.create_acls { normalize(&mut entry.principal, &mut entry.host); }
     Ok(Json(backend.dependants(request).await?))
 }
