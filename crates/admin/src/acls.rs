@@ -2,12 +2,15 @@
 //!
 //! Must never: create only some of the requested entries.
 
+use std::sync::Arc;
+
 use axum::Json;
 use axum::body::Body;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
+use chronik_acl::Authorizer;
 use chronik_admin_types::v1::{
     AclEntry, AclFilter, Acls, CREATE_ACLS, ChangedAcls, CreateAclsRequest, DELETE_ACLS, DeleteAclsRequest,
     LIST_ACLS,
@@ -26,6 +29,8 @@ use super::route::{Backend, Route};
 pub trait AclStore: Send + Sync + 'static {
     /// The entries that the filter selects, and whether the lists are enforced.
     fn known_acls(&self, filter: AclFilter) -> Acls;
+    /// The ACLs in force on this node; `None` if it does not enforce any.
+    fn acl_authorizer(&self) -> Option<Arc<Authorizer>>;
     /// Creates all entries or none. Problems: `invalid_request` (422), `limit_reached`, `feature_level_too_low` (409),
     /// `no_leader` (503).
     fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()>;

@@ -24,6 +24,7 @@ use serde::Deserialize;
 
 use super::ResponseFuture;
 use super::api_error::ApiError;
+use super::bound::{AclView, history};
 use super::caller::{self, Caller, Principal};
 use super::change_headers;
 use super::forward::{Call, gather, is_forwarded};
@@ -180,9 +181,11 @@ async fn audit(
         ApiError::invalid_request(rejection.status(), rejection.body_text(), hint)
     })?;
     let (limit, since_ms, until_ms) = (wanted.limit(), wanted.since_ms, wanted.until_ms);
+    let view = AclView::current();
+    let visible = |entry| with_hazards(history::into_visible(view.as_ref(), entry)?);
     if is_forwarded() {
         let waiting = caller::current().map(|caller| caller.recorder.waiting(usize::MAX)).unwrap_or_default();
-        let entries = waiting.into_iter().filter_map(with_hazards).filter(|it| wanted.matches(&it.entry));
+        let entries = waiting.into_iter().filter_map(visible).filter(|it| wanted.matches(&it.entry));
         return Ok(Json(build!(AuditPage { entries: entries.collect() })));
     }
     // Older nodes reject `until_ms`, so this node filters their entries.
@@ -190,11 +193,14 @@ async fn audit(
     let gathered = gather::<AuditPage>(&*backend, Call::new(&method, &uri)).await;
     let waiting = gathered.responses.into_iter().flat_map(|(_, log)| log.entries);
     let waiting: Vec<_> = waiting.filter(|it| wanted.matches(&it.entry)).collect();
-    let fits =
-        Box::new(move |entry: &Entry| matches!(entry, Entry::Change(change) if wanted.matches(change)));
+    let its_view = view.clone();
+    let fits = Box::new(move |entry: &Entry| {
+        matches!(entry, Entry::Change(change) if wanted.matches(change))
+            && history::visible(its_view.as_ref(), entry).is_some()
+    });
     let recalled =
         backend.recall(chronik_history::Wanted { since_ms, until_ms, limit: limit + 1, fits }).await;
-    let recorded = recalled.entries.into_iter().filter_map(with_hazards);
+    let recorded = recalled.entries.into_iter().filter_map(visible);
     let mut entries = newest_first(recorded.chain(waiting));
     let next_until_ms = entries.get(limit).map(|omitted| omitted.entry.at_ms).max(recalled.unread_until_ms);
     let truncation = Truncation { truncated: Some(next_until_ms.is_some()), next_until_ms };

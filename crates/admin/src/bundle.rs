@@ -55,7 +55,7 @@ async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Js
     let mut problems = Vec::new();
     let operations = backend.operations().await.map_err(|problem| problems.push(problem)).ok();
     let storage = backend.storage().await.map_err(|problem| problems.push(problem)).ok();
-    let metrics = metrics_text(refused.measured(&*backend).await).await.unwrap_or_else(|error| {
+    let metrics = metrics_text(refused.measured(&*backend).await, None).await.unwrap_or_else(|error| {
         let hint = "report this as a bug in Chronik";
         problems.push(Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint));
         String::new()

@@ -7,8 +7,8 @@ use axum::http::StatusCode;
 use chronik_admin_types::v1::{ClientFilter, ClientList, LIST_CLIENTS};
 
 use super::api_error::ApiError;
-use super::filter;
 use super::route::{Backend, LIMIT, Route};
+use super::{bound, filter};
 
 const PARAMETERS: &[(&str, &str)] = &[
     ("name", "a whole client id, principal, user name or IP address"),
@@ -43,5 +43,6 @@ async fn list_clients(
             "add the parameter topic",
         ));
     }
+    bound::require_visible(filter.topic.as_deref())?;
     Ok(Json(backend.clients(filter).await?))
 }

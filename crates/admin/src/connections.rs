@@ -15,9 +15,9 @@ use chronik_kafka::telemetry::Figure;
 use serde::Deserialize;
 
 use super::api_error::ApiError;
-use super::filter;
 use super::forward::{Call, gather};
 use super::route::{Backend, LIMIT, Route};
+use super::{bound, filter};
 
 const DEFAULT_LIMIT: usize = 1000;
 const PARAMETERS: &[(&str, &str)] = &[
@@ -103,6 +103,7 @@ impl Filter {
             part.is_none_or(|part| text.is_some_and(|text| text.contains(part)))
         };
         let is_match = self.includes(node_id)
+            && bound::is_allowed(|view| view.is_own_client(stats.principal()))
             && self.listener.as_ref().is_none_or(|name| name.eq_ignore_ascii_case(stats.listener()))
             && self.host.is_none_or(|host| host.to_canonical() == stats.peer().ip())
             && contains(stats.principal(), self.principal.as_deref())

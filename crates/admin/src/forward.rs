@@ -14,8 +14,10 @@
 //! here as in every other call between them. Status, body and the headers in [`CARRIED`] come back;
 //! `X-Chronik-Served-By` names the node that acted. [`gather`] sends one request to all other nodes.
 //!
-//! Must never: forward a request that another node has forwarded.
+//! Must never: forward a request that another node has forwarded, or send that of a bound caller to a node that
+//! would ignore its Kafka principal.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::Router;
@@ -35,6 +37,7 @@ use tokio::time::timeout;
 use super::AdminBackend;
 use super::api_error::ApiError;
 use super::body::MAX_BODY;
+use super::bound::{AclView, ClientAddress};
 use super::caller::{self, Principal};
 
 /// The header that names the node whose handler made the response.
@@ -55,6 +58,8 @@ pub trait Neighbours: Send + Sync + 'static {
     fn node_id(&self) -> i32;
     /// The members of the cluster by id, this node among them, and whether each is alive.
     fn members_alive(&self) -> Vec<(i32, bool)>;
+    /// Whether every member applies the ACLs of a caller that is bound to a Kafka principal.
+    fn all_know_bound_callers(&self) -> bool;
     /// Sends a message to another node's [`Api::handle_peer`](super::Api::handle_peer) and gives its
     /// response, or why there is none.
     fn pass_on(&self, node: i32, head: Bytes, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>>;
@@ -87,6 +92,9 @@ struct Head {
     method: String,
     path: String,
     principal: Principal,
+    /// The address of a bound caller, to which host ACLs apply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    client_address: Option<IpAddr>,
 }
 
 /// The response to a forwarded request. Bodies of the admin API are always text.
@@ -190,7 +198,15 @@ async fn call_node(
             format!("node {node} must handle the request, which has already been forwarded once"),
         ));
     };
-    let head = Head { method: call.method, path: call.path_and_query, principal: caller.principal };
+    if caller.principal.kafka_principal.is_some() && !backend.all_know_bound_callers() {
+        let detail =
+            format!("node {node} must handle this request, but may be too old to apply the caller's ACLs");
+        let hint = "upgrade all nodes: see chronikctl status";
+        return Err(Problem::new(409, "feature_level_too_low", "Conflict", detail, hint).into());
+    }
+    let client_address = AclView::current().map(|view| view.address());
+    let head =
+        Head { method: call.method, path: call.path_and_query, principal: caller.principal, client_address };
     let head =
         serde_json::to_vec(&head).map_err(|error| unavailable("node_unreachable", error.to_string()))?;
     let response = match timeout(patience, backend.pass_on(node, head.into(), call.body)).await {
@@ -219,6 +235,9 @@ pub(super) async fn handle(router: Router, head: &[u8], body: Bytes) -> Result<B
         .body(Body::from(body))
         .map_err(|error| error.to_string())?;
     request.extensions_mut().insert(Forwarded(head.principal));
+    if let Some(address) = head.client_address {
+        request.extensions_mut().insert(ClientAddress(address));
+    }
     let Ok(response) = TowerToHyperService::new(router).call(request).await;
     let (parts, body) = response.into_parts();
     let body = to_bytes(body, MAX_RESPONSE_BYTES).await;

@@ -5,7 +5,8 @@
 //! therefore repeat a request at the same node, and a restart loses the responses: all changes are also made
 //! safe to repeat. Problems with status 429 and 5xx are not kept, because the caller is meant to try again. A
 //! response with a secret is not kept either: a repeated request gets the substitute that the handler
-//! provided ([`Repeated`]).
+//! provided ([`Repeated`]). A caller that is bound to a Kafka principal gets a response again only under the same
+//! ACLs, and its denials are not kept.
 //!
 //! Must never: run two requests under one key at a time, or grow beyond [`MAX_RESPONSES`] responses.
 
@@ -25,8 +26,10 @@ use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 
+use super::AdminBackend;
 use super::api_error::ApiError;
 use super::body::MAX_BODY;
+use super::bound::{AclView, ViewId};
 use super::caller::Principal;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -50,6 +53,8 @@ struct KeptResponse {
     status: StatusCode,
     headers: HeaderMap,
     body: Bytes,
+    /// The view for which the response was filtered.
+    view: Option<ViewId>,
 }
 
 impl IntoResponse for KeptResponse {
@@ -142,7 +147,7 @@ impl Drop for Running {
 
 /// Middleware that runs a change only once per key. Requests without a key, and those that only read, pass.
 pub(super) async fn once(
-    State(responses): State<Arc<Mutex<ResponseCache>>>,
+    State((responses, backend)): State<(Arc<Mutex<ResponseCache>>, Arc<dyn AdminBackend>)>,
     request: Request,
     next: Next,
 ) -> Response {
@@ -153,7 +158,9 @@ pub(super) async fn once(
         (Some(key), Some(principal)) => match key.to_str() {
             Ok(key) if (1..=MAX_KEY).contains(&key.len()) => {
                 let name = (principal.key_id, key.to_owned());
-                run(responses, name, request, next).await.unwrap_or_else(IntoResponse::into_response)
+                run(responses, &*backend, name, request, next)
+                    .await
+                    .unwrap_or_else(IntoResponse::into_response)
             }
             _ => {
                 let detail = format!("an Idempotency-Key is 1 to {MAX_KEY} characters of printable ASCII");
@@ -167,10 +174,12 @@ pub(super) async fn once(
 
 async fn run(
     responses: Arc<Mutex<ResponseCache>>,
+    backend: &dyn AdminBackend,
     name: Name,
     request: Request,
     next: Next,
 ) -> Result<Response, ApiError> {
+    let view = AclView::of(backend, request.extensions())?.map(|view| view.id());
     let (parts, body) = request.into_parts();
     let body = to_bytes(body, MAX_BODY).await.map_err(|_| {
         let detail = format!("the body was not received or is larger than {MAX_BODY} bytes");
@@ -180,7 +189,16 @@ async fn run(
     let known = responses.lock().begin(&name, fingerprint, Instant::now());
     match known {
         KeyState::New => {}
-        KeyState::Completed(kept) => return Ok(kept.into_response()),
+        KeyState::Completed(kept) if kept.view == view => return Ok(kept.into_response()),
+        KeyState::Completed(kept) => {
+            let detail = format!(
+                "the first request with this key ended with status {}, but the ACLs or the caller's address have \
+                 changed since",
+                kept.status.as_u16()
+            );
+            let hint = "read the current state instead; the request was not repeated";
+            return Err(Problem::new(409, "idempotency_response_withheld", "Conflict", detail, hint).into());
+        }
         KeyState::Running => {
             return Err(conflict(
                 "idempotency_key_running",
@@ -198,19 +216,21 @@ async fn run(
     let mut running = Running { responses, name, response: None };
     let mut response = next.run(Request::from_parts(parts, Body::from(body))).await;
     if let Some(Repeated(problem)) = response.extensions_mut().remove() {
-        running.response = Some(read(ApiError::from(problem).into_response()).await);
+        running.response = Some(read(ApiError::from(problem).into_response(), view).await);
         return Ok(response);
     }
-    let kept = read(response).await;
-    let is_retriable = kept.status.is_server_error() || kept.status == StatusCode::TOO_MANY_REQUESTS;
+    let kept = read(response, view).await;
+    let is_retriable = kept.status.is_server_error()
+        || kept.status == StatusCode::TOO_MANY_REQUESTS
+        || (kept.status == StatusCode::FORBIDDEN && kept.view.is_some());
     running.response = (!is_retriable && kept.body.len() <= MAX_RESPONSE_BYTES).then(|| kept.clone());
     Ok(kept.into_response())
 }
 
-async fn read(response: Response) -> KeptResponse {
+async fn read(response: Response, view: Option<ViewId>) -> KeptResponse {
     let (parts, body) = response.into_parts();
     let body = to_bytes(body, usize::MAX).await.unwrap_or_default();
-    KeptResponse { status: parts.status, headers: parts.headers, body }
+    KeptResponse { status: parts.status, headers: parts.headers, body, view }
 }
 
 fn conflict(code: &str, detail: &str) -> ApiError {
@@ -236,6 +256,7 @@ mod tests {
             status: StatusCode::OK,
             headers: HeaderMap::new(),
             body: Bytes::from_static(b"{}"),
+            view: None,
         })
     }
 

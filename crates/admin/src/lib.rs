@@ -4,7 +4,8 @@
 //!
 //! A node that does not know the cluster's key yet rejects every route that needs one: a missing key never opens the
 //! API. The role of a key decides what it allows: reading needs `read`, changes need `operator`, and the management
-//! of access needs `admin`. Records need a right of their own.
+//! of access needs `admin`. Records need a right of their own. A caller that is bound to a Kafka principal also
+//! needs that principal's ACLs ([`AclView`]).
 //! Errors are problem details (RFC 9457). Every change leaves a line in the log, whatever
 //! its result.
 //!
@@ -17,6 +18,7 @@ mod api_error;
 mod audit;
 mod auth;
 mod body;
+mod bound;
 mod bundle;
 mod caller;
 mod change_headers;
@@ -59,6 +61,7 @@ use futures::future::BoxFuture;
 
 pub use acls::AclStore;
 pub use api::{AdminPort, Api};
+pub use bound::{AclView, HIDDEN_NAME, is_allowed};
 pub use caller::Requester;
 pub use chronik_admin_types::v1::Probe;
 pub use dry_run::{DryRun, Proposal};

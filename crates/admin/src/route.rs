@@ -8,7 +8,7 @@ use axum::extract::{Request, State};
 use axum::handler::Handler;
 use axum::response::Response;
 use axum::routing::{MethodFilter, MethodRouter, on};
-use chronik_admin_types::v1::{Access, Document, Endpoint, EventStream, HttpMethod, Resource};
+use chronik_admin_types::v1::{Access, AclRule, Document, Endpoint, EventStream, HttpMethod, Resource};
 use futures::future::BoxFuture;
 use utoipa::ToSchema;
 use utoipa::openapi::schema::Schema;
@@ -16,6 +16,7 @@ use utoipa::openapi::{Ref, RefOr};
 
 use crate::AdminBackend;
 use crate::body::RequestBody;
+use crate::bound::guard;
 
 pub(super) const STALE: (&str, &str) =
     ("consistency", "stale: respond from this node's local state, even without a metadata leader");
@@ -29,7 +30,7 @@ pub(super) const ACCEPTED_OR_DRY_RUN: &[u16] = &[200, 202];
 pub(super) type Backend = State<Arc<dyn AdminBackend>>;
 
 /// A handler without its type, so that axum's routing is compiled once and not for each route.
-type ErasedHandler =
+pub(super) type ErasedHandler =
     Arc<dyn Fn(Request, Arc<dyn AdminBackend>) -> BoxFuture<'static, Response> + Send + Sync>;
 
 /// A type that requests or responses contain.
@@ -75,6 +76,7 @@ pub(super) struct Route {
     pub tag: &'static str,
     pub summary: &'static str,
     pub access: Access,
+    pub acl_rule: AclRule,
     pub resources: &'static [Resource],
     /// Query parameters: name and meaning.
     pub query: &'static [(&'static str, &'static str)],
@@ -106,6 +108,7 @@ impl Route {
             tag,
             summary: "",
             access: endpoint.access,
+            acl_rule: endpoint.acl_rule,
             resources: endpoint.resources,
             query,
             headers,
@@ -169,7 +172,10 @@ impl Route {
     }
 
     fn erased_handler(self, handler: ErasedHandler) -> Self {
-        let handler = move |State(backend): Backend, request: Request| handler(request, backend);
+        let rule = self.acl_rule;
+        let handler = move |State(backend): Backend, request: Request| {
+            guard::run(rule, handler.clone(), request, backend)
+        };
         let method = match self.method {
             "post" => MethodFilter::POST,
             "put" => MethodFilter::PUT,

@@ -58,7 +58,7 @@ pub(super) fn router(backend: Arc<dyn AdminBackend>, authenticator: Authenticato
         .route_layer(middleware::from_fn_with_state(backend.clone(), stale_metadata::confirm))
         .merge(serving(others))
         .route_layer(middleware::from_fn(super::change_headers::set))
-        .route_layer(middleware::from_fn_with_state(Arc::default(), once))
+        .route_layer(middleware::from_fn_with_state((Arc::default(), backend.clone()), once))
         .route_layer(middleware::from_fn_with_state((authenticator, declared), require_key))
         .merge(serving(open))
         .layer(Extension(rejected))

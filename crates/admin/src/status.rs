@@ -9,6 +9,7 @@ use chronik_admin_types::v1::{MEMBERS, METRICS, NODE_HEALTH, STATUS, STORAGE};
 use chronik_admin_types::{Health, Members, Problem, Status, StorageReport};
 
 use super::api_error::ApiError;
+use super::bound::{self, AclView};
 use super::metrics::metrics_text;
 use super::rejected_requests::Counts;
 use super::route::{Backend, Route};
@@ -44,7 +45,9 @@ async fn health(State(backend): Backend) -> (StatusCode, Json<Health>) {
 }
 
 async fn status(State(backend): Backend) -> Json<Status> {
-    Json(backend.status())
+    let mut status = backend.status();
+    status.partitions.retain(|partition| bound::sees_topic(&partition.topic));
+    Json(status)
 }
 
 async fn members(State(backend): Backend) -> Json<Members> {
@@ -60,6 +63,7 @@ async fn metrics(State(backend): Backend, Extension(rejected): Counts) -> Result
         let hint = "report this as a bug in Chronik";
         ApiError::from(Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint))
     };
-    let text = metrics_text(rejected.measured(&*backend).await).await.map_err(|e| broken(&e))?;
+    let text =
+        metrics_text(rejected.measured(&*backend).await, AclView::current()).await.map_err(|e| broken(&e))?;
     Ok(([(CONTENT_TYPE, OPENMETRICS)], text).into_response())
 }

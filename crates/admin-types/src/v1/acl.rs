@@ -8,17 +8,20 @@ use chronik_acl::{
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists ACLs, and whether they are enforced.
 pub const LIST_ACLS: Endpoint<(), Acls, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Any)]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Any)])
+        .acl(AclRule::Cluster(Operation::Describe));
 /// Creates ACL entries.
 pub const CREATE_ACLS: Endpoint<CreateAclsRequest, ChangedAcls, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Body("acls"))]);
+    Endpoint::new(HttpMethod::Post, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Body("acls"))])
+        .acl(AclRule::Cluster(Operation::Alter));
 /// Deletes ACL entries.
 pub const DELETE_ACLS: Endpoint<DeleteAclsRequest, ChangedAcls, 0> =
-    Endpoint::new(HttpMethod::Delete, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Any)]);
+    Endpoint::new(HttpMethod::Delete, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Any)])
+        .acl(AclRule::Cluster(Operation::Alter));
 
 pub(super) const ACTIONS: &[AuditAction] =
     &[AuditAction::new("acl.create").undoable(), AuditAction::new("acl.delete").undoable()];

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
 
 /// The recent clients of all nodes. The query is a [`ClientFilter`].
 pub const LIST_CLIENTS: Endpoint<(), ClientList, 0> = Endpoint::new(
@@ -11,7 +11,8 @@ pub const LIST_CLIENTS: Endpoint<(), ClientList, 0> = Endpoint::new(
     "/admin/v1/clients",
     Access::Read,
     &[Resource::Client(Scope::Any), Resource::Topic(Scope::Any), Resource::Group(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 
 /// Selects clients.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

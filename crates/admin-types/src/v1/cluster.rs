@@ -1,6 +1,8 @@
 //! The endpoints for the cluster's members and operations, whose types are older than `/admin/v1`.
 
-use super::{Access, Endpoint, HttpMethod, Resource, Scope};
+use chronik_acl::Operation;
+
+use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
 use crate::{
     AddNodeAnswer, AddNodeRequest, CancelRequest, Members, OperationView, Operations, RebalanceRequest,
     RemoveNodeRequest, Status, StorageReport,
@@ -26,14 +28,16 @@ pub const LIST_OPERATIONS: Endpoint<(), Operations, 0> = Endpoint::new(
     "/admin/v1/operations",
     Access::Read,
     &[Resource::Operation(Scope::Any), Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Cluster(Operation::Describe));
 /// Describes an operation.
 pub const DESCRIBE_OPERATION: Endpoint<(), OperationView> = Endpoint::new(
     HttpMethod::Get,
     "/admin/v1/operations/{id}",
     Access::Read,
     &[Resource::Operation(Scope::Path("id")), Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Cluster(Operation::Describe));
 /// Cancels an operation.
 pub const CANCEL_OPERATION: Endpoint<CancelRequest, OperationView> = Endpoint::new(
     HttpMethod::Post,
@@ -54,10 +58,12 @@ pub const STATUS: Endpoint<(), Status, 0> = Endpoint::new(
     "/admin/status",
     Access::Read,
     &[Resource::Cluster, Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 /// Lists the members of the metadata group.
 pub const MEMBERS: Endpoint<(), Members, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/cluster/members", Access::Read, &[Resource::Cluster]);
+    Endpoint::new(HttpMethod::Get, "/admin/cluster/members", Access::Read, &[Resource::Cluster])
+        .acl(AclRule::Nodes);
 /// Describes the content of this node's WAL.
 pub const STORAGE: Endpoint<(), StorageReport, 0> = Endpoint::new(
     HttpMethod::Get,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists the open connections of Kafka clients on all nodes.
 pub const LIST_CONNECTIONS: Endpoint<(), ConnectionList, 0> = Endpoint::new(
@@ -13,7 +13,8 @@ pub const LIST_CONNECTIONS: Endpoint<(), ConnectionList, 0> = Endpoint::new(
     "/admin/v1/connections",
     Access::Read,
     &[Resource::Client(Scope::Any), Resource::Group(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 
 pub(super) const ACTIONS: &[AuditAction] =
     &[AuditAction::new("subscription.alter").undo_alternative("use kafka-client-metrics")];

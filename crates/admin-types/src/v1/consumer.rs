@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope, ShareDetail, StreamsDetail};
+use super::{
+    Access, AclRule, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope, ShareDetail, StreamsDetail,
+};
 use crate::decimal;
 
 /// Lists consumer groups, share groups and Streams groups.
@@ -16,21 +19,24 @@ pub const LIST_GROUPS: Endpoint<(), GroupList, 0> = Endpoint::new(
     "/admin/v1/groups",
     Access::Read,
     &[Resource::Group(Scope::Any), Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 /// Describes a consumer group, a share group or a Streams group.
 pub const DESCRIBE_GROUP: Endpoint<(), GroupInfo> = Endpoint::new(
     HttpMethod::Get,
     "/admin/v1/groups/{group}",
     Access::Read,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any), Resource::Client(Scope::Any)],
-);
+)
+.acl(AclRule::Group(Operation::Describe));
 /// Deletes a group without members, and its offsets.
 pub const DELETE_GROUP: Endpoint<DeleteGroupRequest, GroupAnswer> = Endpoint::new(
     HttpMethod::Delete,
     "/admin/v1/groups/{group}",
     Access::Operator,
     &[Resource::Group(Scope::Path("group"))],
-);
+)
+.acl(AclRule::Group(Operation::Delete));
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("group.alter").undo_alternative("use chronikctl group alter"),

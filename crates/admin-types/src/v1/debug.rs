@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AuditEntry, ConfigView, Document, Endpoint, Event, HttpMethod, Resource, Scope};
+use super::{
+    Access, AclRule, AuditEntry, ConfigView, Document, Endpoint, Event, HttpMethod, Resource, Scope,
+};
 use crate::{Health, Members, Operations, Problem, Status, StorageReport};
 
 /// Returns the debug bundle of this node.
@@ -18,7 +20,7 @@ pub const NODE_DEBUG_BUNDLE: Endpoint<(), DebugBundle> = Endpoint::new(
 );
 /// Returns the `OpenAPI` description of this API.
 pub const OPENAPI: Endpoint<(), Document, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/openapi.json", Access::Read, &[]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/openapi.json", Access::Read, &[]).acl(AclRule::Nodes);
 /// Returns the HTML reference of this API.
 pub const API_REFERENCE: Endpoint<(), Document, 0> =
     Endpoint::new(HttpMethod::Get, "/admin/docs", Access::Open, &[]);

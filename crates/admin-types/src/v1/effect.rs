@@ -1,9 +1,10 @@
 //! The effect of a change of a topic: which records are deleted, and which groups and clients are concerned.
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
 use crate::decimal;
 
 /// Returns the clients that wrote to a topic or read it in the last minutes.
@@ -12,7 +13,8 @@ pub const TOPIC_CLIENTS: Endpoint<(), TopicClients> = Endpoint::new(
     "/admin/v1/topics/{topic}/clients",
     Access::Read,
     &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
-);
+)
+.acl(AclRule::Topic(Operation::Describe));
 
 /// What a change of a topic would do now.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

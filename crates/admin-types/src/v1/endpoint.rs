@@ -2,7 +2,7 @@
 
 use std::marker::PhantomData;
 
-use super::{Access, Resource};
+use super::{Access, AclRule, Resource};
 
 /// An operation with the request body `Q`, the response `R`, and `N` parameters in its path. A read has no
 /// body: its `Q` is `()`.
@@ -16,6 +16,8 @@ pub struct Endpoint<Q, R, const N: usize = 1> {
     pub is_slow: bool,
     /// The role or right that a key needs.
     pub access: Access,
+    /// The ACLs that a caller needs if it is bound to a Kafka principal.
+    pub acl_rule: AclRule,
     /// The resources that a request can change, or that its response can name.
     pub resources: &'static [Resource],
     types: PhantomData<fn(Q) -> R>,
@@ -60,7 +62,20 @@ impl<Q, R, const N: usize> Endpoint<Q, R, N> {
             bytes = rest;
         }
         assert!(parameters == N, "N must be the number of parameters in the path");
-        Self { method, path, is_slow: false, access, resources, types: PhantomData }
+        Self {
+            method,
+            path,
+            is_slow: false,
+            access,
+            acl_rule: AclRule::Denied,
+            resources,
+            types: PhantomData,
+        }
+    }
+
+    /// Admits callers that are bound to a Kafka principal.
+    pub(crate) const fn acl(self, acl_rule: AclRule) -> Self {
+        Self { acl_rule, ..self }
     }
 
     /// Marks a change that may wait for many leaders, a transaction or the archive.
@@ -70,7 +85,7 @@ impl<Q, R, const N: usize> Endpoint<Q, R, N> {
 
     /// Returns the same operation with other Rust types for its JSON, such as those of an earlier release.
     pub const fn with_types<Request, Response>(&self) -> Endpoint<Request, Response, N> {
-        let Self { method, path, is_slow, access, resources, .. } = *self;
-        Endpoint { method, path, is_slow, access, resources, types: PhantomData }
+        let Self { method, path, is_slow, access, acl_rule, resources, .. } = *self;
+        Endpoint { method, path, is_slow, access, acl_rule, resources, types: PhantomData }
     }
 }

@@ -6,11 +6,12 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, Endpoint, EventStream, HttpMethod, Resource};
+use super::{Access, AclRule, Endpoint, EventStream, HttpMethod, Resource};
 
 /// Streams events as they occur.
 pub const STREAM_EVENTS: Endpoint<(), EventStream<Event>, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/events", Access::Read, &[Resource::Everything]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/events", Access::Read, &[Resource::Everything])
+        .acl(AclRule::Handler);
 
 /// Something that happened. `GET /admin/v1/events` sends each as one server-sent event named `event`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

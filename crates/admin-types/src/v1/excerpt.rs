@@ -3,17 +3,20 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AuditRecord, Endpoint, Event, HttpMethod, Moment, Resource};
+use super::{Access, AclRule, AuditRecord, Endpoint, Event, HttpMethod, Moment, Resource};
 
 /// Lists the newest events of a period.
 pub const LIST_EVENTS: Endpoint<(), EventPage, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/journal", Access::Read, &[Resource::Everything]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/journal", Access::Read, &[Resource::Everything])
+        .acl(AclRule::Handler);
 /// Lists the newest audit entries of a period.
 pub const LIST_AUDIT: Endpoint<(), AuditPage, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/audit", Access::Admin, &[Resource::Everything]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/audit", Access::Admin, &[Resource::Everything])
+        .acl(AclRule::Handler);
 /// Returns the timeline of an object.
 pub const TIMELINE: Endpoint<(), TimelinePage> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/why/{object}", Access::Read, &[Resource::Everything]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/why/{object}", Access::Read, &[Resource::Everything])
+        .acl(AclRule::Handler);
 
 /// Whether a limit has cut off the older part of the requested period.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

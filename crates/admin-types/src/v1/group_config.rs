@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, ChangedValue, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, ChangedValue, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists the settings that groups have set.
 pub const GROUP_CONFIGS: Endpoint<(), GroupConfigs, 0> = Endpoint::new(
@@ -13,7 +14,8 @@ pub const GROUP_CONFIGS: Endpoint<(), GroupConfigs, 0> = Endpoint::new(
     "/admin/v1/group-configs",
     Access::Read,
     &[Resource::Group(Scope::Any), Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 /// Changes the settings of a group, which need not exist.
 pub const ALTER_GROUP: Endpoint<AlterGroupRequest, AlteredGroup> = Endpoint::new(
     HttpMethod::Patch,
@@ -21,7 +23,8 @@ pub const ALTER_GROUP: Endpoint<AlterGroupRequest, AlteredGroup> = Endpoint::new
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
 )
-.slow();
+.slow()
+.acl(AclRule::Group(Operation::AlterConfigs));
 
 /// `GET /admin/v1/group-configs`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -2,18 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use chronik_acl::Operation;
 use chronik_util::HostPort;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::partition::LeadershipMove;
-use super::{Access, AuditAction, ConfigView, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, ConfigView, Endpoint, HttpMethod, Resource, Scope};
 use crate::decimal;
 use crate::types::{NodeState, Role};
 
 /// Lists the nodes.
 pub const LIST_NODES: Endpoint<(), NodeList, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/nodes", Access::Read, &[Resource::Node(Scope::Any)]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/nodes", Access::Read, &[Resource::Node(Scope::Any)])
+        .acl(AclRule::Handler);
 /// Moves leaderships away from a node and keeps them away, so that the node can be stopped.
 pub const DRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> = Endpoint::new(
     HttpMethod::Post,
@@ -34,14 +36,16 @@ pub const NODE_CONFIG: Endpoint<(), ConfigView> = Endpoint::new(
     "/admin/v1/nodes/{id}/config",
     Access::Read,
     &[Resource::Node(Scope::Path("id"))],
-);
+)
+.acl(AclRule::Cluster(Operation::DescribeConfigs));
 /// Describes a node.
 pub const DESCRIBE_NODE: Endpoint<(), NodeView> = Endpoint::new(
     HttpMethod::Get,
     "/admin/v1/nodes/{id}",
     Access::Read,
     &[Resource::Node(Scope::Path("id"))],
-);
+)
+.acl(AclRule::Nodes);
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("add-node").phrase("invited").undo_alternative("use chronikctl node remove"),

@@ -1,10 +1,12 @@
 //! Setting the offsets of a group that may not exist yet.
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    Access, AuditAction, Endpoint, Hazard, HttpMethod, OffsetChange, ResetOffsetsRequest, Resource, Scope,
+    Access, AclRule, AuditAction, Endpoint, Hazard, HttpMethod, OffsetChange, ResetOffsetsRequest, Resource,
+    Scope,
 };
 
 /// Sets the committed offsets of a group without members.
@@ -14,7 +16,8 @@ pub const RESET_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsReport> = Endpoint
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topics"))],
 )
-.slow();
+.slow()
+.acl(AclRule::Group(Operation::Read));
 /// Copies the committed offsets of another group to this one.
 pub const COPY_OFFSETS: Endpoint<CopyOffsetsRequest, OffsetsReport> = Endpoint::new(
     HttpMethod::Post,
@@ -26,7 +29,8 @@ pub const COPY_OFFSETS: Endpoint<CopyOffsetsRequest, OffsetsReport> = Endpoint::
         Resource::Topic(Scope::Body("topics")),
     ],
 )
-.slow();
+.slow()
+.acl(AclRule::Group(Operation::Read));
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("group.copy_offsets").phrase("offsets copied").hazard(Hazard::OffsetReset).undoable(),

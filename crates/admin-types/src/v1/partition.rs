@@ -1,10 +1,11 @@
 //! Partitions and their Raft groups.
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::scrub::Difference;
-use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 use crate::change::OperationView;
 use crate::decimal;
 
@@ -14,38 +15,44 @@ pub const TRANSFER_LEADER: Endpoint<TransferLeaderRequest, TransferLeaderAnswer,
     "/admin/v1/partitions/{topic}/{partition}/leader",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Cluster],
-);
+)
+.acl(AclRule::Cluster(Operation::Alter));
 /// Starts a move of a partition's replicas, or only plans it.
 pub const MOVE_REPLICAS: Endpoint<MoveReplicasRequest, MoveReplicasAnswer, 2> = Endpoint::new(
     HttpMethod::Post,
     "/admin/v1/partitions/{topic}/{partition}/replicas",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Cluster],
-);
+)
+.acl(AclRule::Cluster(Operation::Alter));
 /// Lists partitions, with filtering, sorting and paging.
 pub const LIST_PARTITIONS: Endpoint<(), Partitions, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/partitions", Access::Read, &[Resource::Topic(Scope::Any)]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/partitions", Access::Read, &[Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler);
 /// Describes a partition.
 pub const DESCRIBE_PARTITION: Endpoint<(), PartitionView, 2> = Endpoint::new(
     HttpMethod::Get,
     "/admin/v1/partitions/{topic}/{partition}",
     Access::Read,
     &[Resource::Topic(Scope::Path("topic"))],
-);
+)
+.acl(AclRule::Topic(Operation::Describe));
 /// Lists Raft groups with their followers.
 pub const LIST_RAFT_GROUPS: Endpoint<(), RaftGroups, 0> = Endpoint::new(
     HttpMethod::Get,
     "/admin/v1/raft",
     Access::Read,
     &[Resource::Cluster, Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 /// Describes a Raft group.
 pub const DESCRIBE_RAFT_GROUP: Endpoint<(), RaftView> = Endpoint::new(
     HttpMethod::Get,
     "/admin/v1/raft/{name}",
     Access::Read,
     &[Resource::Cluster, Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("cancel").phrase("cancelled"),

@@ -1,6 +1,11 @@
-//! The right that an endpoint needs, and the resources that it touches.
+//! The right and the ACLs that an endpoint needs, and the resources that it touches.
+
+use chronik_acl::Operation;
 
 use super::{Right, Role};
+
+/// The code of the problem that a caller gets if the ACLs of its Kafka principal do not allow a request.
+pub const ACL_DENIED: &str = "acl_denied";
 
 /// The role or right that every request to an endpoint needs. A handler can require more because of a request's
 /// content, for example if it names an internal topic.
@@ -46,6 +51,25 @@ impl Access {
             Self::Open | Self::Read | Self::Operator | Self::Admin | Self::AuditedAdmin => None,
         }
     }
+}
+
+/// What a caller that is bound to a Kafka principal needs besides its [`Access`]. The operations are those of the
+/// equivalent Kafka request. Under every rule, the handler omits the names that the caller may not see.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum AclRule {
+    /// No ACL suffices. This is the rule of an endpoint that declares none.
+    Denied,
+    /// No ACL is needed, because the response names only nodes.
+    Nodes,
+    /// The handler checks the resources that the request names, and filters the response.
+    Handler,
+    /// This operation on the topic in the path.
+    Topic(Operation),
+    /// This operation on the group in the path.
+    Group(Operation),
+    /// This operation on the cluster.
+    Cluster(Operation),
 }
 
 /// A kind of resource that a request can change, or that its response can name.

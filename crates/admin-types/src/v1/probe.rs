@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, Document, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, Document, Endpoint, HttpMethod, Resource, Scope};
 use crate::Health;
 
 /// Reports whether the process responds.
@@ -27,7 +27,8 @@ pub const METRICS: Endpoint<(), Document, 0> = Endpoint::new(
         Resource::Link(Scope::Any),
         Resource::Client(Scope::Any),
     ],
-);
+)
+.acl(AclRule::Handler);
 
 /// The result of a probe.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

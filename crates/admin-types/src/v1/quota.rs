@@ -2,28 +2,32 @@
 
 use std::collections::BTreeMap;
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists client quotas, which apply per node.
 pub const LIST_QUOTAS: Endpoint<(), Quotas, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/quotas", Access::Read, &[Resource::Quota(Scope::Any)]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/quotas", Access::Read, &[Resource::Quota(Scope::Any)])
+        .acl(AclRule::Cluster(Operation::DescribeConfigs));
 /// Sets or removes quotas.
 pub const ALTER_QUOTA: Endpoint<AlterQuotaRequest, QuotaView, 0> = Endpoint::new(
     HttpMethod::Patch,
     "/admin/v1/quotas",
     Access::Operator,
     &[Resource::Quota(Scope::Body("entity"))],
-);
+)
+.acl(AclRule::Cluster(Operation::AlterConfigs));
 /// Removes all quotas of a user, a client id, both together, or an address.
 pub const DELETE_QUOTA: Endpoint<DeleteQuotaRequest, QuotaView, 0> = Endpoint::new(
     HttpMethod::Delete,
     "/admin/v1/quotas",
     Access::Operator,
     &[Resource::Quota(Scope::Body("entity"))],
-);
+)
+.acl(AclRule::Cluster(Operation::AlterConfigs));
 
 pub(super) const ACTIONS: &[AuditAction] =
     &[AuditAction::new("quota.delete").undoable(), AuditAction::new("quota.set").undoable()];

@@ -1,9 +1,12 @@
 //! Reading, searching and writing records: the routes under `/admin/v1/topics/{topic}/records`.
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, Endpoint, HttpMethod, RecordBytes, RecordHeader, Resource, Scope, SearchFilter};
+use super::{
+    Access, AclRule, Endpoint, HttpMethod, RecordBytes, RecordHeader, Resource, Scope, SearchFilter,
+};
 
 /// Looks up the start and end offsets of partitions, and the offsets at a time.
 pub const RECORD_OFFSETS: Endpoint<RecordOffsetsRequest, RecordOffsets> = Endpoint::new(
@@ -11,28 +14,32 @@ pub const RECORD_OFFSETS: Endpoint<RecordOffsetsRequest, RecordOffsets> = Endpoi
     "/admin/v1/topics/{topic}/records/offsets",
     Access::ReadRecords,
     &[Resource::Topic(Scope::Path("topic"))],
-);
+)
+.acl(AclRule::Topic(Operation::Describe));
 /// Reads or searches one page of a partition's records.
 pub const READ_RECORDS: Endpoint<ReadRecordsRequest, RecordPage> = Endpoint::new(
     HttpMethod::Post,
     "/admin/v1/topics/{topic}/records/read",
     Access::ReadRecords,
     &[Resource::Topic(Scope::Path("topic"))],
-);
+)
+.acl(AclRule::Topic(Operation::Read));
 /// Allocates a producer id, with which writes are safe to repeat.
 pub const NEW_PRODUCER: Endpoint<ProducerRequest, ProducerInfo> = Endpoint::new(
     HttpMethod::Post,
     "/admin/v1/topics/{topic}/records/producer",
     Access::WriteRecords,
     &[Resource::Topic(Scope::Path("topic"))],
-);
+)
+.acl(AclRule::Topic(Operation::Write));
 /// Appends records to a partition as one batch.
 pub const WRITE_RECORDS: Endpoint<WriteRecordsRequest, WrittenRecords> = Endpoint::new(
     HttpMethod::Post,
     "/admin/v1/topics/{topic}/records/write",
     Access::WriteRecords,
     &[Resource::Topic(Scope::Path("topic"))],
-);
+)
+.acl(AclRule::Topic(Operation::Write));
 
 /// The most bytes of a request that writes records: the largest batch (64 MiB) in base64, and its JSON.
 pub const MAX_WRITE_BODY: usize = 96 << 20;

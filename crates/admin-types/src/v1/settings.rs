@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AuditAction, ChangedValue, Effect, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, ChangedValue, Effect, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists the node settings and topic defaults that are set at run time.
 pub const LIST_SETTINGS: Endpoint<(), LiveSettings, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/settings", Access::Read, &[Resource::Cluster]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/settings", Access::Read, &[Resource::Cluster])
+        .acl(AclRule::Cluster(Operation::DescribeConfigs));
 /// Sets or removes run-time values of settings.
 pub const ALTER_SETTINGS: Endpoint<AlterSettingsRequest, SettingsReport, 0> = Endpoint::new(
     HttpMethod::Patch,

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// The records that a share group has discarded.
 pub const DISCARDED_RECORDS: Endpoint<(), DiscardedRecords> = Endpoint::new(
@@ -13,7 +14,8 @@ pub const DISCARDED_RECORDS: Endpoint<(), DiscardedRecords> = Endpoint::new(
     "/admin/v1/groups/{group}/discarded",
     Access::Read,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Group(Operation::Describe));
 /// Delivers discarded records to their share group again.
 pub const REDELIVER: Endpoint<RedeliverRequest, RedeliveryResult> = Endpoint::new(
     HttpMethod::Post,
@@ -21,7 +23,8 @@ pub const REDELIVER: Endpoint<RedeliverRequest, RedeliveryResult> = Endpoint::ne
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
 )
-.slow();
+.slow()
+.acl(AclRule::Group(Operation::Read));
 /// Delivers single records to their share group again, such as those that its dead letters name.
 pub const REDELIVER_OFFSETS: Endpoint<RedeliverOffsetsRequest, OffsetsRedelivered> = Endpoint::new(
     HttpMethod::Post,
@@ -29,7 +32,8 @@ pub const REDELIVER_OFFSETS: Endpoint<RedeliverOffsetsRequest, OffsetsRedelivere
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topic"))],
 )
-.slow();
+.slow()
+.acl(AclRule::Group(Operation::Read));
 
 pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("group.redeliver")
     .phrase("records redelivered")

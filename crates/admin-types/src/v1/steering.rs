@@ -1,10 +1,12 @@
 //! Changes to a running consumer group.
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    Access, AuditAction, Endpoint, Hazard, HttpMethod, OffsetsReport, ResetOffsetsRequest, Resource, Scope,
+    Access, AclRule, AuditAction, Endpoint, Hazard, HttpMethod, OffsetsReport, ResetOffsetsRequest, Resource,
+    Scope,
 };
 use crate::decimal;
 
@@ -14,7 +16,8 @@ pub const GROUP_PAUSE: Endpoint<(), GroupPause> = Endpoint::new(
     "/admin/v1/groups/{group}/pause",
     Access::Read,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Group(Operation::Describe));
 /// Pauses a group or some of its partitions.
 pub const PAUSE_GROUP: Endpoint<PauseGroupRequest, GroupPause> = Endpoint::new(
     HttpMethod::Post,
@@ -22,7 +25,8 @@ pub const PAUSE_GROUP: Endpoint<PauseGroupRequest, GroupPause> = Endpoint::new(
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
 )
-.slow();
+.slow()
+.acl(AclRule::Group(Operation::Read));
 /// Resumes a group or some of its partitions.
 pub const RESUME_GROUP: Endpoint<PauseGroupRequest, GroupPause> = Endpoint::new(
     HttpMethod::Post,
@@ -30,7 +34,8 @@ pub const RESUME_GROUP: Endpoint<PauseGroupRequest, GroupPause> = Endpoint::new(
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
 )
-.slow();
+.slow()
+.acl(AclRule::Group(Operation::Read));
 /// Moves a group past a record.
 pub const SKIP_RECORDS: Endpoint<SkipRecordsRequest, OffsetsReport> = Endpoint::new(
     HttpMethod::Post,
@@ -38,7 +43,8 @@ pub const SKIP_RECORDS: Endpoint<SkipRecordsRequest, OffsetsReport> = Endpoint::
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topic"))],
 )
-.slow();
+.slow()
+.acl(AclRule::Group(Operation::Read));
 /// Sets the offsets of a group that may have members.
 pub const RESET_LIVE_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsReport> = Endpoint::new(
     HttpMethod::Post,
@@ -46,7 +52,8 @@ pub const RESET_LIVE_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsReport> = End
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topics"))],
 )
-.slow();
+.slow()
+.acl(AclRule::Group(Operation::Read));
 
 const RESET_AGAIN: &str = "use chronikctl group reset-offsets --live with the earlier offsets; \
      after a skip in a share group, use chronikctl group redeliver";

@@ -6,7 +6,7 @@ use chronik_util::{Tolerance, majority};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
 use crate::units::count;
 
 /// The cluster's present fault tolerance.
@@ -15,7 +15,8 @@ pub const FAULT_TOLERANCE: Endpoint<(), FaultTolerance, 0> = Endpoint::new(
     "/admin/v1/fault-tolerance",
     Access::Read,
     &[Resource::Cluster, Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 
 /// The codes of the findings about fault tolerance. They do not change the verdict.
 pub const TOLERANCE_FINDINGS: [&str; 3] = ["rack_tolerance_reduced", "no_fault_tolerance", "too_few_racks"];

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::effect::Effect;
 use super::partition::{PartitionState, PartitionView};
-use super::{Access, AuditAction, ChangedValue, Endpoint, Hazard, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, ChangedValue, Endpoint, Hazard, HttpMethod, Resource, Scope};
 use crate::decimal;
 
 /// Creates a topic.
@@ -16,44 +17,52 @@ pub const CREATE_TOPIC: Endpoint<CreateTopicRequest, TopicAnswer, 0> = Endpoint:
     "/admin/v1/topics",
     Access::Operator,
     &[Resource::Topic(Scope::Body("topic"))],
-);
+)
+.acl(AclRule::Handler);
 /// Changes a topic's partitions or settings.
 pub const ALTER_TOPIC: Endpoint<AlterTopicRequest, TopicAnswer> = Endpoint::new(
     HttpMethod::Patch,
     "/admin/v1/topics/{topic}",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 /// Deletes a topic.
 pub const DELETE_TOPIC: Endpoint<DeleteTopicRequest, TopicAnswer> = Endpoint::new(
     HttpMethod::Delete,
     "/admin/v1/topics/{topic}",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 /// The deleted topics that can be restored.
 pub const DELETED_TOPICS: Endpoint<(), DeletedTopics, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/deleted-topics", Access::Read, &[Resource::Topic(Scope::Any)]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/deleted-topics", Access::Read, &[Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler);
 /// Brings a deleted topic back.
 pub const UNDELETE_TOPIC: Endpoint<UndeleteTopicRequest, TopicAnswer> = Endpoint::new(
     HttpMethod::Post,
     "/admin/v1/topics/{topic}/undelete",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Topic(Scope::Body("new_name"))],
-);
+)
+.acl(AclRule::Handler);
 /// Lists topics.
 pub const LIST_TOPICS: Endpoint<(), Topics, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/topics", Access::Read, &[Resource::Topic(Scope::Any)]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/topics", Access::Read, &[Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler);
 /// Lists the partition count, replication factor and overridden settings of all topics.
 pub const TOPIC_CONFIGS: Endpoint<(), TopicConfigs, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/topic-configs", Access::Read, &[Resource::Topic(Scope::Any)]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/topic-configs", Access::Read, &[Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler);
 /// Describes a topic.
 pub const DESCRIBE_TOPIC: Endpoint<(), TopicDetail> = Endpoint::new(
     HttpMethod::Get,
     "/admin/v1/topics/{topic}",
     Access::Read,
     &[Resource::Topic(Scope::Path("topic"))],
-);
+)
+.acl(AclRule::Topic(Operation::Describe));
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("topic.alter").undoable(),

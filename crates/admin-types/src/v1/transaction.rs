@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope};
 
 /// The transactions that have not ended.
 pub const LIST_TRANSACTIONS: Endpoint<(), UnfinishedTransactions, 0> = Endpoint::new(
@@ -11,14 +11,16 @@ pub const LIST_TRANSACTIONS: Endpoint<(), UnfinishedTransactions, 0> = Endpoint:
     "/admin/v1/transactions",
     Access::Read,
     &[Resource::Transaction(Scope::Any), Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 /// Aborts an open transaction.
 pub const ABORT_TRANSACTION: Endpoint<AbortTransactionRequest, AbortedTransaction, 0> = Endpoint::new(
     HttpMethod::Post,
     "/admin/v1/transactions/abort",
     Access::Operator,
     &[Resource::Transaction(Scope::Body("transactional_id")), Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 
 pub(super) const ACTIONS: &[AuditAction] =
     &[AuditAction::new("transaction.abort").phrase("aborted").hazard(Hazard::TransactionAbort)];

@@ -1,9 +1,10 @@
 //! Deleting the oldest records of a topic.
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AuditAction, Effect, Endpoint, Hazard, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, Effect, Endpoint, Hazard, HttpMethod, Resource, Scope};
 
 /// Deletes the oldest records of a topic.
 pub const TRIM_TOPIC: Endpoint<TrimTopicRequest, TrimTopicAnswer> = Endpoint::new(
@@ -12,7 +13,8 @@ pub const TRIM_TOPIC: Endpoint<TrimTopicRequest, TrimTopicAnswer> = Endpoint::ne
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
 )
-.slow();
+.slow()
+.acl(AclRule::Topic(Operation::Delete));
 
 pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("records.delete")
     .phrase("records deleted")

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, ChangedValue, Effect, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, ChangedValue, Effect, Endpoint, HttpMethod, Resource, Scope};
 
 /// Undoes the change of an audit entry.
 pub const UNDO: Endpoint<UndoRequest, UndoResult> = Endpoint::new(
@@ -18,7 +18,8 @@ pub const UNDO: Endpoint<UndoRequest, UndoResult> = Endpoint::new(
         Resource::Quota(Scope::Any),
     ],
 )
-.slow();
+.slow()
+.acl(AclRule::Handler);
 
 /// The response header that lists, separated by commas, the audit entries of a change that can be undone.
 pub const UNDO_HEADER: &str = "x-chronik-undo";

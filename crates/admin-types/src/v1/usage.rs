@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
 
 /// Returns the last write and the last read of topics.
 pub const TOPIC_USAGE: Endpoint<(), UsageList, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/usage/topics", Access::Read, &[Resource::Topic(Scope::Any)]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/usage/topics", Access::Read, &[Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler);
 /// Returns the last use of users.
 pub const USER_USAGE: Endpoint<(), UsageList, 0> = Endpoint::new(
     HttpMethod::Get,

@@ -1,30 +1,35 @@
 //! SASL users of the Kafka listeners.
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists the users that can authenticate on the Kafka port.
 pub const LIST_USERS: Endpoint<(), Users, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/users", Access::Admin, &[Resource::User(Scope::Any)]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/users", Access::Admin, &[Resource::User(Scope::Any)])
+        .acl(AclRule::Cluster(Operation::Describe));
 /// Creates a user.
 pub const CREATE_USER: Endpoint<CreateUserRequest, NewPassword, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/users", Access::Admin, &[Resource::User(Scope::Body("name"))]);
+    Endpoint::new(HttpMethod::Post, "/admin/v1/users", Access::Admin, &[Resource::User(Scope::Body("name"))])
+        .acl(AclRule::Cluster(Operation::Alter));
 /// Changes a user's password.
 pub const SET_PASSWORD: Endpoint<SetPasswordRequest, NewPassword> = Endpoint::new(
     HttpMethod::Put,
     "/admin/v1/users/{user}/password",
     Access::Admin,
     &[Resource::User(Scope::Path("user"))],
-);
+)
+.acl(AclRule::Cluster(Operation::Alter));
 /// Deletes a user.
 pub const DELETE_USER: Endpoint<DeleteUserRequest, UserView> = Endpoint::new(
     HttpMethod::Delete,
     "/admin/v1/users/{user}",
     Access::Admin,
     &[Resource::User(Scope::Path("user"))],
-);
+)
+.acl(AclRule::Cluster(Operation::Alter));
 
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("user.create").undo_alternative("use chronikctl user delete"),

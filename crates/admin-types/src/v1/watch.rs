@@ -9,12 +9,13 @@ use super::consumer::GroupSummary;
 use super::health::HealthReport;
 use super::node::NodeView;
 use super::partition::{PartitionView, RaftView};
-use super::{Access, Endpoint, EventStream, HttpMethod, Resource};
+use super::{Access, AclRule, Endpoint, EventStream, HttpMethod, Resource};
 use crate::change::OperationView;
 
 /// Streams the state of the cluster, and then its changes.
 pub const WATCH: Endpoint<(), EventStream<Snapshot>, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/watch", Access::Read, &[Resource::Everything]);
+    Endpoint::new(HttpMethod::Get, "/admin/v1/watch", Access::Read, &[Resource::Everything])
+        .acl(AclRule::Handler);
 
 /// `GET /admin/v1/watch` sends it first, as the server-sent event `snapshot`, and again whenever a client was
 /// too slow for the deltas. Its partitions omit the fields that grow with time alone: `max_lag_ms`,

@@ -13,13 +13,15 @@ use prometheus_client::registry::Registry;
 use super::definitions::{self as table, Family};
 use super::sheet::{Histogram, Number, Sheet};
 use super::snapshot::{FollowerLag, FsyncTimes, GroupLag, LinkMetrics, MetricsSnapshot, PartitionMetrics};
+use crate::AclView;
 
 /// Renders a snapshot as `OpenMetrics` text on a blocking thread, because thousands of partitions take milliseconds.
+/// With a view, it has only the series that the view allows.
 ///
 /// # Errors
 /// Formatting failed, which writing to memory does not do.
-pub async fn metrics_text(snapshot: MetricsSnapshot) -> Result<String, fmt::Error> {
-    chronik_util::blocking::run(move || render_metrics(snapshot)).await.unwrap_or(Err(fmt::Error))
+pub async fn metrics_text(snapshot: MetricsSnapshot, view: Option<AclView>) -> Result<String, fmt::Error> {
+    chronik_util::blocking::run(move || render(Visible(snapshot, view))).await.unwrap_or(Err(fmt::Error))
 }
 
 /// Renders a snapshot as `OpenMetrics` text.
@@ -27,16 +29,29 @@ pub async fn metrics_text(snapshot: MetricsSnapshot) -> Result<String, fmt::Erro
 /// # Errors
 /// Formatting failed, which writing to memory does not do.
 pub fn render_metrics(snapshot: MetricsSnapshot) -> Result<String, fmt::Error> {
+    render(Visible(snapshot, None))
+}
+
+fn render(visible: Visible) -> Result<String, fmt::Error> {
     let mut registry = Registry::default();
-    registry.register_collector(Box::new(snapshot));
+    registry.register_collector(Box::new(visible));
     let mut text = String::new();
     prometheus_client::encoding::text::encode(&mut text, &registry)?;
     Ok(text)
 }
 
-impl Collector for MetricsSnapshot {
+/// A snapshot, and the view of a bound caller.
+#[derive(Debug)]
+struct Visible(MetricsSnapshot, Option<AclView>);
+
+impl Collector for Visible {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let mut sheet = Sheet(encoder);
+        self.0.all(Sheet(encoder, self.1.clone()))
+    }
+}
+
+impl MetricsSnapshot {
+    fn all(&self, mut sheet: Sheet<'_>) -> fmt::Result {
         self.raft(&mut sheet)?;
         self.cluster(&mut sheet)?;
         self.archive(&mut sheet)?;
@@ -51,9 +66,7 @@ impl Collector for MetricsSnapshot {
         self.groups(&mut sheet)?;
         self.partitions(&mut sheet)
     }
-}
 
-impl MetricsSnapshot {
     fn raft(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
         sheet.one(&table::CLUSTER_NODES, self.cluster_nodes)?;
         sheet.one(&table::LEADER_COUNT, self.leader_count)?;

@@ -7,6 +7,19 @@ use chronik_util::screen::visible_lines;
 use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet};
 
 use super::definitions::{Family, Kind};
+use crate::AclView;
+
+/// Whether a bound caller sees a series with this label. Client ids and links belong to no principal, and a label
+/// that is not listed is hidden.
+fn is_visible(view: &AclView, label: &str, value: &str) -> bool {
+    match label {
+        "topic" => view.sees_topic(value),
+        "group" => view.sees_group(value),
+        "activity" | "api" | "cause" | "code" | "follower" | "from_rack" | "kind" | "limit" | "operation"
+        | "partition" | "peer" | "severity" | "state" | "status" | "to_rack" | "volume" => true,
+        _ => false,
+    }
+}
 
 /// A histogram in the unit that the metric's name says.
 pub(super) struct Histogram {
@@ -35,7 +48,7 @@ impl From<f64> for Number {
 }
 
 /// Writes metric families. Label values must be in the order in which the family names its labels.
-pub(super) struct Sheet<'a>(pub DescriptorEncoder<'a>);
+pub(super) struct Sheet<'a>(pub DescriptorEncoder<'a>, pub Option<AclView>);
 
 impl Sheet<'_> {
     /// Writes a family with a single value.
@@ -76,11 +89,17 @@ impl Sheet<'_> {
         values: impl IntoIterator<Item = ([String; N], V)>,
         put: impl Fn(&mut MetricEncoder<'_>, V) -> fmt::Result,
     ) -> fmt::Result {
-        let mut values = values.into_iter().peekable();
+        let Self(descriptors, view) = self;
+        let is_shown = |(labels, _): &([String; N], V)| {
+            let mut labels = family.labels.iter().zip(labels);
+            view.as_ref().is_none_or(|view| labels.all(|(label, value)| is_visible(view, label, value)))
+        };
+        let mut values = values.into_iter().filter(is_shown).peekable();
         if values.peek().is_none() {
             return Ok(());
         }
-        let mut encoder = self.0.encode_descriptor(family.stem(), family.help, None, family.kind.into())?;
+        let mut encoder =
+            descriptors.encode_descriptor(family.stem(), family.help, None, family.kind.into())?;
         let mut escaped = HashSet::new();
         for (labels, value) in values {
             // The encoder escapes only quotes, backslashes and line feeds.

@@ -81,7 +81,7 @@ fn note_caller(backend: &dyn crate::AdminBackend, topic: &str, does: Use) {
 
 /// The state that the requests for records share.
 pub(crate) struct RecordRequests {
-    log: AccessLog,
+    pub(crate) log: AccessLog,
     pages: Arc<Semaphore>,
     writing: Arc<Semaphore>,
 }

@@ -14,6 +14,7 @@ use super::observe::query::{Query, bad};
 use crate::api_error::ApiError;
 use crate::audit::{Audit, first_values};
 use crate::body::{RequestBody, read};
+use crate::bound::{self, groups::require_topics};
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
 
@@ -61,6 +62,7 @@ async fn list(
     uri: Uri,
 ) -> Result<Json<DiscardedRecords>, ApiError> {
     let query = Query::of(&uri, &PARAMETERS.map(|(name, _)| name))?;
+    bound::require_visible(query.get("topic"))?;
     let cause = |name| {
         DiscardCause::ALL
             .iter()
@@ -85,6 +87,7 @@ async fn redeliver(
     body: Body,
 ) -> Result<Json<RedeliveryResult>, ApiError> {
     let request: RedeliverRequest = read(body).await?;
+    require_topics(&*backend, &group, request.filter.topic.as_ref().map(std::slice::from_ref)).await?;
     let audit =
         Audit::new("group.redeliver", format!("group {group}"), request.dry_run, request.reason.as_ref());
     audit.record_values(backend.redeliver(group, request), audited_values).await.map(Json)
@@ -96,6 +99,7 @@ async fn redeliver_offsets(
     body: Body,
 ) -> Result<Json<OffsetsRedelivered>, ApiError> {
     let request: RedeliverOffsetsRequest = read(body).await?;
+    require_topics(&*backend, &group, Some(std::slice::from_ref(&request.topic))).await?;
     let name = format!("{}-{}", request.topic, request.partition);
     let audit =
         Audit::new("group.redeliver", format!("group {group}"), request.dry_run, request.reason.as_ref());

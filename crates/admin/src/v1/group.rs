@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
+use chronik_acl::{Operation, ResourceType};
 use chronik_admin_types::v1::{
     COPY_OFFSETS, ChangedValue, CopyOffsetsRequest, DELETE_GROUP, DESCRIBE_GROUP, DeleteGroupRequest,
     GroupAnswer, GroupInfo, GroupList, LIST_GROUPS, OffsetsReport, RESET_OFFSETS, ResetOffsetsRequest,
@@ -12,6 +13,7 @@ use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, first_values};
 use crate::body::{RequestBody, read};
+use crate::bound::{self, AclView, groups};
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
 
@@ -68,11 +70,18 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn list(State(backend): Backend) -> Result<Json<GroupList>, ApiError> {
-    Ok(Json(backend.list_groups().await?))
+    let mut list = backend.list_groups().await?;
+    if let Some(view) = AclView::current() {
+        list.groups = groups::summaries(&view, &list.groups);
+        for names in [&mut list.share_groups, &mut list.streams_groups] {
+            names.retain(|name| view.sees_group(name) || view.may_on_cluster(Operation::Describe));
+        }
+    }
+    Ok(Json(list))
 }
 
 async fn describe(State(backend): Backend, Name(group): Name) -> Result<Json<GroupInfo>, ApiError> {
-    Ok(Json(backend.describe_group(group).await?))
+    Ok(Json(groups::detail(backend.describe_group(group).await?)))
 }
 
 async fn reset_offsets(
@@ -81,6 +90,7 @@ async fn reset_offsets(
     body: Body,
 ) -> Result<Json<OffsetsReport>, ApiError> {
     let request: ResetOffsetsRequest = read(body).await?;
+    groups::require_topics(&*backend, &group, request.topics.as_deref()).await?;
     let object = format!("group {group}");
     let audit = Audit::new("group.reset_offsets", object, request.dry_run, request.reason.as_ref());
     audit.record_values(backend.reset_offsets(group, request), offsets).await.map(Json)
@@ -92,6 +102,8 @@ async fn copy_offsets(
     body: Body,
 ) -> Result<Json<OffsetsReport>, ApiError> {
     let request: CopyOffsetsRequest = read(body).await?;
+    bound::require(Operation::Describe, ResourceType::Group, &request.source)?;
+    groups::require_topics(&*backend, &request.source, request.topics.as_deref()).await?;
     let source = ChangedValue { name: "source".into(), old: None, new: Some(request.source.clone()) };
     let audit =
         Audit::new("group.copy_offsets", format!("group {group}"), request.dry_run, request.reason.as_ref());

@@ -14,6 +14,7 @@ use super::group::offsets;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};
 use crate::body::{RequestBody, read};
+use crate::bound::groups::require_topics;
 use crate::caller::Principal;
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
@@ -133,6 +134,7 @@ async fn pause(
     pauses: bool,
 ) -> Result<Json<GroupPause>, ApiError> {
     let request: PauseGroupRequest = read(body).await?;
+    require_topics(&*backend, &group, request.topics.as_deref()).await?;
     let action = if pauses { "group.pause" } else { "group.resume" };
     let audit = Audit::new(action, format!("group {group}"), request.dry_run, request.reason.as_ref());
     let paused = |now: &GroupPause| {
@@ -155,6 +157,7 @@ async fn skip(
     body: Body,
 ) -> Result<Json<OffsetsReport>, ApiError> {
     let request: SkipRecordsRequest = read(body).await?;
+    require_topics(&*backend, &group, request.topic.as_ref().map(std::slice::from_ref)).await?;
     let audit = Audit::new("group.skip", format!("group {group}"), request.dry_run, request.reason.as_ref());
     audit.record_values(backend.skip_records(group, request), offsets).await.map(Json)
 }
@@ -165,6 +168,7 @@ async fn reset(
     body: Body,
 ) -> Result<Json<OffsetsReport>, ApiError> {
     let request: ResetOffsetsRequest = read(body).await?;
+    require_topics(&*backend, &group, request.topics.as_deref()).await?;
     let audit = Audit::new(
         "group.reset_live_offsets",
         format!("group {group}"),

@@ -16,6 +16,7 @@ use crate::api_error::ApiError;
 use crate::audit::{Audit, first_values};
 use crate::auth::allow_new_name;
 use crate::body::{RequestBody, read};
+use crate::bound::{self, previews, topics};
 use crate::caller::Principal;
 use crate::route::{Backend, Route};
 
@@ -101,10 +102,13 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn create(State(backend): Backend, body: Body) -> Result<(StatusCode, Json<TopicAnswer>), ApiError> {
     let request: CreateTopicRequest = read(body).await?;
-    let dry_run = request.dry_run;
-    let object = format!("topic {}", request.topic);
-    let audit = Audit::new("topic.create", object, dry_run, request.reason.as_ref());
-    let response = audit.record(backend.create_topic(request)).await?;
+    let (topic, dry_run) = (request.topic.clone(), request.dry_run);
+    topics::require_creation(&topic)?;
+    let audit = Audit::new("topic.create", format!("topic {topic}"), dry_run, request.reason.as_ref());
+    let response = match audit.record(backend.create_topic(request)).await {
+        Ok(response) => response,
+        Err(error) => return Err(topics::without_collision(&*backend, &topic, error).await),
+    };
     Ok((if dry_run { StatusCode::OK } else { StatusCode::CREATED }, Json(response)))
 }
 
@@ -114,11 +118,12 @@ async fn alter(
     body: Body,
 ) -> Result<Json<TopicAnswer>, ApiError> {
     let request: AlterTopicRequest = read(body).await?;
+    topics::require_alteration(&topic, &request)?;
     let object = format!("topic {topic}");
     let partitions = request.partitions.map(|_| "partitions".to_owned());
     let set = request.config.keys().cloned().chain(partitions).collect();
     let audit = Audit::new("topic.alter", object, request.dry_run, request.reason.as_ref()).sets(set);
-    audit.record(backend.alter_topic(topic, request)).await.map(Json)
+    audit.record(backend.alter_topic(topic, request)).await.map(previews::topic).map(Json)
 }
 
 async fn delete(
@@ -127,17 +132,21 @@ async fn delete(
     body: Body,
 ) -> Result<Json<TopicAnswer>, ApiError> {
     let request: DeleteTopicRequest = read(body).await?;
+    topics::require_deletion(&topic)?;
     let object = format!("topic {topic}");
     let audit = Audit::new("topic.delete", object, request.dry_run, request.reason.as_ref());
     // The number of deleted records is noted too. It is not in the metadata.
     audit
         .record_values(backend.delete_topic(topic, request), |response| response.changes.clone())
         .await
+        .map(previews::topic)
         .map(Json)
 }
 
 async fn deleted(State(backend): Backend) -> Result<Json<DeletedTopics>, ApiError> {
-    Ok(Json(backend.deleted_topics().await?))
+    let mut deleted = backend.deleted_topics().await?;
+    deleted.topics.retain(|it| bound::sees_topic(&it.topic));
+    Ok(Json(deleted))
 }
 
 async fn undelete(
@@ -147,17 +156,24 @@ async fn undelete(
     body: Body,
 ) -> Result<Json<TopicAnswer>, ApiError> {
     let request: UndeleteTopicRequest = read(body).await?;
+    topics::require_undeletion(&*backend, &topic, &request).await?;
     let object = format!("topic {topic}");
     let audit = Audit::new("topic.undelete", object, request.dry_run, request.reason.as_ref());
     if let Err(refusal) = allow_new_name(&*backend, &key, Some(&topic), request.new_name.as_ref()) {
         audit.end(refusal.code());
         return Err(refusal);
     }
-    audit.record(backend.undelete_topic(topic, request)).await.map(Json)
+    let name = request.new_name.clone().unwrap_or_else(|| topic.clone());
+    match audit.record(backend.undelete_topic(topic, request)).await {
+        Ok(response) => Ok(Json(response)),
+        Err(error) => Err(topics::without_collision(&*backend, &name, error).await),
+    }
 }
 
 async fn clients(State(backend): Backend, Path(topic): Path<String>) -> Result<Json<TopicClients>, ApiError> {
-    Ok(Json(backend.topic_clients(topic).await?))
+    let mut response = backend.topic_clients(topic).await?;
+    previews::clients(&mut response.clients);
+    Ok(Json(response))
 }
 
 async fn trim(
@@ -169,7 +185,9 @@ async fn trim(
     let object = format!("topic {topic}");
     let audit =
         Audit::new("records.delete", object, request.dry_run, request.reason.as_ref()).sets(Vec::new());
-    audit.record_values(backend.trim_topic(topic, request), log_starts).await.map(Json)
+    let mut response = audit.record_values(backend.trim_topic(topic, request), log_starts).await?;
+    previews::effect(&mut response.effect);
+    Ok(Json(response))
 }
 
 /// The number of deleted records, and the log start offsets that moved.

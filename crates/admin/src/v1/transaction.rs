@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
+use chronik_acl::{Operation, ResourceType};
 use chronik_admin_types::v1::{
     ABORT_TRANSACTION, AbortTransactionRequest, AbortedTransaction, LIST_TRANSACTIONS, UnfinishedTransactions,
 };
@@ -11,6 +12,7 @@ use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::body::{RequestBody, read};
+use crate::bound;
 use crate::route::{Backend, Route};
 
 /// The operations on transactions.
@@ -38,12 +40,21 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn list(State(backend): Backend) -> Result<Json<UnfinishedTransactions>, ApiError> {
-    Ok(Json(backend.list_transactions().await?))
+    let mut list = backend.list_transactions().await?;
+    list.transactions.retain(|it| bound::is_allowed(|view| view.sees_transaction(&it.transactional_id)));
+    for transaction in &mut list.transactions {
+        transaction.partitions.retain(|it| bound::sees_topic(&it.topic));
+    }
+    Ok(Json(list))
 }
 
 async fn abort(State(backend): Backend, body: Body) -> Result<Json<AbortedTransaction>, ApiError> {
     let request: AbortTransactionRequest = read(body).await?;
+    // Kafka's clients abort a transaction by fencing its producer.
+    bound::require(Operation::Write, ResourceType::TransactionalId, &request.transactional_id)?;
     let object = format!("transaction {}", request.transactional_id);
     let audit = Audit::new("transaction.abort", object, request.dry_run, request.reason.as_ref());
-    audit.record(backend.abort_transaction(request)).await.map(Json)
+    let mut aborted = audit.record(backend.abort_transaction(request)).await?;
+    aborted.transaction.partitions.retain(|it| bound::sees_topic(&it.topic));
+    Ok(Json(aborted))
 }

@@ -9,6 +9,7 @@ use chronik_history::usage::UsageKind;
 use super::observe::query::Query;
 use crate::ResponseFuture;
 use crate::api_error::ApiError;
+use crate::bound;
 use crate::route::{Backend, Route};
 
 /// Where uses are recorded.
@@ -38,5 +39,9 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn report(State(backend): Backend, uri: Uri, kind: UsageKind) -> Result<Json<UsageList>, ApiError> {
     let name = Query::of(&uri, &["name"])?.get("name").map(str::to_owned);
-    Ok(Json(backend.usage(kind, name).await?))
+    // Bound callers reach only the route for topics.
+    bound::require_visible(name.as_deref())?;
+    let mut list = backend.usage(kind, name).await?;
+    list.objects.retain(|topic, _| bound::sees_topic(topic));
+    Ok(Json(list))
 }

@@ -244,7 +244,8 @@ pub(crate) fn unknown(
 }
 
 pub(crate) fn unknown_topic(image: &MetadataImage, name: &str) -> ServiceError {
-    let names: Vec<&str> = image.topics().map(|t| t.name.as_str()).collect();
+    let mut names: Vec<&str> = image.topics().map(|t| t.name.as_str()).collect();
+    names.retain(|name| chronik_admin::is_allowed(|view| view.sees_topic(name)));
     let message = format!("topic '{}' does not exist", shortened(name));
     unknown("unknown_topic", message, nearest(name, &names), "chronikctl topic list")
 }

@@ -6,6 +6,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use chronik_acl::Authorizer;
+use chronik_admin::AclView;
 use chronik_admin_types::v1::{ClientFilter, ClientList};
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
 use chronik_common::blocking;
@@ -15,7 +16,7 @@ use chronik_vitals::{Report, Selection};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use super::StatusService;
+use super::{StatusService, visible_clients};
 use crate::base::errors::{ServiceError, stopping};
 
 const DEFAULT_WINDOW_SECS: u64 = 60;
@@ -49,11 +50,15 @@ impl StatusService {
             self.cluster_snapshot(),
             self.context.caller.call_nodes(nodes, request, CALL_TIMEOUT)
         );
-        let ((reports, missing_nodes), now_ms) = (responses.split(), snapshot.taken_at_ms);
+        let ((mut reports, missing_nodes), now_ms) = (responses.split(), snapshot.taken_at_ms);
+        let view = AclView::current();
+        if let Some(view) = &view {
+            reports.values_mut().for_each(|report| visible_clients::own_clients(view, report));
+        }
         let (clients, _) =
             blocking::compute(move || Clients::merge(reports, now_ms)).await.ok_or_else(stopping)?;
 
-        let (transactions, groups) = tokio::join!(
+        let (mut transactions, mut groups) = tokio::join!(
             if_needed(clients.needs_transactions(), self.transactions.list_transactions()),
             if_needed(clients.needs_members(&snapshot), self.consumer_groups.coordinator_reports()),
         );
@@ -63,6 +68,10 @@ impl StatusService {
         }
         if groups.as_ref().is_none_or(|(_, missing)| !missing.is_empty()) {
             unchecked.push("the members of groups".to_owned());
+        }
+        if let Some(view) = &view {
+            let transactions = &mut transactions.get_or_insert_default().transactions;
+            visible_clients::evidence(view, transactions, &mut groups.get_or_insert_default().0);
         }
         let diagnose = move || {
             let member = |MemberReport { client_id, assignment, .. }| Member { client_id, assignment };
@@ -77,7 +86,10 @@ impl StatusService {
             };
             clients.list(&evidence, limit.unwrap_or(DEFAULT_LIMIT))
         };
-        let (list, _) = blocking::compute(diagnose).await.ok_or_else(stopping)?;
+        let (mut list, _) = blocking::compute(diagnose).await.ok_or_else(stopping)?;
+        if view.is_some() {
+            visible_clients::diagnoses(&mut list);
+        }
         Ok(ClientList { missing_nodes, unchecked, ..list })
     }
 

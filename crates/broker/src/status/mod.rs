@@ -22,6 +22,7 @@ mod storage;
 mod summary;
 mod tasks;
 mod traffic;
+mod visible_clients;
 mod volumes;
 mod write_rates;
 

@@ -269,7 +269,7 @@ fn about_missing_reports(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     );
 }
 
-fn about_partitions(
+pub(super) fn about_partitions(
     findings: &mut Findings,
     snapshot: &ClusterSnapshot,
     partitions: &[impl Borrow<PartitionView>],
@@ -311,7 +311,7 @@ fn about_partitions(
     );
 }
 
-fn about_losses(
+pub(super) fn about_losses(
     findings: &mut Findings,
     snapshot: &ClusterSnapshot,
     partitions: &[impl Borrow<PartitionView>],

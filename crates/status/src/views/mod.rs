@@ -24,6 +24,7 @@ mod tests;
 mod tolerance;
 mod topics;
 mod transactions;
+mod visible;
 mod volumes;
 
 pub use backup::{backup, incomplete_archives};
@@ -37,3 +38,4 @@ pub use stopping::{can_stop, can_stop_nodes};
 pub use tolerance::{fault_tolerance, projected_tolerance};
 pub use topics::{topic_config, topics};
 pub use transactions::{LONG_TRANSACTION, rewind_command};
+pub use visible::{NODE_FINDINGS, visible_health};

@@ -21,11 +21,13 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, broadcast};
 use tokio::time::{Instant, sleep_until};
 
+use super::bound_dashboard::{BoundDashboard, Changes, State};
 use super::handlers::running;
 use super::query::Query;
 use super::stream::{Endless, MAX_STREAMS, Sink, message, open, place};
 use crate::AdminBackend;
 use crate::api_error::ApiError;
+use crate::bound::AclView;
 use crate::route::{Backend, Route, STALE};
 use chronik_status::delta::delta;
 use chronik_status::{Board, views};
@@ -59,22 +61,24 @@ impl Default for Dashboards {
 
 /// What all dashboards see, and the channel that delivers the changes to them.
 struct Shown {
-    state: Option<Arc<Snapshot>>,
+    state: Option<Arc<State>>,
     looks: broadcast::Sender<Look>,
 }
 
 /// One look at the cluster.
 #[derive(Clone)]
 struct Look {
-    state: Arc<Snapshot>,
+    state: Arc<State>,
     /// The changes since the previous look, serialised.
     delta: Bytes,
+    /// The same changes, for the dashboards of bound callers.
+    changes: Arc<Changes>,
 }
 
 /// What a new dashboard starts with: the state that the others see, if there are any, and the channel of the
 /// following looks.
 struct SharedState {
-    state: Option<Arc<Snapshot>>,
+    state: Option<Arc<State>>,
     looks: broadcast::Receiver<Look>,
 }
 
@@ -97,7 +101,8 @@ async fn watch(
     let place = place(&dashboards.places)?;
     let (response, sink) = open(&backend.0, place, &endless.map(|Extension(flag)| flag).unwrap_or_default());
     let seen = dashboards.subscribe(&backend.0);
-    tokio::spawn(show(seen, past(backend.0.clone()), sink));
+    let bound = AclView::current().map(|view| Arc::new(Mutex::new(BoundDashboard::new(view))));
+    tokio::spawn(show(seen, past(backend.0.clone()), Dashboard { backend: backend.0, bound, sink }));
     Ok(response)
 }
 
@@ -146,7 +151,7 @@ fn pause(processor_time: Duration) -> Duration {
 }
 
 async fn keep_looking(dashboards: Arc<Dashboards>, backend: Arc<dyn AdminBackend>) {
-    let mut before: Option<Arc<Snapshot>> = None;
+    let mut before: Option<Arc<State>> = None;
     let board = Arc::new(Mutex::new(Board::default()));
     let mut groups = GroupList::default();
     let mut next = Instant::now();
@@ -168,9 +173,12 @@ async fn keep_looking(dashboards: Arc<Dashboards>, backend: Arc<dyn AdminBackend
         let state = Arc::new(state);
         let known = before.replace(state.clone()).unwrap_or_else(|| state.clone());
         let new = state.clone();
-        let written = blocking::compute(move || message("delta", None, &delta(&known, &new))).await;
-        let Some((delta, writing)) = written else { continue };
-        dashboards.show(Look { state, delta });
+        let written = blocking::compute(move || {
+            let changes = delta(&known.shown, &new.shown);
+            (message("delta", None, &changes), Arc::new(Changes::new(changes)))
+        });
+        let Some(((delta, changes), writing)) = written.await else { continue };
+        dashboards.show(Look { state, delta, changes });
         next = begun + pause(looking + writing);
     }
 }
@@ -180,7 +188,7 @@ async fn dashboard_state(
     backend: &Arc<dyn AdminBackend>,
     groups: GroupList,
     board: Arc<Mutex<Board>>,
-) -> Option<(Snapshot, Duration)> {
+) -> Option<(State, Duration)> {
     let (snapshot, operations) = tokio::join!(backend.cluster_snapshot(), backend.operations());
     let snapshot = snapshot.ok()?;
     let operations = operations.map(|all| all.operations).unwrap_or_default();
@@ -190,7 +198,7 @@ async fn dashboard_state(
         let (nodes, partitions) = (views::nodes(&snapshot), board.lock().show(&snapshot));
         let health = views::health(&snapshot, &nodes, &partitions, running(&operations));
         let missing: BTreeSet<i32> = snapshot.missing.iter().chain(&groups.missing_nodes).copied().collect();
-        Snapshot {
+        let shown = Snapshot {
             taken_at_ms: snapshot.taken_at_ms,
             node_id: snapshot.me,
             cluster_id: snapshot.image.cluster_id().map(str::to_owned),
@@ -202,7 +210,8 @@ async fn dashboard_state(
             groups: groups.groups,
             operations,
             missing_nodes: missing.into_iter().collect(),
-        }
+        };
+        State { shown, cluster: snapshot }
     });
     composed.await.map(|(state, composing)| (state, collection_time + composing))
 }
@@ -219,12 +228,13 @@ async fn past(backend: Arc<dyn AdminBackend>) -> Bytes {
 
 /// Sends the whole state first, and again after missed looks; otherwise only the changes. The history is requested
 /// after the whole state has been sent, and is sent when it is available.
-async fn show(mut seen: SharedState, past: impl Future<Output = Bytes>, sink: Sink) {
+async fn show(mut seen: SharedState, past: impl Future<Output = Bytes>, dashboard: Dashboard) {
+    let sink = &dashboard.sink;
     let mut is_up_to_date = false;
     let mut past = pin!(past.fuse());
     if let Some(state) = seen.state.take() {
         is_up_to_date = true;
-        if !put_everything(&sink, state).await {
+        if !dashboard.put_everything(state).await {
             return;
         }
     }
@@ -240,10 +250,10 @@ async fn show(mut seen: SharedState, past: impl Future<Output = Bytes>, sink: Si
             () = sink.closed() => return,
         };
         let sent = match look {
-            Ok(look) if is_up_to_date => sink.put(look.delta).await,
+            Ok(look) if is_up_to_date => dashboard.put_changes(look).await,
             Ok(look) => {
                 is_up_to_date = true;
-                put_everything(&sink, look.state).await
+                dashboard.put_everything(look.state).await
             }
             Err(broadcast::error::RecvError::Lagged(_)) => {
                 is_up_to_date = false;
@@ -257,10 +267,35 @@ async fn show(mut seen: SharedState, past: impl Future<Output = Bytes>, sink: Si
     }
 }
 
-async fn put_everything(sink: &Sink, state: Arc<Snapshot>) -> bool {
-    match blocking::compute(move || message("snapshot", None, &*state)).await {
-        Some((snapshot, _)) => sink.put(snapshot).await,
-        None => false,
+/// The stream of one caller.
+struct Dashboard {
+    backend: Arc<dyn AdminBackend>,
+    /// `None` if the caller sees the whole cluster.
+    bound: Option<Arc<Mutex<BoundDashboard>>>,
+    sink: Sink,
+}
+
+impl Dashboard {
+    async fn put_everything(&self, state: Arc<State>) -> bool {
+        let (backend, bound) = (self.backend.clone(), self.bound.clone());
+        self.put(move || match bound {
+            Some(bound) => bound.lock().next(&*backend, &state, None),
+            None => message("snapshot", None, &state.shown),
+        })
+        .await
+    }
+
+    async fn put_changes(&self, Look { state, delta, changes }: Look) -> bool {
+        let Some(bound) = self.bound.clone() else { return self.sink.put(delta).await };
+        let backend = self.backend.clone();
+        self.put(move || bound.lock().next(&*backend, &state, Some(&changes))).await
+    }
+
+    async fn put(&self, write: impl FnOnce() -> Bytes + Send + 'static) -> bool {
+        match blocking::compute(write).await {
+            Some((message, _)) => self.sink.put(message).await,
+            None => false,
+        }
     }
 }
 

@@ -24,6 +24,7 @@ use super::query::Query;
 use super::stream::{Endless, Sink, message, open, place, sign_of_life};
 use crate::AdminBackend;
 use crate::api_error::ApiError;
+use crate::bound::{AclView, history};
 use crate::caller;
 use crate::route::{Backend, LIMIT, Route, STALE};
 
@@ -80,19 +81,47 @@ async fn journal(backend: Backend, uri: Uri) -> Result<Json<EventPage>, ApiError
                 && object.as_ref().is_none_or(|part| event.concerns(part))
         })
     };
-    let is_admin = is_admin();
-    let fits = move |entry: &Entry| may_see(is_admin, entry) && fits(entry);
+    let reader = Reader::current();
+    let fits = reader.clone().selecting(fits);
     let mut recalled =
         backend.recall(Wanted { since_ms, until_ms, limit: limit + 1, fits: Box::new(fits) }).await;
     let truncation = recalled.keep_newest(limit);
-    let events = recalled.entries.into_iter().filter_map(|entry| shown(is_admin, entry)).collect();
+    let events = recalled.entries.into_iter().filter_map(|entry| reader.event(entry)).collect();
     let position = recalled.end.map(|end| (end - 1).to_string());
     Ok(Json(build!(EventPage { events, position, unavailable: !recalled.is_current, truncation })))
 }
 
-/// Whether the caller may read the audit log.
-fn is_admin() -> bool {
-    caller::current().is_none_or(|caller| caller.principal.role == Role::Admin)
+/// What the caller may see of the history.
+#[derive(Clone)]
+struct Reader {
+    /// Whether it may read the audit log.
+    is_admin: bool,
+    view: Option<AclView>,
+}
+
+impl Reader {
+    fn current() -> Self {
+        let is_admin = caller::current().is_none_or(|caller| caller.principal.role == Role::Admin);
+        Self { is_admin, view: AclView::current() }
+    }
+
+    /// Applies a condition to the visible part of each entry.
+    fn selecting(self, fits: impl Fn(&Entry) -> bool) -> impl Fn(&Entry) -> bool {
+        move |entry| {
+            may_see(self.is_admin, entry)
+                && history::visible(self.view.as_ref(), entry).is_some_and(|it| fits(&it))
+        }
+    }
+
+    fn entry(&self, entry: Entry) -> Option<Entry> {
+        history::into_visible(self.view.as_ref(), Some(entry).filter(|it| may_see(self.is_admin, it))?)
+    }
+
+    /// Returns the event of an entry if the caller may see it. Only admins see who caused it.
+    fn event(&self, entry: Entry) -> Option<Event> {
+        let event = self.entry(entry)?.into_event()?;
+        Some(if self.is_admin { event } else { Event { by: None, ..event } })
+    }
 }
 
 /// Only admins may see changes of users, keys and access control lists.
@@ -100,12 +129,6 @@ pub(crate) fn may_see(is_admin: bool, entry: &Entry) -> bool {
     let is_secret =
         |change: &AuditEntry| ["user.", "key.", "acl."].iter().any(|kind| change.action.starts_with(kind));
     is_admin || !matches!(entry, Entry::Change(change) if is_secret(change))
-}
-
-/// Returns the event of an entry if the caller may see it. Only admins see who caused it.
-fn shown(is_admin: bool, entry: Entry) -> Option<Event> {
-    let event = Some(entry).filter(|entry| may_see(is_admin, entry))?.into_event()?;
-    Some(if is_admin { event } else { Event { by: None, ..event } })
 }
 
 fn kind_named(name: &str) -> Result<EventKind, ApiError> {
@@ -128,17 +151,15 @@ async fn why(backend: Backend, Path(object): Path<String>, uri: Uri) -> Result<J
             .number("since_ms")?
             .unwrap_or_else(|| until_ms.unwrap_or(i64::MAX).min(now_ms()).saturating_sub(USUAL_PAST_MS)),
     );
-    let about = object.clone();
-    let is_admin = is_admin();
-    let fits = Box::new(move |entry: &Entry| may_see(is_admin, entry) && may_concern(&about, entry));
+    history::require_object(&object)?;
+    let (about, reader) = (object.clone(), Reader::current());
+    let fits = Box::new(reader.clone().selecting(move |entry| may_concern(&about, entry)));
     let mut recalled = backend.recall(Wanted { since_ms, until_ms, limit: MOST_MOMENTS + 1, fits }).await;
     let truncation = recalled.keep_newest(MOST_MOMENTS);
-    let mut history = build!(TimelinePage {
-        unavailable: !recalled.is_current,
-        truncation,
-        ..timeline(&object, &recalled.entries)
-    });
-    if !is_admin {
+    let entries: Vec<_> = recalled.entries.into_iter().filter_map(|entry| reader.entry(entry)).collect();
+    let mut history =
+        build!(TimelinePage { unavailable: !recalled.is_current, truncation, ..timeline(&object, &entries) });
+    if !reader.is_admin {
         for moment in &mut history.moments {
             (moment.by, moment.reason) = (None, None);
         }
@@ -161,7 +182,7 @@ async fn events(
     let from = last.map(|id| id.parse::<i64>().map_or(-1, |offset| offset.saturating_add(1)));
     let place = place(&dashboards.places)?;
     let (response, sink) = open(&backend.0, place, &endless.map(|Extension(flag)| flag).unwrap_or_default());
-    tokio::spawn(stream_events(backend.0, from, is_admin(), sink));
+    tokio::spawn(stream_events(backend.0, from, Reader::current(), sink));
     Ok(response)
 }
 
@@ -188,7 +209,12 @@ impl NewestIds {
     }
 }
 
-async fn stream_events(backend: Arc<dyn AdminBackend>, mut from: Option<i64>, is_admin: bool, sink: Sink) {
+async fn stream_events(
+    backend: Arc<dyn AdminBackend>,
+    mut from: Option<i64>,
+    mut reader: Reader,
+    sink: Sink,
+) {
     let mut sent = NewestIds::default();
     loop {
         let page = tokio::select! {
@@ -196,23 +222,28 @@ async fn stream_events(backend: Arc<dyn AdminBackend>, mut from: Option<i64>, is
             () = sink.closed() => return,
         };
         from = Some(page.next);
-        if !put(page, is_admin, &mut sent, &sink).await {
+        if let Some(view) = &mut reader.view {
+            view.renew(&*backend);
+        }
+        if !put(page, &reader, &mut sent, &sink).await {
             return;
         }
     }
 }
 
-async fn put(page: Page, is_admin: bool, sent: &mut NewestIds, sink: &Sink) -> bool {
+async fn put(page: Page, reader: &Reader, sent: &mut NewestIds, sink: &Sink) -> bool {
     if page.is_gap && !sink.put(message("resync", None, &())).await {
         return false;
     }
-    if page.entries.is_empty() && page.waiting.is_empty() {
-        return sink.put(sign_of_life()).await;
+    // All entries may be hidden from a bound caller, whose stream must not appear dead.
+    let may_be_silent = reader.view.is_some() || (page.entries.is_empty() && page.waiting.is_empty());
+    if may_be_silent && !sink.put(sign_of_life()).await {
+        return false;
     }
     let recorded = page.entries.into_iter().map(|(offset, entry)| (Some(offset), entry));
     let waiting = page.waiting.into_iter().map(|entry| (None, entry));
     for (offset, entry) in recorded.chain(waiting) {
-        if let Some(event) = shown(is_admin, entry).filter(|event| sent.is_new(&event.id))
+        if let Some(event) = reader.event(entry).filter(|event| sent.is_new(&event.id))
             && !put_event(&event, offset, sink).await
         {
             return false;

@@ -10,18 +10,21 @@ use axum::extract::Path;
 use axum::http::header::{ETAG, IF_NONE_MATCH};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
+use chronik_acl::{Operation, ResourceType};
 use chronik_admin_types::v1::{
     BACKUP_STATUS, BackupStatus, CAN_STOP_NODE, CAN_STOP_NODES, CanStop, CanStopNodes, DESCRIBE_NODE,
     DESCRIBE_PARTITION, DESCRIBE_RAFT_GROUP, DESCRIBE_TOPIC, FAULT_TOLERANCE, FaultTolerance, GROUP_CONFIGS,
     GroupConfigs, HEALTH_REPORT, HealthReport, LIST_NODES, LIST_PARTITIONS, LIST_RAFT_GROUPS, LIST_TOPICS,
     NodeList, NodeView, PartitionView, Partitions, RaftGroups, RaftView, Scrubbed, TOPIC_CONFIGS,
-    TopicConfigs, TopicDefinition, TopicDetail, Topics,
+    TopicConfigs, TopicDefinition, TopicDetail, Topics, partition_named,
 };
 use chronik_admin_types::{OperationView, Problem, build};
 use chronik_util::nearest;
 
+use super::bound_dashboard;
 use super::query::{Query, bad, check_consistency, cursor_of};
 use crate::api_error::ApiError;
+use crate::bound::{self, AclView, HIDDEN_NAME};
 use crate::route::{Backend, CURSOR, LIMIT, Route, STALE};
 use chronik_status::select::{DEFAULT_LIMIT, matches_partition, select};
 use chronik_status::{ClusterSnapshot, disk_forecast, views};
@@ -46,6 +49,21 @@ async fn look_at_followers(backend: &Backend, query: &Query) -> Result<Arc<Clust
     }
     tokio::time::sleep(ClusterSnapshot::MAX_REPORT_AGE).await;
     look(backend, query).await
+}
+
+/// The partitions that the caller may see.
+fn visible_partitions(snapshot: &ClusterSnapshot) -> Vec<PartitionView> {
+    let mut partitions = views::partitions(snapshot);
+    partitions.retain(|partition| bound::sees_topic(&partition.topic));
+    partitions
+}
+
+fn sees_raft_group(name: &str) -> bool {
+    name == views::METADATA_NAME || bound::is_allowed(|view| view.sees_partition(name))
+}
+
+fn sees_settings(kind: ResourceType, name: &str) -> bool {
+    bound::is_allowed(|view| view.may(Operation::DescribeConfigs, kind, name))
 }
 
 /// Returns the running operation, if there is one.
@@ -140,8 +158,12 @@ async fn health(backend: Backend, uri: Uri) -> Result<Json<HealthReport>, ApiErr
     let operations = backend.operations().await?.operations;
     let (nodes, partitions) = (views::nodes(&snapshot), views::partitions(&snapshot));
     let report = views::health(&snapshot, &nodes, &partitions, running(&operations));
-    let scrubbed = Some(Scrubbed::of(&partitions));
-    Ok(Json(HealthReport { scrubbed, ..backend.remember(report, &snapshot) }))
+    let mut report = backend.remember(report, &snapshot);
+    if let Some(view) = AclView::current() {
+        report = bound_dashboard::health(&view, &report, &snapshot, &partitions);
+    }
+    let scrubbed = Some(Scrubbed::of(partitions.iter().filter(|it| bound::sees_topic(&it.topic))));
+    Ok(Json(HealthReport { scrubbed, ..report }))
 }
 
 async fn backup(backend: Backend, uri: Uri) -> Result<Json<BackupStatus>, ApiError> {
@@ -151,7 +173,11 @@ async fn backup(backend: Backend, uri: Uri) -> Result<Json<BackupStatus>, ApiErr
 
 async fn nodes(backend: Backend, uri: Uri) -> Result<Json<NodeList>, ApiError> {
     let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    Ok(Json(build!(NodeList { nodes: disk_forecast::nodes(&snapshot) })))
+    let mut nodes = disk_forecast::nodes(&snapshot);
+    if !bound::is_allowed(|view| view.may_on_cluster(Operation::DescribeConfigs)) {
+        nodes.iter_mut().for_each(|node| node.configuration_warnings.clear());
+    }
+    Ok(Json(build!(NodeList { nodes })))
 }
 
 async fn node(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json<NodeView>, ApiError> {
@@ -198,13 +224,18 @@ async fn fault_tolerance(backend: Backend, uri: Uri) -> Result<Json<FaultToleran
         tokio::time::sleep(ClusterSnapshot::MAX_REPORT_AGE).await;
         snapshot = backend.cluster_snapshot().await?;
     }
-    Ok(Json(views::fault_tolerance(&snapshot)))
+    let mut tolerance = views::fault_tolerance(&snapshot);
+    let losses = [&mut tolerance.nodes, &mut tolerance.racks].into_iter().flatten();
+    for topic in losses.flat_map(|loss| &mut loss.limiting_topics).filter(|it| !bound::sees_topic(it)) {
+        HIDDEN_NAME.clone_into(topic);
+    }
+    Ok(Json(tolerance))
 }
 
 async fn topics(backend: Backend, uri: Uri) -> Result<Json<Topics>, ApiError> {
     let query = Query::of(&uri, &[CONSISTENCY, "internal"])?;
     let snapshot = look(&backend, &query).await?;
-    let mut topics = views::topics(&snapshot, &views::partitions(&snapshot));
+    let mut topics = views::topics(&snapshot, &visible_partitions(&snapshot));
     if query.get("internal") != Some("true") {
         topics.retain(|topic| !topic.internal);
     }
@@ -213,12 +244,17 @@ async fn topics(backend: Backend, uri: Uri) -> Result<Json<Topics>, ApiError> {
 
 async fn group_configs(backend: Backend, uri: Uri) -> Result<Json<GroupConfigs>, ApiError> {
     let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    Ok(Json(GroupConfigs { groups: snapshot.image.all_group_overrides() }))
+    let mut groups = snapshot.image.all_group_overrides();
+    groups.retain(|group, _| sees_settings(ResourceType::Group, group));
+    Ok(Json(GroupConfigs { groups }))
 }
 
 async fn topic_configs(backend: Backend, uri: Uri) -> Result<Json<TopicConfigs>, ApiError> {
     let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    let topics = snapshot.image.topics().filter(|topic| !topic.internal).map(|topic| {
+    let topics = snapshot.image.topics().filter(|topic| {
+        !topic.internal && bound::sees_topic(&topic.name) && sees_settings(ResourceType::Topic, &topic.name)
+    });
+    let topics = topics.map(|topic| {
         let entries = views::topic_config(topic, &snapshot.defaults).into_iter();
         let definition = TopicDefinition {
             partitions: topic.partitions.len() as u64,
@@ -240,18 +276,24 @@ async fn topic(backend: Backend, Path(name): Path<String>, uri: Uri) -> Result<J
     partition_views.retain(|partition| partition.topic == name);
     let summary = views::topics(&snapshot, &partition_views).pop();
     let summary = summary.ok_or_else(|| unknown_topic(&snapshot, &name))?;
-    Ok(Json(TopicDetail { summary, config: views::topic_config(topic, &snapshot.defaults), partition_views }))
+    let config = if sees_settings(ResourceType::Topic, &name) {
+        views::topic_config(topic, &snapshot.defaults)
+    } else {
+        Vec::new()
+    };
+    Ok(Json(TopicDetail { summary, config, partition_views }))
 }
 
 async fn partitions(backend: Backend, headers: HeaderMap, uri: Uri) -> Result<Response, ApiError> {
     let known = [CONSISTENCY, "topic", "match", "node", "leader", "state", "sort", "limit", "cursor"];
     let query = Query::of(&uri, &known)?;
     let selection = query.selection()?;
+    bound::require_visible(selection.topic.as_deref())?;
     let snapshot = look(&backend, &query).await?;
     if let Some(topic) = selection.topic.as_ref().filter(|topic| snapshot.image.topic(topic).is_none()) {
         return Err(unknown_topic(&snapshot, topic));
     }
-    let page = select(views::partitions(&snapshot), &selection).ok_or_else(cursor_gone)?;
+    let page = select(visible_partitions(&snapshot), &selection).ok_or_else(cursor_gone)?;
     tagged(
         &headers,
         &Partitions {
@@ -304,6 +346,9 @@ async fn raft_groups(backend: Backend, uri: Uri) -> Result<Json<RaftGroups>, Api
     let snapshot = look(&backend, &query).await?;
     let (mut groups, mut unknown_groups) =
         (views::raft_groups(&snapshot), views::unreported_groups(&snapshot));
+    bound::require_visible(query.get("topic"))?;
+    groups.retain(|group| sees_raft_group(&group.name));
+    unknown_groups.retain(|name| sees_raft_group(name));
     if let Some(topic) = query.get("topic") {
         let is_of_topic = |name: &str| name.rsplit_once('-').is_some_and(|(of, _)| of == topic);
         groups.retain(|group| is_of_topic(&group.name));
@@ -339,11 +384,13 @@ async fn raft_group(
     uri: Uri,
 ) -> Result<Json<RaftView>, ApiError> {
     let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+    bound::require_visible(partition_named(&name).map(|(topic, _)| topic))?;
     let mut groups = views::raft_groups(&snapshot);
+    groups.retain(|group| sees_raft_group(&group.name));
     if let Some(place) = groups.iter().position(|group| group.name == name) {
         return Ok(Json(groups.swap_remove(place)));
     }
-    if views::is_group(&snapshot, &name) {
+    if views::is_group(&snapshot, &name) && sees_raft_group(&name) {
         let detail = format!("no leader of the Raft group {name} is responding");
         let hint = "see chronikctl health";
         return Err(Problem::new(503, "leaderless", "No leader", detail, hint).into());
@@ -381,7 +428,8 @@ fn unknown_rack(snapshot: &ClusterSnapshot, name: &str) -> ApiError {
 }
 
 fn unknown_topic(snapshot: &ClusterSnapshot, name: &str) -> ApiError {
-    let known: Vec<&str> = snapshot.image.topics().map(|topic| topic.name.as_str()).collect();
+    let known: Vec<&str> =
+        snapshot.image.topics().map(|topic| topic.name.as_str()).filter(|it| bound::sees_topic(it)).collect();
     let hint = match nearest(name, &known) {
         Some(name) => format!("did you mean {name}?"),
         None => "see chronikctl topic list".to_owned(),

@@ -5,6 +5,7 @@
 //!
 //! The trait [`Observe`] is what these routes need of the node. Must never: change anything.
 
+mod bound_dashboard;
 mod dashboard;
 mod events;
 mod handlers;

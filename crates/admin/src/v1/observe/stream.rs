@@ -20,11 +20,14 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::api_error::ApiError;
+use crate::bound::AclView;
 use crate::caller::{self, BOOTSTRAP};
 use crate::{AdminBackend, FirstKey};
 
 /// Streams served at one time. The other connections remain for plain requests.
 pub(super) const MAX_STREAMS: usize = 64;
+/// Places that bound callers cannot take, so that teams never lock the operators out.
+const RESERVED_STREAMS: usize = 8;
 /// Messages that may wait for a reader.
 const WAITING: usize = 4;
 /// A stream is closed if its reader has accepted nothing for this long.
@@ -117,12 +120,14 @@ impl Right {
 
 /// Takes a place for a stream. Problem: `too_many_streams` (503).
 pub(super) fn place(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, ApiError> {
-    places.clone().try_acquire_owned().map_err(|_| {
+    let reserved = AclView::current().map_or(0, |_| RESERVED_STREAMS);
+    let place = places.clone().try_acquire_owned().ok();
+    place.filter(|_| places.available_permits() >= reserved).ok_or_else(|| {
         Problem::new(
             503,
             "too_many_streams",
             "Too many streams",
-            format!("this node serves {MAX_STREAMS} streams already"),
+            format!("this node serves {} streams already", MAX_STREAMS - reserved),
             "use another node, or close a dashboard",
         )
         .into()

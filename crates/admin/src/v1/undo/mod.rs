@@ -25,6 +25,7 @@ use crate::api_error::ApiError;
 use crate::audit::{Audit, first_values};
 use crate::auth::allow;
 use crate::body::{RequestBody, read};
+use crate::bound::{AclView, history, previews};
 use crate::caller::Principal;
 use crate::forward::{self, Call, is_forwarded};
 use crate::route::{Backend, Route};
@@ -88,12 +89,14 @@ async fn undo(
     if action.starts_with("acl.") {
         allow(&principal, Role::Admin).map_err(rejected)?;
     }
+    history::require_undo(&change.object, &exact).map_err(rejected)?;
 
     let audit = Audit::new(action, change.object.clone(), request.dry_run, request.reason.as_ref())
         .sets(Vec::new())
         .with_value(ChangedValue { name: "undoes".into(), old: None, new: Some(id.clone()) });
     let undone = backend.undo(change.object.clone(), exact, request.dry_run);
     let mut restored = audit.record_values(undone, audited_values).await?;
+    previews::effect(&mut restored.effect);
     if blockers::adds_partitions(&change) {
         restored.outcome = UndoOutcome::Partial;
         restored.warnings.push("The added partitions stay, because partitions cannot be removed.".into());
@@ -117,11 +120,13 @@ fn audited_values(report: &UndoResult) -> Vec<ChangedValue> {
 /// Finds an entry that the caller may see: a change that its events and timelines show, or one of its own.
 async fn find(backend: &dyn AdminBackend, id: &str, principal: &Principal) -> Result<Change, ApiError> {
     let (id, key_id, is_admin) = (id.to_owned(), principal.key_id.clone(), principal.role == Role::Admin);
+    let view = AclView::current();
     let fits = move |entry: &Entry| {
         let Entry::Change(change) = entry else { return false };
         change.id == id
             && may_see(is_admin, entry)
             && (is_admin || is_made(change) || change.key_id == key_id)
+            && history::visible(view.as_ref(), entry).is_some()
     };
     let mut recalled =
         backend.recall(Wanted { since_ms: None, until_ms: None, limit: 1, fits: Box::new(fits) }).await;

@@ -1,8 +1,9 @@
 //! ACLs in the admin API.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use chronik_acl::{Binding, Filter};
+use chronik_acl::{Authorizer, Binding, Filter};
 use chronik_admin_types::v1::{AclEntry, AclFilter, Acls as KnownAcls};
 
 use crate::Node;
@@ -25,6 +26,10 @@ impl AclStore for Node {
             acls: selected().take(MAX_CHANGES).cloned().map(AclEntry::from).collect(),
             count: selected().count() as u64,
         }
+    }
+
+    fn acl_authorizer(&self) -> Option<Arc<Authorizer>> {
+        self.access.acl_authorizer()
     }
 
     fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()> {

@@ -211,7 +211,8 @@ impl TopicChanges {
         let image = self.context.metadata.image();
         let by_id = || image.deleted_topics().get(&topic.parse().ok()?).map(AsRef::as_ref);
         let Some(deleted) = image.deleted_topic(&topic).or_else(by_id) else {
-            let known: Vec<_> = image.deleted_topics().values().map(|deleted| &*deleted.topic.name).collect();
+            let mut known: Vec<_> = image.deleted_topics().values().map(|it| &*it.topic.name).collect();
+            known.retain(|name| chronik_admin::is_allowed(|view| view.sees_topic(name)));
             let detail = format!("there is no deleted topic '{}' to undelete", shortened(&topic));
             let similar = nearest(&topic, &known);
             return Err(unknown("unknown_topic", detail, similar, "chronikctl topic list --deleted"));

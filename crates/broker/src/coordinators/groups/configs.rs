@@ -4,13 +4,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_admin_types::v1::{AlterGroupRequest, AlteredGroup, ChangedValue};
-use chronik_kafka::backend::{ConfigChange, ConfigOp, Failure};
+use chronik_admin::AclView;
+use chronik_admin_types::v1::{ACL_DENIED, AlterGroupRequest, AlteredGroup, ChangedValue};
+use chronik_kafka::backend::{ConfigChange, ConfigOp, Failure, Identity};
 use chronik_metadata::group_overrides;
 use kafka_protocol::error::ResponseError;
 
 use super::ConsumerGroups;
-use crate::base::errors::{ServiceError, conflict, invalid};
+use crate::base::errors::{ErrorKind, ServiceError, conflict, invalid};
 use crate::data::group_config::{self, dead_letter_rights, dead_letter_topic};
 
 const LOOP_REMEDY: &str = "choose a topic that does not lead back to the group";
@@ -84,12 +85,16 @@ impl ConsumerGroups {
         let before = image.group_configs().get(&group);
         let mut changes =
             group_config::validated(&self.context.config, &image, &group, config).map_err(rejected)?;
+        let bound = AclView::current().map(|view| (view, changes.clone()));
         if dead_letter_rights::disown(before, &mut changes)
             && self.context.config.acl.enabled
             && !has_record_rights
         {
             let cause = "with ACLs, a key needs records:read and records:write to configure dead letters";
             return Err(conflict("dead_letter_rights", cause, "use such a key, or kafka-configs"));
+        }
+        if let Some((view, requested)) = bound {
+            changes = self.authorized(&view, &group, requested).await?;
         }
         let (after, mut sources) = (group_config::changed(before, &changes), BTreeSet::new());
         let mut unchecked = None;
@@ -107,7 +112,10 @@ impl ConsumerGroups {
             return Err(conflict("dead_letter_loop", cause, LOOP_REMEDY));
         }
         let after = self.topics.store_group_config(group.clone(), changes, dry_run).await?;
+        let sees_topic = |topic: &str| chronik_admin::is_allowed(|view| view.sees_topic(topic));
+        sources.retain(|topic| sees_topic(topic));
         let mut warnings = dead_letter_topic::warnings(&self.context, &image, &after, &sources);
+        warnings.retain(|_| dead_letter_rights::target(&after).is_some_and(sees_topic));
         warnings.extend(unchecked);
         let (old, new) = (before.map(group_overrides).unwrap_or_default(), group_overrides(&after));
         let names: BTreeSet<_> = old.keys().chain(new.keys()).collect();
@@ -115,5 +123,26 @@ impl ConsumerGroups {
             ChangedValue { name: name.clone(), old: old.get(name).cloned(), new: new.get(name).cloned() }
         });
         Ok(AlteredGroup { group, changes: changes.collect(), warnings })
+    }
+
+    /// A bound caller configures dead letters with the rights of its principal, and becomes their owner.
+    async fn authorized(
+        &self,
+        view: &AclView,
+        group: &str,
+        mut changes: BTreeMap<String, Option<String>>,
+    ) -> Result<BTreeMap<String, Option<String>>, ServiceError> {
+        if !changes.keys().any(|name| dead_letter_rights::is_setting(name)) {
+            return Ok(changes);
+        }
+        let sources = self.share_topics(group).await?;
+        let (image, who) = (self.context.metadata.image(), view.who());
+        let by = Identity { principal: who.principal.into(), host: who.host.into() };
+        let rules = dead_letter_rights::Rules::new(&self.context.config, &image, Some(view.authorizer()));
+        rules.authorize(&by, group, &sources, &mut changes).map_err(|failure| {
+            let remedy = "an administrator can allow it with chronikctl acl create";
+            ServiceError::new(ErrorKind::Forbidden, ACL_DENIED, failure.message.unwrap_or_default(), remedy)
+        })?;
+        Ok(changes)
     }
 }

@@ -20,6 +20,7 @@ mod revisions;
 mod share;
 mod share_ops;
 mod steering;
+mod visible;
 
 use std::sync::Arc;
 

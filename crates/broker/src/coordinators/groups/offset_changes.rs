@@ -29,7 +29,7 @@ impl ConsumerGroups {
         group: String,
         dry_run: bool,
     ) -> Result<GroupAnswer, ServiceError> {
-        let report = self.group_report(&group).await?;
+        let report = self.whole_group_report(&group).await?;
         require_empty(&report)?;
         let offsets = if report.is_share_group {
             format!("delivery state in {}", count(report.share_partitions.len() as u64, "partition"))
@@ -155,6 +155,7 @@ impl ConsumerGroups {
         } else {
             return Err(no_coordinator());
         };
+        offsets.retain(|(topic, ..)| chronik_admin::is_allowed(|view| view.sees_topic(topic)));
         let nothing = |place: &str| {
             let detail = format!("group '{}' has no committed offsets{place}", shortened(source));
             conflict("nothing_committed", detail, "see chronikctl group describe")

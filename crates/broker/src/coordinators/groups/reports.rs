@@ -19,7 +19,7 @@ use super::bounds::{PartitionStates, raft_group};
 use super::offsets::{lags, stuck_on, unread};
 use super::queries::{GroupQuery, GroupReply, no_coordinator};
 use super::share_ops::{GroupShares, MAX_IN_FLIGHT, SharesByGroup};
-use super::{ConsumerGroups, steering};
+use super::{ConsumerGroups, steering, visible};
 use crate::base::errors::{ServiceError, shortened, unknown};
 use crate::data::group_config::share_settings;
 
@@ -147,6 +147,11 @@ impl ConsumerGroups {
 
     /// The coordinator's report of a group that must exist.
     pub(super) async fn group_report(&self, group: &str) -> Result<GroupReport, ServiceError> {
+        self.whole_group_report(group).await.map(visible::for_caller)
+    }
+
+    /// Like [`Self::group_report`], with the topics that are hidden from the caller.
+    pub(super) async fn whole_group_report(&self, group: &str) -> Result<GroupReport, ServiceError> {
         match self.find_group(group, Timeouts::DEFAULT).await? {
             Some(report) => Ok(report),
             None => Err(self.unknown_group(group).await),
@@ -155,7 +160,8 @@ impl ConsumerGroups {
 
     pub(super) async fn unknown_group(&self, group: &str) -> ServiceError {
         let known = self.list_groups().await;
-        let names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
+        let mut names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
+        names.retain(|name| chronik_admin::is_allowed(|view| view.sees_group(name)));
         let detail = format!("group '{}' does not exist", shortened(group));
         unknown("unknown_group", detail, nearest(group, &names), "chronikctl group list")
     }

@@ -5,10 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
-use chronik_admin_types::v1::{Acls, GROUP_CONFIGS, LIST_GROUPS, TopicDefinition, TopicDetail};
+use chronik_admin_types::v1::{ACL_DENIED, Acls, GROUP_CONFIGS, LIST_GROUPS, TopicDefinition, TopicDetail};
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::admin::{AdminClient, AdminError, Problem};
 use futures::{StreamExt, stream};
 
 use super::state::{Section, State, Topic};
@@ -25,6 +25,28 @@ pub(super) async fn read(
     sections: &[Section],
     needs_details: impl Fn(&str, &Topic) -> bool,
 ) -> Result<State, CommandError> {
+    let (state, forbidden) = read_permitted(client, sections, needs_details).await?;
+    if forbidden.is_empty() { Ok(state) } else { Err(forbidden_error(&state, &forbidden)) }
+}
+
+/// Reads every section. A key that is bound to a principal exports its own part of the cluster, so the sections that
+/// it may not read are left out, and their names are returned.
+pub(super) async fn read_all(client: &AdminClient) -> Result<(State, Vec<&'static str>), CommandError> {
+    let (state, forbidden) = read_permitted(client, &Section::ALL, |_, _| true).await?;
+    if !forbidden.is_empty() && forbidden.iter().all(|(_, problem)| problem.code != ACL_DENIED) {
+        return Err(forbidden_error(&state, &forbidden));
+    }
+    Ok((state, forbidden.into_iter().map(|(section, _)| section).collect()))
+}
+
+/// The sections that a key may not read, with the reasons.
+type Forbidden = Vec<(&'static str, Box<Problem>)>;
+
+async fn read_permitted(
+    client: &AdminClient,
+    sections: &[Section],
+    needs_details: impl Fn(&str, &Topic) -> bool,
+) -> Result<(State, Forbidden), CommandError> {
     let mut state = State::default();
     let mut forbidden = Vec::new();
     for &section in sections {
@@ -50,20 +72,24 @@ pub(super) async fn read(
         };
         match result.await {
             Err(CommandError::Admin(AdminError::Unauthorized { problem, .. })) if problem.status == 403 => {
-                forbidden.push(section.key());
+                forbidden.push((section.key(), problem));
             }
             result => result?,
         }
     }
-    if forbidden.is_empty() {
-        return Ok(state);
-    }
+    Ok((state, forbidden))
+}
+
+fn forbidden_error(state: &State, forbidden: &Forbidden) -> CommandError {
     let readable: Vec<_> = state.sections().into_iter().map(Section::key).collect();
     let only =
         if readable.is_empty() { String::new() } else { format!(", or pass --only {}", readable.join(",")) };
-    let text =
-        format!("this API key may not read {}; use a key with the role admin{only}", forbidden.join(", "));
-    Err(CommandError::Foreign { text, code: "forbidden", exit_code: 4 })
+    let names = forbidden.iter().map(|(section, _)| *section).collect::<Vec<_>>().join(", ");
+    let text = match forbidden.iter().find(|(_, problem)| problem.code == ACL_DENIED) {
+        Some((_, it)) => format!("this API key may not read {names}: {}; {}{only}", it.detail, it.hint),
+        None => format!("this API key may not read {names}; use a key with the role admin{only}"),
+    };
+    CommandError::Foreign { text, code: "forbidden", exit_code: 4 }
 }
 
 /// Returns the names of all groups, or `None` if a coordinator did not respond.

@@ -122,7 +122,16 @@ impl ExportArgs {
         let is_selected = |section: &Section| self.only.is_empty() || self.only.contains(section);
         let sections: Vec<_> = Section::ALL.into_iter().filter(is_selected).collect();
         let cluster_id = client.members().await?.cluster_id;
-        let mut state = cluster::read(&client, &sections, |_, _| true).await?;
+        let (mut state, omitted) = if self.only.is_empty() {
+            cluster::read_all(&client).await?
+        } else {
+            (cluster::read(&client, &sections, |_, _| true).await?, Vec::new())
+        };
+        if !omitted.is_empty() {
+            call.session
+                .console
+                .note(&format!("Left out, because this key may not read them: {}.", omitted.join(", ")));
+        }
         state.cluster_id = cluster_id;
         call.warn_if_stale(&client);
         let document = export::document(&state);

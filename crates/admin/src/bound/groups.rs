@@ -1,0 +1,71 @@
+//! Groups as a bound caller sees and changes them.
+//!
+//! The node removes the hidden topics from the state of a group before it describes or changes that group. The
+//! list of all groups is shared by all dashboards, so it is filtered here.
+
+use std::collections::BTreeSet;
+
+use chronik_acl::{Operation, ResourceType};
+use chronik_admin_types::v1::{GroupInfo, GroupSummary, partition_named};
+
+use super::{AclView, require};
+use crate::AdminBackend;
+use crate::api_error::ApiError;
+
+/// The groups that `ListGroups` would return. The lag is unknown if it includes a hidden topic.
+pub(crate) fn summaries(view: &AclView, groups: &[GroupSummary]) -> Vec<GroupSummary> {
+    let lists_all = view.may_on_cluster(Operation::Describe);
+    let summary = |group: &GroupSummary| {
+        let is_visible = view.sees_group(&group.group);
+        if !is_visible && !lists_all {
+            return None;
+        }
+        let mut shown = group.clone();
+        shown.topics.retain(|topic| is_visible && view.sees_topic(topic));
+        shown.stuck_on = shown.stuck_on.filter(|partition| is_visible && view.sees_partition(partition));
+        if shown.topics.len() < group.topics.len() {
+            (shown.lag, shown.max_lag, shown.first_unread_ms) = (None, None, None);
+        }
+        Some(shown)
+    };
+    groups.iter().filter_map(summary).collect()
+}
+
+/// Hides a dead-letter topic that the caller may not describe, and the errors that name it.
+pub(crate) fn detail(mut group: GroupInfo) -> GroupInfo {
+    let (Some(view), Some(share)) = (AclView::current(), &mut group.share) else { return group };
+    if share.dead_letter_topic.as_ref().is_some_and(|topic| view.sees_topic(topic)) {
+        return group;
+    }
+    share.dead_letter_topic = share.dead_letter_topic.as_ref().map(|_| super::HIDDEN_NAME.to_owned());
+    for error in share.partitions.iter_mut().filter_map(|it| it.dead_letter_error.as_mut()) {
+        *error = "the cause concerns a hidden topic; ask an administrator".into();
+    }
+    group
+}
+
+/// A change of offsets needs `read` on its topics, as `OffsetCommit` does. Without `topics`, these are the group's
+/// visible topics.
+pub(crate) async fn require_topics(
+    backend: &dyn AdminBackend,
+    group: &str,
+    topics: Option<&[String]>,
+) -> Result<(), ApiError> {
+    let require_read = |topic: &str| require(Operation::Read, ResourceType::Topic, topic);
+    if let Some(topics) = topics {
+        return topics.iter().try_for_each(|topic| require_read(topic));
+    }
+    if AclView::current().is_none() {
+        return Ok(());
+    }
+    let group = match backend.describe_group(group.to_owned()).await {
+        // The change reports this with its own remedy.
+        Err(problem) if problem.code == "unknown_group" => return Ok(()),
+        described => described?,
+    };
+    let assigned = group.members_detail.iter().flat_map(|member| &member.assignment);
+    let partitions = assigned.chain(group.share.iter().flat_map(|share| &share.unavailable));
+    let mut topics: BTreeSet<&str> = partitions.filter_map(|it| Some(partition_named(it)?.0)).collect();
+    topics.extend(group.summary.topics.iter().map(String::as_str));
+    topics.into_iter().try_for_each(require_read)
+}

@@ -1,0 +1,285 @@
+//! The entries of the cluster's history that a bound caller sees, and the changes that it may undo.
+//!
+//! Entries are restricted before they are matched or counted, so that no filter can probe for a hidden name.
+//!
+//! Must never: show an entry of a kind that is not listed here.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use chronik_acl::Operation::{Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read};
+use chronik_acl::ResourceType::{Group, Topic};
+use chronik_admin_types::units::count;
+use chronik_admin_types::v1::{
+    AuditEntry, ChangedValue, Event, EventKind, PartitionChange, numbers, partition_named,
+};
+use chronik_history::{Change, Entry, ExactChange, Subject};
+use chronik_status::views::NODE_FINDINGS;
+
+use super::{AclView, denial};
+use crate::api_error::ApiError;
+
+/// The prefix of the values that name the author of a group's dead-letter settings.
+const DEAD_LETTER_OWNER: &str = "errors.deadletterqueue.owner.";
+
+/// Returns the part of an entry that a caller with this view may see. An unbound caller has no view.
+pub(crate) fn visible<'a>(view: Option<&AclView>, entry: &'a Entry) -> Option<Cow<'a, Entry>> {
+    let Some(view) = view else { return Some(Cow::Borrowed(entry)) };
+    Some(Cow::Owned(match entry {
+        Entry::Event(original) => Entry::Event(Event { by: None, ..event(view, original)? }),
+        Entry::Change(original) => Entry::Change(change(view, original)?),
+    }))
+}
+
+/// Like [`visible`], for an entry that is not needed afterwards.
+pub(crate) fn into_visible(view: Option<&AclView>, entry: Entry) -> Option<Entry> {
+    if view.is_none() { Some(entry) } else { visible(view, &entry).map(Cow::into_owned) }
+}
+
+fn event(view: &AclView, event: &Event) -> Option<Event> {
+    use EventKind as Kind;
+    match event.kind {
+        Kind::NodeUp | Kind::NodeDown | Kind::NodeAdded | Kind::NodeRemoved | Kind::ControllerChanged => {
+            Some(event.clone())
+        }
+        Kind::LeaderChanged
+        | Kind::LeaderLost
+        | Kind::IsrShrank
+        | Kind::IsrExpanded
+        | Kind::MoveStarted
+        | Kind::MoveFinished
+        | Kind::ReplicaDamaged
+        | Kind::ReplicasDiffer
+        | Kind::ReplicasAgree => of_partitions(view, event),
+        Kind::RecordsDeleted => of_retention(view, event),
+        Kind::Other => of_finding(view, event),
+        _ => None,
+    }
+}
+
+fn of_visible_topics<T: Clone>(view: &AclView, topics: &BTreeMap<String, T>) -> BTreeMap<String, T> {
+    let visible = topics.iter().filter(|(topic, _)| view.sees_topic(topic));
+    visible.map(|(topic, value)| (topic.clone(), value.clone())).collect()
+}
+
+/// The event's id, time, kind and cause.
+fn head(event: &Event) -> Event {
+    let Event { id, at_ms, kind, cause, .. } = event;
+    Event { id: id.clone(), at_ms: *at_ms, kind: *kind, cause: cause.clone(), ..Event::default() }
+}
+
+/// The message of such an event is its object, followed by text about nodes.
+fn of_partitions(view: &AclView, event: &Event) -> Option<Event> {
+    let partitions = of_visible_topics(view, &event.partitions);
+    let (topic, ranges) = partitions.first_key_value()?;
+    let object = match partitions.values().flat_map(|ranges| numbers(ranges)).count() {
+        1 => format!("{topic}-{ranges}"),
+        several => format!("{several} partitions"),
+    };
+    let message = format!("{object}{}", event.message.strip_prefix(&event.object)?);
+    let changes = event.changes.iter().filter_map(|change| {
+        let partitions = of_visible_topics(view, &change.partitions);
+        (!partitions.is_empty()).then(|| PartitionChange { partitions, ..change.clone() })
+    });
+    Some(Event { object, message, partitions, changes: changes.collect(), ..head(event) })
+}
+
+fn of_retention(view: &AclView, event: &Event) -> Option<Event> {
+    let records = of_visible_topics(view, &event.records);
+    let object = match (records.first_key_value()?, records.len()) {
+        ((topic, _), 1) => format!("topic {topic}"),
+        (_, several) => format!("{several} topics"),
+    };
+    let message = format!("{object}: retention deleted {}", count(records.values().sum(), "record"));
+    Some(Event {
+        object,
+        message,
+        records,
+        partitions: of_visible_topics(view, &event.partitions),
+        ..head(event)
+    })
+}
+
+/// The description of a finding can name anything, so only its code, phase and severity remain.
+fn of_finding(view: &AclView, event: &Event) -> Option<Event> {
+    let (code, _) = event.finding()?;
+    let is_of_node = event.object.starts_with("node ");
+    if is_of_node && NODE_FINDINGS.contains(&code) {
+        return Some(event.clone());
+    }
+    let group = event.object.strip_prefix("group ");
+    let is_visible = is_of_node || event.object == "cluster" || group.is_some_and(|it| view.sees_group(it));
+    let message = format!("{}: {}", event.message.split(':').next()?, event.object);
+    is_visible.then(|| Event { object: event.object.clone(), message, ..head(event) })
+}
+
+/// Only the caller's own changes show their author, address and reason.
+fn change(view: &AclView, change: &Change) -> Option<Change> {
+    let values = values(view, change)?;
+    let is_own = change.key_id == *view.key_id || view.is_own_client(Some(&change.principal));
+    let entry = if is_own {
+        AuditEntry { values, ..change.entry.clone() }
+    } else {
+        AuditEntry {
+            id: change.id.clone(),
+            at_ms: change.at_ms,
+            node_id: change.node_id,
+            action: change.action.clone(),
+            object: change.object.clone(),
+            dry_run: change.dry_run,
+            result: change.result.clone(),
+            times: change.times,
+            values,
+            ..AuditEntry::default()
+        }
+    };
+    Some(Change { destructive: change.destructive.clone(), ..entry.into() })
+}
+
+/// Returns the values that the caller may see, or `None` if it may not see the change at all.
+fn values(view: &AclView, change: &AuditEntry) -> Option<Vec<ChangedValue>> {
+    let values_if = |may_see: bool| if may_see { change.values.clone() } else { Vec::new() };
+    let subject = change.action.split('.').next()?;
+    match subject {
+        "acl" | "user" => return view.may_on_cluster(Describe).then(|| values_if(true)),
+        "quota" => return view.may_on_cluster(DescribeConfigs).then(|| values_if(true)),
+        _ => {}
+    }
+    match (subject, change.object.split_once(' ')?) {
+        ("topic", ("topic", topic)) => {
+            let sees_settings = view.may(DescribeConfigs, Topic, topic);
+            let has_settings = matches!(&*change.action, "topic.create" | "topic.alter" | "topic.delete");
+            (sees_settings || view.sees_topic(topic)).then(|| values_if(sees_settings && has_settings))
+        }
+        ("records", ("topic", topic)) => view.sees_topic(topic).then(|| values_if(true)),
+        ("leader" | "replicas" | "transaction", ("partition", partition)) => {
+            view.sees_partition(partition).then(Vec::new)
+        }
+        ("group", ("group", group)) if change.action == "group.alter" => {
+            let sees_settings = view.may(DescribeConfigs, Group, group);
+            let mut values = values_if(sees_settings);
+            values.retain(|value| !value.name.starts_with(DEAD_LETTER_OWNER));
+            (sees_settings || view.sees_group(group)).then_some(values)
+        }
+        ("group", ("group", group)) => view
+            .sees_group(group)
+            .then(|| change.values.iter().filter(|value| is_visible_offset(view, value)).cloned().collect()),
+        ("transaction", ("transaction", id)) => view.sees_transaction(id).then(Vec::new),
+        ("add-node" | "remove-node", ("node", _)) => Some(Vec::new()),
+        ("node", ("node", _)) if change.action.ends_with("drain") => Some(Vec::new()),
+        _ => None,
+    }
+}
+
+fn is_visible_offset(view: &AclView, value: &ChangedValue) -> bool {
+    match (&*value.name, value.new.as_deref()) {
+        ("undoes", _) | ("paused", Some("all" | "none")) => true,
+        ("paused", Some(partitions)) => partitions.split(' ').all(|it| view.sees_partition(it)),
+        ("source", Some(group)) => view.sees_group(group),
+        (name, _) => view.sees_partition(name),
+    }
+}
+
+/// Rejects the timeline of a hidden topic, partition or group, which would otherwise appear to have no events.
+pub(crate) fn require_object(object: &str) -> Result<(), ApiError> {
+    let Some(view) = AclView::current() else { return Ok(()) };
+    let is_visible = |name| view.sees_topic(name) || view.sees_partition(name) || view.sees_group(name);
+    match object.split_once(' ') {
+        Some(("topic", topic)) => view.require(Describe, Topic, topic),
+        Some(("partition", name)) => {
+            view.require(Describe, Topic, partition_named(name).map_or(name, |it| it.0))
+        }
+        Some(("group", group)) => view.require(Describe, Group, group),
+        None if !is_visible(object) && object != "cluster" && object.parse::<i32>().is_err() => {
+            view.require(Describe, Topic, partition_named(object).map_or(object, |it| it.0))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// An undo needs the operations of the change that it makes.
+pub(crate) fn require_undo(object: &str, change: &ExactChange) -> Result<(), ApiError> {
+    let Some(view) = AclView::current() else { return Ok(()) };
+    match change {
+        ExactChange::Metadata(revision) | ExactChange::Destructive { revision, .. } => {
+            match (&revision.subject, object.strip_prefix("topic ")) {
+                (Subject::Topic { .. }, Some(topic)) => view.require(AlterConfigs, Topic, topic),
+                (Subject::Quota { .. }, _) => view.require_on_cluster(AlterConfigs),
+                (Subject::Acl { .. }, _) => view.require_on_cluster(Alter),
+                _ => Err(denial::unbound_only(&view)),
+            }
+        }
+        ExactChange::Offsets(revision) => {
+            view.require(Read, Group, &revision.group)?;
+            if revision.topics.iter().any(|it| !view.sees_topic(&it.topic)) {
+                return Err(denial::hidden_topic(&view));
+            }
+            revision.topics.iter().try_for_each(|it| view.require(Read, Topic, &it.topic))?;
+            let deletes_offsets = revision.offsets().any(|(_, _, before, _)| before.is_none());
+            if deletes_offsets { view.require(Delete, Group, &revision.group) } else { Ok(()) }
+        }
+        ExactChange::TooLarge | ExactChange::Unknown => Err(denial::unbound_only(&view)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::bound::testing::view;
+
+    fn shown(entry: &Value) -> Option<Event> {
+        let mut whole =
+            json!({ "type": "event", "id": "1", "at_ms": 1, "node_id": 1, "key_id": "k2", "result": "ok" });
+        whole.as_object_mut().unwrap().extend(entry.as_object().unwrap().clone());
+        let shown = into_visible(Some(&view()), serde_json::from_value(whole).unwrap())?;
+        assert!(!json!(shown).to_string().contains("secret"), "{shown:?}");
+        shown.into_event()
+    }
+
+    #[test]
+    fn an_entry_about_several_teams_keeps_only_the_visible_part() {
+        let partitions = json!({ "a.x": "3", "secret": "0-1" });
+        let offsets = json!([{ "name": "a.x-0", "new": "5" }, { "name": "secret-0", "new": "6" }]);
+        for (entry, message) in [
+            (
+                json!({ "kind": "isr_shrank", "object": "3 partitions", "message": "3 partitions: node 2 out of sync",
+                    "partitions": partitions, "changes": [{ "partitions": partitions, "isr_before": [], "isr": [] }] }),
+                "a.x-3: node 2 out of sync",
+            ),
+            (
+                json!({ "kind": "records_deleted", "object": "2 topics", "message": "", "partitions": partitions,
+                    "records": { "a.x": 2, "secret": 7 } }),
+                "topic a.x: retention deleted 2 records",
+            ),
+            (
+                json!({ "kind": "other", "object": "group a.g",
+                    "message": "finding stuck_groups began (warning): stuck (group a.g: secret-0)" }),
+                "finding stuck_groups began (warning): group a.g",
+            ),
+            (
+                json!({ "type": "change", "action": "group.reset_offsets", "object": "group a.g", "values": offsets,
+                    "key_name": "secret", "reason": "secret" }),
+                "group a.g offsets changed: a.x-0 5",
+            ),
+        ] {
+            assert_eq!(shown(&entry).unwrap().message, message);
+        }
+    }
+
+    #[test]
+    fn entries_of_hidden_objects_and_of_unlisted_kinds_are_not_shown() {
+        for entry in [
+            json!({ "kind": "leader_lost", "object": "secret-0", "message": "secret-0: x", "partitions": { "secret": "0" } }),
+            json!({ "kind": "operation_started", "object": "operation 1", "message": "secret" }),
+            json!({ "kind": "a_later_kind", "object": "topic a.x", "message": "secret" }),
+            json!({ "kind": "other", "object": "group secret", "message": "finding stuck_groups ended: x" }),
+            json!({ "type": "change", "action": "topic.create", "object": "topic secret" }),
+            json!({ "type": "change", "action": "link.create", "object": "topic a.x", "reason": "secret" }),
+            json!({ "type": "change", "action": "quota.set", "object": "user secret" }),
+        ] {
+            assert_eq!(shown(&entry), None, "{entry}");
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! Withholds the names of other principals' groups and clients from previews. One row counts those that are hidden.
+
+use chronik_admin_types::units::count;
+use chronik_admin_types::v1::{Effect, GroupLoss, TopicAnswer, TopicClient};
+
+use super::AclView;
+
+/// The beginnings of the rows that stand for a group and not for a client.
+const GROUP_ROWS: [&str; 2] = ["dead letters of group ", "Streams application "];
+
+/// Filters the response to a change of a topic.
+pub(crate) fn topic(mut response: TopicAnswer) -> TopicAnswer {
+    let Some(view) = AclView::current() else { return response };
+    effect(&mut response.effect);
+    // Only the clauses after the first one name groups.
+    let first = response.message.split("; ").next().and_then(|text| text.split(". Warning: ").next());
+    let (first, rest) = response.message.split_at(first.map_or(0, str::len));
+    if rest.contains("group ") || rest.contains("application ") {
+        let principal = &view.principal;
+        response.message =
+            format!("{first}. Warning: groups depend on this topic, and some may be hidden from {principal}");
+    }
+    response
+}
+
+pub(crate) fn effect(effect: &mut Option<Effect>) {
+    let (Some(view), Some(effect)) = (AclView::current(), effect) else { return };
+    let hidden: Vec<_> = effect.groups.extract_if(.., |loss| !view.sees_group(&loss.group)).collect();
+    if let Some(records) = hidden.iter().map(|loss| loss.records).max() {
+        effect.groups.push(GroupLoss { group: counted(hidden.len(), "hidden group"), records });
+    }
+    clients(&mut effect.clients);
+}
+
+pub(crate) fn clients(clients: &mut Vec<TopicClient>) {
+    let Some(view) = AclView::current() else { return };
+    let is_visible = |client: &TopicClient| match &*client.principal {
+        "" => {
+            GROUP_ROWS.iter().filter_map(|it| client.client_id.strip_prefix(it)).any(|it| view.sees_group(it))
+        }
+        principal => {
+            view.is_own_client(Some(principal)) || principal.strip_prefix("Key:") == Some(&view.key_id)
+        }
+    };
+    let hidden: Vec<_> = clients.extract_if(.., |client| !is_visible(client)).collect();
+    for client in clients.iter_mut() {
+        client.groups.retain(|group| view.sees_group(group));
+    }
+    if !hidden.is_empty() {
+        clients.push(TopicClient {
+            client_id: counted(hidden.len(), "hidden client"),
+            principal: String::new(),
+            host: String::new(),
+            groups: Vec::new(),
+            write_age_ms: hidden.iter().filter_map(|client| client.write_age_ms).min(),
+            read_age_ms: hidden.iter().filter_map(|client| client.read_age_ms).min(),
+        });
+    }
+}
+
+fn counted(number: usize, noun: &str) -> String {
+    format!("({})", count(number as u64, noun))
+}

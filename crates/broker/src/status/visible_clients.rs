@@ -1,0 +1,49 @@
+//! Restricts the vital signs of clients, and the evidence for their diagnoses, to the view of a bound caller.
+
+use chronik_admin::{AclView, HIDDEN_NAME};
+use chronik_admin_types::v1::{ClientList, TransactionView};
+use chronik_coordinator::GroupReport;
+use chronik_metadata::BrokerId;
+use chronik_vitals::Report;
+
+/// Keeps the clients of the caller's principal, and those whose only errors are failed logins as its user.
+pub(super) fn own_clients(view: &AclView, report: &mut Report) {
+    let user = view.who().principal.strip_prefix("User:");
+    report.clients.retain_mut(|client| {
+        if client.key.principal.is_some() {
+            return view.is_own_client(client.key.principal.as_deref());
+        }
+        // Until they have logged in, all clients with the same id share one entry.
+        client.activity.hosts.clear();
+        let errors = client.activity.errors.entries();
+        !errors.is_empty() && errors.iter().all(|error| Some(&*error.resource) == user)
+    });
+}
+
+/// A hidden transaction stays without its id, because it still explains why a consumer waits.
+pub(super) fn evidence(
+    view: &AclView,
+    transactions: &mut [TransactionView],
+    groups: &mut Vec<(BrokerId, GroupReport)>,
+) {
+    for transaction in transactions {
+        transaction.partitions.retain(|partition| view.sees_topic(&partition.topic));
+        if !view.sees_transaction(&transaction.transactional_id) {
+            HIDDEN_NAME.clone_into(&mut transaction.transactional_id);
+        }
+    }
+    groups.retain(|(_, report)| view.sees_group(&report.group));
+    for member in groups.iter_mut().flat_map(|(_, report)| &mut report.members) {
+        member.assignment.retain(|(topic, _)| view.sees_topic(topic));
+    }
+}
+
+/// Replaces the remedies that are derived from all topic names, and drops commands for hidden transactions.
+pub(super) fn diagnoses(list: &mut ClientList) {
+    for diagnosis in list.clients.iter_mut().flat_map(|client| &mut client.diagnoses) {
+        if diagnosis.code == "unknown_topic" && diagnosis.command.is_some() {
+            diagnosis.remedy = "Correct the name in the client, or create or restore the topic.".into();
+        }
+        diagnosis.command.take_if(|command| command.contains(HIDDEN_NAME));
+    }
+}
