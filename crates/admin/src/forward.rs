@@ -14,8 +14,10 @@
 //! here as in every other call between them. Status, body and the headers in [`CARRIED`] come back;
 //! `X-Chronik-Served-By` names the node that acted. [`gather`] sends one request to all other nodes.
 //!
-//! Must never: forward a request that another node has forwarded, or send that of a bound caller to a node that
-//! would ignore its Kafka principal.
+//! The peer applies the ACLs of a bound caller again, with the client's address. Authentication admits such a caller
+//! only at a feature level at which every node does so.
+//!
+//! Must never: forward a request that another node has forwarded.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -58,8 +60,6 @@ pub trait Neighbours: Send + Sync + 'static {
     fn node_id(&self) -> i32;
     /// The members of the cluster by id, this node among them, and whether each is alive.
     fn members_alive(&self) -> Vec<(i32, bool)>;
-    /// Whether every member applies the ACLs of a caller that is bound to a Kafka principal.
-    fn all_know_bound_callers(&self) -> bool;
     /// Sends a message to another node's [`Api::handle_peer`](super::Api::handle_peer) and gives its
     /// response, or why there is none.
     fn pass_on(&self, node: i32, head: Bytes, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>>;
@@ -198,12 +198,6 @@ async fn call_node(
             format!("node {node} must handle the request, which has already been forwarded once"),
         ));
     };
-    if caller.principal.kafka_principal.is_some() && !backend.all_know_bound_callers() {
-        let detail =
-            format!("node {node} must handle this request, but may be too old to apply the caller's ACLs");
-        let hint = "upgrade all nodes: see chronikctl status";
-        return Err(Problem::new(409, "feature_level_too_low", "Conflict", detail, hint).into());
-    }
     let client_address = AclView::current().map(|view| view.address());
     let head =
         Head { method: call.method, path: call.path_and_query, principal: caller.principal, client_address };

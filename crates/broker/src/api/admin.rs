@@ -339,10 +339,6 @@ impl Neighbours for Node {
             .collect()
     }
 
-    fn all_know_bound_callers(&self) -> bool {
-        self.context.metadata.image().level() >= chronik_metadata::BOUND_KEY_LEVEL
-    }
-
     fn pass_on(&self, node: i32, head: Bytes, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
         let call = self.context.caller.call(node, AdminRequest { head, body });
         Box::pin(async move { call.await.map_err(|error| error.to_string()) })
