@@ -72,6 +72,8 @@ pub(super) struct Repeated(pub Problem);
 #[derive(Default)]
 pub(super) struct ResponseCache(HashMap<Name, Entry>);
 
+type SharedCache = Arc<Mutex<ResponseCache>>;
+
 struct Entry {
     fingerprint: Fingerprint,
     since: Instant,
@@ -134,7 +136,7 @@ impl ResponseCache {
 
 /// A running request. Dropping it ends the request, even if the caller disconnects first.
 struct Running {
-    responses: Arc<Mutex<ResponseCache>>,
+    responses: SharedCache,
     name: Name,
     response: Option<KeptResponse>,
 }
@@ -147,7 +149,7 @@ impl Drop for Running {
 
 /// Middleware that runs a change only once per key. Requests without a key, and those that only read, pass.
 pub(super) async fn once(
-    State((responses, backend)): State<(Arc<Mutex<ResponseCache>>, Arc<dyn AdminBackend>)>,
+    State((responses, backend)): State<(SharedCache, Arc<dyn AdminBackend>)>,
     request: Request,
     next: Next,
 ) -> Response {
@@ -173,7 +175,7 @@ pub(super) async fn once(
 }
 
 async fn run(
-    responses: Arc<Mutex<ResponseCache>>,
+    responses: SharedCache,
     backend: &dyn AdminBackend,
     name: Name,
     request: Request,

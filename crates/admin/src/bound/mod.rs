@@ -186,11 +186,11 @@ pub(crate) mod testing {
     use super::*;
 
     /// Allows `User:a` everything on the topics and groups that begin with `a.`.
-    pub(crate) fn authorizer(host: &str) -> Arc<Authorizer> {
+    pub(crate) fn authorizer() -> Arc<Authorizer> {
         let bindings = [ResourceType::Topic, ResourceType::Group].map(|kind| Binding {
             resource: Pattern { kind, name: "a.".into(), pattern: PatternType::Prefixed },
             principal: "User:a".into(),
-            host: host.into(),
+            host: "*".into(),
             operation: Operation::All,
             permission: Permission::Allow,
         });
@@ -198,6 +198,6 @@ pub(crate) mod testing {
     }
 
     pub(crate) fn view() -> AclView {
-        AclView::new(authorizer("*"), "User:a", "k1", [10, 0, 0, 1].into())
+        AclView::new(authorizer(), "User:a", "k1", [10, 0, 0, 1].into())
     }
 }

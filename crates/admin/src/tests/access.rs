@@ -133,6 +133,10 @@ impl AclStore for FakeNode {
         Acls { applied: true, super_users: vec![], count: acls.len() as u64, acls }
     }
 
+    fn acl_authorizer(&self) -> Option<Arc<chronik_acl::Authorizer>> {
+        Some(crate::bound::testing::authorizer())
+    }
+
     fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()> {
         self.changes(format!("create {} entries", acls.len()), true, ())
     }

@@ -3,6 +3,7 @@
 mod access;
 mod acts;
 mod authentication;
+mod bound;
 mod changes;
 mod documented;
 mod links;

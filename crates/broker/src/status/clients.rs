@@ -53,7 +53,9 @@ impl StatusService {
         let ((mut reports, missing_nodes), now_ms) = (responses.split(), snapshot.taken_at_ms);
         let view = AclView::current();
         if let Some(view) = &view {
-            reports.values_mut().for_each(|report| visible_clients::own_clients(view, report));
+            for report in reports.values_mut() {
+                visible_clients::own_clients(view, report);
+            }
         }
         let (clients, _) =
             blocking::compute(move || Clients::merge(reports, now_ms)).await.ok_or_else(stopping)?;

@@ -175,7 +175,9 @@ async fn nodes(backend: Backend, uri: Uri) -> Result<Json<NodeList>, ApiError> {
     let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
     let mut nodes = disk_forecast::nodes(&snapshot);
     if !bound::is_allowed(|view| view.may_on_cluster(Operation::DescribeConfigs)) {
-        nodes.iter_mut().for_each(|node| node.configuration_warnings.clear());
+        for node in &mut nodes {
+            node.configuration_warnings.clear();
+        }
     }
     Ok(Json(build!(NodeList { nodes })))
 }
