@@ -156,7 +156,7 @@ def restore(admin):
     ids=["plain", "allow_everyone", "super_user"],
 )
 def test_the_admin_api_allows_exactly_what_the_kafka_port_allows(settings, rounds):
-    broker = {"offsets_topic_num_partitions": 1, "transaction_state_log_num_partitions": 1}
+    broker = {"offsets_topic_num_partitions": 1}
     with clusters.Cluster(1, settings={"acl": {"enabled": True} | settings, "broker": broker}) as nodes:
         admin, outcomes = Caller(nodes.nodes[0]), collections.defaultdict(set)
         team = admin.bound(PRINCIPAL)

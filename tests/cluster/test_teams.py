@@ -23,7 +23,7 @@ A, B = "User:aq7", f"User:{MARKER}"
 SETTINGS = clusters.UNHURRIED | {
     "acl": {"enabled": True, "super_users": ["User:ANONYMOUS"]},
     "metrics_require_key": True,
-    "broker": queues.QUICK | {"transaction_state_log_num_partitions": 1},
+    "broker": queues.QUICK,
 }
 DEAD_LETTERS = "errors.deadletterqueue.topic.name"
 DRY = {"dry_run": True}
@@ -35,6 +35,12 @@ class Teams:
     admin: Caller
     a: Caller
     undo_ids: dict[str, str]
+
+
+class RackNode(security.LoginNode):
+    def __init__(self, node_id, directory):
+        super().__init__(node_id, directory)
+        self.settings["broker"] = {"rack": f"rack{node_id}", "client_racks": "127.0.0.0/8=rack3"}
 
 
 def login(admin, user):
@@ -56,7 +62,7 @@ def open_transaction(client, name, topics):
 @pytest.fixture(scope="module")
 def teams():
     """Each team has groups and transactions that also use the other's topics."""
-    with clusters.Cluster(2, node_class=security.LoginNode, settings=SETTINGS) as nodes:
+    with clusters.Cluster(2, node_class=RackNode, settings=SETTINGS) as nodes:
         admin, undo_ids, both = Caller(nodes.nodes[0]), {}, ["aq7.orders", "bq7.orders"]
         entries = [acl(f"User:{it}", "all", kind, it) for it in ("aq7", "bq7") for kind in ("topic", "group", "transactional_id")]
         admin.must("POST", "acls", {"acls": [*entries, acl(B, "all", "topic", "aq7"), acl(A, "all", "topic", "dlq.aq7")]})
@@ -115,7 +121,10 @@ REQUESTS = {
     "GET groups": [""],
     "DELETE groups/{group}": [("groups/$.@", {})],
     "GET groups/{group}": ["groups/$.@", "groups/-?name=$.@"],
-    "PATCH groups/{group}": [("groups/$.@", {"config": {"share.delivery.count.limit": "3"}})],
+    "PATCH groups/{group}": [
+        ("groups/$.@", {"config": {"share.delivery.count.limit": "3"}}),
+        ("groups/$.@", {"config": {DEAD_LETTERS: "dlq.aq7"}}),
+    ],
     "POST groups/{group}/copy-offsets": [
         ("groups/aq7.copy/copy-offsets", {"source": "$.@"}),
         ("groups/$.copy/copy-offsets", {"source": "aq7.app"}),
@@ -174,6 +183,7 @@ REQUESTS = {
         ("topics/$.@/undelete", {"new_name": "aq7.taken"}),
         ("topics/aq7.gone/undelete", {"new_name": "$.@"}),
     ],
+    "GET traffic": ["", "traffic?topic=$.@", "traffic?client_id=q7"],
     "GET transactions": [""],
     "POST transactions/abort": [("transactions/abort", {"transactional_id": "$.@"})],
     "GET usage/topics": ["", "usage/topics?name=$.@"],
@@ -195,7 +205,7 @@ NEED_AN_UNBOUND_KEY = """
     POST links/{link}/compare, POST links/{link}/pause, POST links/{link}/reattach, POST links/{link}/resume,
     GET nodes/{id}/can-stop, POST nodes/{id}/drain, GET nodes/{id}/replacement, POST nodes/{id}/replacement,
     POST nodes/{id}/undrain, POST operations/{id}/cancel, POST promote, POST recovery, POST restore, PATCH settings, GET storage,
-    POST topics/{topic}/verify-link, GET traffic, GET usage/keys, GET usage/users
+    POST topics/{topic}/verify-link, GET usage/keys, GET usage/users
 """
 DENIED = {
     route.strip(): code
@@ -383,7 +393,7 @@ COMMANDS = """
     group describe aq7.app, group describe aq7.jobs, group describe aq7.live, group discarded aq7.jobs,
     group reset-offsets aq7.app --to-latest --dry-run, transaction list, transaction abort aq7.tx --dry-run, client list,
     why aq7.orders, why aq7.orders-0, why group aq7.app, why client aq7-app --since 30m, why node 1, events, top --once,
-    top --view groups, top --view clients, top --view partitions, doctor
+    top --view groups, top --view clients, top --view partitions, doctor, traffic
 """
 
 
@@ -411,14 +421,36 @@ def test_the_commands_of_a_team_need_no_denied_request(teams, tmp_path):
     file = tmp_path / "team.yaml"
     exported = operator.ctl("export")
     assert exported.returncode == 0 and "users, acls, quotas" in exported.stderr
-    # As in Kafka, a group's settings are shown as they are, whichever dead-letter topic they name.
-    assert MARKER not in exported.stdout.replace("dlq.bq7", "")
+    assert MARKER not in exported.stdout
     file.write_text(exported.stdout.replace("topics:\n", "topics:\n  - name: aq7.applied\n", 1))
     assert "aq7.applied" in run("diff", "-f", file, "--prune")
     run("apply", "-f", file, "--prune", "--yes")
     assert {"aq7.applied", "bq7.orders"} <= {it["topic"] for it in teams.admin.get("topics")["topics"]}
     operator.must("DELETE", "topics/aq7.applied", {"for_good": True})
     run("undo", teams.undo_ids["aq7"], "--yes")
+
+
+@pytest.mark.slow
+@pytest.mark.kills
+def test_an_outage_shows_only_the_own_partitions(teams):
+    def affected(code):
+        return [name for it in teams.a.get("health")["findings"] if it["code"] == code for name in it["objects"]]
+
+    def replication_events():
+        return [it for it in teams.a.get("journal")["events"] if "aq7.orders" in it.get("partitions", {})]
+
+    watch, node = teams.a.stream("watch"), teams.nodes.nodes[1]
+    read_until(watch, lambda name, _: name == "snapshot")
+    node.kill()
+    until(lambda: "aq7.orders-0" in affected("leaderless_partitions") and affected("node_down") == ["node 2"], "health reports it", SECONDS)
+    read_until(watch, lambda _, text: "leaderless_partitions" in text)
+    shown = [teams.a.ctl(*command.split()) for command in ("health", "top --once", "doctor", "status")]
+    teams.nodes.start()
+    until(replication_events, "the outage is recorded", SECONDS)
+    shown += [teams.a.ctl(*command.split()) for command in ("events -o json", "why node 2", "why aq7.orders-0")]
+    for done in shown:
+        assert done.stdout and MARKER not in done.stdout + done.stderr, done
+    assert MARKER in teams.admin.ctl("events", "-o", "json").stdout
 
 
 @pytest.mark.slow

@@ -6,8 +6,8 @@ use axum::extract::{Query, State};
 use chronik_admin_types::v1::{RACK_TRAFFIC, RackTraffic, TrafficFilter};
 
 use super::api_error::ApiError;
-use super::filter;
 use super::route::{Backend, LIMIT, Route};
+use super::{bound, filter};
 
 const PARAMETERS: &[(&str, &str)] = &[
     ("node", "only the traffic of this node with its clients, and what it sends to other nodes"),
@@ -30,5 +30,6 @@ async fn traffic(
     filter: Result<Query<TrafficFilter>, QueryRejection>,
 ) -> Result<Json<RackTraffic>, ApiError> {
     let filter = filter::read(filter, PARAMETERS, |filter| filter.limit)?;
+    bound::require_visible(filter.topic.as_deref())?;
     Ok(Json(backend.traffic(filter).await?))
 }

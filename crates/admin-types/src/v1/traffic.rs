@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
 
 /// Shows the traffic between racks, and the settings that would reduce it.
 pub const RACK_TRAFFIC: Endpoint<(), RackTraffic, 0> = Endpoint::new(
@@ -11,7 +11,8 @@ pub const RACK_TRAFFIC: Endpoint<(), RackTraffic, 0> = Endpoint::new(
     "/admin/v1/traffic",
     Access::Read,
     &[Resource::Cluster, Resource::Client(Scope::Any), Resource::Topic(Scope::Any)],
-);
+)
+.acl(AclRule::Handler);
 
 /// `GET /admin/v1/traffic`. Each list has the highest rate first. Rates are averages with a half-life of one minute.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -3,14 +3,42 @@
 //! The node removes the hidden topics from the state of a group before it describes or changes that group. The
 //! list of all groups is shared by all dashboards, so it is filtered here.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Operation, ResourceType};
-use chronik_admin_types::v1::{GroupInfo, GroupSummary, partition_named};
+use chronik_admin_types::v1::{ChangedValue, GroupInfo, GroupSummary, partition_named};
 
-use super::{AclView, require};
+use super::{AclView, HIDDEN_NAME, require};
 use crate::AdminBackend;
 use crate::api_error::ApiError;
+
+/// The setting of a group whose value is a topic.
+const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
+/// The prefix of the values that name the author of a group's dead-letter settings.
+const DEAD_LETTER_OWNER: &str = "errors.deadletterqueue.owner.";
+
+fn is_hidden_topic(view: &AclView, setting: &str, value: &str) -> bool {
+    setting == DEAD_LETTER_TOPIC && !value.is_empty() && !view.sees_topic(value)
+}
+
+/// Keeps the groups whose settings the caller may see. A hidden dead-letter topic is omitted and not replaced, so
+/// that an export can be applied.
+pub(crate) fn settings(view: &AclView, groups: &mut BTreeMap<String, BTreeMap<String, String>>) {
+    groups.retain(|group, settings| {
+        settings.retain(|name, value| !is_hidden_topic(view, name, value));
+        !settings.is_empty() && view.may(Operation::DescribeConfigs, ResourceType::Group, group)
+    });
+}
+
+/// Removes hidden names from a change of a group's settings.
+pub(crate) fn changed_settings(view: &AclView, changes: &mut Vec<ChangedValue>) {
+    changes.retain(|change| !change.name.starts_with(DEAD_LETTER_OWNER));
+    for ChangedValue { name, old, new } in changes {
+        for value in [old, new].into_iter().flatten().filter(|value| is_hidden_topic(view, name, value)) {
+            HIDDEN_NAME.clone_into(value);
+        }
+    }
+}
 
 /// The groups that `ListGroups` would return. The lag is unknown if it includes a hidden topic.
 pub(crate) fn summaries(view: &AclView, groups: &[GroupSummary]) -> Vec<GroupSummary> {
@@ -37,7 +65,7 @@ pub(crate) fn detail(mut group: GroupInfo) -> GroupInfo {
     if share.dead_letter_topic.as_ref().is_some_and(|topic| view.sees_topic(topic)) {
         return group;
     }
-    share.dead_letter_topic = share.dead_letter_topic.as_ref().map(|_| super::HIDDEN_NAME.to_owned());
+    share.dead_letter_topic = share.dead_letter_topic.as_ref().map(|_| HIDDEN_NAME.to_owned());
     for error in share.partitions.iter_mut().filter_map(|it| it.dead_letter_error.as_mut()) {
         *error = "the cause concerns a hidden topic; ask an administrator".into();
     }

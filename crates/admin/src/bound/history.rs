@@ -16,11 +16,8 @@ use chronik_admin_types::v1::{
 use chronik_history::{Change, Entry, ExactChange, Subject};
 use chronik_status::views::NODE_FINDINGS;
 
-use super::{AclView, denial};
+use super::{AclView, denial, groups};
 use crate::api_error::ApiError;
-
-/// The prefix of the values that name the author of a group's dead-letter settings.
-const DEAD_LETTER_OWNER: &str = "errors.deadletterqueue.owner.";
 
 /// Returns the part of an entry that a caller with this view may see. An unbound caller has no view.
 pub(crate) fn visible<'a>(view: Option<&AclView>, entry: &'a Entry) -> Option<Cow<'a, Entry>> {
@@ -158,7 +155,7 @@ fn values(view: &AclView, change: &AuditEntry) -> Option<Vec<ChangedValue>> {
         ("group", ("group", group)) if change.action == "group.alter" => {
             let sees_settings = view.may(DescribeConfigs, Group, group);
             let mut values = values_if(sees_settings);
-            values.retain(|value| !value.name.starts_with(DEAD_LETTER_OWNER));
+            groups::changed_settings(view, &mut values);
             (sees_settings || view.sees_group(group)).then_some(values)
         }
         ("group", ("group", group)) => view

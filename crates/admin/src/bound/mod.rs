@@ -141,6 +141,16 @@ impl AclView {
         principal == Some(&*self.principal)
     }
 
+    /// Whether a preview may name this dependant. A client is the `User` of its principal, and a link or a restore
+    /// is the `Cluster`, which is always hidden.
+    pub fn sees(&self, kind: ResourceType, name: &str) -> bool {
+        match kind {
+            ResourceType::User => name == &*self.principal || name.strip_prefix("Key:") == Some(&self.key_id),
+            ResourceType::Cluster => false,
+            _ => self.may(Operation::Describe, kind, name),
+        }
+    }
+
     /// Rejects an operation that the ACLs do not allow.
     pub(crate) fn require(
         &self,

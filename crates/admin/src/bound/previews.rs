@@ -1,5 +1,6 @@
 //! Withholds the names of other principals' groups and clients from previews. One row counts those that are hidden.
 
+use chronik_acl::ResourceType;
 use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{Effect, GroupLoss, TopicAnswer, TopicClient};
 
@@ -38,9 +39,7 @@ pub(crate) fn clients(clients: &mut Vec<TopicClient>) {
         "" => {
             GROUP_ROWS.iter().filter_map(|it| client.client_id.strip_prefix(it)).any(|it| view.sees_group(it))
         }
-        principal => {
-            view.is_own_client(Some(principal)) || principal.strip_prefix("Key:") == Some(&view.key_id)
-        }
+        principal => view.sees(ResourceType::User, principal),
     };
     let hidden: Vec<_> = clients.extract_if(.., |client| !is_visible(client)).collect();
     for client in clients.iter_mut() {

@@ -14,7 +14,8 @@ use super::group::offsets;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};
 use crate::body::{RequestBody, read};
-use crate::bound::groups::require_topics;
+use crate::bound::AclView;
+use crate::bound::groups::{changed_settings, require_topics};
 use crate::caller::Principal;
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
@@ -120,7 +121,11 @@ async fn alter(
     let request: AlterGroupRequest = read(body).await?;
     let audit = Audit::new("group.alter", format!("group {group}"), request.dry_run, request.reason.as_ref());
     let audit = audit.sets(request.config.keys().cloned().collect());
-    audit.record(backend.alter_group(group, request, by.into())).await.map(Json)
+    let mut altered = audit.record(backend.alter_group(group, request, by.into())).await?;
+    if let Some(view) = AclView::current() {
+        changed_settings(&view, &mut altered.changes);
+    }
+    Ok(Json(altered))
 }
 
 async fn paused(State(backend): Backend, Name(group): Name) -> Result<Json<GroupPause>, ApiError> {

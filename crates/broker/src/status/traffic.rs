@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chronik_admin::AclView;
 use chronik_admin_types::v1::{RackTraffic, TrafficFilter, TrafficFlow, TrafficKind, TrafficPath};
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
 use chronik_common::blocking;
@@ -67,7 +68,14 @@ impl StatusService {
         let request = TrafficRequest { topic: filter.topic.clone() };
         let (flows, missing_nodes) =
             self.context.caller.call_nodes(nodes, request, CALL_TIMEOUT).await.split();
-        let combine = move || report(&image, flows.into_values().flatten().collect(), &filter);
+        let view = AclView::current();
+        let combine = move || {
+            let mut flows = flows.into_values().flatten().collect();
+            if let Some(view) = &view {
+                super::visible_clients::flows(view, &mut flows);
+            }
+            report(&image, flows, &filter)
+        };
         let (traffic, _) = blocking::compute(combine).await.ok_or_else(stopping)?;
         Ok(RackTraffic { missing_nodes, ..traffic })
     }

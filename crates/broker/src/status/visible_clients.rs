@@ -1,7 +1,8 @@
-//! Restricts the vital signs of clients, and the evidence for their diagnoses, to the view of a bound caller.
+//! Restricts the vital signs of clients, their traffic and the evidence for their diagnoses to the view of a bound
+//! caller.
 
 use chronik_admin::{AclView, HIDDEN_NAME};
-use chronik_admin_types::v1::{ClientList, TransactionView};
+use chronik_admin_types::v1::{ClientList, TrafficFlow, TransactionView};
 use chronik_coordinator::GroupReport;
 use chronik_metadata::BrokerId;
 use chronik_vitals::Report;
@@ -35,6 +36,14 @@ pub(super) fn evidence(
     groups.retain(|(_, report)| view.sees_group(&report.group));
     for member in groups.iter_mut().flat_map(|(_, report)| &mut report.members) {
         member.assignment.retain(|(topic, _)| view.sees_topic(topic));
+    }
+}
+
+/// Keeps the traffic of visible topics. The meters do not know a client's principal, so all client ids are hidden.
+pub(super) fn flows(view: &AclView, flows: &mut Vec<TrafficFlow>) {
+    flows.retain(|flow| flow.path.topic.as_ref().is_some_and(|topic| view.sees_topic(topic)));
+    for id in flows.iter_mut().filter_map(|flow| flow.path.client_id.as_mut()) {
+        HIDDEN_NAME.clone_into(id);
     }
 }
 

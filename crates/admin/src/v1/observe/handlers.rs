@@ -62,8 +62,8 @@ fn sees_raft_group(name: &str) -> bool {
     name == views::METADATA_NAME || bound::is_allowed(|view| view.sees_partition(name))
 }
 
-fn sees_settings(kind: ResourceType, name: &str) -> bool {
-    bound::is_allowed(|view| view.may(Operation::DescribeConfigs, kind, name))
+fn sees_settings(topic: &str) -> bool {
+    bound::is_allowed(|view| view.may(Operation::DescribeConfigs, ResourceType::Topic, topic))
 }
 
 /// Returns the running operation, if there is one.
@@ -247,15 +247,18 @@ async fn topics(backend: Backend, uri: Uri) -> Result<Json<Topics>, ApiError> {
 async fn group_configs(backend: Backend, uri: Uri) -> Result<Json<GroupConfigs>, ApiError> {
     let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
     let mut groups = snapshot.image.all_group_overrides();
-    groups.retain(|group, _| sees_settings(ResourceType::Group, group));
+    if let Some(view) = AclView::current() {
+        bound::groups::settings(&view, &mut groups);
+    }
     Ok(Json(GroupConfigs { groups }))
 }
 
 async fn topic_configs(backend: Backend, uri: Uri) -> Result<Json<TopicConfigs>, ApiError> {
     let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    let topics = snapshot.image.topics().filter(|topic| {
-        !topic.internal && bound::sees_topic(&topic.name) && sees_settings(ResourceType::Topic, &topic.name)
-    });
+    let topics = snapshot
+        .image
+        .topics()
+        .filter(|topic| !topic.internal && bound::sees_topic(&topic.name) && sees_settings(&topic.name));
     let topics = topics.map(|topic| {
         let entries = views::topic_config(topic, &snapshot.defaults).into_iter();
         let definition = TopicDefinition {
@@ -278,11 +281,8 @@ async fn topic(backend: Backend, Path(name): Path<String>, uri: Uri) -> Result<J
     partition_views.retain(|partition| partition.topic == name);
     let summary = views::topics(&snapshot, &partition_views).pop();
     let summary = summary.ok_or_else(|| unknown_topic(&snapshot, &name))?;
-    let config = if sees_settings(ResourceType::Topic, &name) {
-        views::topic_config(topic, &snapshot.defaults)
-    } else {
-        Vec::new()
-    };
+    let config =
+        if sees_settings(&name) { views::topic_config(topic, &snapshot.defaults) } else { Vec::new() };
     Ok(Json(TopicDetail { summary, config, partition_views }))
 }
 
