@@ -2,13 +2,15 @@
 //!
 //! Must never: create only some of the requested entries.
 
+use std::sync::Arc;
+
 use axum::Json;
 use axum::body::Body;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use chronik_acl::{Operation, ResourceType, Who};
+use chronik_acl::{Authorizer, Operation, ResourceType, Who};
 use chronik_admin_types::v1::{
     AclDecision, AclEntry, AclFilter, Acls, CREATE_ACLS, ChangedAcls, CreateAclsRequest, DELETE_ACLS,
     DeleteAclsRequest, LIST_ACLS,
@@ -29,6 +31,8 @@ pub trait AclStore: Send + Sync + 'static {
     fn known_acls(&self, filter: AclFilter) -> Acls;
     /// Decides about an operation as the Kafka port does. The host `*` stands for an address that no entry names.
     fn check_acls(&self, who: &Who<'_>, operation: Operation, kind: ResourceType, name: &str) -> AclDecision;
+    /// The ACLs in force on this node; `None` if it does not enforce any.
+    fn acl_authorizer(&self) -> Option<Arc<Authorizer>>;
     /// Creates all entries or none. Problems: `invalid_request` (422), `limit_reached`, `feature_level_too_low` (409),
     /// `no_leader` (503).
     fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()>;

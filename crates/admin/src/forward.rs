@@ -14,8 +14,12 @@
 //! here as in every other call between them. Status, body and the headers in [`CARRIED`] come back;
 //! `X-Chronik-Served-By` names the node that acted. [`gather`] sends one request to all other nodes.
 //!
+//! The peer applies the ACLs of a bound caller again, with the client's address. Authentication admits such a caller
+//! only at a feature level at which every node does so.
+//!
 //! Must never: forward a request that another node has forwarded.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::Router;
@@ -35,6 +39,7 @@ use tokio::time::timeout;
 use super::AdminBackend;
 use super::api_error::ApiError;
 use super::body::MAX_BODY;
+use super::bound::{AclView, ClientAddress};
 use super::caller::{self, Principal};
 
 /// The header that names the node whose handler made the response.
@@ -87,6 +92,9 @@ struct Head {
     method: String,
     path: String,
     principal: Principal,
+    /// The address of a bound caller, to which host ACLs apply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    client_address: Option<IpAddr>,
 }
 
 /// The response to a forwarded request. Bodies of the admin API are always text.
@@ -190,7 +198,9 @@ async fn call_node(
             format!("node {node} must handle the request, which has already been forwarded once"),
         ));
     };
-    let head = Head { method: call.method, path: call.path_and_query, principal: caller.principal };
+    let client_address = AclView::current().map(|view| view.address());
+    let head =
+        Head { method: call.method, path: call.path_and_query, principal: caller.principal, client_address };
     let head =
         serde_json::to_vec(&head).map_err(|error| unavailable("node_unreachable", error.to_string()))?;
     let response = match timeout(patience, backend.pass_on(node, head.into(), call.body)).await {
@@ -219,6 +229,9 @@ pub(super) async fn handle(router: Router, head: &[u8], body: Bytes) -> Result<B
         .body(Body::from(body))
         .map_err(|error| error.to_string())?;
     request.extensions_mut().insert(Forwarded(head.principal));
+    if let Some(address) = head.client_address {
+        request.extensions_mut().insert(ClientAddress(address));
+    }
     let Ok(response) = TowerToHyperService::new(router).call(request).await;
     let (parts, body) = response.into_parts();
     let body = to_bytes(body, MAX_RESPONSE_BYTES).await;

@@ -4,7 +4,8 @@
 //!
 //! A node that does not know the cluster's key yet rejects every route that needs one: a missing key never opens the
 //! API. The role of a key decides what it allows: reading needs `read`, changes need `operator`, and the management
-//! of access needs `admin`. Records need a right of their own.
+//! of access needs `admin`. Records need a right of their own. A caller that is bound to a Kafka principal also
+//! needs that principal's ACLs ([`AclView`]).
 //! Errors are problem details (RFC 9457). Every change leaves a line in the log, whatever
 //! its result.
 //!
@@ -19,6 +20,7 @@ mod audit;
 mod auth;
 mod binding;
 mod body;
+mod bound;
 mod bundle;
 mod caller;
 mod change_headers;
@@ -63,6 +65,8 @@ use futures::future::BoxFuture;
 pub use acls::AclStore;
 pub use api::{AdminPort, Api};
 pub use binding::BindingObstacle;
+pub use bound::previews::hide_dependants;
+pub use bound::{AclView, HIDDEN_NAME, is_allowed};
 pub use caller::Requester;
 pub use chronik_admin_types::v1::Probe;
 pub use dry_run::{DryRun, Proposal};

@@ -7,7 +7,7 @@ use chronik_acl::ResourceType;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclEntry, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclEntry, AclRule, Endpoint, HttpMethod, Resource, Scope};
 
 /// Returns the dependants that some changes would affect, and changes nothing. Changes of users or ACLs need the role
 /// `admin`.
@@ -24,6 +24,7 @@ pub const FIND_DEPENDANTS: Endpoint<DependantsRequest, DependantList, 0> = Endpo
         Resource::Acl(Scope::Any),
     ],
 )
+.acl(AclRule::Handler)
 .slow();
 
 /// `POST /admin/v1/dependants`. The changes are examined together. Unknown objects and invalid changes affect nothing.

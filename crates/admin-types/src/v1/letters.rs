@@ -1,9 +1,10 @@
 //! Sending the dead letters of a share group back.
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, DiscardFilter, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, DiscardFilter, Endpoint, HttpMethod, Resource, Scope};
 
 /// Delivers the records of one page of dead letters to their share group again. The key also needs `records:read`, and
 /// `records:write` to republish.
@@ -13,7 +14,8 @@ pub const REDELIVER_LETTERS: Endpoint<RedeliverLettersRequest, LettersRedelivere
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
 )
-.slow();
+.slow()
+.acl(AclRule::Group(Operation::Read));
 
 /// `POST /admin/v1/groups/{group}/redeliver-letters`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

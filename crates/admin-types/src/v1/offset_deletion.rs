@@ -1,9 +1,10 @@
 //! Deleting the committed offsets of a group in one topic.
 
+use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
 
 /// Deletes the committed offsets of a group in a topic to which it is not subscribed, as Kafka's `OffsetDelete` does.
 pub const DELETE_OFFSETS: Endpoint<DeleteOffsetsRequest, DeletedOffsets> = Endpoint::new(
@@ -12,7 +13,8 @@ pub const DELETE_OFFSETS: Endpoint<DeleteOffsetsRequest, DeletedOffsets> = Endpo
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topic"))],
 )
-.slow();
+.slow()
+.acl(AclRule::Group(Operation::Delete));
 
 /// `POST /admin/v1/groups/{group}/delete-offsets`. The group may have members that read other topics.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

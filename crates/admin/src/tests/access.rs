@@ -138,6 +138,10 @@ impl AclStore for FakeNode {
         AclDecision::default()
     }
 
+    fn acl_authorizer(&self) -> Option<Arc<chronik_acl::Authorizer>> {
+        Some(crate::bound::testing::authorizer())
+    }
+
     fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()> {
         self.changes(format!("create {} entries", acls.len()), true, ())
     }

@@ -3,6 +3,7 @@
 use axum::body::Body;
 use axum::extract::State;
 use axum::{Extension, Json};
+use chronik_acl::{CLUSTER_NAME, Operation, ResourceType};
 use chronik_admin_types::v1::{DependantList, DependantsRequest, FIND_DEPENDANTS, Role};
 
 use crate::ResponseFuture;
@@ -10,6 +11,7 @@ use crate::acls::normalize;
 use crate::api_error::ApiError;
 use crate::auth::allow;
 use crate::body::{RequestBody, parse, receive_at_most};
+use crate::bound;
 use crate::caller::Principal;
 use crate::route::{Backend, Route};
 
@@ -45,7 +47,12 @@ async fn find(
     let mut request: DependantsRequest = parse(&receive_at_most::<DependantsRequest>(body, MAX_BODY).await?)?;
     if request.changes_access() {
         allow(&principal, Role::Admin)?;
+        bound::require(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME)?;
     }
-    for entry in &mut request.create_acls { normalize(&mut entry.principal, &mut entry.host); }
+    let mut topics = request.alter_topics.keys().chain(&request.delete_topics);
+    topics.try_for_each(|topic| bound::require_visible(Some(topic)))?;
+    for entry in &mut request.create_acls {
+        normalize(&mut entry.principal, &mut entry.host);
+    }
     Ok(Json(backend.dependants(request).await?))
 }

@@ -14,6 +14,8 @@ use super::group::offsets;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};
 use crate::body::{RequestBody, read};
+use crate::bound::AclView;
+use crate::bound::groups::{changed_settings, require_topics};
 use crate::caller::Principal;
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
@@ -127,7 +129,11 @@ async fn alter(
     let request: AlterGroupRequest = read(body).await?;
     let audit = Audit::new("group.alter", format!("group {group}"), request.dry_run, request.reason.as_ref());
     let audit = audit.sets(request.config.keys().cloned().collect());
-    audit.record(backend.alter_group(group, request, by.into())).await.map(Json)
+    let mut altered = audit.record(backend.alter_group(group, request, by.into())).await?;
+    if let Some(view) = AclView::current() {
+        changed_settings(&view, &mut altered.changes);
+    }
+    Ok(Json(altered))
 }
 
 async fn paused(State(backend): Backend, Name(group): Name) -> Result<Json<GroupPause>, ApiError> {
@@ -141,6 +147,7 @@ async fn pause(
     pauses: bool,
 ) -> Result<Json<GroupPause>, ApiError> {
     let request: PauseGroupRequest = read(body).await?;
+    require_topics(&*backend, &group, request.topics.as_deref()).await?;
     let action = if pauses { "group.pause" } else { "group.resume" };
     let audit = Audit::new(action, format!("group {group}"), request.dry_run, request.reason.as_ref());
     let paused = |now: &GroupPause| {
@@ -163,6 +170,7 @@ async fn skip(
     body: Body,
 ) -> Result<Json<OffsetsReport>, ApiError> {
     let request: SkipRecordsRequest = read(body).await?;
+    require_topics(&*backend, &group, request.topic.as_ref().map(std::slice::from_ref)).await?;
     let audit = Audit::new("group.skip", format!("group {group}"), request.dry_run, request.reason.as_ref());
     audit.record_values(backend.skip_records(group, request), offsets).await.map(Json)
 }
@@ -173,6 +181,7 @@ async fn reset(
     body: Body,
 ) -> Result<Json<OffsetsReport>, ApiError> {
     let request: ResetOffsetsRequest = read(body).await?;
+    require_topics(&*backend, &group, request.topics.as_deref()).await?;
     let audit = Audit::new(
         "group.reset_live_offsets",
         format!("group {group}"),

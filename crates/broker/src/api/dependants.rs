@@ -4,11 +4,11 @@ use chronik_admin::{DependantLookup, ResponseFuture};
 use chronik_admin_types::v1::{DependantList, DependantsRequest};
 
 use crate::Node;
-use crate::changes::dependants::EVERYTHING;
+use crate::changes::dependants::CALLER;
 
 impl DependantLookup for Node {
     fn dependants(&self, request: DependantsRequest) -> ResponseFuture<DependantList> {
         let dependants = self.dependants.clone();
-        Box::pin(async move { Ok(dependants.preview(request, EVERYTHING).await) })
+        Box::pin(async move { Ok(dependants.preview(request, CALLER).await) })
     }
 }

@@ -6,6 +6,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use chronik_acl::Authorizer;
+use chronik_admin::AclView;
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{ClientActivity, ClientFilter};
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
@@ -16,7 +17,7 @@ use chronik_vitals::{Report, Selection};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use super::StatusService;
+use super::{StatusService, visible_clients};
 use crate::base::errors::{ServiceError, stopping};
 use crate::data::topics::auto_created::is_auto_created;
 
@@ -48,13 +49,17 @@ impl StatusService {
         let mut selection =
             Selection { window_ms, name, also_named, client_id, principal, software, topic, partition };
         let nodes = node.map_or_else(|| self.context.members(), |node| vec![node]);
+        let view = AclView::current();
         let collect = async |selection: &Selection| {
             let request = ClientsRequest(selection.clone());
             let (snapshot, responses) = tokio::join!(
                 self.cluster_snapshot(),
                 self.context.caller.call_nodes(nodes.clone(), request, CALL_TIMEOUT)
             );
-            let ((reports, missing_nodes), now_ms) = (responses.split(), snapshot.taken_at_ms);
+            let ((mut reports, missing_nodes), now_ms) = (responses.split(), snapshot.taken_at_ms);
+            if let Some(view) = &view {
+                reports.values_mut().for_each(|report| visible_clients::own_clients(view, report));
+            }
             let merged = blocking::compute(move || Clients::merge(reports, now_ms)).await;
             merged.map(|(clients, _)| (snapshot, clients, missing_nodes)).ok_or_else(stopping)
         };
@@ -83,21 +88,28 @@ impl StatusService {
         if unassessed.iter().any(|node| !missing_nodes.contains(node)) {
             unchecked.push("the progress of groups".to_owned());
         }
+        let mut transactions = transactions.unwrap_or_default().transactions;
+        let mut assessments: Vec<_> = assessments.into_values().flatten().collect();
+        if let Some(view) = &view {
+            visible_clients::evidence(view, &mut transactions, &mut assessments);
+        }
         let diagnose = move || {
             let groups: HashMap<_, _> =
                 groups.unwrap_or_default().0.into_iter().map(|(_, it)| state(it)).collect();
             let evidence = Evidence {
                 snapshot: &snapshot,
                 authorizer: authorizer.as_deref(),
-                transactions: &transactions.unwrap_or_default().transactions,
+                transactions: &transactions,
                 groups: &groups,
-                assessments: &assessments.into_values().flatten().collect::<Vec<_>>(),
+                assessments: &assessments,
+                sees_topic: &|name| view.as_ref().is_none_or(|view| view.sees_topic(name)),
                 // Without all groups, a topic cannot be called unread.
                 is_auto_created: if has_all_groups { is_auto_created } else { |_| false },
             };
             clients.list(&evidence, limit.unwrap_or(DEFAULT_LIMIT))
         };
-        let (list, _) = blocking::compute(diagnose).await.ok_or_else(stopping)?;
+        let (mut list, _) = blocking::compute(diagnose).await.ok_or_else(stopping)?;
+        visible_clients::drop_hidden_commands(&mut list);
         Ok(build!(ClientActivity { missing_nodes, unchecked, ..list }))
     }
 

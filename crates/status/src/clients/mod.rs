@@ -43,6 +43,8 @@ pub struct Evidence<'a> {
     pub groups: &'a HashMap<String, GroupState>,
     /// The coordinators' assessments.
     pub assessments: &'a [Assessment],
+    /// Whether the caller may see a topic. Diagnoses name no others, unless the client has.
+    pub sees_topic: &'a dyn Fn(&str) -> bool,
     /// Whether the topic with this id was created automatically.
     pub is_auto_created: fn(Uuid) -> bool,
 }

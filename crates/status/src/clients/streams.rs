@@ -47,6 +47,9 @@ fn mismatched_changelog(group: &str, state: &GroupState, evidence: &Evidence<'_>
     let sizes = &sizes | &own().filter(|it| !is_changelog(&it.name)).map(|it| it.partitions.len()).collect();
     let changelog =
         own().find(|topic| is_changelog(&topic.name) && !sizes.contains(&topic.partitions.len()))?;
+    if ![source, changelog].iter().all(|topic| (evidence.sees_topic)(&topic.name)) {
+        return None;
+    }
     let cause = format!(
         "The Streams application {group} has no tasks. The number of partitions of its changelog {} is {}, but none of its inputs has that number; {} has {}.",
         changelog.name,

@@ -53,6 +53,7 @@ fn list(authorizer: &Authorizer, clients: Vec<ReportedClient>) -> ClientActivity
         transactions: &transactions,
         groups: &[("billing".into(), billing), ("job".into(), GroupState::default())].into(),
         assessments: &[stuck],
+        sees_topic: &|_| true,
         is_auto_created: |_| false,
     };
     let report = Report { now_ms: NOW_MS, clients, ..Report::default() };

@@ -42,12 +42,13 @@ impl<'a> Topics<'a> {
     /// Whether the client can learn of the topic itself. Otherwise it cannot have meant it.
     fn may_describe(&self, client: &Client, topic: &str) -> bool {
         let (Some(authorizer), Some(principal)) = (self.evidence.authorizer, &client.key.principal) else {
-            return true;
+            return (self.evidence.sees_topic)(topic);
         };
-        client.activity.hosts.iter().any(|host| {
-            let who = Who { principal, host: &host_text(*host) };
-            authorizer.may(&who, Operation::Describe, ResourceType::Topic, topic)
-        })
+        (self.evidence.sees_topic)(topic)
+            && client.activity.hosts.iter().any(|host| {
+                let who = Who { principal, host: &host_text(*host) };
+                authorizer.may(&who, Operation::Describe, ResourceType::Topic, topic)
+            })
     }
 
     fn nearest(&mut self, client: &Client, name: &str) -> Option<&'a str> {

@@ -1,8 +1,9 @@
 //! ACLs in the admin API.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use chronik_acl::{Binding, Filter, Operation, Reason, ResourceType, Who};
+use chronik_acl::{Authorizer, Binding, Filter, Operation, Reason, ResourceType, Who};
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{AclDecision, AclEntry, AclFilter, AclReason, Acls as KnownAcls};
 
@@ -54,6 +55,10 @@ impl AclStore for Node {
             other_hosts: found.other_hosts.into_iter().take(MAX_LISTED).map(str::to_owned).collect(),
             allow_everyone_if_no_acl_found: settings.allow_everyone_if_no_acl_found,
         })
+    }
+
+    fn acl_authorizer(&self) -> Option<Arc<Authorizer>> {
+        self.access.acl_authorizer()
     }
 
     fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()> {

@@ -40,8 +40,9 @@ const MAX_IN_MESSAGE: usize = 3;
 /// restore is the `Cluster`.
 pub(crate) type MaySee<'a> = &'a (dyn Fn(ResourceType, &str) -> bool + Sync);
 
-/// The predicate of a caller that may see every name.
-pub(crate) const EVERYTHING: MaySee<'static> = &|_, _| true;
+/// The predicate of the running admin request's caller. An unbound caller may see every name.
+pub(crate) const CALLER: MaySee<'static> =
+    &|kind, name| chronik_admin::is_allowed(|view| view.sees(kind, name));
 
 /// The changes whose dependants are looked up together.
 #[derive(Default)]
@@ -76,7 +77,8 @@ struct Snapshot {
     without_groups: Vec<BrokerId>,
 }
 
-/// The result of a lookup. It has only what the caller may see.
+/// The result of a lookup. Its dependants are those that the caller may see. The tables of an effect count the hidden
+/// groups and clients themselves, so `recent` and `groups` have all.
 pub(crate) struct Lookup {
     /// Sorted. Those of a topic are included even if they are not affected.
     dependants: Vec<Dependant>,
@@ -201,8 +203,6 @@ impl Lookup {
             hidden.iter().map(|it| (it.kind, &it.name, &it.principal, &it.host)).collect();
         let missing = snapshot.without_clients.iter().chain(&snapshot.without_groups).copied();
         let missing_nodes = Vec::from_iter(missing.collect::<BTreeSet<_>>());
-        let recent =
-            snapshot.recent.iter().filter(|(_, client)| may_see(ResourceType::User, &client.principal));
         Self {
             dependants,
             hidden: hidden.len() as u64,
@@ -210,13 +210,8 @@ impl Lookup {
                 .map(|nodes| format!("the clients or groups of {nodes} are missing"))
                 .into_iter()
                 .collect(),
-            recent: recent.cloned().collect(),
-            groups: snapshot
-                .groups
-                .iter()
-                .filter(|it| may_see(ResourceType::Group, &it.group))
-                .cloned()
-                .collect(),
+            recent: snapshot.recent.clone(),
+            groups: snapshot.groups.clone(),
             missing_nodes,
             without_applications: Vec::new(),
         }

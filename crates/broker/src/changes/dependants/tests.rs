@@ -85,7 +85,7 @@ fn of_acls(snapshot: &Snapshot, is_open: bool, created: Vec<Binding>, deleted: V
     let change = AclChange { settings, created, deleted };
     let (dependants, unknown) = change.of_clients_and_groups(&change.rights(snapshot), snapshot);
     assert_eq!(unknown, None);
-    sentences(&Lookup::new(snapshot, dependants, EVERYTHING))
+    sentences(&Lookup::new(snapshot, dependants, CALLER))
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn a_streams_application_is_affected_according_to_the_role_of_the_topic() {
         let mut after = Topic::clone(before);
         after.config.extend(setting.map(|(name, value)| (name.to_owned(), value.to_owned())));
         let change = TopicChange { partitions, ..TopicChange::alteration(before, &after) };
-        let warning = of_topic(&snapshot, change, EVERYTHING).warning();
+        let warning = of_topic(&snapshot, change, CALLER).warning();
         let expected = expected.map(|text| format!(". Warning: Streams application counter {text}"));
         assert!(
             expected.map_or(warning.is_empty(), |text| warning.starts_with(&text)),
@@ -122,7 +122,7 @@ fn a_streams_application_is_affected_according_to_the_role_of_the_topic() {
 fn dependants_that_the_caller_may_not_see_are_only_counted() {
     let snapshot = shop(Vec::new());
     let orders = snapshot.image.topic("orders").unwrap();
-    assert_eq!(sentences(&of_topic(&snapshot, TopicChange::deletion(orders), EVERYTHING)).len(), 3);
+    assert_eq!(sentences(&of_topic(&snapshot, TopicChange::deletion(orders), CALLER)).len(), 3);
     let lookup =
         of_topic(&snapshot, TopicChange::deletion(orders), &|_, name| ["orders", "billing"].contains(&name));
     assert_eq!(sentences(&lookup), ["group billing would lose its position in topic orders"]);

@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::TopicChanges;
 use crate::base::context::groups_of;
 use crate::base::errors::{ServiceError, topic_named};
-use crate::changes::dependants::{Changes, EVERYTHING, Lookup, TopicChange};
+use crate::changes::dependants::{CALLER, Changes, Lookup, TopicChange};
 use crate::changes::topic_query::{Loss, Removal, TopicQuery, TopicReply};
 use crate::coordinators::groups::unread;
 use chronik_cluster::calls::Timeouts;
@@ -51,14 +51,16 @@ impl Losses {
 
     /// The effect of these losses on the dependants of the topic.
     pub(super) fn effect(&self, topic: &Topic, lookup: &Lookup) -> Effect {
-        Effect {
+        let mut effect = Effect {
             records: self.records(),
             bytes: self.bytes(),
             groups: self.of_groups(&topic.name, &lookup.groups),
             unknown_partitions: self.unknown.clone(),
             clients: lookup.topic_clients(topic),
             missing_nodes: lookup.missing_nodes.clone(),
-        }
+        };
+        chronik_admin::hide_dependants(&mut effect);
+        effect
     }
 
     /// The groups that have not read all of the deleted records, the greatest loss first.
@@ -93,7 +95,7 @@ impl TopicChanges {
 
     /// The lookup behind every preview of one topic.
     pub(super) async fn dependants_of(&self, change: TopicChange<'_>) -> Lookup {
-        self.dependants.find(Changes::of_topic(change), EVERYTHING).await
+        self.dependants.find(Changes::of_topic(change), CALLER).await
     }
 
     /// Asks the leaders of the topic's partitions which records are deleted.

@@ -23,7 +23,7 @@ use crate::base::context::Context;
 use crate::base::errors::{
     ServiceError, TIMEOUT, conflict, invalid, shortened, topic_named, unknown, unknown_topic,
 };
-use crate::changes::dependants::{Dependants, EVERYTHING, TopicChange};
+use crate::changes::dependants::{CALLER, Dependants, TopicChange};
 pub(crate) use crate::changes::topic_query::Removal;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::data::records::{Records, Undeletion};
@@ -136,7 +136,7 @@ impl TopicChanges {
             }
             (Some(expected), lookup)
         } else {
-            (None, self.dependants.find_in_metadata(change, EVERYTHING))
+            (None, self.dependants.find_in_metadata(change, CALLER))
         };
         message += &lookup.warning();
         let partitions = altered.partitions.len() as u64;
@@ -213,7 +213,8 @@ impl TopicChanges {
         let image = self.context.metadata.image();
         let by_id = || image.deleted_topics().get(&topic.parse().ok()?).map(AsRef::as_ref);
         let Some(deleted) = image.deleted_topic(&topic).or_else(by_id) else {
-            let known: Vec<_> = image.deleted_topics().values().map(|deleted| &*deleted.topic.name).collect();
+            let mut known: Vec<_> = image.deleted_topics().values().map(|it| &*it.topic.name).collect();
+            known.retain(|name| chronik_admin::is_allowed(|view| view.sees_topic(name)));
             let detail = format!("there is no deleted topic '{}' to undelete", shortened(&topic));
             let similar = nearest(&topic, &known);
             return Err(unknown("unknown_topic", detail, similar, "chronikctl topic list --deleted"));

@@ -24,7 +24,7 @@ use uuid::Uuid;
 
 use crate::base::context::Context;
 use crate::base::errors::{ServiceError, TIMEOUT, conflict, topic_replaced};
-use crate::changes::dependants::{Changes, Dependants, EVERYTHING};
+use crate::changes::dependants::{CALLER, Changes, Dependants};
 use crate::changes::node_settings;
 use crate::changes::topic_changes::TopicChanges;
 use crate::coordinators::groups::ConsumerGroups;
@@ -168,7 +168,7 @@ impl Undo {
                 } else {
                     Changes::of_acls(entry, none)
                 };
-                plan.dependants = self.dependants.find(changes, EVERYTHING).await.affected();
+                plan.dependants = self.dependants.find(changes, CALLER).await.affected();
             }
         }
         Ok(plan)

@@ -21,7 +21,7 @@ use super::bounds::{PartitionStates, raft_group};
 use super::offsets::{lags, stuck_on, unread};
 use super::queries::{GroupQuery, GroupReply, no_coordinator};
 use super::share_ops::{GroupShares, MAX_IN_FLIGHT, SharesByGroup};
-use super::{ConsumerGroups, steering};
+use super::{ConsumerGroups, steering, visible};
 use crate::base::errors::{ServiceError, shortened, unknown};
 use crate::data::group_config::share_settings;
 
@@ -115,7 +115,13 @@ impl ConsumerGroups {
         let streams = report.streams.take().map(|streams| streams_detail(streams, &report.members));
         let is_used = !report.members.is_empty() || lags(&partitions).0 != Some(0);
         let coordinators = Vec::from_iter((is_used && !report.is_share_group).then_some(coordinator));
-        let assessments = self.assessments(coordinators, Some(group)).await.0.remove(&coordinator);
+        let mut assessments = self.assessments(coordinators, Some(group)).await.0.remove(&coordinator);
+        if let Some(all) = &mut assessments {
+            all.retain(|it| {
+                it.partition.is_empty()
+                    || chronik_admin::is_allowed(|view| view.sees_partition(&it.partition))
+            });
+        }
         let summary = summary(&report, coordinator, &partitions, shares.as_ref(), assessments.as_deref());
         let described = |is_observation| {
             let all = assessments
@@ -170,6 +176,11 @@ impl ConsumerGroups {
 
     /// The coordinator's report of a group that must exist.
     pub(super) async fn group_report(&self, group: &str) -> Result<GroupReport, ServiceError> {
+        self.whole_group_report(group).await.map(visible::for_caller)
+    }
+
+    /// Like [`Self::group_report`], with the topics that are hidden from the caller.
+    pub(super) async fn whole_group_report(&self, group: &str) -> Result<GroupReport, ServiceError> {
         match self.find_group(group, Timeouts::DEFAULT).await? {
             Some(report) => Ok(report),
             None => Err(self.unknown_group(group).await),
@@ -178,7 +189,8 @@ impl ConsumerGroups {
 
     pub(super) async fn unknown_group(&self, group: &str) -> ServiceError {
         let known = self.list_groups().await;
-        let names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
+        let mut names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
+        names.retain(|name| chronik_admin::is_allowed(|view| view.sees_group(name)));
         let detail = format!("group '{}' does not exist", shortened(group));
         unknown("unknown_group", detail, nearest(group, &names), "chronikctl group list")
     }
