@@ -184,7 +184,7 @@ async fn trim(
     let object = format!("topic {topic}");
     let audit =
         Audit::new("records.delete", object, request.dry_run, request.reason.as_ref()).sets(Vec::new());
-    let mut response = audit.record_values(backend.trim_topic(topic, request), log_starts).await?;
+    let response = audit.record_values(backend.trim_topic(topic, request), log_starts).await?;
     Ok(Json(response))
 }
 

@@ -25,7 +25,7 @@ use crate::api_error::ApiError;
 use crate::audit::{Audit, first_values};
 use crate::auth::allow;
 use crate::body::{RequestBody, read};
-use crate::bound::{AclView, history, previews};
+use crate::bound::{AclView, history};
 use crate::caller::Principal;
 use crate::forward::{self, Call, is_forwarded};
 use crate::route::{Backend, Route};
@@ -95,7 +95,7 @@ async fn undo(
         .sets(Vec::new())
         .with_value(ChangedValue { name: "undoes".into(), old: None, new: Some(id.clone()) });
     let undone = backend.undo(change.object.clone(), exact, request.dry_run);
-    let mut restored = audit.record_values(undone, audited_values).await?;
+    let restored = audit.record_values(undone, audited_values).await?;
     if blockers::adds_partitions(&change) {
         restored.outcome = UndoOutcome::Partial;
         restored.warnings.push("The added partitions stay, because partitions cannot be removed.".into());

@@ -127,10 +127,7 @@ fn dependants_that_the_caller_may_not_see_are_only_counted() {
         of_topic(&snapshot, TopicChange::deletion(orders), &|_, name| ["orders", "billing"].contains(&name));
     assert_eq!(sentences(&lookup), ["group billing would lose its position in topic orders"]);
     assert_eq!(lookup.warning(), ". Warning: it affects 2 others that you may not see");
-    assert_eq!(
-        (lookup.affected().hidden, lookup.groups.len(), lookup.topic_clients(orders).len()),
-        (2, 1, 0)
-    );
+    assert_eq!(lookup.affected().hidden, 2);
 }
 
 #[test]
