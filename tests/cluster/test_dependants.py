@@ -121,6 +121,10 @@ def test_changes_under_a_streams_application_get_a_warning(one, topic, tmp_path)
         application, changelog = f"Streams application {group}", f"{group}-changelog"
         assert f"{application} can stop until it is reset" in run(one, f"topic alter {source} --partitions 2 --dry-run")[0]
         assert f"{application} would stop without its source" in run(one, f"topic delete {source} --dry-run")[0]
+        with prompt(one, tmp_path, columns=400) as terminal:
+            terminal.begin(f"chronikctl topic alter {source} --partitions 2")
+            terminal.answer("Continue? [y/N]", "n")
+            assert "can stop until it is reset" in terminal.shot()
         assert f"{application} would lose the state" in run(one, f"topic alter {changelog} --set cleanup.policy=delete")[1]
         assert "Warning" not in run(one, f"topic alter {changelog} --set cleanup.policy=compact")[0]
         last = ctl(one, "audit --limit 1")["entries"][0]["id"]

@@ -451,7 +451,8 @@ fn without_a_quorum_no_change_is_made() {
         let output = node.run_ctl(&change.split(' ').collect::<Vec<_>>());
         assert_eq!(output.status.code(), Some(1), "{change}");
         assert!(output.stdout.is_empty(), "{change} claims: {}", String::from_utf8_lossy(&output.stdout));
-        assert_eq!(node.requests().len(), 1, "{change}");
+        let is_change = |request: &&String| !request.starts_with("POST /admin/v1/dependants");
+        assert_eq!(node.requests().iter().filter(is_change).count(), 1, "{change}");
     }
 }
 

@@ -42,7 +42,8 @@ fn every_route_that_changes_something_takes_a_dry_run_and_a_reason() {
     let document = document();
     // A write of records is dry-run by the request for its producer id. The other exempt routes only read.
     let is_exempt = |path: &str| {
-        path.contains("/records/") || path.ends_with("/verify-link") || path.ends_with("/compare")
+        path.contains("/records/")
+            || ["/verify-link", "/compare", "/dependants"].iter().any(|it| path.ends_with(it))
     };
     for route in crate::router::routes().iter().filter(|it| it.method != "get" && !is_exempt(it.path)) {
         let (request, _) = route.request.expect(route.path);

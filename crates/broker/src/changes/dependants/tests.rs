@@ -51,6 +51,7 @@ fn entry(
 /// The client `till` writes to `orders`. The group `billing` and the classic Streams application `counter` read it.
 fn shop(acls: Vec<Binding>) -> Snapshot {
     let mut image = cluster(&[&[1]]);
+    image.apply(Command::RaiseLevel { level: chronik_metadata::LEVELS.newest }).unwrap();
     let create = Command::CreateTopic {
         name: CHANGELOG.into(),
         id: Uuid::from_u128(10),

@@ -334,14 +334,15 @@ pub(crate) async fn alter(
         let plan = client.alter_topic(topic, &request).await?;
         Ok(Preview { text: effect::render_effect(&plan, width()), deletes_records: effect::deletes(&plan) })
     };
-    // To add partitions deletes nothing, but it can stop a Streams application.
+    // To add partitions deletes nothing, but it can stop a Streams application, and it cannot be undone.
     let mut affected = DependantList::default();
-    if partitions.is_some() && !change.dry_run && !change.intent.yes {
+    if call.decides(&change) || (partitions.is_some() && !change.dry_run && !change.intent.yes) {
         let alteration = build!(TopicAlteration { partitions, config: request.config.clone() });
         let alter_topics = BTreeMap::from([(topic.to_owned(), alteration)]);
         affected = dependants::find(&client, &build!(DependantsRequest { alter_topics })).await;
     }
-    let warning = if call.decides(&change) && !affected.affects_none() {
+    let needs_consent = affected.affects_any() || (partitions.is_some() && !affected.affects_none());
+    let warning = if call.decides(&change) && needs_consent {
         let (mut preview, hazards) = client.with_hazards(dry_run).await?;
         // The dry run names the known dependants itself.
         preview.text.extend((!affected.affects_any()).then(|| dependants::render(&affected, width())));
