@@ -53,7 +53,7 @@ class Caller:
 
     def stream(self, path: str, **headers: str) -> Iterator[tuple[str, str]]:
         """The names and data of server-sent events. A comment is the event `alive`."""
-        with self.open("GET", path, **headers) as response:
+        with self.open("GET", path, None, **headers) as response:
             assert response.status == 200, response.read()
             name = ""
             for line in map(bytes.decode, response):

@@ -65,7 +65,10 @@ WAIT = struct.pack(">i", 30_000)
 ACTIONS = {
     "describe a topic": (("GET", f"topics/{TOPIC}"), raised(lambda it: it.metadata(TOPIC))),
     "list offsets": (("POST", f"topics/{TOPIC}/records/offsets", {}), raised(lambda it: it.list_offset(TOPIC, 0, -1))),
-    "read": (("POST", f"topics/{TOPIC}/records/read", {"partition": 0, "offset": 0}), lambda it: it.fetch(TOPIC, 0, 0, wait_ms=0).error),
+    "read": (
+        ("POST", f"topics/{TOPIC}/records/read", {"partition": 0, "offset": 0}),
+        lambda it: it.fetch(TOPIC, 0, 0, wait_ms=0).error,
+    ),
     "write": (
         ("POST", f"topics/{TOPIC}/records/write", {"partition": 0, "records": [{"value": "v"}]}),
         lambda it: it.produce(TOPIC, 0, wire.record_batch([b"v"])).error,
@@ -78,7 +81,10 @@ ACTIONS = {
         ("PATCH", f"topics/{TOPIC}", {"partitions": 2} | DRY),
         call(37, 0, one(string(TOPIC), struct.pack(">ii", 2, -1)) + WAIT + b"\1", "iis"),
     ),
-    "alter a topic": (("PATCH", f"topics/{TOPIC}", {"config": {"retention.ms": "50000"}} | DRY), alter_configs(2, TOPIC, "retention.ms")),
+    "alter a topic": (
+        ("PATCH", f"topics/{TOPIC}", {"config": {"retention.ms": "50000"}} | DRY),
+        alter_configs(2, TOPIC, "retention.ms"),
+    ),
     "trim": (
         ("POST", f"topics/{TOPIC}/trim", {"before_offset": 0} | DRY),
         call(21, 0, one(string(TOPIC), one(struct.pack(">iq", 0, 0))) + WAIT, "iisiiq"),
@@ -135,7 +141,8 @@ def decisions(team, connection):
     yield "list a group", GROUP in [it["group"] for it in team.get("groups")["groups"]], GROUP in kafka_groups
     is_described = kafka_allows(ACTIONS["describe a topic"][1])
     yield "list a topic", TOPIC in [it["topic"] for it in team.get("topics")["topics"]], is_described
-    yield "export a topic", TOPIC in team.get("topic-configs")["topics"], is_described and kafka_allows(describe_configs(2, TOPIC))
+    has_settings = is_described and kafka_allows(describe_configs(2, TOPIC))
+    yield "export a topic", TOPIC in team.get("topic-configs")["topics"], has_settings
     yield "export a group", GROUP in team.get("group-configs")["groups"], kafka_allows(describe_configs(32, GROUP))
     for action, (request, equivalent) in ACTIONS.items():
         response = team.send(*request)
