@@ -13,6 +13,7 @@ START_TIME = time.strftime("%Y%m%d-%H%M%S")
 HAS_FAILED = pytest.StashKey()
 # These files take about a minute or more. They start first, so that no worker runs one while the others have finished.
 LONG_FILES = {
+    "test_application_diagnosis.py",
     "test_background_tasks.py",
     "test_balance.py",
     "test_clients.py",

@@ -95,7 +95,7 @@ async fn undo(
         .sets(Vec::new())
         .with_value(ChangedValue { name: "undoes".into(), old: None, new: Some(id.clone()) });
     let undone = backend.undo(change.object.clone(), exact, request.dry_run);
-    let restored = audit.record_values(undone, audited_values).await?;
+    let mut restored = audit.record_values(undone, audited_values).await?;
     if blockers::adds_partitions(&change) {
         restored.outcome = UndoOutcome::Partial;
         restored.warnings.push("The added partitions stay, because partitions cannot be removed.".into());
