@@ -431,6 +431,28 @@ def test_the_commands_of_a_team_need_no_denied_request(teams, tmp_path):
     run("undo", teams.undo_ids["aq7"], "--yes")
 
 
+def test_a_reader_of_one_topic_is_not_stopped_by_denied_side_requests(teams):
+    teams.admin.must("POST", "acls", {"acls": [acl("User:guest", "describe", "topic", "aq7.orders", pattern_type="literal")]})
+    secret = teams.admin.must("POST", "keys", {"name": "guest", "role": "read", "principal": "User:guest"})["secret"]
+    guest = dataclasses.replace(teams.admin, key=secret)
+    for command in ["why aq7.orders", "why aq7.orders-0", "topic describe aq7.orders", "topic list", "top --view partitions"]:
+        done = guest.ctl(*command.split())
+        assert done.returncode in (0, 10) and "aq7.orders" in done.stdout, done
+        assert not re.search(rf"{MARKER}|aq7\.app|retention\.bytes", done.stdout + done.stderr), done
+
+
+def test_a_team_sees_the_failed_logins_of_its_own_user(teams):
+    def failing(caller):
+        return {it["client_id"] for it in caller.get("clients")["clients"] if it["failed_logins"]}
+
+    client = {"bootstrap.servers": teams.admin.node.at(security.LOGIN), "security.protocol": "SASL_PLAINTEXT"}
+    client |= {"sasl.mechanism": "SCRAM-SHA-512", "sasl.password": "outdated"}
+    producers = [Producer(client | {"sasl.username": user, "client.id": f"{user}-old"}) for user in ("aq7", "bq7")]
+    until(lambda: failing(teams.admin) == {"aq7-old", "bq7-old"}, "both logins have failed", SECONDS)
+    assert failing(teams.a) == {"aq7-old"}
+    del producers
+
+
 @pytest.mark.slow
 @pytest.mark.kills
 def test_an_outage_shows_only_the_own_partitions(teams):
