@@ -13,7 +13,7 @@ use super::letter::Letter;
 
 /// What the log has at the offset of a letter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Found {
+pub(crate) enum AtOffset {
     /// The letter's record, as far as the letter can show that.
     Record,
     /// Another record, or the log ends before it.
@@ -65,16 +65,16 @@ impl<'a> Judge<'a> {
     }
 
     /// Plans for letters that are in the order of their topic.
-    pub(crate) fn plan(&self, mut letters: Vec<(Letter, Found)>) -> Plan {
+    pub(crate) fn plan(&self, mut letters: Vec<(Letter, AtOffset)>) -> Plan {
         letters.sort_by_key(|(it, _)| {
             (it.offset, !self.is_of_list(it), it.author, it.list_id, it.copy.is_none())
         });
         letters.dedup();
         let (mut plan, mut identified) = (Plan::default(), None);
         for (letter, found) in letters {
-            let is_current = self.is_of_list(&letter) && found != Found::Other;
+            let is_current = self.is_of_list(&letter) && found != AtOffset::Other;
             if identified == Some(letter.offset)
-                && (is_current || letter.author == Author::Client || found == Found::Record)
+                && (is_current || letter.author == Author::Client || found == AtOffset::Record)
             {
                 plan.others.ignored += 1;
                 continue;
@@ -103,31 +103,31 @@ impl<'a> Judge<'a> {
         self.archiving.get(at).is_some_and(|range| range.offsets.contains(&offset))
     }
 
-    fn add(&self, letter: Letter, found: Found, plan: &mut Plan) {
+    fn add(&self, letter: Letter, found: AtOffset, plan: &mut Plan) {
         let (offset, is_of_list) = (letter.offset, self.is_of_list(&letter));
         // Whether the state of the offset is about the letter's record.
         let is_own = match found {
-            Found::Record => true,
-            Found::Other => false,
-            Found::Deleted | Found::Gap => is_of_list || letter.list_id.is_none(),
+            AtOffset::Record => true,
+            AtOffset::Other => false,
+            AtOffset::Deleted | AtOffset::Gap => is_of_list || letter.list_id.is_none(),
         };
         let listed_at = self.listed_at(offset).filter(|_| is_own);
         if is_own && self.state.unfinished(offset..offset + 1).next().is_some() {
             // A deleted or archiving record is about to be listed.
-            if found == Found::Record && !self.is_archiving(offset) {
+            if found == AtOffset::Record && !self.is_archiving(offset) {
                 plan.others.unfinished += 1;
             } else {
                 plan.others.deferred += 1;
             }
         } else if listed_at.is_none() && !self.request.include_unlisted {
-            if found == Found::Other {
+            if found == AtOffset::Other {
                 plan.others.replaced += 1;
             } else if is_of_list && self.state.unlisted() == 0 {
                 plan.others.sent_back += 1;
             } else {
                 plan.others.unknown += 1;
             }
-        } else if found != Found::Record {
+        } else if found != AtOffset::Record {
             self.republish(letter, found, listed_at, plan);
         } else if plan.redelivered.last() == Some(&offset) {
             plan.others.unfinished += 1;
@@ -136,7 +136,7 @@ impl<'a> Judge<'a> {
         }
     }
 
-    fn republish(&self, letter: Letter, found: Found, listed_at: Option<i64>, plan: &mut Plan) {
+    fn republish(&self, letter: Letter, found: AtOffset, listed_at: Option<i64>, plan: &mut Plan) {
         let Letter { offset, author, copy, .. } = letter;
         let Some(record) = copy.filter(|_| self.request.republish) else {
             plan.others.deleted += 1;
@@ -150,7 +150,7 @@ impl<'a> Judge<'a> {
             Author::Unknown => !needs_identity && !has_rival,
             Author::Client => false,
         };
-        if self.is_compacted || found == Found::Gap {
+        if self.is_compacted || found == AtOffset::Gap {
             // The absence of the key proves nothing: compaction also removes tombstones.
             plan.others.compacted += 1;
         } else if is_verified || self.request.include_unverified {
@@ -169,7 +169,7 @@ mod tests {
     use chronik_admin_types::v1::DiscardCause;
     use chronik_log::share::{Now, SharePartition};
 
-    use super::Found::{Deleted, Gap, Other, Record};
+    use super::AtOffset::{Deleted, Gap, Other, Record};
     use super::*;
 
     const LIST: i64 = 20;
@@ -210,7 +210,7 @@ mod tests {
     }
 
     /// The changes and the outcomes in words, for a request that republishes and has these further options.
-    fn outcome(letters: Vec<(Letter, Found)>, options: &str) -> String {
+    fn outcome(letters: Vec<(Letter, AtOffset)>, options: &str) -> String {
         let request = build!(RedeliverLettersRequest {
             republish: true,
             include_unlisted: options.contains("unlisted"),

@@ -54,7 +54,9 @@ impl Workload {
         let (offsets, is_confirmed) = match (response, through) {
             (Some(Err(problem)), _) if problem.status < 500 => return,
             (response, Some(last)) => (from.unwrap_or(0)..last + 1, response.is_some_and(|it| it.is_ok())),
-            (Some(Ok(report)), None) => (report.changes.first().map_or(0..0, |it| it.to - 1..it.to), true),
+            (Some(Ok(report)), None) => {
+                (report.changes.first().map_or(0..0, |it| it.from.unwrap_or(0)..it.to), true)
+            }
             // The blocking job may be one that is written later.
             (_, None) => (0..last + 1_000, false),
         };

@@ -20,7 +20,7 @@ use super::leader::{Action, ShareReply};
 use super::ranges::render;
 use crate::base::errors::{ServiceError, conflict, invalid, leaderless, shortened, unavailable};
 use crate::coordinators::dead_letters::letter::{self, Letter, batch_len};
-use crate::coordinators::dead_letters::verdict::{Found, Judge, Plan, Republication};
+use crate::coordinators::dead_letters::verdict::{AtOffset, Judge, Plan, Republication};
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::share_partitions::SharePartitions;
 use crate::data::group_config::share_settings;
@@ -189,7 +189,7 @@ impl Return<'_> {
     }
 
     /// Compares each letter with the record at its offset.
-    async fn look_up(&self, mut letters: Vec<Letter>) -> Result<Vec<(Letter, Found)>, ServiceError> {
+    async fn look_up(&self, mut letters: Vec<Letter>) -> Result<Vec<(Letter, AtOffset)>, ServiceError> {
         letters.sort_by_key(|letter| letter.offset);
         let mut found = Vec::with_capacity(letters.len());
         while let rest @ [first, ..] = &letters[found.len()..] {
@@ -206,7 +206,7 @@ impl Return<'_> {
             };
             let page = self.records.read(&self.topic.name, request).await?;
             if first.offset >= page.end_offset {
-                found.resize(letters.len(), Found::Other);
+                found.resize(letters.len(), AtOffset::Other);
                 break;
             }
             let is_undecodable = |offset| {
@@ -217,12 +217,12 @@ impl Return<'_> {
             let before = found.len();
             found.extend(read.map(|letter| {
                 match page.records.binary_search_by_key(&letter.offset, |it| it.offset) {
-                    Ok(at) if letter.matches(&page.records[at]) => Found::Record,
-                    Ok(_) => Found::Other,
+                    Ok(at) if letter.matches(&page.records[at]) => AtOffset::Record,
+                    Ok(_) => AtOffset::Other,
                     // A consumer can read a batch that is too large for this node.
-                    Err(_) if is_undecodable(letter.offset) => Found::Record,
-                    Err(_) if letter.offset < page.log_start_offset => Found::Deleted,
-                    Err(_) => Found::Gap,
+                    Err(_) if is_undecodable(letter.offset) => AtOffset::Record,
+                    Err(_) if letter.offset < page.log_start_offset => AtOffset::Deleted,
+                    Err(_) => AtOffset::Gap,
                 }
             }));
             if found.len() == before {
