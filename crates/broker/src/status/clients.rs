@@ -58,7 +58,9 @@ impl StatusService {
             );
             let ((mut reports, missing_nodes), now_ms) = (responses.split(), snapshot.taken_at_ms);
             if let Some(view) = &view {
-                for report in reports.values_mut() { visible_clients::own_clients(view, report); }
+                for report in reports.values_mut() {
+                    visible_clients::own_clients(view, report);
+                }
             }
             let merged = blocking::compute(move || Clients::merge(reports, now_ms)).await;
             merged.map(|(clients, _)| (snapshot, clients, missing_nodes)).ok_or_else(stopping)

@@ -2,6 +2,7 @@
 
 use super::credential::{NO_TOKEN, TOKEN_REJECTED};
 use crate::admin::Problem;
+use chronik_admin_types::v1::ACL_DENIED;
 
 /// A failed attempt to reach one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -114,11 +115,13 @@ fn describe_unreachable(attempts: &[Attempt]) -> String {
     format!("{problem}: {}; {remedy}", list(attempts))
 }
 
-fn describe_problem(url: &str, verdict: &str, Problem { title, detail, hint, .. }: &Problem) -> String {
-    match title.as_str() {
-        NO_TOKEN => format!("{detail}; {hint}"),
-        TOKEN_REJECTED => format!("{url} rejected the request: {detail}; {hint}"),
-        _ => format!("{url} {verdict}: {detail}; {hint}"),
+fn describe_problem(url: &str, verdict: &str, Problem { code, title, detail, hint, .. }: &Problem) -> String {
+    if title == NO_TOKEN || [ACL_DENIED, "unbound_key_required"].contains(&code.as_str()) {
+        format!("{detail}; {hint}")
+    } else if title == TOKEN_REJECTED {
+        format!("{url} rejected the request: {detail}; {hint}")
+    } else {
+        format!("{url} {verdict}: {detail}; {hint}")
     }
 }
 
