@@ -111,6 +111,7 @@ simulator_options() { # NAME
     volume-*) echo --minutes 0 --with second-volume --liveness-rounds 12 ;;
     demotion-*) echo --slow-nodes --minutes 0 ;;
     groups-*) echo --groups --minutes 10 --faults-every 8 ;;
+    jobs-link-*) echo --shares --jobs --with link --minutes 1 --faults-every 8 --liveness-rounds 0 ;;
     jobs-*) echo --shares --jobs --minutes 2 --faults-every 8 ;;
     memory-*) echo --memory --minutes 14 ;;
     shares-archive-*) echo --shares --archive --minutes 25 --liveness-rounds 0 ;;
