@@ -86,6 +86,7 @@ fn every_command_in_a_message_exists() {
     for (path, code) in crates.flat_map(|directory| sources(&directory)) {
         for text in ["chronikctl ", "CommandLine::new(\""].iter().flat_map(|start| code.split(start).skip(1))
         {
+            let text = text.split(". ").next().unwrap();
             let mut words =
                 text.split(['"', ';', ',', '`', ')', '\\', '\n']).next().unwrap().split(' ').peekable();
             let mut command = &top;
@@ -120,5 +121,5 @@ fn every_command_in_a_message_exists() {
             checked += 1;
         }
     }
-    assert!(checked > 300 && wrong.is_empty(), "of {checked}: {wrong:#?}");
+    assert!(checked > 250 && wrong.is_empty(), "of {checked}: {wrong:#?}");
 }

@@ -30,7 +30,11 @@ async fn a_route_without_a_rule_does_not_reach_the_node() {
 fn no_rule_admits_to_keys_or_links_or_leaves_names_unfiltered() {
     for Route { path, resources, acl_rule, .. } in routes() {
         if resources.iter().any(|it| matches!(it, Resource::Key(_) | Resource::Link(_))) {
-            assert!(acl_rule == AclRule::Denied || path == "/metrics", "{path}");
+            // These two omit the links, or only count them.
+            assert!(
+                acl_rule == AclRule::Denied || ["/metrics", "/admin/v1/dependants"].contains(&path),
+                "{path}"
+            );
         }
         if acl_rule == AclRule::Nodes {
             assert!(resources.iter().all(|it| matches!(it, Resource::Node(_) | Resource::Cluster)), "{path}");
