@@ -18,6 +18,8 @@ def consuming(cluster, topic, group, stops_on=None):
     """A consumer that commits all that it reads, and stops reading the partition `stops_on` at POISON_OFFSET."""
     servers = ",".join(str(node.address) for node in cluster.nodes)
     settings = {"bootstrap.servers": servers, "group.id": group, "client.id": f"{group}-app"}
+    # A longer pause than this is no longer taken for deliberate.
+    settings["max.poll.interval.ms"] = 60_000
     consumer = Consumer(settings | {"auto.offset.reset": "earliest", "enable.auto.offset.store": False})
     done = threading.Event()
 

@@ -25,7 +25,7 @@ settings! {
         APPLICATION_ID = "application.id",
         ASSIGNMENT_STRATEGY = "partition.assignment.strategy",
         AUTO_OFFSET_RESET = "auto.offset.reset",
-        ENABLE_AUTO_COMMIT = "enable.auto.commit",
+        CLIENT_ID = "client.id",
         GROUP_ID = "group.id",
         GROUP_INSTANCE_ID = "group.instance.id",
         GROUP_PROTOCOL = "group.protocol",

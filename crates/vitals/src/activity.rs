@@ -15,8 +15,10 @@ use uuid::Uuid;
 
 use crate::{Errors, MAX_TEXT, prefix};
 
-/// The most hosts, groups and denials that are kept.
+/// The most hosts and denials that are kept.
 const MAX_NAMES: usize = 8;
+/// The most groups. All consumers of some libraries have the same client id.
+const MAX_GROUPS: usize = 64;
 /// The most topics for which waits for transactions are kept.
 const MAX_HELD_TOPICS: usize = 64;
 
@@ -282,7 +284,7 @@ impl Activity {
         let group = prefix(group, MAX_TEXT);
         if let Some(activity) = self.groups.get_mut(group) {
             activity.add(change);
-        } else if self.groups.len() < MAX_NAMES {
+        } else if self.groups.len() < MAX_GROUPS {
             self.groups.insert(group.to_owned(), change.clone());
         }
     }

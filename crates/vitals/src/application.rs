@@ -1,7 +1,7 @@
 //! Derives the name of an application from a client id.
 
 /// Kafka Streams appends these to the id of its instance.
-const STREAMS_THREADS: [&str; 2] = ["-StreamThread-", "-GlobalStreamThread"];
+const STREAMS_THREADS: [&str; 3] = ["-StreamThread-", "-StateUpdater-", "-GlobalStreamThread"];
 const STREAMS_ADMIN: &str = "-admin";
 const UUID_LENGTH: usize = 36;
 
@@ -36,7 +36,12 @@ mod tests {
     #[test]
     fn generated_parts_are_removed() {
         let instance = "totals-5f0c1e9a-77b2-4c1d-9e3a-b6d2f08a41ce";
-        for suffix in ["-admin", "-StreamThread-12-restore-consumer", "-GlobalStreamThread-global-consumer"] {
+        for suffix in [
+            "-admin",
+            "-StateUpdater-12-restore-consumer",
+            "-StreamThread-2-producer",
+            "-GlobalStreamThread-global-consumer",
+        ] {
             assert_eq!(stem(&format!("{instance}{suffix}")), "totals");
         }
         assert_eq!(stem("producer-7"), "producer");

@@ -15,6 +15,8 @@ const MAX_POSITIONS: usize = 1024;
 /// The most positions that are kept of a closed connection.
 const MAX_CLOSED_POSITIONS: usize = 32;
 const MAX_MEMBERSHIPS: usize = 4;
+/// The most partitions that are kept of a membership.
+const MAX_ASSIGNED: usize = 8;
 
 /// A topic's id and a partition's index.
 pub type PartitionId = (Uuid, i32);
@@ -98,6 +100,8 @@ pub struct Membership {
     pub group: String,
     /// Whether it has not left since it last joined. The coordinator may have removed it without its knowledge.
     pub is_member: bool,
+    /// When it first became a member.
+    pub first_joined_ms: i64,
     /// When it last became a member.
     pub joined_ms: i64,
     /// The time of its last request.
@@ -108,6 +112,12 @@ pub struct Membership {
     pub departure: Option<Departure>,
     /// How often the coordinator has removed it.
     pub removals: u64,
+    /// How often it has returned after a departure.
+    pub returns: u64,
+    /// The time of its last commit.
+    pub committed_ms: Option<i64>,
+    /// Some of the partitions whose committed offsets it has requested, as members do for their assignment.
+    pub partitions: Vec<(String, i32)>,
 }
 
 /// What one connection consumes.
@@ -151,7 +161,11 @@ impl Consumption {
     pub fn note_member(&mut self, group: &str, poll_interval_ms: Option<i64>, now_ms: i64) -> bool {
         let group = prefix(group, MAX_TEXT);
         if self.membership(group).is_none() && self.memberships.len() < MAX_MEMBERSHIPS {
-            self.memberships.push(Membership { group: group.to_owned(), ..Membership::default() });
+            self.memberships.push(Membership {
+                group: group.to_owned(),
+                first_joined_ms: now_ms,
+                ..Membership::default()
+            });
         }
         let Some(membership) = self.membership(group) else { return false };
         membership.last_request_ms = now_ms;
@@ -160,6 +174,7 @@ impl Consumption {
             return false;
         }
         membership.joined_ms = now_ms;
+        membership.returns += u64::from(membership.departure.is_some());
         membership.departure.is_some_and(|it| it.reason == LeaveReason::Unstated && it.may_be_overdue)
     }
 
@@ -172,6 +187,24 @@ impl Consumption {
             membership.departure = Some(Departure { at_ms: now_ms, reason, may_be_overdue });
             membership.removals += u64::from(reason == LeaveReason::Removed);
             (membership.is_member, membership.last_request_ms) = (false, now_ms);
+        }
+    }
+
+    /// Records a member's commit.
+    pub fn note_commit(&mut self, group: &str, now_ms: i64) {
+        if let Some(membership) = self.membership(prefix(group, MAX_TEXT)) {
+            membership.committed_ms = Some(now_ms);
+        }
+    }
+
+    /// Records a member's request for the committed offsets of some partitions of a topic.
+    pub fn note_offset_fetch(&mut self, group: &str, topic: &str, indexes: &[i32]) {
+        let Some(Membership { partitions, .. }) = self.membership(prefix(group, MAX_TEXT)) else { return };
+        for index in indexes.iter().take(MAX_ASSIGNED) {
+            let partition = (prefix(topic, MAX_TEXT).to_owned(), *index);
+            if partitions.len() < MAX_ASSIGNED && !partitions.contains(&partition) {
+                partitions.push(partition);
+            }
         }
     }
 
@@ -269,6 +302,9 @@ pub struct ConsumerConnection {
     pub key: ClientKey,
     /// Its address.
     pub host: IpAddr,
+    /// Whether its library fetches even while the application is blocked, as librdkafka does.
+    #[serde(default)]
+    pub fetches_ahead: bool,
     /// Its positions or memberships.
     pub state: ConsumerState,
 }

@@ -70,7 +70,10 @@ impl StatusService {
         if !selection.also_named.is_empty() && nodes.len() > 1 {
             collected = collect(&selection).await?;
         }
-        let (snapshot, clients, missing_nodes) = collected;
+        let (snapshot, mut clients, missing_nodes) = collected;
+        if let Some(name) = &selection.name {
+            clients.narrow_to_group(name);
+        }
 
         let needs_groups = clients.needs_groups(is_auto_created);
         let coordinators = if needs_groups { self.context.members() } else { Vec::new() };
@@ -124,8 +127,9 @@ impl StatusService {
 
 fn state(report: GroupReport) -> (String, GroupState) {
     let member = |MemberReport { client_id, assignment, .. }| Member { client_id, assignment };
-    let committed = report.offsets.into_iter().map(|(topic, ..)| topic);
-    let topics = committed.chain(report.share_partitions.into_iter().map(|(topic, _)| topic)).collect();
+    // The offsets are ordered, so the highest partition of a topic remains.
+    let committed = report.offsets.into_iter().map(|(topic, partition, _)| (topic, partition));
+    let topics = committed.chain(report.share_partitions).collect();
     (report.group, GroupState { members: report.members.into_iter().map(member).collect(), topics })
 }
 

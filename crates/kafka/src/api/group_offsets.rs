@@ -59,6 +59,7 @@ pub(super) fn commit<B: Backend>(
         return now(Response::encode(envelope, &OffsetCommitResponse::default().with_topics(topics)));
     }
     session.stats.activity().count_commit(&request.group_id);
+    session.stats.consumption().note_commit(&request.group_id, chronik_util::now_ms());
     let (node, mut ids) = (Arc::clone(&session.node), TopicIds::new(envelope.version >= TOPIC_IDS));
     let unknown = request.topics.extract_if(.., |topic| !ids.resolve(&*node, &mut topic.name));
     let unknown: Vec<_> = unknown.map(|topic| not_committed(topic, UNKNOWN_ID)).collect();
@@ -195,6 +196,13 @@ fn fetch_group<B: Backend>(
         rejected = others.into_iter().map(|topic| not_fetched(topic, TOPIC_DENIED)).collect();
         topics
     });
+    for topic in request.topics.iter().flatten() {
+        session.stats.consumption().note_offset_fetch(
+            &request.group_id,
+            &topic.name,
+            &topic.partition_indexes,
+        );
+    }
     let fetched = session.node.call_coordinator(client, request);
     later(
         envelope,
@@ -244,6 +252,13 @@ fn fetch_groups<B: Backend>(
             continue;
         }
         let withheld = Withheld::take(&*session.node, &rights, envelope.version, &mut group);
+        for topic in group.topics.iter().flatten() {
+            session.stats.consumption().note_offset_fetch(
+                &group.group_id,
+                &topic.name,
+                &topic.partition_indexes,
+            );
+        }
         outcomes.push(GroupOutcome::Forwarded(withheld));
         allowed.push(group);
     }

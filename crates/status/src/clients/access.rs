@@ -109,7 +109,13 @@ fn needed_operation(client: &Client, denial: &Denial, is_own_topic: bool) -> (Op
         }
         (operation, ..) => operation,
     };
-    (needed, format!("Grant {} if the client should have this access.", lowercase(&needed)))
+    (
+        needed,
+        format!(
+            "Grant {} if the client should have this access. A client that has given up then needs a restart.",
+            lowercase(&needed)
+        ),
+    )
 }
 
 fn resource(Denial { kind, name, .. }: &Denial) -> Option<Granted<'_>> {

@@ -8,6 +8,7 @@ use chronik_vitals::{is_streams_thread, stem};
 use super::consumers::Groups;
 use super::topics::Topics;
 use super::{Client, Evidence, access, failures, performance, streams};
+use crate::advice::{CLIENT_ID, diagnosis};
 
 /// The clients with the same principal, stem and groups.
 pub(super) struct Application<'a> {
@@ -63,6 +64,9 @@ impl<'a> Application<'a> {
             .filter(|_| rejoining.is_empty() && !groups.has_problem(self));
         let selected = self.clients.iter().copied().filter(|client| client.is_selected);
         let diagnose = |client: &'a Client| {
+            if client.shared_by.is_some() {
+                return (client, groups.diagnose(client, &rejoining));
+            }
             let mut diagnoses = shared.clone().unwrap_or_else(|| of_requests(client, topics));
             diagnoses.extend(groups.diagnose(client, &rejoining));
             diagnoses.extend(performance::diagnose(client, evidence));
@@ -71,6 +75,15 @@ impl<'a> Application<'a> {
         };
         selected.map(diagnose).collect()
     }
+}
+
+/// Notes that the figures of a group's client include those of other groups.
+pub(super) fn shared_id(client: &Client) -> Option<Diagnosis> {
+    let cause = format!(
+        "The consumers of {} groups have the client id {}. The figures and errors above are those of all of them, and are not diagnosed here.",
+        client.shared_by?, client.key.client_id
+    );
+    Some(diagnosis("shared_client_id", cause, format!("Give each application its own {CLIENT_ID}."), None))
 }
 
 /// Keeps the first of the diagnoses with the same code and command.

@@ -53,7 +53,9 @@ impl<'a> Groups<'a> {
         is_observation: bool,
     ) -> impl Iterator<Item = &'a Assessment> {
         let all = self.assessments.get(&client.key).into_iter().flatten().copied();
-        all.filter(move |it| (it.gravity == Gravity::Observation) == is_observation)
+        let is_own =
+            |it: &&Assessment| client.shared_by.is_none() || client.activity.groups.contains_key(&it.group);
+        all.filter(is_own).filter(move |it| (it.gravity == Gravity::Observation) == is_observation)
     }
 
     pub(super) fn has_problem(&self, application: &Application<'_>) -> bool {
@@ -167,10 +169,14 @@ impl<'a> Groups<'a> {
 
 fn held_back(client: &Client, evidence: &Evidence<'_>) -> Option<Diagnosis> {
     let snapshot = evidence.snapshot;
+    let may_read = |topic: &String| {
+        let mut groups = client.activity.groups.keys().filter_map(|group| evidence.groups.get(group));
+        client.shared_by.is_none() || groups.any(|group| group.read_topics().any(|it| it == topic))
+    };
     let holds = |TransactionView { transactional_id: id, started_ms, timeout_ms, partitions, .. }: &TransactionView| {
         let age = Some(seconds_between((*started_ms)?, snapshot.taken_at_ms));
         let age = duration(age.filter(|age| *age >= TRANSACTION_MIN_AGE_SECS)?);
-        let held = partitions.iter().find(|it| {
+        let held = partitions.iter().filter(|it| may_read(&it.topic)).find(|it| {
             snapshot.image.topic(&it.topic).is_some_and(|topic| client.activity.was_held_in((topic.id, it.partition)))
         })?;
         let (topic, index, timeout) = (&held.topic, held.partition, duration(*timeout_ms as u64 / 1000));

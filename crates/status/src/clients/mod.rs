@@ -54,8 +54,8 @@ pub struct Evidence<'a> {
 pub struct GroupState {
     /// Its members.
     pub members: Vec<Member>,
-    /// The topics in which it has committed offsets.
-    pub topics: BTreeSet<String>,
+    /// The topics in which it has committed offsets, each with the highest such partition.
+    pub topics: BTreeMap<String, i32>,
 }
 
 /// A member of a group.
@@ -64,6 +64,13 @@ pub struct Member {
     pub client_id: String,
     /// Its partitions.
     pub assignment: Vec<(String, i32)>,
+}
+
+impl GroupState {
+    /// The topics of its offsets and assignments; some may appear twice.
+    fn read_topics(&self) -> impl Iterator<Item = &String> {
+        self.topics.keys().chain(self.members.iter().flat_map(|it| &it.assignment).map(|(topic, _)| topic))
+    }
 }
 
 impl Member {
@@ -84,6 +91,8 @@ struct Client {
     /// The longest total wait for a flush and in a queue on one node, and that node.
     slowest: [(u64, BrokerId); 2],
     is_selected: bool,
+    /// The number of its groups, if it is selected by one of several. `activity` then has only that group.
+    shared_by: Option<u64>,
 }
 
 /// The clients of all nodes that have responded.
@@ -141,6 +150,19 @@ impl Clients {
         members.map(|client| client.key.clone()).collect()
     }
 
+    /// Keeps only this group of the clients that have several, unless the name is also theirs. Other requests than those
+    /// to a group do not show to which one they belong.
+    pub fn narrow_to_group(&mut self, name: &str) {
+        for Client { key, activity, shared_by, .. } in &mut self.all {
+            let is_named =
+                [Some(stem(&key.client_id)), Some(&key.client_id), key.user()].contains(&Some(name));
+            if !is_named && activity.groups.len() > 1 && activity.groups.contains_key(name) {
+                *shared_by = Some(activity.groups.len() as u64);
+                activity.groups.retain(|group, _| group == name);
+            }
+        }
+    }
+
     /// Diagnoses the selected clients. Returns the first `limit` of them, and of their applications.
     pub fn list(self, evidence: &Evidence<'_>, limit: usize) -> ClientActivity {
         let all = applications::Application::all(&self.all);
@@ -150,12 +172,14 @@ impl Clients {
             let diagnosed = application.diagnose(evidence, &groups, &mut topics);
             let selected = || diagnosed.iter().map(|(client, _)| *client);
             let diagnoses = applications::distinct(diagnosed.iter().flat_map(|(_, diagnoses)| diagnoses));
-            let observed = selected().flat_map(|client| groups.assessed(client, true));
+            let shared = selected().find_map(applications::shared_id);
+            let observed =
+                selected().flat_map(|client| groups.assessed(client, true)).map(|it| &it.diagnosis);
             applications.push(build!(Application {
                 vitals: Client::sum(selected()).vitals(diagnoses, now_ms),
                 client_ids: selected().take(MAX_LISTED_IDS).map(|it| it.key.client_id.clone()).collect(),
                 client_count: diagnosed.len() as u64,
-                observations: applications::distinct(observed.map(|it| &it.diagnosis)),
+                observations: applications::distinct(observed.chain(&shared)),
             }));
             clients.extend(diagnosed.into_iter().map(|(client, diagnoses)| client.vitals(diagnoses, now_ms)));
         }

@@ -1,7 +1,5 @@
 //! Diagnoses Kafka Streams applications whose topology does not fit their group or their topics.
 
-use std::collections::BTreeSet;
-
 use chronik_admin_types::v1::{Diagnosis, streams_application_ids};
 use chronik_vitals::StreamsStatus;
 
@@ -23,7 +21,7 @@ pub(super) fn diagnose(application: &Client, evidence: &Evidence<'_>) -> Option<
             Some(StreamsStatus { detail, .. }) => {
                 Some(changed_topology(format!("The Streams group {group} gets no tasks. {detail}"), group))
             }
-            None if activity.joins > 0 => mismatched_changelog(group, state?, evidence),
+            None if activity.joins > 0 => grown_source(group, state?, evidence),
             None => None,
         }
     })
@@ -36,26 +34,25 @@ fn changed_topology(cause: String, group: &str) -> Diagnosis {
     diagnosis("streams_topology", cause, remedy, Some(Suggestion::DescribeGroup(group)))
 }
 
-/// With the classic protocol, only the client knows the topology. Each changelog has as many partitions as some input.
-fn mismatched_changelog(group: &str, state: &GroupState, evidence: &Evidence<'_>) -> Option<Diagnosis> {
+/// With the classic protocol, only the client knows the topology. Streams sizes its internal topics for its sources, so
+/// this finds a source that has grown since the last commit, and an internal topic that has the former size.
+fn grown_source(group: &str, state: &GroupState, evidence: &Evidence<'_>) -> Option<Diagnosis> {
     let image = &evidence.snapshot.image;
-    let own = || image.topics().filter(|topic| streams_application_ids(&topic.name).any(|id| id == group));
-    let is_changelog = |name: &str| name.ends_with("-changelog");
-    let sources: Vec<_> = state.topics.iter().filter_map(|name| image.topic(name)).collect();
-    let source = sources.first()?;
-    let sizes: BTreeSet<_> = sources.iter().map(|topic| topic.partitions.len()).collect();
-    let sizes = &sizes | &own().filter(|it| !is_changelog(&it.name)).map(|it| it.partitions.len()).collect();
-    let changelog =
-        own().find(|topic| is_changelog(&topic.name) && !sizes.contains(&topic.partitions.len()))?;
-    if ![source, changelog].iter().all(|topic| (evidence.sees_topic)(&topic.name)) {
-        return None;
-    }
+    let is_own = |name: &str| streams_application_ids(name).any(|id| id == group);
+    let (source, former) =
+        state.topics.iter().filter(|(name, _)| !is_own(name)).find_map(|(name, last)| {
+            let (topic, former) = (image.topic(name)?, usize::try_from(*last).ok()? + 1);
+            (topic.partitions.len() > former).then_some((topic, former))
+        })?;
+    let internal = image.topics().find(|topic| is_own(&topic.name) && topic.partitions.len() == former)?;
     let cause = format!(
-        "The Streams application {group} has no tasks. The number of partitions of its changelog {} is {}, but none of its inputs has that number; {} has {}.",
-        changelog.name,
-        changelog.partitions.len(),
+        "The Streams application {group} has no tasks. Its source {} has grown to {} partitions, and its internal topic {} still has {former}.",
         source.name,
-        source.partitions.len()
+        source.partitions.len(),
+        internal.name,
     );
-    Some(changed_topology(cause, group))
+    [source, internal]
+        .iter()
+        .all(|topic| (evidence.sees_topic)(&topic.name))
+        .then(|| changed_topology(cause, group))
 }

@@ -31,7 +31,7 @@ fn client(id: &str, act: impl FnOnce(&mut Activity)) -> ReportedClient {
 
 /// The client `app` has five members in `billing`, and `hung` is stuck. An old transaction is open in `orders-1`, and a new
 /// one in `orders-2`.
-fn list(authorizer: &Authorizer, clients: Vec<ReportedClient>) -> ClientActivity {
+fn list_named(authorizer: &Authorizer, clients: Vec<ReportedClient>, name: &str) -> ClientActivity {
     let snapshot = cluster_snapshot();
     let member = |_| Member { client_id: "app".into(), assignment: vec![("orders".into(), 0)] };
     let billing = GroupState { members: (0..5).map(member).collect(), ..GroupState::default() };
@@ -57,7 +57,13 @@ fn list(authorizer: &Authorizer, clients: Vec<ReportedClient>) -> ClientActivity
         is_auto_created: |_| false,
     };
     let report = Report { now_ms: NOW_MS, clients, ..Report::default() };
-    Clients::merge([(2, report)], snapshot.taken_at_ms).list(&evidence, 100)
+    let mut clients = Clients::merge([(2, report)], snapshot.taken_at_ms);
+    clients.narrow_to_group(name);
+    clients.list(&evidence, 100)
+}
+
+fn list(authorizer: &Authorizer, clients: Vec<ReportedClient>) -> ClientActivity {
+    list_named(authorizer, clients, "")
 }
 
 fn allowing(operation: Operation, host: &str) -> Authorizer {
@@ -223,4 +229,28 @@ fn a_denied_description_suggests_the_operation_that_the_client_needs() {
         suggested("totals-StreamThread-1-consumer", "totals-counts-changelog", |_| {}),
         "--operation all --topic totals- --pattern-type prefixed"
     );
+}
+
+#[test]
+fn a_group_is_not_blamed_for_the_other_groups_of_its_client_id() {
+    let shared = client("hung", |it| {
+        it.count_commit("stuck");
+        it.count_commit("billing");
+        it.errors.count(
+            Some(ApiKey::Metadata),
+            ResponseError::UnknownTopicOrPartition.code(),
+            "x",
+            "",
+            NOW_MS,
+        );
+    });
+    for (name, expected) in [
+        ("billing", vec![]),
+        ("stuck", vec!["consumer_stuck"]),
+        ("hung", vec!["unknown_topic", "consumer_stuck"]),
+    ] {
+        let found = list_named(&Authorizer::default(), vec![shared.clone()], name).applications.remove(0);
+        assert_eq!(found.vitals.diagnoses.iter().map(|it| &*it.code).collect::<Vec<_>>(), expected);
+        assert_eq!(found.observations.len(), usize::from(name != "hung"));
+    }
 }

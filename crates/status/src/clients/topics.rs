@@ -11,7 +11,7 @@ use chronik_vitals::ErrorCount;
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::ApiKey;
 
-use super::{Client, Evidence, access};
+use super::{Client, Evidence, GroupState, access};
 use crate::advice::{APPLICATION_ID, Suggestion, diagnosis};
 
 /// The most searches through all topics for one list of clients.
@@ -32,10 +32,8 @@ pub(super) struct Topics<'a> {
 
 impl<'a> Topics<'a> {
     pub(super) fn new(evidence: &'a Evidence<'a>) -> Self {
-        let groups = || evidence.groups.values();
-        let assigned =
-            groups().flat_map(|it| &it.members).flat_map(|it| &it.assignment).map(|(topic, _)| topic);
-        let consumed = groups().flat_map(|it| &it.topics).chain(assigned).map(String::as_str).collect();
+        let consumed =
+            evidence.groups.values().flat_map(GroupState::read_topics).map(String::as_str).collect();
         Self { evidence, consumed, originals: HashMap::new(), searches_left: MAX_SEARCHES }
     }
 

@@ -6,8 +6,7 @@ use chronik_admin_types::units::{count, duration, seconds_between};
 
 use super::{Assessment, Finding, Gravity, STUCK_MS};
 use crate::advice::{
-    AUTO_OFFSET_RESET, ENABLE_AUTO_COMMIT, MAX_POLL_INTERVAL, MAX_POLL_RECORDS, SESSION_TIMEOUT, Suggestion,
-    diagnosis,
+    AUTO_OFFSET_RESET, MAX_POLL_INTERVAL, MAX_POLL_RECORDS, SESSION_TIMEOUT, Suggestion, diagnosis,
 };
 
 /// What a consumer does. `since_ms` is the start of the wait for a commit, and `interval_ms` is `max.poll.interval.ms`.
@@ -30,12 +29,14 @@ pub(super) enum Condition {
     /// It has left for missing a deadline, has returned, and still has not committed. Without an interval, the deadline
     /// was its session timeout.
     Overdue { since_ms: i64, interval_ms: Option<i64> },
-    /// It keeps reading the same offset.
+    /// It keeps going back to the same offset, without restarting.
+    Retrying { since_ms: i64, offset: i64, reads: u64 },
+    /// It keeps restarting at the same offset.
     Crashing { since_ms: i64, offset: i64, reads: u64 },
     /// It keeps reading the same offset, and the group has no committed offset.
     Rereading { offset: i64, reads: u64 },
     /// It reads, and the group has no committed offset.
-    NeverCommitted { since_ms: i64, is_problem: bool },
+    NeverCommitted { since_ms: i64 },
     /// It advances and falls behind. The group can grow if a member has several partitions.
     Slow { lag: u64, oldest_ms: i64, members: u64, idle_members: u64, can_grow: bool },
     /// Some members have no partition.
@@ -51,6 +52,7 @@ impl Condition {
             Self::Pausing { .. } => "consumer_pausing",
             Self::Hung { .. } | Self::Disconnected { .. } | Self::Rebalancing { .. } => "consumer_stuck",
             Self::Evicted { .. } | Self::Silent { .. } | Self::Overdue { .. } => "consumer_evicted",
+            Self::Retrying { .. } => "consumer_retrying",
             Self::Crashing { .. } => "consumer_crashing",
             Self::Rereading { .. } | Self::NeverCommitted { .. } => "never_committed",
             Self::Slow { idle_members: 0, .. } => "consumer_slow",
@@ -58,7 +60,7 @@ impl Condition {
         }
     }
 
-    fn gravity(self, now_ms: i64) -> Gravity {
+    pub(super) fn gravity(self, now_ms: i64) -> Gravity {
         match self {
             Self::Hung { since_ms, .. }
             | Self::Disconnected { since_ms }
@@ -73,11 +75,11 @@ impl Condition {
                     Gravity::Problem
                 }
             }
-            Self::Rereading { .. } | Self::NeverCommitted { is_problem: true, .. } | Self::Slow { .. } => {
-                Gravity::Problem
-            }
+            Self::Slow { .. } => Gravity::Problem,
             Self::Uncommitted { .. }
             | Self::Pausing { .. }
+            | Self::Retrying { .. }
+            | Self::Rereading { .. }
             | Self::NeverCommitted { .. }
             | Self::IdleMembers { .. } => Gravity::Observation,
         }
@@ -115,20 +117,25 @@ impl Condition {
                 format!("{}, and none of its members has a partition.", waits(since_ms))
             }
             Self::Evicted { since_ms, at_ms, interval_ms } => format!(
-                "{}. Its consumer exceeded {} and left the group {} ago. It stayed connected and has not returned, so the application hangs.",
+                "{}. Its consumer exceeded {} and left the group {} ago. It stayed connected and has not returned, so the application hangs or still works on that batch.",
                 waits(since_ms),
                 limit(interval_ms),
                 age(at_ms)
             ),
             Self::Silent { since_ms, last_request_ms } => format!(
-                "{}. Its consumer was removed from the group, because it has sent no heartbeat for {}. It stayed connected, so the application hangs or its machine is unreachable.",
+                "{}. Its consumer was removed from the group, because it has sent no heartbeat for {}. It stayed connected, so the application hangs, still works on a batch, or is unreachable.",
                 waits(since_ms),
                 age(last_request_ms)
             ),
             Self::Overdue { since_ms, interval_ms } => format!(
                 "{}. Its consumer needs longer than {} for a batch, so it loses the partition before it commits, and reads the same records again.",
                 waits(since_ms),
-                interval_ms.map_or(SESSION_TIMEOUT.to_owned(), limit)
+                interval_ms.map_or("its session timeout".to_owned(), limit)
+            ),
+            Self::Retrying { since_ms, offset, reads } => format!(
+                "{}. Its consumer has gone back to offset {offset} {}. Either it waits until that record is due or can be retried, or it keeps failing on it.",
+                waits(since_ms),
+                count(reads, "time")
             ),
             Self::Crashing { since_ms, offset, reads } => format!(
                 "{}. Its consumer has started over at offset {offset} {}, so it fails on that record or on one after it.",
@@ -136,11 +143,11 @@ impl Condition {
                 count(reads, "time")
             ),
             Self::Rereading { offset, reads } => format!(
-                "Group {group} has never committed an offset, and its consumer has started over at offset {offset} of {partition} {}. Either it does not commit, or it fails on a record before its first commit.",
+                "Group {group} has never committed an offset, and its consumer has started over at offset {offset} of {partition} {}. Either it reads from the beginning on purpose, as a cache does, or it does not commit, or it fails on a record before its first commit.",
                 count(reads, "time")
             ),
-            Self::NeverCommitted { since_ms, .. } => format!(
-                "Group {group} has been reading {partition} for {}, and has never committed an offset. Either it commits rarely or stores its position elsewhere, or a restart will repeat or skip records, according to {AUTO_OFFSET_RESET}.",
+            Self::NeverCommitted { since_ms } => format!(
+                "Group {group} has been reading {partition} for {}, and has never committed an offset. Either it commits rarely or stores its position elsewhere, or it hangs or forgets to commit. A restart then repeats or skips records, according to {AUTO_OFFSET_RESET}.",
                 age(since_ms)
             ),
             Self::Slow { lag, oldest_ms, members, idle_members, .. } => {
@@ -159,6 +166,8 @@ impl Condition {
     }
 
     fn remedy(self) -> String {
+        let limit =
+            format!("raise {MAX_POLL_INTERVAL}, or {SESSION_TIMEOUT} in a library without that setting");
         let longer = format!("raise {MAX_POLL_INTERVAL} or lower {MAX_POLL_RECORDS}");
         match self {
             Self::Uncommitted { .. } | Self::Pausing { .. } => {
@@ -168,19 +177,15 @@ impl Condition {
                 format!("{THREAD_DUMP} Correct that, and restart it. If its batches simply take this long, {longer}.")
             }
             Self::Silent { .. } => format!(
-                "{THREAD_DUMP} Correct that, and restart it. If its batches simply take this long, raise {SESSION_TIMEOUT}."
+                "{THREAD_DUMP} Correct that, and restart it. If its batches simply take this long, {limit}."
             ),
             Self::Disconnected { .. } => "Find out why the application has stopped, and start it again.".to_owned(),
             Self::Rebalancing { .. } => "Find the member that keeps rejoining or delays the rebalance.".to_owned(),
-            Self::Overdue { interval_ms: None, .. } => format!("Process records faster, or raise {SESSION_TIMEOUT}."),
+            Self::Overdue { interval_ms: None, .. } => format!("Process records faster, or {limit}."),
             Self::Overdue { .. } => format!("Process records faster, or {longer}."),
-            Self::Crashing { .. } => "Find the error and the record's offset in the application's log, and correct the application. If the record cannot be processed, chronikctl group skip passes over it.".to_owned(),
-            Self::Rereading { .. } => {
-                format!("Look for an error in the application's log. If there is none, commit offsets or set {ENABLE_AUTO_COMMIT}.")
-            }
-            Self::NeverCommitted { .. } => {
-                format!("If it should continue after a restart, commit offsets or set {ENABLE_AUTO_COMMIT}.")
-            }
+            Self::Crashing { .. } => "Find the error and the record's offset in the application's log, and correct the application. If the record cannot be processed, stop the consumers and pass over it with chronikctl group skip.".to_owned(),
+            Self::Retrying { .. } | Self::Rereading { .. } => "The application's log shows whether it fails.".to_owned(),
+            Self::NeverCommitted { .. } => "If it should continue after a restart, check that it commits offsets.".to_owned(),
             Self::Slow { can_grow: true, .. } => "Add consumers to the group, or process records faster.".to_owned(),
             Self::Slow { .. } => "Process records faster, or add partitions and consumers for them. New partitions change the partition of each key.".to_owned(),
             Self::IdleMembers { .. } => "Each partition has one consumer, so further consumers need further partitions.".to_owned(),
@@ -192,10 +197,9 @@ impl Finding<'_> {
     pub(super) fn assess(self, group: &str, now_ms: i64) -> Assessment {
         let Self { condition, partition, clients } = self;
         let suggestion = match (condition, partition) {
-            (
-                Condition::Crashing { offset, .. } | Condition::Rereading { offset, .. },
-                Some((topic, index)),
-            ) => Suggestion::ShowRecords(topic, index, offset),
+            (Condition::Crashing { offset, .. }, Some((topic, index))) => {
+                Suggestion::ShowRecords(topic, index, offset)
+            }
             _ => Suggestion::DescribeGroup(group),
         };
         let partition = partition.map(|(topic, index)| format!("{topic}-{index}")).unwrap_or_default();

@@ -130,8 +130,8 @@ struct Subject<'a> {
     participants: Vec<Participant<'a>>,
     /// For each member, and for the unassigned partitions, the one with the oldest unread records.
     stalls: Vec<Stall<'a>>,
-    /// Some assigned partitions of a group without committed offsets.
-    uncommitted: Vec<(PartitionId, Member<'a>)>,
+    /// Some present and former partitions of a group without committed offsets, with their members.
+    uncommitted: BTreeMap<PartitionId, Option<Member<'a>>>,
 }
 
 impl<'a> Subject<'a> {
@@ -156,18 +156,18 @@ impl<'a> Subject<'a> {
             let id = (image.topic(&partition.topic)?.id, partition.partition);
             Some(Stall { partition, id, since_ms, member: member_id.and_then(|id| members.get(id)).copied() })
         });
-        let assigned = group.members.iter().filter(|_| !group.has_offsets).flat_map(|member| {
-            member
-                .assignment
-                .iter()
-                .filter_map(|(topic, index)| Some(((image.topic(topic)?.id, *index), *member)))
-        });
-        Self {
-            group,
-            participants,
-            stalls: stalls.collect(),
-            uncommitted: assigned.take(MAX_UNCOMMITTED).collect(),
+        let assigned =
+            group.members.iter().flat_map(|member| member.assignment.iter().map(|it| (it, Some(*member))));
+        let former = participants.iter().rev().flat_map(|it| &it.membership.partitions).map(|it| (it, None));
+        let mut uncommitted = BTreeMap::new();
+        for ((topic, index), member) in
+            assigned.chain(former).take(if group.has_offsets { 0 } else { MAX_UNCOMMITTED })
+        {
+            if let Some(topic) = image.topic(topic) {
+                uncommitted.entry((topic.id, *index)).or_insert(member);
+            }
         }
+        Self { group, participants, stalls: stalls.collect(), uncommitted }
     }
 
     fn needs_readers(&self) -> bool {
@@ -268,7 +268,9 @@ impl<'a> Examination<'a> {
         let mut all = Vec::new();
         for subject in &self.subjects {
             let mut findings = stalls::explain(subject, &readers, now_ms);
-            findings.extend(stalls::never_committed(subject, &readers, self.image, now_ms));
+            if !subject.group.has_offsets {
+                findings.extend(stalls::never_committed(subject, &readers, self.image, now_ms));
+            }
             findings.extend(capacity(subject, trends, now_ms));
             let mut assessments: Vec<_> =
                 findings.into_iter().map(|it| it.assess(subject.group.name, now_ms)).collect();

@@ -6,7 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_metadata::MetadataImage;
-use chronik_vitals::{ConsumerConnection, Departure, LeaveReason, PartitionId, stem};
+use chronik_vitals::{
+    ConsumerConnection, Departure, LeaveReason, PartitionId, Read, is_streams_thread, stem,
+};
 
 use super::{Condition, Finding, Member, Participant, Readers, STUCK_MS, Stall, Subject};
 
@@ -23,15 +25,15 @@ const FETCH_DELAY_MS: i64 = 2_000;
 /// A loop has read the same offset this often, and last within the maximum age.
 const MIN_LOOP_READS: u64 = 3;
 const LOOP_MAX_AGE_MS: i64 = 6 * 60_000;
-/// A member without any commit is mentioned after the first time, and is a problem after the second.
-const UNCOMMITTED_MIN_AGE_MS: [i64; 2] = [45_000, 30 * 60_000];
+/// A member without any commit is mentioned after this time. Streams commits every 30 seconds.
+const UNCOMMITTED_MIN_AGE_MS: i64 = 45_000;
 /// The most stalled members of one group that are explained. Each takes time in proportion to the group's connections.
 const MAX_EXPLAINED: usize = 64;
 
 pub(super) fn explain<'a>(subject: &Subject<'a>, readers: &Readers<'_>, now_ms: i64) -> Vec<Finding<'a>> {
     let all = readers.of(subject);
     let explain_one = |stall: &Stall<'a>| {
-        let (condition, client) = eviction(subject, stall, now_ms)
+        let (condition, client) = eviction(subject, stall.wait(), now_ms)
             .map(|(condition, client)| (condition, Some(client)))
             .or_else(|| Some((crash_loop(subject, stall, &all, now_ms)?, None)))
             .or_else(|| {
@@ -60,6 +62,21 @@ impl<'r> Readers<'r> {
     }
 }
 
+/// The times of a wait for a commit, and the member that should make it.
+#[derive(Clone, Copy)]
+struct Wait<'a> {
+    since_ms: i64,
+    committed_ms: i64,
+    member: Option<Member<'a>>,
+}
+
+impl<'a> Stall<'a> {
+    fn wait(&self) -> Wait<'a> {
+        let committed_ms = self.partition.committed_since_ms.unwrap_or(self.since_ms);
+        Wait { since_ms: self.since_ms, committed_ms, member: self.member }
+    }
+}
+
 impl Participant<'_> {
     fn poll_interval_ms(&self) -> i64 {
         self.membership.poll_interval_ms.unwrap_or(DEFAULT_POLL_INTERVAL_MS)
@@ -75,31 +92,36 @@ impl Participant<'_> {
     }
 
     /// Its last departure, if a missed deadline has caused it during the stall.
-    fn missed_deadline(&self, stall: &Stall<'_>) -> Option<Departure> {
-        let committed_ms = stall.partition.committed_since_ms?;
+    fn missed_deadline(&self, Wait { since_ms, committed_ms, .. }: Wait<'_>) -> Option<Departure> {
         self.membership.departure.filter(|it| match it.reason {
             LeaveReason::PollTimeout | LeaveReason::Removed => it.at_ms > committed_ms,
             // An application that leaves on purpose commits first.
-            LeaveReason::Unstated => {
-                it.may_be_overdue && it.at_ms - stall.since_ms >= self.poll_interval_ms() / 2
-            }
+            LeaveReason::Unstated => it.may_be_overdue && it.at_ms - since_ms >= self.poll_interval_ms() / 2,
             LeaveReason::Deliberate => false,
         })
     }
 }
 
 /// Finds a running consumer that has lost the partition, or keeps losing it, for missing a deadline.
-fn eviction<'a>(subject: &Subject<'a>, stall: &Stall<'_>, now_ms: i64) -> Option<(Condition, &'a str)> {
-    let (since_ms, group) = (stall.since_ms, subject.group);
+fn eviction<'a>(subject: &Subject<'a>, wait: Wait<'_>, now_ms: i64) -> Option<(Condition, &'a str)> {
+    let (since_ms, group) = (wait.since_ms, subject.group);
     let last_joined_ms = subject.participants.iter().map(|it| it.membership.joined_ms).max()?;
     subject.participants.iter().rev().find_map(|it| {
         let (client, interval_ms) = (&*it.connection.key.client_id, it.poll_interval_ms());
-        let is_gone = stall.member.is_none()
+        let is_gone = wait.member.is_none()
             && it.has_stayed_connected(now_ms)
             && (it.connection.state.closed_ms.is_none() || last_joined_ms <= it.membership.last_request_ms);
-        let condition = match it.missed_deadline(stall) {
+        let condition = match it.missed_deadline(wait) {
             _ if is_gone && it.membership.is_member && group.members.is_empty() => {
                 Condition::Silent { since_ms, last_request_ms: it.membership.last_request_ms }
+            }
+            Some(_)
+                if is_gone
+                    && !it.membership.is_member
+                    && it.membership.returns > 0
+                    && it.membership.joined_ms > since_ms =>
+            {
+                Condition::Overdue { since_ms, interval_ms: Some(interval_ms) }
             }
             Some(Departure { at_ms, .. }) if is_gone && !it.membership.is_member => {
                 Condition::Evicted { since_ms, at_ms, interval_ms }
@@ -109,7 +131,7 @@ fn eviction<'a>(subject: &Subject<'a>, stall: &Stall<'_>, now_ms: i64) -> Option
                 if it.connection.state.closed_ms.is_none()
                     && it.membership.is_member
                     && (reason != LeaveReason::Removed || it.membership.removals > 1)
-                    && stall.member.is_none_or(|member| member.name() == client) =>
+                    && wait.member.is_none_or(|member| member.name() == client) =>
             {
                 Condition::Overdue {
                     since_ms,
@@ -125,32 +147,41 @@ fn eviction<'a>(subject: &Subject<'a>, stall: &Stall<'_>, now_ms: i64) -> Option
 /// Reads of one offset that began again without progress.
 #[derive(Default, Clone, Copy)]
 struct Loop {
-    /// By connections that have ended.
+    /// The connections that have ended after such a read.
     restarts: u64,
-    /// By connections that went back.
+    /// The reads by connections that went back.
     seeks: u64,
     last_ms: i64,
 }
 
-/// Finds the offset that the group's clients have read most often since `after_ms`, and how often.
+impl Loop {
+    fn reads(self) -> u64 {
+        self.restarts + self.seeks
+    }
+
+    /// One restart can be a deployment.
+    fn has_restarted(self) -> bool {
+        self.restarts > 1
+    }
+}
+
+/// Finds the offset that the group's clients have read most often since `after_ms`.
 fn most_repeated(
     subject: &Subject<'_>,
     readers: &[&ConsumerConnection],
     is_selected: impl Fn(PartitionId, i64) -> bool,
     (after_ms, now_ms): (i64, i64),
-) -> Option<(PartitionId, i64, u64)> {
+) -> Option<(PartitionId, i64, Loop)> {
     let mut loops = BTreeMap::<_, Loop>::new();
     for reader in readers {
         for (partition, position) in &reader.state.positions {
-            let restart = position.first.filter(|_| reader.state.closed_ms.is_some());
-            for (read, is_seek) in [(restart, false), (position.reread, true)] {
-                if let Some(read) =
-                    read.filter(|it| it.at_ms >= after_ms && is_selected(*partition, it.offset))
-                {
-                    let found = loops.entry((*partition, read.offset)).or_default();
-                    *(if is_seek { &mut found.seeks } else { &mut found.restarts }) += read.count;
-                    found.last_ms = found.last_ms.max(read.at_ms);
-                }
+            let is_recent = |it: &Read| it.at_ms >= after_ms && is_selected(*partition, it.offset);
+            let (reread, is_closed) = (position.reread.filter(is_recent), reader.state.closed_ms.is_some());
+            if let Some(read) = reread.or(position.first.filter(|it| is_closed && is_recent(it))) {
+                let found = loops.entry((*partition, read.offset)).or_default();
+                found.restarts += u64::from(is_closed);
+                found.seeks += reread.map_or(0, |it| it.count);
+                found.last_ms = found.last_ms.max(read.at_ms);
             }
         }
     }
@@ -159,9 +190,10 @@ fn most_repeated(
     let ended = subject.participants.iter().filter(has_ended).count() as u64;
     let is_active = !subject.group.members.is_empty() || ended > 0;
     let recent = loops.into_iter().filter(|(_, it)| is_active && now_ms - it.last_ms < LOOP_MAX_AGE_MS);
-    let counted =
-        recent.map(|((partition, offset), it)| (partition, offset, it.restarts.min(ended) + it.seeks));
-    counted.filter(|(.., count)| *count >= MIN_LOOP_READS).max_by_key(|(.., count)| *count)
+    let own = recent.map(|((partition, offset), it)| {
+        (partition, offset, Loop { restarts: it.restarts.min(ended), ..it })
+    });
+    own.filter(|(.., it)| it.reads() >= MIN_LOOP_READS).max_by_key(|(.., it)| it.reads())
 }
 
 fn crash_loop(
@@ -178,8 +210,15 @@ fn crash_loop(
     let is_selected = |partition, offset| {
         partition == stall.id && (offset == committed || (offset > committed && !is_shared))
     };
-    let (_, offset, reads) = most_repeated(subject, readers, is_selected, (committed_ms, now_ms))?;
-    Some(Condition::Crashing { since_ms: stall.since_ms, offset, reads })
+    let (_, offset, found) = most_repeated(subject, readers, is_selected, (committed_ms, now_ms))?;
+    let (since_ms, reads) = (stall.since_ms, found.reads());
+    // A consumer also goes back to a record that is not due yet.
+    let is_failing = found.has_restarted() || now_ms - since_ms >= MAX_EXCUSED_PAUSE_MS;
+    Some(if is_failing {
+        Condition::Crashing { since_ms, offset, reads }
+    } else {
+        Condition::Retrying { since_ms, offset, reads }
+    })
 }
 
 /// The open connections that may belong to a member, or without one to any.
@@ -245,44 +284,60 @@ fn pause(
         && partition.committed_since_ms.is_some_and(|ms| ms + FETCH_DELAY_MS >= position.changed_ms);
     // An application that expects long pauses raises max.poll.interval.ms, or has returned from one before.
     let is_expected = pause_ms < limit_ms / 5 || pause_ms <= 2 * reader.state.longest_pause_ms;
-    Some(if pause_ms < limit_ms.max(STUCK_MS) && (has_finished || is_expected) {
+    // An application that still polls has paused the partition.
+    let may_poll = reader.fetches_ahead
+        || reader.state.fetched_ms.is_some_and(is_recent)
+        || own().any(|it| it.membership.committed_ms.is_some_and(is_recent));
+    Some(if pause_ms < limit_ms.max(STUCK_MS) && (has_finished || is_expected || may_poll) {
         Condition::Pausing { since_ms, interval_ms }
     } else {
         Condition::Hung { since_ms, is_known: true }
     })
 }
 
-/// Finds a group that reads records and has no committed offset.
+/// Explains a group that has read records and has no committed offset.
 pub(super) fn never_committed<'a>(
     subject: &Subject<'a>,
     readers: &Readers<'_>,
     image: &'a MetadataImage,
     now_ms: i64,
 ) -> Option<Finding<'a>> {
-    if subject.group.has_offsets {
-        return None;
-    }
     let all = readers.of(subject);
-    let first_joined_ms = subject.participants.iter().map(|it| it.membership.joined_ms).min()?;
-    let is_own = |id: PartitionId, _| {
-        subject.group.members.is_empty() || subject.uncommitted.iter().any(|(assigned, _)| *assigned == id)
+    let first_joined_ms = subject.participants.iter().map(|it| it.membership.first_joined_ms).min()?;
+    let is_own = |id: PartitionId, _| subject.uncommitted.contains_key(&id);
+    let repeated =
+        most_repeated(subject, &all, is_own, (first_joined_ms, now_ms)).map(|(id, offset, found)| {
+            // A cache also reads from the beginning at each start, but it leaves its group. Streams always commits.
+            let has_died = |it: &&Participant<'_>| {
+                it.connection.state.closed_ms.is_some()
+                    && (it.membership.is_member || is_streams_thread(&it.connection.key.client_id))
+            };
+            let is_failing = subject.participants.iter().filter(has_died).count() as u64 >= MIN_LOOP_READS;
+            let (since_ms, reads) = (first_joined_ms, found.reads());
+            (
+                id,
+                None,
+                if is_failing {
+                    Condition::Crashing { since_ms, offset, reads }
+                } else {
+                    Condition::Rereading { offset, reads }
+                },
+            )
+        });
+    let of_partition = |(id, member): (&PartitionId, &Option<Member<'a>>)| {
+        let reads = readers_of(*member, *id, &all).into_iter().filter_map(|it| it.state.position(*id)?.first);
+        let since_ms = reads.map(|read| read.at_ms).min()?.max(first_joined_ms);
+        let evicted = eviction(subject, Wait { since_ms, committed_ms: since_ms, member: *member }, now_ms);
+        let is_notable = member.is_some() && now_ms - since_ms >= UNCOMMITTED_MIN_AGE_MS;
+        match evicted {
+            Some((condition, client)) => Some((*id, Some(client), condition)),
+            None => {
+                is_notable.then(|| (*id, member.map(|it| it.name()), Condition::NeverCommitted { since_ms }))
+            }
+        }
     };
-    let repeated = most_repeated(subject, &all, is_own, (first_joined_ms, now_ms))
-        .map(|(id, offset, reads)| (id, None, Condition::Rereading { offset, reads }));
-    let (id, member, condition) = repeated.or_else(|| {
-        subject.uncommitted.iter().find_map(|(id, member)| {
-            let reads = readers_of(Some(*member), *id, &all)
-                .into_iter()
-                .filter_map(|it| it.state.position(*id)?.first);
-            let since_ms = reads.map(|read| read.at_ms).max()?.max(first_joined_ms);
-            let [is_notable, is_problem] = UNCOMMITTED_MIN_AGE_MS.map(|age| now_ms - since_ms >= age);
-            is_notable.then_some((
-                *id,
-                Some(member.name()),
-                Condition::NeverCommitted { since_ms, is_problem },
-            ))
-        })
-    })?;
-    let clients = subject.clients(|client| member.is_none_or(|member| stem(member) == stem(client)));
+    let found = subject.uncommitted.iter().filter_map(of_partition).chain(repeated);
+    let (id, client, condition) = found.rev().min_by_key(|(.., it)| it.gravity(now_ms))?;
+    let clients = subject.clients(|other| client.is_none_or(|client| stem(client) == stem(other)));
     Some(Finding { condition, partition: Some((&image.topic_by_id(&id.0)?.name, id.1)), clients })
 }

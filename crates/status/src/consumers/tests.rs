@@ -25,6 +25,7 @@ impl Script {
 
     fn join_with(&mut self, second: i64, interval_secs: i64) -> &mut Self {
         self.open.note_member("billing", Some(interval_secs * 1000), second * 1000);
+        self.open.note_offset_fetch("billing", "orders", &[0]);
         self.is_member = true;
         self
     }
@@ -49,7 +50,12 @@ impl Script {
 
     fn connections(&self, selection: &ConsumerSelection) -> Vec<ConsumerConnection> {
         let key = ClientKey { client_id: "app".into(), principal: None };
-        let connection = |state| ConsumerConnection { key: key.clone(), host: [10, 0, 0, 1].into(), state };
+        let connection = |state| ConsumerConnection {
+            key: key.clone(),
+            host: [10, 0, 0, 1].into(),
+            fetches_ahead: false,
+            state,
+        };
         let closed = self.closed.iter().cloned().map(connection).filter(|it| it.is_selected(selection));
         closed.chain(self.open.report(selection, "app").map(connection)).collect()
     }
@@ -129,6 +135,9 @@ fn a_consumer_that_stops_fetching_is_stuck_unless_it_expects_pauses() {
         pausing,
         "it has committed all that it received"
     );
+    let mut paused = Script::default();
+    paused.join(0).fetch(1, 5).fetch(2, 7).open.note_commit("billing", 95_000);
+    assert_eq!(paused.at(100), pausing, "it still polls");
     assert_eq!(Script::default().join(0).fetch(0, 5).at(310), "Stuck consumer_stuck");
 }
 
@@ -158,21 +167,30 @@ fn a_consumer_that_starts_over_at_one_offset_is_crashing() {
         restarting.join(second).fetch(second, 5).close(second + 1);
         seeking.fetch(second, 8);
     }
-    assert_eq!([restarting.at(40), seeking.at(40)], ["Problem consumer_crashing"; 2]);
+    assert_eq!(
+        [restarting.at(40), seeking.at(40)],
+        ["Problem consumer_crashing", "Observation consumer_retrying"]
+    );
+    assert_eq!(seeking.fetch(1800, 8).at(1810), "Stuck consumer_crashing");
     assert_eq!([restarting.at(70), restarting.at(1000)], ["Stuck consumer_crashing", ""]);
     restarting.has_no_offsets = true;
-    assert_eq!(restarting.at(40), "Problem never_committed");
+    assert_eq!(restarting.at(40), "Problem consumer_crashing");
+    let mut cache = Script { has_no_offsets: true, ..Script::default() };
+    for second in [10, 20, 30] {
+        cache.join(second).fetch(second, 0).leave(second + 1, LeaveReason::Unstated).close(second + 1);
+    }
+    assert_eq!(cache.at(40), "Observation never_committed");
+    cache.closed.iter_mut().for_each(|it| it.memberships[0].partitions[0].1 = 1);
+    assert_eq!(cache.at(40), "", "the reads are those of another group with the same client id");
 }
 
 #[test]
-fn a_group_without_commits_is_first_an_observation() {
+fn a_group_without_commits_is_an_observation_until_it_is_evicted() {
     let mut script = Script { has_no_offsets: true, ..Script::default() };
     assert_eq!(script.join(0).at(100), "", "it has read nothing");
     script.fetch(100, 0);
-    assert_eq!(
-        [110, 200, 2000].map(|it| script.at(it)),
-        ["", "Observation never_committed", "Problem never_committed"]
-    );
+    assert_eq!([110, 2000].map(|it| script.at(it)), ["", "Observation never_committed"]);
+    assert_eq!(script.leave(2400, LeaveReason::PollTimeout).at(2420), "Stuck consumer_evicted");
 }
 
 #[test]

@@ -27,7 +27,7 @@ use chronik_coordinator::GroupReport;
 use chronik_log::batches;
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
-use chronik_status::consumers::{Assessment, Trends};
+use chronik_status::consumers::{Assessment, Gravity, Trends};
 use chronik_status::{ExpiringReport, ShareGroupReport, StuckGroupReport};
 
 /// Answers of the leaders are used again while they are younger than this.
@@ -88,6 +88,8 @@ pub(crate) struct LagReport {
     topics: Vec<TopicLag>,
     /// The assessments of their consumers, by group.
     pub(super) assessments: BTreeMap<String, Vec<Assessment>>,
+    /// The stuck groups that have no committed offset, and so no entry in `topics`.
+    stuck_without_offsets: Vec<StuckGroupReport>,
     /// The groups whose dead letters no principal's rights cover, with the reasons.
     uncovered: Vec<(String, String)>,
     /// The groups whose dead-letter topic is unusable, with the causes.
@@ -229,9 +231,15 @@ impl ConsumerGroups {
             let assessed = assessments.get(&group.group).map_or(&[][..], Vec::as_slice);
             lags_of(group, partitions, shares.get(&group.group), assessed)
         });
+        let without_offsets = groups.iter().filter(|(_, partitions)| partitions.is_empty());
+        let gravest = without_offsets.filter_map(|(group, _)| assessments.get(&group.group)?.first());
+        let stuck_without_offsets = gravest.filter(|it| it.gravity == Gravity::Stuck).map(|it| {
+            StuckGroupReport { group: it.group.clone(), partition: it.partition.clone(), has_consumer: true }
+        });
         let uncovered = self.uncovered_dead_letters(groups.iter().map(|(report, _)| report));
         let known = Arc::new(LagReport {
             topics: topics.collect(),
+            stuck_without_offsets: stuck_without_offsets.collect(),
             assessments,
             uncovered,
             unusable: self.unusable_dead_letter_topics(),
@@ -301,8 +309,9 @@ fn lags_of(
 }
 
 /// The stuck groups, those with a consumer first.
-pub(crate) fn stuck_groups(topics: &[TopicLag]) -> Vec<StuckGroupReport> {
-    let mut reports: Vec<_> = topics.iter().filter_map(|topic| topic.stuck.as_ref()).collect();
+pub(crate) fn stuck_groups(lags: &LagReport) -> Vec<StuckGroupReport> {
+    let mut reports: Vec<_> =
+        lags.iter().filter_map(|topic| topic.stuck.as_ref()).chain(&lags.stuck_without_offsets).collect();
     reports.sort_by_key(|stuck| (!stuck.has_consumer, &stuck.group));
     reports.into_iter().take(MAX_REPORTED).cloned().collect()
 }

@@ -124,10 +124,9 @@ impl ConsumerGroups {
         }
         let summary = summary(&report, coordinator, &partitions, shares.as_ref(), assessments.as_deref());
         let described = |is_observation| {
-            let all = assessments
-                .iter()
-                .flatten()
-                .filter(|it| it.gravity != Gravity::Stuck || summary.stuck_on.is_some());
+            let all = assessments.iter().flatten().filter(|it| {
+                it.gravity != Gravity::Stuck || summary.stuck_on.is_some() || partitions.is_empty()
+            });
             let selected = all.filter(|it| (it.gravity == Gravity::Observation) == is_observation);
             selected.map(|it| it.diagnosis.clone()).collect()
         };
