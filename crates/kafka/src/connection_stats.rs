@@ -195,10 +195,7 @@ impl ConnectionStats {
     }
 
     fn consumer(&self, state: ConsumerState) -> ConsumerConnection {
-        let fetches_ahead = self
-            .software()
-            .is_some_and(|(name, version)| [name, version].iter().any(|it| it.contains("rdkafka")));
-        ConsumerConnection { key: self.key(), host: self.peer.ip(), fetches_ahead, state }
+        ConsumerConnection { key: self.key(), host: self.peer.ip(), state }
     }
 
     /// Returns the activity since the last call, if there is any. Until the client has authenticated, only a failure counts.

@@ -114,8 +114,6 @@ pub struct Membership {
     pub removals: u64,
     /// How often it has returned after a departure.
     pub returns: u64,
-    /// The time of its last commit.
-    pub committed_ms: Option<i64>,
     /// Some of the partitions whose committed offsets it has requested, as members do for their assignment.
     pub partitions: Vec<(String, i32)>,
 }
@@ -126,14 +124,12 @@ pub struct Consumption {
     positions: BTreeMap<PartitionId, Position>,
     memberships: Vec<Membership>,
     fetched_ms: Option<i64>,
-    longest_pause_ms: i64,
 }
 
 impl Consumption {
     /// Records a Fetch response.
     pub fn note_fetch(&mut self, now_ms: i64) {
-        let pause_ms = self.fetched_ms.replace(now_ms).map_or(0, |last| now_ms.saturating_sub(last));
-        self.longest_pause_ms = self.longest_pause_ms.max(pause_ms);
+        self.fetched_ms = Some(now_ms);
     }
 
     /// Records one partition of a Fetch response.
@@ -190,13 +186,6 @@ impl Consumption {
         }
     }
 
-    /// Records a member's commit.
-    pub fn note_commit(&mut self, group: &str, now_ms: i64) {
-        if let Some(membership) = self.membership(prefix(group, MAX_TEXT)) {
-            membership.committed_ms = Some(now_ms);
-        }
-    }
-
     /// Records a member's request for the committed offsets of some partitions of a topic.
     pub fn note_offset_fetch(&mut self, group: &str, topic: &str, indexes: &[i32]) {
         let Some(Membership { partitions, .. }) = self.membership(prefix(group, MAX_TEXT)) else { return };
@@ -235,7 +224,6 @@ impl Consumption {
             positions,
             memberships,
             fetched_ms: self.fetched_ms,
-            longest_pause_ms: self.longest_pause_ms,
             lacks_positions: self.positions.len() >= MAX_POSITIONS,
             closed_ms: None,
         })
@@ -279,8 +267,6 @@ pub struct ConsumerState {
     pub memberships: Vec<Membership>,
     /// The time of its last Fetch response.
     pub fetched_ms: Option<i64>,
-    /// The longest time between two Fetch responses.
-    pub longest_pause_ms: i64,
     /// Whether it may fetch more partitions than are recorded.
     pub lacks_positions: bool,
     /// When the connection ended.
@@ -302,9 +288,6 @@ pub struct ConsumerConnection {
     pub key: ClientKey,
     /// Its address.
     pub host: IpAddr,
-    /// Whether its library fetches even while the application is blocked, as librdkafka does.
-    #[serde(default)]
-    pub fetches_ahead: bool,
     /// Its positions or memberships.
     pub state: ConsumerState,
 }

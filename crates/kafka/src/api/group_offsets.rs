@@ -59,7 +59,6 @@ pub(super) fn commit<B: Backend>(
         return now(Response::encode(envelope, &OffsetCommitResponse::default().with_topics(topics)));
     }
     session.stats.activity().count_commit(&request.group_id);
-    session.stats.consumption().note_commit(&request.group_id, chronik_util::now_ms());
     let (node, mut ids) = (Arc::clone(&session.node), TopicIds::new(envelope.version >= TOPIC_IDS));
     let unknown = request.topics.extract_if(.., |topic| !ids.resolve(&*node, &mut topic.name));
     let unknown: Vec<_> = unknown.map(|topic| not_committed(topic, UNKNOWN_ID)).collect();

@@ -68,9 +68,11 @@ impl<'a> Application<'a> {
                 return (client, groups.diagnose(client, &rejoining));
             }
             let mut diagnoses = shared.clone().unwrap_or_else(|| of_requests(client, topics));
+            // A client whose requests fail often reconnects because of that.
+            let is_wasteful = diagnoses.is_empty() && performance::has_mostly_short_connections(client);
             diagnoses.extend(groups.diagnose(client, &rejoining));
             diagnoses.extend(performance::diagnose(client, evidence));
-            diagnoses.extend(churn.clone().filter(|_| performance::has_mostly_short_connections(client)));
+            diagnoses.extend(churn.clone().filter(|_| is_wasteful));
             (client, diagnoses)
         };
         selected.map(diagnose).collect()

@@ -14,7 +14,7 @@ use crate::advice::{
 pub(super) enum Condition {
     /// It keeps fetching.
     Uncommitted { since_ms: i64 },
-    /// It does not fetch, which may be its habit.
+    /// It does not fetch, and its deadline has not passed.
     Pausing { since_ms: i64, interval_ms: i64 },
     /// It does not fetch. That is not known if a node has not reported.
     Hung { since_ms: i64, is_known: bool },
@@ -95,12 +95,12 @@ impl Condition {
                 waits(since_ms)
             ),
             Self::Pausing { since_ms, interval_ms } => format!(
-                "{}, and its consumer does not fetch. Either it pauses or works on a long batch, or it hangs. It may take up to {}.",
+                "{}, and its consumer does not fetch. Either it pauses or works on a long batch, or it hangs. If it hangs, it leaves the group after {}.",
                 waits(since_ms),
                 limit(interval_ms)
             ),
             Self::Hung { since_ms, is_known: true } => format!(
-                "{}, and its consumer has stopped fetching that partition. The application hangs, has paused the partition, or needs unusually long for one batch.",
+                "{}, and its consumer has stopped fetching that partition. The application hangs, or has paused the partition for longer than {MAX_POLL_INTERVAL}.",
                 waits(since_ms)
             ),
             Self::Hung { since_ms, .. } => {

@@ -20,8 +20,6 @@ const MAX_EXCUSED_PAUSE_MS: i64 = 30 * 60_000;
 const CLOSE_TIMEOUT_MS: i64 = 10_000;
 /// A connection that ends this long after its last request may have been closed for being idle.
 const IDLE_MIN_AGE_MS: i64 = 8 * 60_000;
-/// A commit that follows a fetch can appear this much earlier, because the fetch is recorded with its response.
-const FETCH_DELAY_MS: i64 = 2_000;
 /// A loop has read the same offset this often, and last within the maximum age.
 const MIN_LOOP_READS: u64 = 3;
 const LOOP_MAX_AGE_MS: i64 = 6 * 60_000;
@@ -269,26 +267,14 @@ fn pause(
         return Some(Condition::Disconnected { since_ms });
     }
     let interval_ms = own().map(Participant::poll_interval_ms).max().unwrap_or(DEFAULT_POLL_INTERVAL_MS);
-    let last = readers
-        .iter()
-        .filter_map(|it| Some((it, it.state.position(id)?)))
-        .max_by_key(|(_, it)| it.changed_ms);
-    let Some((reader, position)) = last else {
-        let has_just_joined =
-            own().any(|it| is_recent(it.membership.joined_ms) && it.membership.joined_ms > since_ms);
-        return (!has_just_joined).then_some(Condition::Hung { since_ms, is_known: is_complete });
-    };
-    let pause_ms = now_ms - position.changed_ms.max(since_ms);
-    let limit_ms = interval_ms.min(MAX_EXCUSED_PAUSE_MS);
-    let has_finished = position.offset == partition.committed
-        && partition.committed_since_ms.is_some_and(|ms| ms + FETCH_DELAY_MS >= position.changed_ms);
-    // An application that expects long pauses raises max.poll.interval.ms, or has returned from one before.
-    let is_expected = pause_ms < limit_ms / 5 || pause_ms <= 2 * reader.state.longest_pause_ms;
-    // An application that still polls has paused the partition.
-    let may_poll = reader.fetches_ahead
-        || reader.state.fetched_ms.is_some_and(is_recent)
-        || own().any(|it| it.membership.committed_ms.is_some_and(is_recent));
-    Some(if pause_ms < limit_ms.max(STUCK_MS) && (has_finished || is_expected || may_poll) {
+    let changes = readers.iter().filter_map(|it| it.state.position(id)).map(|position| position.changed_ms);
+    let active_ms = changes.max().or_else(|| own().map(|it| it.membership.joined_ms).max());
+    if !is_complete && readers.is_empty() {
+        return Some(Condition::Hung { since_ms, is_known: false });
+    }
+    // Until its deadline, a consumer that sleeps or works on a long batch sends the same requests as one that hangs.
+    let pause_ms = now_ms - active_ms.unwrap_or(since_ms).max(since_ms);
+    Some(if pause_ms < interval_ms.clamp(STUCK_MS, MAX_EXCUSED_PAUSE_MS) {
         Condition::Pausing { since_ms, interval_ms }
     } else {
         Condition::Hung { since_ms, is_known: true }

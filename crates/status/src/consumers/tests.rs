@@ -50,12 +50,7 @@ impl Script {
 
     fn connections(&self, selection: &ConsumerSelection) -> Vec<ConsumerConnection> {
         let key = ClientKey { client_id: "app".into(), principal: None };
-        let connection = |state| ConsumerConnection {
-            key: key.clone(),
-            host: [10, 0, 0, 1].into(),
-            fetches_ahead: false,
-            state,
-        };
+        let connection = |state| ConsumerConnection { key: key.clone(), host: [10, 0, 0, 1].into(), state };
         let closed = self.closed.iter().cloned().map(connection).filter(|it| it.is_selected(selection));
         closed.chain(self.open.report(selection, "app").map(connection)).collect()
     }
@@ -120,25 +115,16 @@ fn a_consumer_that_keeps_fetching_is_not_stuck() {
 }
 
 #[test]
-fn a_consumer_that_stops_fetching_is_stuck_unless_it_expects_pauses() {
-    assert_eq!(Script::default().join(0).fetch(1, 5).fetch(2, 7).at(59), "");
-    assert_eq!(Script::default().join(0).fetch(1, 5).fetch(2, 7).at(70), "Stuck consumer_stuck");
-    let pausing = "Observation consumer_pausing";
-    assert_eq!(Script::default().join_with(0, 1800).fetch(1, 5).fetch(2, 7).at(200), pausing);
+fn a_consumer_that_stops_fetching_is_stuck_after_its_deadline() {
+    let at = |interval_secs, second| {
+        Script::default().join_with(0, interval_secs).fetch(1, 5).fetch(2, 7).at(second)
+    };
     assert_eq!(
-        Script::default().join(-90).fetch(-90, 5).fetch(2, 7).at(100),
-        pausing,
-        "it has paused before"
+        [at(300, 59), at(300, 290), at(300, 310)],
+        ["", "Observation consumer_pausing", "Stuck consumer_stuck"]
     );
-    assert_eq!(
-        Script::default().join(0).fetch(0, 5).at(200),
-        pausing,
-        "it has committed all that it received"
-    );
-    let mut paused = Script::default();
-    paused.join(0).fetch(1, 5).fetch(2, 7).open.note_commit("billing", 95_000);
-    assert_eq!(paused.at(100), pausing, "it still polls");
-    assert_eq!(Script::default().join(0).fetch(0, 5).at(310), "Stuck consumer_stuck");
+    assert_eq!([at(10, 50), at(10, 70)], ["", "Stuck consumer_stuck"]);
+    assert_eq!(at(1_000_000, 1900), "Stuck consumer_stuck");
 }
 
 #[test]
