@@ -16,6 +16,7 @@ import queues
 import security
 from confluent_kafka import AcknowledgeType, Consumer, Producer
 from teams import SECONDS, Caller, acl
+from terminal import Terminal
 from waiting import until
 
 MARKER = "bq7"
@@ -114,6 +115,7 @@ REQUESTS = {
     "GET /admin/ready": [""],
     "GET /admin/status": [""],
     "GET /metrics": [""],
+    "GET acls/check": ["acls/check?principal=User:aq7&operation=read&resource_type=topic&name=aq7.@"],
     "GET audit": ["audit?limit=1000", "audit?object=q7"],
     "POST audit-entries/{id}/undo": [],
     "GET clients": ["clients?window_secs=1800", "clients?topic=$.@", "clients?principal=q7", "clients?name=127.0.0.1"],
@@ -209,7 +211,7 @@ REQUESTS = {
 NAMES = ["orders", "app", "live", "jobs", "tx", "gone", "invoices", "expired", "missing"]
 STREAMS_AND_UNDO = {"GET events", "GET watch", "POST audit-entries/{id}/undo"}
 NEED_A_CLUSTER_ACL = """
-    DELETE acls, GET acls, GET acls/check, POST acls, GET nodes/{id}/config, GET operations, GET operations/{id},
+    DELETE acls, GET acls, POST acls, GET nodes/{id}/config, GET operations, GET operations/{id},
     POST partitions/{topic}/{partition}/leader, POST partitions/{topic}/{partition}/replicas, DELETE quotas, GET quotas,
     PATCH quotas, GET settings, GET users, POST users, DELETE users/{user}, PUT users/{user}/password
 """
@@ -282,7 +284,7 @@ def test_no_route_discloses_or_changes_anything_of_another_team(teams):
             if "$" in text:
                 # A denial repeats the name, and is otherwise the same whether or not that exists.
                 denials = [(name, send(teams.a, method, request, MARKER, name)) for name in NAMES]
-                texts = {(it.status, re.sub(rf"bq7\.({name}|copy)|dlq\.bq7", "NAME", it.text)) for name, it in denials}
+                texts = {(it.status, re.sub(rf"bq7\.({name}|copy|retries)|dlq\.bq7", "NAME", it.text)) for name, it in denials}
                 ((status, denial),) = texts
                 assert status == 403 and MARKER not in denial and "chronikctl acl create" in denial, f"{route}: {denial}"
         assert not requests or min(statuses) < 300, f"{route} never succeeded: {statuses}"
@@ -470,6 +472,112 @@ def test_a_team_sees_the_failed_logins_of_its_own_user(teams):
     until(lambda: failing(teams.admin) == {"aq7-old", "bq7-old"}, "both logins have failed", SECONDS)
     assert failing(teams.a) == {"aq7-old"}
     del producers
+
+
+def output(caller, command, code=0):
+    done = caller.ctl(*command.split())
+    assert done.returncode == code and (MARKER in command or MARKER not in done.stdout + done.stderr), done
+    return " ".join((done.stdout + done.stderr).split())
+
+
+def test_hidden_things_are_not_reported_as_missing(teams):
+    admin, a, guest = teams.admin, teams.a, teams.admin.bound("User:visitor")
+    assert "no topics that the caller's ACLs" in output(guest, "topic list")
+    assert "no groups that the caller's ACLs" in output(guest, "group list")
+    assert "--operation read --topic aq7.orders" in output(guest, "topic consume aq7.orders", 4)
+    admin.must("POST", "acls", {"acls": [acl("User:visitor", "describe", "topic", name) for name in ("aq7.orders", "dlq.aq7")]})
+    for command in ["transaction list", "transaction list --topic aq7.orders", "transaction list --match x*"]:
+        assert output(guest, command).startswith("Hidden by the ACLs: 2 unfinished transactions."), command
+    assert output(guest, "transaction list --topic dlq.aq7") == "No transaction is open in topic dlq.aq7."
+    assert "denied describe" in output(a, "transaction list --topic bq7.orders", 4)
+    assert "The settings are hidden" in output(guest, "topic describe aq7.orders")
+    assert "hide the dead-letter topic" in output(a, "group redeliver aq7.jobs --dead-letters --dry-run", 4)
+    assert "denied describe on the cluster" in output(a, "top --once --view operations", 4)
+
+    admin.must("POST", "groups/aq7.foreign/reset-offsets", RESET | {"topics": ["bq7.orders"]})
+    described = output(a, "group describe aq7.foreign")
+    assert "offsets and lag of 1 partition" in described and "no committed offsets" not in described
+    assert "that the caller may describe" in a.send("POST", "groups/aq7.copy/copy-offsets", {"source": "aq7.foreign"}).text
+    assert "1 partition of hidden topics, so the caller cannot undo it" in output(a, "group delete aq7.foreign --dry-run")
+    assert "hidden" not in output(admin, "group delete aq7.foreign --dry-run")
+
+    admin.must("PATCH", "groups/aq7.retries", {"config": {DEAD_LETTERS: None}})
+    admin.must("PATCH", "groups/aq7.retries", {"config": {DEAD_LETTERS: "dlq.aq7"}})
+    values = [value for it in a.get("audit?object=aq7.retries")["entries"] for value in it.get("values", [])]
+    assert {"name": DEAD_LETTERS, "old": "unset", "new": "dlq.aq7"} in values and "(hidden)" not in str(values)
+
+
+def test_diff_and_apply_stop_before_a_change_that_the_acls_deny(teams, tmp_path):
+    admin, planner, file = teams.admin, teams.admin.bound("User:planner"), tmp_path / "team.yaml"
+    grants = [("all", "topic", "own."), ("describe", "topic", "aq7."), ("describe", "cluster", "kafka-cluster")]
+    grants += [("describe_configs", "cluster", "kafka-cluster")]
+    admin.must("POST", "acls", {"acls": [acl("User:planner", *grant) for grant in grants]})
+    file.write_text("topics:\n  - name: aq7.orders\n")
+    shown = output(planner, f"diff -f {file}", 10)
+    assert "exists, but its settings are hidden" in shown and "to create" not in shown
+    shown = set()
+    for name in ["bq7.orders", "bq7.absent"]:
+        file.write_text(f"topics:\n  - name: {name}\n")
+        done = planner.ctl("diff", "-f", file)
+        assert done.returncode == 10 and "cannot be compared" in done.stdout, done
+        shown.add(done.stdout.replace(name, "NAME"))
+    assert len(shown) == 1
+    for rest, denial in [
+        ("  - name: aq7.denied\n  - name: own.z\n", "denied create on topic aq7.denied"),
+        ("users:\n  - newcomer\n", "denied alter on the cluster"),
+        ("quotas:\n  - user: planner\n    producer_byte_rate: 1000\n", "denied alter_configs on the cluster"),
+    ]:
+        file.write_text(f"topics:\n  - name: own.new\n{rest}")
+        assert denial in output(planner, f"apply -f {file} --yes", 4)
+        assert admin.send("GET", "topics/own.new").status == 404
+    admin.must("POST", "acls", {"acls": [acl("User:planner", "describe", "topic", "zone.")]})
+    file.write_text("topics:\n  - name: own.new\n  - name: zone.denied\n")
+    assert "denied create on topic zone.denied" in output(planner, f"apply -f {file} --yes", 4)
+    assert admin.send("GET", "topics/own.new").status == 404
+
+
+def test_a_team_can_check_its_own_acls_and_denials_have_usable_remedies(teams):
+    admin, reader = teams.admin, teams.admin.bound(A, "read")
+    own = output(reader, f"acl check --principal {A} --operation read --topic aq7.orders")
+    assert "ALLOWED" in own and "By the ACL" in own
+    check = f"acls/check?principal={A}&operation=read&resource_type=topic&name="
+    assert reader.get(f"{check}bq7.orders") == reader.get(f"{check}bq7.absent")
+    for caller, code in [(reader, "forbidden"), (teams.a, "acl_denied")]:
+        assert caller.send("GET", f"{check.replace(A, B)}aq7.orders").json()["code"] == code
+    assert "does not accept" not in output(reader, "acl list", 4)
+    assert "reveals the names" in output(reader, "operation list", 4)
+    assert "resources of other teams" in teams.a.send("POST", "users", {"name": "x"}).json()["hint"]
+    assert "resources of other teams" in output(reader, f"acl check --principal {A} --operation alter --cluster", 10)
+    assert "acl create" not in output(reader, f"acl check --principal {A} --operation read --cluster", 10)
+
+    request = {"config": {DEAD_LETTERS: "dlq.lent"}} | DRY
+    hint = teams.a.send("PATCH", "groups/aq7.letters", request).json()["hint"]
+    output(admin, hint.partition("chronikctl ")[2])
+    teams.a.must("PATCH", "groups/aq7.letters", request)
+
+    for principal, is_unknown in [("User:aq8", True), (A, False)]:
+        created = output(admin, f"key create checked --role read --principal {principal}")
+        assert ("no user or ACL names" in created) == is_unknown
+
+
+def test_a_search_reports_a_misspelt_path_and_a_misspelt_time(teams):
+    teams.a.must("POST", "topics", {"topic": "aq7.json", "partitions": 1})
+    assert teams.a.ctl("topic", "produce", "aq7.json", stdin='{"total": 7, "placed": "2020-01-01T00:00:00Z"}\n').returncode == 0
+    for condition, is_absent in [("totl>5", True), ("totl=7", True), ("total>9", False), ("total=9", False)]:
+        assert ("No value at the path" in output(teams.a, f"topic search aq7.json --field {condition}")) == is_absent, condition
+    assert "the field is a time" in output(teams.a, "topic search aq7.json --field placed>1h", 10)
+
+
+def test_top_ends_when_its_key_is_revoked_even_if_a_node_is_unreachable(teams):
+    viewer, node = teams.admin.bound(A, "read"), teams.admin.node
+    environment = node.environment() | {"CHRONIK_ADMIN_API_KEY": viewer.key}
+    # No node serves the admin API on its Kafka port.
+    command = [node.ctl_program, "top", "--admin", f"http://{node.at('admin')},http://{node.at(security.LOGIN)}"]
+    with Terminal(command, environment, columns=200) as top:
+        top.wait("live")
+        teams.admin.must("DELETE", f"keys/{viewer.key.partition('.')[0]}")
+        assert top.status() == 4
+        assert "revoked" in top.screen() and "admin.key" not in top.screen()
 
 
 @pytest.mark.slow

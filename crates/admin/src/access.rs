@@ -32,7 +32,9 @@ impl DeclaredAccess {
         }
         // No handler will run. The access only decides between the statuses 403 and 405.
         let mut others = methods.iter().map(|(_, access)| *access);
-        let restricted = others.find(|access| *access == Access::Admin || access.right().is_some());
+        let restricted = others.find(|access| {
+            matches!(access, Access::Admin | Access::AdminOrBound) || access.right().is_some()
+        });
         restricted.unwrap_or(if is_read { Access::Read } else { Access::Operator })
     }
 }

@@ -5,12 +5,14 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use chronik_acl::{Operation, ResourceType, WILDCARD, Who};
 use chronik_admin_types::Problem;
-use chronik_admin_types::v1::{AclDecision, CHECK_ACLS};
+use chronik_admin_types::v1::{AclDecision, CHECK_ACLS, Role};
 use serde::Deserialize;
 
 use super::acls::normalize;
 use super::api_error::ApiError;
+use super::bound::AclView;
 use super::route::{Backend, Route};
+use super::{auth, caller};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -24,7 +26,7 @@ struct Parameters {
 
 pub(super) fn route() -> Route {
     Route::read("acls", &CHECK_ACLS)
-        .summary("Decide whether a principal may do an operation, and name the deciding rule.")
+        .summary("Decide whether a principal may do an operation, and name the deciding rule. A bound caller of any role can check its own principal.")
         .query(&[
             ("principal", "required; such as User:alice"),
             ("host", "the client's IP address; by default, one that no entry names"),
@@ -51,6 +53,13 @@ async fn check(
     };
     let mut host = host.unwrap_or_else(|| WILDCARD.to_owned());
     normalize(&mut principal, &mut host);
+    // A decision lists only the entries of its principal and of `User:*`.
+    if let Some((view, caller)) = AclView::current().zip(caller::current())
+        && view.who().principal != principal
+    {
+        auth::allow(&caller.principal, Role::Admin)?;
+        view.require_on_cluster(Operation::Describe)?;
+    }
     if !principal.starts_with("User:") {
         return Err(invalid("no client has a principal of this type", "write the principal as User:NAME"));
     }

@@ -13,7 +13,7 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, HeaderValue};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use chronik_admin_types::v1::{Access, AclFilter, Right, Role};
+use chronik_admin_types::v1::{Access, AclFilter, BOUND_HEADER, Right, Role};
 use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_history::Recorder;
 use chronik_history::entry::{READ_RECORDS, WRITE_RECORDS};
@@ -103,8 +103,10 @@ impl Authenticator {
         if forwarded.is_none() && !principal.has_token() {
             self.backend.note_key_use(&principal.key_id, &host);
         }
+        let is_self_service = access == Access::AdminOrBound && principal.kafka_principal.is_some();
+        let role = if is_self_service { Role::Read } else { access.admitted_role() };
         binding::allow_use(&*self.backend, principal.kafka_principal.as_deref())
-            .and_then(|()| allow(&principal, access.admitted_role()))
+            .and_then(|()| allow(&principal, role))
             .inspect_err(|refusal| note(refusal, Some(&principal.key_id)))?;
         if let Some(right) = access.right()
             && let Err(refusal) = allow_right(&principal, right)
@@ -138,7 +140,11 @@ pub(super) async fn require_key(
             }
             request.extensions_mut().insert(caller.principal.clone());
             request.extensions_mut().insert(access);
+            let is_bound = caller.principal.kafka_principal.is_some();
             let mut response = on_behalf(caller, next.run(request)).await;
+            if is_bound {
+                response.headers_mut().insert(BOUND_HEADER, HeaderValue::from_static("true"));
+            }
             let served_by = HeaderValue::from(authenticator.backend.node_id());
             response.headers_mut().entry(SERVED_BY).or_insert(served_by);
             response
@@ -155,7 +161,11 @@ pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), ApiError>
     let (needed, has) = (name(needed), name(principal.role));
     let detail =
         format!("this request requires the role {needed}; {} has the role {has}", principal.described());
-    let hint = if principal.has_token() {
+    let hint = if let Some(bound) = &principal.kafka_principal {
+        format!(
+            "ask an administrator; with the role {needed}, the ACLs of {bound} would still limit the caller"
+        )
+    } else if principal.has_token() {
         format!("an admin can grant you the role {needed} under [[oidc.grants]]")
     } else {
         format!("use a key with the role {needed}; an admin can create one: chronikctl key create")
@@ -256,8 +266,11 @@ pub(super) fn identify(
     // Compares in constant time, so that the duration does not reveal how much of the key is right.
     if first.valid().is_some_and(|first| bool::from(offered.ct_eq(first.reveal().as_bytes()))) {
         Ok(Principal::bootstrap())
+    } else if id_of(offered).is_some() {
+        let hint = "check the key, or ask an administrator for a new one";
+        Err(Problem::new(401, UNAUTHORIZED, "Unauthorized", WRONG_KEY, hint).into())
     } else {
-        Err(unauthorized("the key is wrong, or it has been revoked"))
+        Err(unauthorized(WRONG_KEY))
     }
 }
 
@@ -272,6 +285,7 @@ pub(super) fn offered(headers: &HeaderMap) -> Option<&[u8]> {
 }
 
 pub(super) const UNAUTHORIZED: &str = "unauthorized";
+const WRONG_KEY: &str = "the key is wrong, or it has been revoked";
 
 fn unauthorized(detail: &str) -> ApiError {
     Problem::new(

@@ -1,6 +1,7 @@
 //! Everything that can happen to the dashboard, as one type. These events are recorded, replayed and reduced.
 
 use chronik_admin_types::v1;
+use chronik_common::admin::AdminError;
 use serde::{Deserialize, Serialize};
 
 use crate::act::Act;
@@ -41,6 +42,9 @@ pub enum Event {
     /// written to a recording.
     #[serde(skip)]
     Record(u64, Box<Result<SeekResult, String>>),
+    /// The nodes reject the key or token, which ends the dashboard.
+    #[serde(skip)]
+    Rejected(AdminError),
 }
 
 /// A query for data that is not in the stream. It is sent while that data is shown.

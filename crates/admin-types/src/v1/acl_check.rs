@@ -1,15 +1,18 @@
 //! Whether a principal may do an operation, and by which rule.
 
-use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{Access, AclEntry, AclRule, Endpoint, HttpMethod, Resource, Scope};
 
 /// Decides about one operation as the Kafka port of the responding node does.
-pub const CHECK_ACLS: Endpoint<(), AclDecision, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/acls/check", Access::Admin, &[Resource::Acl(Scope::Any)])
-        .acl(AclRule::Cluster(Operation::Describe));
+pub const CHECK_ACLS: Endpoint<(), AclDecision, 0> = Endpoint::new(
+    HttpMethod::Get,
+    "/admin/v1/acls/check",
+    Access::AdminOrBound,
+    &[Resource::Acl(Scope::Any)],
+)
+.acl(AclRule::Handler);
 
 /// `GET /admin/v1/acls/check`. Each list has at most 100 items.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -133,6 +133,9 @@ pub struct GroupInfo {
     /// Behaviour of its consumers that is normal for some applications and a fault in others.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observations: Vec<Diagnosis>,
+    /// The number of further partitions with offsets, whose topics a bound caller may not describe.
+    #[serde(default)]
+    pub hidden_partitions: u64,
 }
 
 impl GroupInfo {
@@ -148,6 +151,7 @@ impl GroupInfo {
             window_starts: BTreeMap::new(),
             diagnoses: Vec::new(),
             observations: Vec::new(),
+            hidden_partitions: 0,
         }
     }
 

@@ -7,6 +7,12 @@ use super::{Right, Role};
 /// The code of the problem that a caller gets if the ACLs of its Kafka principal do not allow a request.
 pub const ACL_DENIED: &str = "acl_denied";
 
+/// The response header whose presence shows that the caller is bound to a Kafka principal, so that lists may be partial.
+pub const BOUND_HEADER: &str = "x-chronik-bound";
+
+/// Replaces a name that the caller may not see, where a response cannot omit it.
+pub const HIDDEN_NAME: &str = "(hidden)";
+
 /// The role or right that every request to an endpoint needs. A handler can require more because of a request's
 /// content, for example if it names an internal topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,6 +32,8 @@ pub enum Access {
     ReadRecords,
     /// The right `records:write`, with any role.
     WriteRecords,
+    /// The role `admin`, or any role for a bound caller. The handler limits such a caller to its own principal.
+    AdminOrBound,
 }
 
 impl Access {
@@ -34,7 +42,7 @@ impl Access {
         match self {
             Self::Open | Self::Read | Self::ReadRecords | Self::WriteRecords => Role::Read,
             Self::Operator => Role::Operator,
-            Self::Admin | Self::AuditedAdmin => Role::Admin,
+            Self::Admin | Self::AuditedAdmin | Self::AdminOrBound => Role::Admin,
         }
     }
 
@@ -48,7 +56,12 @@ impl Access {
         match self {
             Self::ReadRecords => Some(Right::ReadRecords),
             Self::WriteRecords => Some(Right::WriteRecords),
-            Self::Open | Self::Read | Self::Operator | Self::Admin | Self::AuditedAdmin => None,
+            Self::Open
+            | Self::Read
+            | Self::Operator
+            | Self::Admin
+            | Self::AuditedAdmin
+            | Self::AdminOrBound => None,
         }
     }
 }

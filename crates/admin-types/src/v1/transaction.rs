@@ -1,12 +1,14 @@
 //! Transactions that have not ended.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{Access, AclRule, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope};
 
 /// The transactions that have not ended.
-pub const LIST_TRANSACTIONS: Endpoint<(), UnfinishedTransactions, 0> = Endpoint::new(
+pub const LIST_TRANSACTIONS: Endpoint<(), TransactionList, 0> = Endpoint::new(
     HttpMethod::Get,
     "/admin/v1/transactions",
     Access::Read,
@@ -27,13 +29,20 @@ pub(super) const ACTIONS: &[AuditAction] =
 
 /// `GET /admin/v1/transactions`: the transactions that are open, or decided and still without some of their markers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct UnfinishedTransactions {
+#[non_exhaustive]
+pub struct TransactionList {
     /// The oldest first. An id is here twice if its next transaction is open while the last one lacks markers.
     pub transactions: Vec<TransactionView>,
     /// The partitions of `__transaction_state` whose coordinator did not respond: their transactions are
     /// missing.
     #[serde(default)]
     pub missing_partitions: Vec<u32>,
+    /// The number of further transactions, whose ids a bound caller may not describe.
+    #[serde(default)]
+    pub hidden: u64,
+    /// How many of the hidden transactions include each topic that the caller may describe.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub hidden_by_topic: BTreeMap<String, u64>,
 }
 
 /// The state of a transaction.

@@ -35,6 +35,17 @@ pub(super) fn hidden_topic(view: &AclView) -> ApiError {
 }
 
 pub(super) fn by_acls(view: &AclView, operation: Operation, kind: ResourceType, name: &str) -> ApiError {
+    let (detail, hint) = explain(view, operation, kind, name);
+    forbidden(ACL_DENIED, detail, hint)
+}
+
+/// Returns the cause and the remedy of a denial.
+pub(super) fn explain(
+    view: &AclView,
+    operation: Operation,
+    kind: ResourceType,
+    name: &str,
+) -> (String, String) {
     let (who, acls) = (view.who(), view.authorizer());
     let shown: String = name.chars().take(MAX_NAME).collect();
     let resource = match kind {
@@ -52,7 +63,7 @@ pub(super) fn by_acls(view: &AclView, operation: Operation, kind: ResourceType, 
     if acls.denies(&who, operation, kind, name) {
         let list = on_resource(CommandLine::new("chronikctl acl list"));
         let hint = format!("no grant overrides it; an administrator can find it: {list}");
-        return forbidden(ACL_DENIED, format!("{denied} by a deny rule"), hint);
+        return (format!("{denied} by a deny rule"), hint);
     }
     let create = CommandLine::new("chronikctl acl create").option("--principal", who.principal);
     let mut create = on_resource(create.option("--operation", &word));
@@ -61,10 +72,17 @@ pub(super) fn by_acls(view: &AclView, operation: Operation, kind: ResourceType, 
         detail = format!("{denied} from {}: its ACLs name other addresses", who.host);
         create = create.option("--ip", who.host);
     }
-    let hint = if name == WILDCARD || who.principal == EVERY_PRINCIPAL || shown != name {
-        "an administrator can allow it with chronikctl acl create".to_owned()
-    } else {
-        format!("an administrator can allow it: {create}")
+    let caveat = match (kind, operation) {
+        (ResourceType::Cluster, Operation::Describe | Operation::DescribeConfigs) => {
+            ", but this right reveals the names and settings of other teams"
+        }
+        (ResourceType::Cluster, _) => ", but this right also allows changes to the resources of other teams",
+        _ => "",
     };
-    forbidden(ACL_DENIED, detail, hint)
+    let hint = if name == WILDCARD || who.principal == EVERY_PRINCIPAL || shown != name {
+        format!("an administrator can allow it with chronikctl acl create{caveat}")
+    } else {
+        format!("an administrator can allow it{caveat}: {create}")
+    };
+    (detail, hint)
 }

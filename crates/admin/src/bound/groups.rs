@@ -18,6 +18,8 @@ use crate::api_error::ApiError;
 const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 /// The prefix of the values that name the author of a group's dead-letter settings.
 const DEAD_LETTER_OWNER: &str = "errors.deadletterqueue.owner.";
+/// How the history records a setting that has no value.
+const UNSET: &str = "unset";
 
 fn is_hidden_topic(view: &AclView, setting: &str, value: &str) -> bool {
     setting == DEAD_LETTER_TOPIC && !value.is_empty() && !view.sees_topic(value)
@@ -36,7 +38,8 @@ pub(crate) fn settings(view: &AclView, groups: &mut BTreeMap<String, BTreeMap<St
 pub(crate) fn changed_settings(view: &AclView, changes: &mut Vec<ChangedValue>) {
     changes.retain(|change| !change.name.starts_with(DEAD_LETTER_OWNER));
     for ChangedValue { name, old, new } in changes {
-        for value in [old, new].into_iter().flatten().filter(|value| is_hidden_topic(view, name, value)) {
+        let values = [old, new].into_iter().flatten().filter(|value| *value != UNSET);
+        for value in values.filter(|value| is_hidden_topic(view, name, value)) {
             HIDDEN_NAME.clone_into(value);
         }
     }

@@ -18,15 +18,13 @@ use std::sync::{Arc, Weak};
 
 use axum::http::Extensions;
 use chronik_acl::{Authorizer, CLUSTER_NAME, Operation, ResourceType, Who, host_text};
+pub use chronik_admin_types::v1::HIDDEN_NAME;
 use chronik_admin_types::v1::partition_named;
 
 use crate::AdminBackend;
 use crate::api_error::ApiError;
 use crate::auth::PeerAddress;
 use crate::caller::Principal;
-
-/// Replaces a name that the caller may not see, where a response cannot omit it.
-pub const HIDDEN_NAME: &str = "(hidden)";
 
 /// The address of the client of a forwarded request. It is one of the request's extensions.
 #[derive(Clone, Copy)]
@@ -149,6 +147,11 @@ impl AclView {
             ResourceType::Cluster => false,
             _ => self.may(Operation::Describe, kind, name),
         }
+    }
+
+    /// How an administrator can allow an operation that the ACLs deny.
+    pub fn remedy(&self, operation: Operation, kind: ResourceType, name: &str) -> String {
+        denial::explain(self, operation, kind, name).1
     }
 
     /// Rejects an operation that the ACLs do not allow.

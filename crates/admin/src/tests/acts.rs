@@ -7,8 +7,8 @@ use chronik_admin_types::v1::{
     EraseTopicRequest, GroupAnswer, GroupInfo, GroupList, GroupSummary, LeadershipMove, LogVerification,
     MoveReplicasRequest, NodeReplacement, OffsetsReport, PromoteRequest, Promoted, RecoveryReport,
     RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreRequest, RestoreResult, TimelineRequest,
-    TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest,
-    UndeleteTopicRequest, UndoResult, UnfinishedTransactions,
+    TopicAnswer, TopicClients, TopicErasures, TransactionList, TransferLeaderAnswer, TransferLeaderRequest,
+    UndeleteTopicRequest, UndoResult,
 };
 use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
 use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffsets};
@@ -195,8 +195,8 @@ impl UndoAdmin for FakeNode {
 }
 
 impl TransactionAdmin for FakeNode {
-    fn list_transactions(&self) -> ResponseFuture<UnfinishedTransactions> {
-        Box::pin(std::future::ready(Ok(UnfinishedTransactions::default())))
+    fn list_transactions(&self) -> ResponseFuture<TransactionList> {
+        Box::pin(std::future::ready(Ok(TransactionList::default())))
     }
 
     fn abort_transaction(&self, request: AbortTransactionRequest) -> ResponseFuture<AbortedTransaction> {

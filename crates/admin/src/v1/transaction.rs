@@ -1,11 +1,13 @@
 //! Transactions that have not ended.
 
+use std::collections::BTreeSet;
+
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use chronik_acl::{Operation, ResourceType};
 use chronik_admin_types::v1::{
-    ABORT_TRANSACTION, AbortTransactionRequest, AbortedTransaction, LIST_TRANSACTIONS, UnfinishedTransactions,
+    ABORT_TRANSACTION, AbortTransactionRequest, AbortedTransaction, LIST_TRANSACTIONS, TransactionList,
 };
 
 use crate::ResponseFuture;
@@ -18,7 +20,7 @@ use crate::route::{Backend, Route};
 /// The operations on transactions.
 pub trait TransactionAdmin {
     /// The transactions that have not ended, of all coordinators that answer.
-    fn list_transactions(&self) -> ResponseFuture<UnfinishedTransactions>;
+    fn list_transactions(&self) -> ResponseFuture<TransactionList>;
     /// Aborts the open transaction of a transactional id; safe to repeat only if the request has a serial. Problems:
     /// `unknown_transaction` (404), `transaction_decided` (409), `coordinator_unavailable` (503), `timed_out` (504).
     fn abort_transaction(&self, request: AbortTransactionRequest) -> ResponseFuture<AbortedTransaction>;
@@ -39,11 +41,17 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn list(State(backend): Backend) -> Result<Json<UnfinishedTransactions>, ApiError> {
+async fn list(State(backend): Backend) -> Result<Json<TransactionList>, ApiError> {
     let mut list = backend.list_transactions().await?;
-    list.transactions.retain(|it| bound::is_allowed(|view| view.sees_transaction(&it.transactional_id)));
     for transaction in &mut list.transactions {
         transaction.partitions.retain(|it| bound::sees_topic(&it.topic));
+    }
+    let is_visible = |id: &str| bound::is_allowed(|view| view.sees_transaction(id));
+    for hidden in list.transactions.extract_if(.., |it| !is_visible(&it.transactional_id)) {
+        list.hidden += 1;
+        for topic in hidden.partitions.into_iter().map(|it| it.topic).collect::<BTreeSet<_>>() {
+            *list.hidden_by_topic.entry(topic).or_default() += 1;
+        }
     }
     Ok(Json(list))
 }

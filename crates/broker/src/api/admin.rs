@@ -12,8 +12,8 @@ use chronik_admin_types::v1::{
     DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, GroupAnswer, GroupInfo, GroupList,
     HealthReport, LogVerification, MoveReplicasRequest, NodeReplacement, OffsetsReport, PromoteRequest,
     Promoted, RackTraffic, RecoveryReport, RecoveryRequest, ResetOffsetsRequest, RestoreRequest,
-    RestoreResult, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter,
-    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UndoResult, UnfinishedTransactions,
+    RestoreResult, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter, TransactionList,
+    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UndoResult,
 };
 use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
 use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffsets};
@@ -184,7 +184,7 @@ impl UndoAdmin for Node {
 }
 
 impl TransactionAdmin for Node {
-    fn list_transactions(&self) -> ResponseFuture<UnfinishedTransactions> {
+    fn list_transactions(&self) -> ResponseFuture<TransactionList> {
         let transactions = self.transactions.clone();
         Box::pin(async move { Ok(transactions.list_transactions().await) })
     }

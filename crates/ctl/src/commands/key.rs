@@ -7,9 +7,9 @@ use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     CREATE_KEY, CreatedKey, KEY_USAGE, KeyInfo, LIST_KEYS, NewKeyRequest, RevokeKeyRequest, Right, Role,
 };
-use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{duration, seconds_between};
+use chronik_common::admin::{AdminClient, Proposal};
 use chronik_common::now_ms;
 use chronik_common::screen::{visible, width};
 use clap::{Args, Subcommand, ValueEnum};
@@ -20,8 +20,8 @@ use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::pattern::MatchArgs;
 use crate::support::preview::validate;
 use crate::support::table::{facts, known, render, text, word};
-use crate::support::time;
 use crate::support::usage::{ANY_USE, LastUses, largest_unit};
+use crate::support::{rule_warnings, time};
 
 /// The subcommands for API keys.
 #[derive(Debug, Clone, Subcommand)]
@@ -153,10 +153,10 @@ impl From<RoleArg> for Role {
 /// A right that a key can have in addition to its role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum RightArg {
-    /// Read and search the records of all topics except the internal ones
+    /// Read and search records, except in internal topics; with --principal, only where its ACLs allow read
     #[value(name = "records:read")]
     ReadRecords,
-    /// Write records to all topics except the internal ones
+    /// Write records, except to internal topics; with --principal, only where its ACLs allow write
     #[value(name = "records:write")]
     WriteRecords,
 }
@@ -256,12 +256,25 @@ impl CreateArgs {
             reason: self.change.intent.reason,
             ..NewKeyRequest::new(self.name, role)
         });
-        if self.change.dry_run {
-            return validate(&client, &self.common, &effect, Proposal::NewKey(&request)).await;
-        }
-        let key = client.send(&CREATE_KEY, [], &request).await?;
-        render_response(&self.common, "NewKey", &key, |_| created(&key), || vec![key.secret.clone()])
+        let warning = unknown_principal(&client, request.principal.as_deref()).await;
+        let report = if self.change.dry_run {
+            validate(&client, &self.common, &effect, Proposal::NewKey(&request)).await?
+        } else {
+            let key = client.send(&CREATE_KEY, [], &request).await?;
+            render_response(&self.common, "NewKey", &key, |_| created(&key), || vec![key.secret.clone()])?
+        };
+        rule_warnings::print(call, warning);
+        Ok(report)
     }
+}
+
+/// Returns a warning if no user and no ACL has this principal. A failed lookup is no reason for one.
+async fn unknown_principal(client: &AdminClient, principal: Option<&str>) -> Option<String> {
+    let principal = principal?;
+    let name = principal.strip_prefix("User:")?;
+    let is_named = client.acls(&[("principal", principal.to_owned())]).await.ok()?.count > 0
+        || client.users().await.ok()?.users.iter().any(|user| user.name == name);
+    (!is_named).then(|| format!("no user or ACL names {principal}; check its spelling, or create its ACLs"))
 }
 
 /// The result of a revocation.

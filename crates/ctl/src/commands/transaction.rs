@@ -5,7 +5,8 @@
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
-use chronik_admin_types::v1::{AbortTransactionRequest, TransactionView, UnfinishedTransactions};
+use chronik_admin_types::v1::{AbortTransactionRequest, LIST_TRANSACTIONS, TransactionList, TransactionView};
+use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{count, duration, seconds_between};
 use chronik_common::now_ms;
@@ -94,10 +95,18 @@ impl TransactionCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let mut found = client.transactions().await?;
+        let mut found = client.fetch(&LIST_TRANSACTIONS, [], &[]).await?;
         call.warn_if_stale(&client);
         if let Some(topic) = &self.topic {
             found.transactions.retain(|one| one.partitions.iter().any(|p| p.topic == *topic));
+            found.hidden_by_topic.retain(|name, _| name == topic);
+            found.hidden = found.hidden_by_topic.values().sum();
+            // The list omits the partitions of a hidden topic, which would appear to have no transactions.
+            if client.is_bound()
+                && let Err(denial @ AdminError::Unauthorized { .. }) = client.topic(topic).await
+            {
+                return Err(denial.into());
+            }
         }
         found.transactions.retain(|one| self.matching.matches(&one.transactional_id));
         match self.sort {
@@ -108,8 +117,8 @@ impl ListArgs {
             Some(Sort::Age) | None => {}
         }
         let names = || {
-            if let Some(missing_coordinators) = missing_coordinators(&found) {
-                call.session.console.note(&missing_coordinators);
+            if let Some(omissions) = omissions(&found) {
+                call.session.console.note(&omissions);
             }
             let mut named = HashSet::new();
             found
@@ -121,7 +130,9 @@ impl ListArgs {
                 .collect()
         };
         let table = |width| match (&*found.transactions, &*found.missing_partitions) {
-            ([], []) if self.matching.is_given() => self.matching.no_match("open transaction"),
+            ([], []) if found.hidden == 0 && self.matching.is_given() => {
+                self.matching.no_match("open transaction")
+            }
             _ => list(&found, self.topic.as_deref(), now_ms(), width),
         };
         render_response(&self.common, "Transactions", &found, table, names)
@@ -177,24 +188,28 @@ const COLUMNS: [Column; 7] = [
 const NAMED: usize = 2;
 
 /// Says that the list may not be complete; `None` if it is.
-fn missing_coordinators(found: &UnfinishedTransactions) -> Option<String> {
+fn omissions(found: &TransactionList) -> Option<String> {
     let silent = found.missing_partitions.len() as u64;
     let partitions = count(silent, "partition");
-    (silent > 0).then(|| {
+    let missing = (silent > 0).then(|| {
         format!(
             "No coordinator responded for {partitions} of __transaction_state: transactions may be missing."
         )
-    })
+    });
+    let hidden = (found.hidden > 0).then(|| {
+        let transactions = count(found.hidden, "unfinished transaction");
+        format!("Hidden by the ACLs: {transactions}. An administrator can list and abort them.")
+    });
+    missing.into_iter().chain(hidden).reduce(|first, second| format!("{first} {second}"))
 }
 
-fn list(found: &UnfinishedTransactions, topic: Option<&str>, now_ms: i64, width: Option<u16>) -> String {
+fn list(found: &TransactionList, topic: Option<&str>, now_ms: i64, width: Option<u16>) -> String {
     let table = rows(&found.transactions, now_ms, width);
-    match missing_coordinators(found) {
-        Some(missing_coordinators) => {
-            format!(
-                "{table}\n{}\n",
-                broken(&missing_coordinators, width.unwrap_or(u16::MAX).into()).join("\n")
-            )
+    match omissions(found) {
+        Some(omissions) => {
+            let table =
+                if found.transactions.is_empty() && found.hidden > 0 { String::new() } else { table + "\n" };
+            format!("{table}{}\n", broken(&omissions, width.unwrap_or(u16::MAX).into()).join("\n"))
         }
         None if found.transactions.is_empty() => {
             let place = topic.map(|topic| format!(" in topic {topic}")).unwrap_or_default();
@@ -226,6 +241,7 @@ fn rows(transactions: &[TransactionView], now_ms: i64, width: Option<u16>) -> St
 
 #[cfg(test)]
 mod tests {
+    use chronik_admin_types::build;
     use chronik_admin_types::v1::{TransactionPartition, TransactionState};
 
     use super::*;
@@ -249,13 +265,13 @@ mod tests {
             one("checkout-1", TransactionState::Open, Some(0), 6),
             one("two\nlines", TransactionState::Committing, None, 1),
         ];
-        let found = UnfinishedTransactions { transactions, missing_partitions: vec![3, 7] };
+        let found = build!(TransactionList { transactions, missing_partitions: vec![3, 7] });
         insta::assert_snapshot!("transactions", at_each_width(|width| list(&found, None, 372_000, width)));
     }
 
     #[test]
     fn that_none_is_open_is_reported_only_if_all_coordinators_have_responded() {
-        let mut found = UnfinishedTransactions::default();
+        let mut found = TransactionList::default();
         assert_eq!(list(&found, Some("orders"), 0, None), "No transaction is open in topic orders.\n");
         found.missing_partitions.push(3);
         assert!(list(&found, None, 0, None).ends_with("transactions may be missing.\n"));

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_acl::Operation;
-use chronik_admin_types::v1::{LIST_AUDIT, LIST_GROUPS, LIST_KEYS, TransactionState};
+use chronik_admin_types::v1::{LIST_AUDIT, LIST_GROUPS, LIST_KEYS, LIST_TRANSACTIONS, TransactionState};
 use chronik_common::admin::command::CommonArgs;
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::config::Environment;
@@ -193,7 +193,7 @@ pub(crate) fn audit_ids() -> ArgValueCandidates {
 pub(crate) fn transactions() -> ArgValueCandidates {
     ArgValueCandidates::new(|| {
         live(async |client| {
-            let all = client.transactions().await?.transactions.into_iter();
+            let all = client.fetch(&LIST_TRANSACTIONS, [], &[]).await?.transactions.into_iter();
             Ok(all
                 .filter(|one| one.state == TransactionState::Open)
                 .map(|one| one.transactional_id)

@@ -97,6 +97,9 @@ impl Protobuf {
             (Root::Message(message), _) => message.clone(),
             (Root::File(file), Some(indexes)) => message_at(file, &indexes)
                 .ok_or_else(|| format!("the schema has no message at index {indexes:?}"))?,
+            (Root::File(file), None) if file.messages().next().is_none() => {
+                return Err("the Protobuf file defines no message; pass one that does".into());
+            }
             (Root::File(file), None) => file
                 .messages()
                 .next()

@@ -37,9 +37,17 @@ enum Operator {
     LessOrEqual,
     Greater,
     GreaterOrEqual,
+    /// Any value meets it. It has no syntax.
+    Present,
 }
 
 impl Condition {
+    /// Returns the condition that a record has any value at this one's path. It is displayed like this one.
+    #[must_use]
+    pub fn presence(&self) -> Self {
+        Self { operator: Operator::Present, ..self.clone() }
+    }
+
     /// Returns the condition in the form that nodes understand, which they do only for `=`.
     pub fn for_nodes(&self) -> Option<JsonField> {
         let field = || JsonField { path: self.path.clone(), value: self.operand.text.clone() };

@@ -9,6 +9,8 @@ use super::Operator;
 use crate::Format;
 use crate::scalars::SECOND;
 
+const NOT_A_TIME: &str = "the field is a time; write one like 2024-02-29 or 2024-02-29T08:00:00+01:00";
+
 /// The value of a condition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Operand {
@@ -22,6 +24,8 @@ enum Kind {
     /// Nanoseconds since 1970.
     Time(i128),
     Text,
+    /// Text that is marked as such, and so can be compared with any string.
+    Literal,
 }
 
 /// The value of a field.
@@ -41,7 +45,7 @@ impl Operand {
 
     /// Creates an operand that is a string, whatever it looks like.
     pub fn literal(text: &str) -> Self {
-        Self { text: text.to_owned(), kind: Kind::Text }
+        Self { text: text.to_owned(), kind: Kind::Literal }
     }
 
     /// Whether the text begins like a date, but is no time.
@@ -51,6 +55,7 @@ impl Operand {
 
     pub fn is_met(&self, operator: Operator, found: &FieldValue<'_>, format: Format) -> Result<bool, String> {
         let is_wanted = match operator {
+            Operator::Present => return Ok(true),
             Operator::Equal => return self.equals(found, format),
             Operator::NotEqual => return self.equals(found, format).map(|equals| !equals),
             Operator::Less => Ordering::is_lt,
@@ -70,6 +75,14 @@ impl Operand {
             (FieldValue::String(text), Kind::Time(wanted)) if format != Format::Json => {
                 instant(text) == Some(*wanted)
             }
+            // Words such as `null` differ from every time, but digits are a time in another notation.
+            (FieldValue::String(text), Kind::Text | Kind::Number(_))
+                if format != Format::Json
+                    && self.text.starts_with(|first: char| first.is_ascii_digit())
+                    && instant(text).is_some() =>
+            {
+                return Err(NOT_A_TIME.to_owned());
+            }
             (FieldValue::String(text), _) => self.text == *text,
             (FieldValue::Number(_) | FieldValue::Object, _) => false,
         })
@@ -86,6 +99,9 @@ impl Operand {
                 Number::parse(text).ok_or("the field's exponent is too large")?.compare(wanted)
             }
             (FieldValue::Number(_), _) => return mismatch("the field is a number; compare it with a number"),
+            (FieldValue::String(text), Kind::Text | Kind::Number(_)) if instant(text).is_some() => {
+                return mismatch(NOT_A_TIME);
+            }
             (FieldValue::String(text), Kind::Number(wanted)) => match (Number::parse(text), text.as_str()) {
                 (Some(number), _) => number.compare(wanted),
                 (None, "Infinity") => Ordering::Greater,
@@ -98,7 +114,7 @@ impl Operand {
             (FieldValue::String(text), Kind::Time(wanted)) => instant(text)
                 .ok_or(r"the field is not a time; to compare text, write \ before the value")?
                 .cmp(wanted),
-            (FieldValue::String(text), Kind::Text) => text.cmp(&self.text),
+            (FieldValue::String(text), Kind::Text | Kind::Literal) => text.cmp(&self.text),
         };
         Ok(Some(ordering))
     }

@@ -99,6 +99,8 @@ async fn json_is_compared_by_type() {
         ("not a number", "lines.count>7 city>1 city>1&n=-5"),
         ("is a number", "n>abc n>2024-02-29"),
         ("not a time", "city>2024-02-29"),
+        ("is a time", "at>1h at<1h at>01.03.2024 at>=2024-02 at>yesterday at>1700000000"),
+        ("yes", r"at>\2024-02 at!=never"),
         ("an object", "o>1"),
         ("true or false", "gift>0"),
     ];

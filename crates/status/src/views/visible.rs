@@ -21,7 +21,7 @@ use super::transactions::about_transactions;
 use crate::{ClusterSnapshot, MergedReport, NodeReport, ShareGroupReport};
 
 /// The findings whose text names only nodes.
-pub const NODE_FINDINGS: [&str; 14] = [
+pub const NODE_FINDINGS: [&str; 22] = [
     "certificate_expired",
     "certificate_expiring",
     "clock_skew",
@@ -29,11 +29,19 @@ pub const NODE_FINDINGS: [&str; 14] = [
     "damaged_replicas",
     "disk_full",
     "disk_low",
+    "invariant_violated",
     "no_metadata_leader",
     "node_down",
     "node_drained",
     "node_not_reporting",
+    "node_panicked",
+    "offset_memory_full",
     "records_refused",
+    "recovered_metadata",
+    "repair_running",
+    "repair_scheduled",
+    "repair_waiting",
+    "sorting_lags",
     "version_mismatch",
     "voter_unregistered",
 ];
@@ -93,7 +101,7 @@ fn withheld(finding: &Finding) -> Finding {
     Finding {
         code: finding.code.clone(),
         severity: finding.severity,
-        message: format!("{}: the details are visible only to keys without a principal", finding.code),
+        message: "the details of this finding are visible only to keys without a principal".into(),
         objects: Vec::new(),
         count: finding.count,
         since_ms: finding.since_ms,
@@ -164,12 +172,15 @@ fn cloned_if<T: Clone>(all: &[T], is_visible: impl Fn(&T) -> bool) -> Vec<T> {
 /// The texts of a share group's report can name its topics and the owner of its dead letters.
 fn without_details(report: &ShareGroupReport) -> ShareGroupReport {
     let replaced = |text: &Option<String>| text.as_ref().map(|_| "see group describe".to_owned());
+    // `group describe` does not show these causes.
+    let withheld =
+        |text: &Option<String>| text.as_ref().map(|_| "ask an administrator for the cause".to_owned());
     ShareGroupReport {
         group: report.group.clone(),
         blocking_record: replaced(&report.blocking_record),
         dead_letter_error: replaced(&report.dead_letter_error),
-        unusable_dead_letter_topic: replaced(&report.unusable_dead_letter_topic),
-        uncovered_dead_letters: replaced(&report.uncovered_dead_letters),
+        unusable_dead_letter_topic: withheld(&report.unusable_dead_letter_topic),
+        uncovered_dead_letters: withheld(&report.uncovered_dead_letters),
         discarded: report.discarded.clone(),
     }
 }
@@ -180,7 +191,7 @@ mod tests {
 
     use super::*;
     use crate::samples::{NODES, change_known, cluster_snapshot};
-    use crate::{StuckGroupReport, views};
+    use crate::{NoticeReport, StuckGroupReport, views};
 
     #[test]
     fn findings_name_only_visible_objects_and_hidden_ones_still_explain_the_verdict() {
@@ -211,5 +222,24 @@ mod tests {
         assert_eq!(*objects("stuck_groups"), ["group own: own-0"]);
         assert_eq!(*objects("under_replicated_partitions"), ["own-0"]);
         assert!(objects("leaderless_partitions").is_empty());
+        assert!(visible.findings.iter().all(|it| !it.message.contains(&it.code)), "{visible:?}");
+    }
+
+    #[test]
+    fn a_waiting_repair_is_shown_because_it_names_only_nodes() {
+        let mut snapshot = cluster_snapshot();
+        let notice = NoticeReport {
+            node: NODES[1],
+            action: "rebuilding".into(),
+            reason: "there is no healthy spare node".into(),
+            is_overdue: true,
+            ..NoticeReport::default()
+        };
+        change_known(&mut snapshot, NODES[0], |known| known.node.notices = vec![notice]);
+        let partitions = views::partitions(&snapshot);
+        let all = views::health(&snapshot, &views::nodes(&snapshot), &partitions, None);
+        let visible = visible_health(&all, &snapshot, &partitions, &|_| false, &|_| false);
+        let waiting = visible.findings.iter().find(|it| it.code == "repair_waiting").unwrap();
+        assert_eq!(waiting.message, "rebuilding waits: there is no healthy spare node");
     }
 }

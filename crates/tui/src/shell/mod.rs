@@ -76,7 +76,7 @@ pub enum TopError {
         /// What is wrong with the file.
         reason: String,
     },
-    /// No node gave a snapshot.
+    /// No node gave a snapshot, or the nodes reject the key.
     #[error("{0}")]
     Admin(#[source] AdminError),
     /// No node gave a snapshot in time.
@@ -143,6 +143,9 @@ async fn interactive(
             dirty = false;
         }
         let Some(event) = receiver.recv().await else { break Ok(()) };
+        if let Event::Rejected(error) = event {
+            break Err(TopError::Admin(error));
+        }
         if let Err(error) = recorder.write(&event) {
             break Err(error);
         }
@@ -177,6 +180,13 @@ async fn once(options: &TopOptions, client: &AdminClient) -> Result<u8, TopError
         Some(file) => replay::first_snapshot(file, &mut state).await?,
         None => first_snapshot(client, &mut state).await?,
     }
+    // The stream omits the operations that a bound caller may not list.
+    if options.view == View::Operations
+        && options.replay.is_none()
+        && let Err(denial @ AdminError::Unauthorized { .. }) = client.operations().await
+    {
+        return Err(TopError::Admin(denial));
+    }
     let question = match options.view {
         View::Clients => Some(Question::Clients),
         View::Users => Some(Question::Users),
@@ -198,20 +208,24 @@ async fn first_snapshot(client: &AdminClient, state: &mut State) -> Result<(), T
     let tasks = network::start(client, &sender);
     let first = tokio::time::timeout(ONCE, async {
         while let Some(event) = receiver.recv().await {
+            if let Event::Rejected(error) = event {
+                return Err(error);
+            }
             let snapshot = matches!(event, Event::Snapshot(_));
             state.on(event);
             if snapshot {
-                return true;
+                return Ok(true);
             }
         }
-        false
+        Ok(false)
     })
     .await;
     for task in tasks {
         task.abort();
     }
     match (first, &state.link) {
-        (Ok(true), _) => Ok(()),
+        (Ok(Ok(true)), _) => Ok(()),
+        (Ok(Err(rejection)), _) => Err(TopError::Admin(rejection)),
         (_, Some(Link::Lost { .. })) => match client.members().await {
             Err(error) => Err(TopError::Admin(error)),
             Ok(_) => Err(TopError::NoSnapshot),

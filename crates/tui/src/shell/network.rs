@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use chronik_common::admin::{AdminClient, DashboardItem, EventItem, StreamEvent, WatchItem};
+use chronik_common::admin::{AdminClient, AdminError, DashboardItem, EventItem, StreamEvent, WatchItem};
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinHandle;
 
@@ -23,13 +23,28 @@ pub(super) fn start(client: &AdminClient, sender: &Sender<Event>) -> Vec<JoinHan
 
 async fn watch(client: AdminClient, sender: Sender<Event>) {
     let mut stream = client.watch_with_day();
+    let mut rejection = None;
     while let Some(received) = stream.next().await {
         let event = match received {
-            StreamEvent::Connected { url } => Event::Link(Link::Connected(url)),
-            StreamEvent::Lost { error, retry_in } => Event::Link(Link::Lost {
-                cause: error.to_string(),
-                retry_ms: u64::try_from(retry_in.as_millis()).unwrap_or(u64::MAX),
-            }),
+            StreamEvent::Connected { url } => {
+                rejection = None;
+                Event::Link(Link::Connected(url))
+            }
+            StreamEvent::Lost { error, retry_in } => {
+                let cause = error.to_string();
+                if matches!(error, AdminError::Unauthorized { .. }) {
+                    rejection = Some(error);
+                }
+                // One node may not know a new key yet. The stream pauses only after it has tried all others.
+                match rejection.take_if(|_| !retry_in.is_zero()) {
+                    Some(error) => Event::Rejected(error),
+                    None if rejection.is_some() => continue,
+                    None => {
+                        let retry_ms = u64::try_from(retry_in.as_millis()).unwrap_or(u64::MAX);
+                        Event::Link(Link::Lost { cause, retry_ms })
+                    }
+                }
+            }
             StreamEvent::Item(DashboardItem::Day(past)) => Event::Past(past),
             StreamEvent::Item(DashboardItem::Watch(item)) => match item {
                 WatchItem::Snapshot(snapshot) => Event::Snapshot(snapshot),

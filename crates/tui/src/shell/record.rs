@@ -32,7 +32,7 @@ impl Recorder {
     /// has no gaps. Records are left out.
     pub(super) fn write(&mut self, event: &Event) -> Result<(), TopError> {
         let Some((path, file)) = &mut self.file else { return Ok(()) };
-        if matches!(event, Event::Record(..)) {
+        if matches!(event, Event::Record(..) | Event::Rejected(_)) {
             return Ok(());
         }
         let failed = |reason: String| TopError::File { file: path.clone(), reason };

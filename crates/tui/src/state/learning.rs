@@ -57,6 +57,7 @@ impl State {
             | Event::Tick(_)
             | Event::Planned(..)
             | Event::Record(..)
+            | Event::Rejected(_)
             | Event::Done(_) => {
                 return false;
             }

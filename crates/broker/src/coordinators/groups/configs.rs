@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_acl::ResourceType;
 use chronik_admin::AclView;
 use chronik_admin_types::v1::{ACL_DENIED, AlterGroupRequest, AlteredGroup, ChangedValue};
 use chronik_kafka::backend::{ConfigChange, ConfigOp, Failure, Identity};
@@ -140,7 +141,10 @@ impl ConsumerGroups {
         let by = Identity { principal: who.principal.into(), host: who.host.into() };
         let rules = dead_letter_rights::Rules::new(&self.context.config, &image, Some(view.authorizer()));
         rules.authorize(&by, group, &sources, &mut changes).map_err(|failure| {
-            let remedy = "an administrator can allow it with chronikctl acl create";
+            let remedy = rules
+                .missing_for(&who, group, &sources, &changes)
+                .and_then(|right| Some(view.remedy(right.operation, ResourceType::Topic, &right.topic?)))
+                .unwrap_or_else(|| "ask an administrator to make the change".to_owned());
             ServiceError::new(ErrorKind::Forbidden, ACL_DENIED, failure.message.unwrap_or_default(), remedy)
         })?;
         Ok(changes)

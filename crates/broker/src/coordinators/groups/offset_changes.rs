@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_admin::AclView;
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     ChangedValue, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsReport, UndoResult,
@@ -14,11 +15,11 @@ use chronik_history::ExactChange;
 use chronik_history::exact::{self, Committed, OffsetsRevision};
 use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage, REVISION_LEVEL};
 
-use super::ConsumerGroups;
 use super::bounds::raft_group;
 use super::offsets::{Bounds, unread};
 use super::queries::{GroupQuery, GroupReply, UNTIL_READY, no_coordinator, require_empty};
 use super::revisions::{Offset, OffsetsCall, OffsetsReply};
+use super::{ConsumerGroups, visible};
 use crate::base::errors::{
     ServiceError, already_undone, conflict, invalid, leaderless, shortened, topic_named, topic_replaced,
 };
@@ -36,8 +37,15 @@ impl ConsumerGroups {
         } else {
             count(report.offsets.len() as u64, "committed offset")
         };
+        let caveat = match visible::hidden_partitions(&report) {
+            0 => String::new(),
+            hidden => format!(
+                "; this includes {} of hidden topics, so the caller cannot undo it",
+                count(hidden, "partition")
+            ),
+        };
         if dry_run {
-            let message = format!("group '{group}' and its {offsets} would be deleted");
+            let message = format!("group '{group}' and its {offsets} would be deleted{caveat}");
             return Ok(GroupAnswer { group, message });
         }
         if self.tracks_offsets() && !report.is_share_group {
@@ -45,7 +53,7 @@ impl ConsumerGroups {
         } else {
             self.change_group(&group, GroupQuery::Delete(group.clone())).await?;
         }
-        Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} were deleted"), group })
+        Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} were deleted{caveat}"), group })
     }
 
     /// The report of a group that is about to get new offsets in these topics; `None` if it does not exist and may be
@@ -157,6 +165,8 @@ impl ConsumerGroups {
         };
         offsets.retain(|(topic, ..)| chronik_admin::is_allowed(|view| view.sees_topic(topic)));
         let nothing = |place: &str| {
+            let is_partial = place.is_empty() && AclView::current().is_some();
+            let place = if is_partial { " in the topics that the caller may describe" } else { place };
             let detail = format!("group '{}' has no committed offsets{place}", shortened(source));
             conflict("nothing_committed", detail, "see chronikctl group describe")
         };

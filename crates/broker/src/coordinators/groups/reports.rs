@@ -107,7 +107,9 @@ impl ConsumerGroups {
 
     pub(crate) async fn describe_group(&self, group: &str) -> Result<GroupInfo, ServiceError> {
         let image = self.context.metadata.image();
-        let mut report = self.group_report(group).await?;
+        let whole = self.whole_group_report(group).await?;
+        let hidden_partitions = visible::hidden_partitions(&whole);
+        let mut report = visible::for_caller(whole);
         let coordinator = self.coordinator_of(group).ok_or_else(no_coordinator)?;
         let shares = self.shares_of(&mut report, MAX_IN_FLIGHT).await;
         let states = self.partition_states(&image, [&report]).await;
@@ -154,6 +156,7 @@ impl ConsumerGroups {
             window_starts,
             diagnoses,
             observations,
+            hidden_partitions,
             ..GroupInfo::new(summary)
         }))
     }

@@ -4,6 +4,14 @@
 use chronik_admin::AclView;
 use chronik_coordinator::GroupReport;
 
+/// The number of partitions whose offsets or delivery state [`for_caller`] removes.
+pub(super) fn hidden_partitions(report: &GroupReport) -> u64 {
+    let Some(view) = AclView::current() else { return 0 };
+    let committed = report.offsets.iter().map(|(topic, ..)| topic);
+    let topics = committed.chain(report.share_partitions.iter().map(|(topic, _)| topic));
+    topics.filter(|topic| !view.sees_topic(topic)).count() as u64
+}
+
 /// Returns the report unchanged unless the caller is bound to a Kafka principal.
 pub(super) fn for_caller(mut report: GroupReport) -> GroupReport {
     let Some(view) = AclView::current() else { return report };

@@ -2,9 +2,10 @@
 //!
 //! Must never: abort another transaction than the one whose serial is named, or say that there is none while its coordinator is silent.
 
+use chronik_admin_types::build;
 use chronik_admin_types::v1::{
-    AbortTransactionRequest, AbortedTransaction, TransactionPartition, TransactionState, TransactionView,
-    UnfinishedTransactions,
+    AbortTransactionRequest, AbortedTransaction, TransactionList, TransactionPartition, TransactionState,
+    TransactionView,
 };
 use kafka_protocol::error::ResponseError;
 
@@ -20,12 +21,12 @@ const LIST: &str = "chronikctl transaction list";
 
 impl Transactions {
     /// The unfinished transactions of all coordinators that answer, the oldest first.
-    pub(crate) async fn list_transactions(&self) -> UnfinishedTransactions {
+    pub(crate) async fn list_transactions(&self) -> TransactionList {
         let unfinished = self.unfinished_within(Timeouts::DEFAULT, &Inquiry::default()).await;
         let mut transactions: Vec<_> = unfinished.transactions.into_iter().map(view).collect();
         // A serial is taken from the clock when its transaction begins.
         transactions.sort_by_key(|one| (one.started_ms.unwrap_or(one.serial), one.serial, one.producer_id));
-        UnfinishedTransactions { transactions, missing_partitions: unfinished.silent }
+        build!(TransactionList { transactions, missing_partitions: unfinished.silent })
     }
 
     pub(crate) async fn abort_transaction(

@@ -7,6 +7,7 @@
 //! Must never: let a client direct records to a topic that it may not write, or out of one that it may not read.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use chronik_acl::{
     Authorizer, CLUSTER_NAME, EVERY_PRINCIPAL, Operation, Permission, ResourceType, WILDCARD, Who,
@@ -74,6 +75,22 @@ pub(crate) fn owner<'a>(image: &'a MetadataImage, group: &str) -> Option<Who<'a>
     Some(Who { principal: values.get(OWNER_PRINCIPAL)?, host: values.get(OWNER_HOST)? })
 }
 
+/// An operation that a principal may not do on a topic.
+pub(crate) struct MissingRight {
+    pub operation: Operation,
+    /// `None` if the principal may not even describe it.
+    pub topic: Option<String>,
+}
+
+impl fmt::Display for MissingRight {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.topic {
+            Some(topic) => write!(f, "{:?} on topic '{topic}'", self.operation),
+            None => write!(f, "{:?} on a topic that the group reads", self.operation),
+        }
+    }
+}
+
 /// What the decisions depend on.
 pub(crate) struct Rules<'a> {
     image: &'a MetadataImage,
@@ -97,25 +114,34 @@ impl<'a> Rules<'a> {
         who: &Who<'_>,
         Route { target, copies }: Route<'_>,
         sources: impl IntoIterator<Item = &'s str>,
-    ) -> Option<String> {
+    ) -> Option<MissingRight> {
         let authorizer = self.authorizer?;
         let may = |operation, topic| authorizer.may(who, operation, ResourceType::Topic, topic);
         if !may(Operation::Write, target) {
-            return Some(format!("Write on topic '{target}'"));
+            return Some(MissingRight { operation: Operation::Write, topic: Some(target.to_owned()) });
         }
         if self.creates_topics
             && self.image.topic(target).is_none()
             && !may(Operation::Create, target)
             && !authorizer.may(who, Operation::Create, ResourceType::Cluster, CLUSTER_NAME)
         {
-            return Some(format!("Create on topic '{target}'"));
+            return Some(MissingRight { operation: Operation::Create, topic: Some(target.to_owned()) });
         }
         let source = sources.into_iter().find(|source| copies && !may(Operation::Read, source))?;
-        Some(if may(Operation::Describe, source) {
-            format!("Read on topic '{source}'")
-        } else {
-            "Read on a topic that the group reads".to_owned()
-        })
+        let topic = may(Operation::Describe, source).then(|| source.to_owned());
+        Some(MissingRight { operation: Operation::Read, topic })
+    }
+
+    /// Returns the right for whose lack [`Self::authorize`] has rejected these changes.
+    pub(crate) fn missing_for(
+        &self,
+        who: &Who<'_>,
+        group: &str,
+        sources: &BTreeSet<String>,
+        changes: &BTreeMap<String, Option<String>>,
+    ) -> Option<MissingRight> {
+        let after = changed(self.image.group_configs().get(group), changes);
+        self.missing_right(who, Route::of(Some(&after))?, sources.iter().map(String::as_str))
     }
 
     /// Checks validated changes of a group's settings, and adds the change of the owner to them. A client without the rights

@@ -115,10 +115,14 @@ fn describe_unreachable(attempts: &[Attempt]) -> String {
     format!("{problem}: {}; {remedy}", list(attempts))
 }
 
-fn describe_problem(url: &str, verdict: &str, Problem { code, title, detail, hint, .. }: &Problem) -> String {
+fn describe_problem(
+    url: &str,
+    verdict: &str,
+    Problem { status, code, title, detail, hint, .. }: &Problem,
+) -> String {
     if title == NO_TOKEN || [ACL_DENIED, "unbound_key_required"].contains(&code.as_str()) {
         format!("{detail}; {hint}")
-    } else if title == TOKEN_REJECTED {
+    } else if title == TOKEN_REJECTED || *status == 403 {
         format!("{url} rejected the request: {detail}; {hint}")
     } else {
         format!("{url} {verdict}: {detail}; {hint}")

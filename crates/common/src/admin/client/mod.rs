@@ -33,8 +33,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use chronik_admin_types::v1::{
-    ADD_NODE, CANCEL_OPERATION, DESCRIBE_OPERATION, DESTRUCTIVE_HEADER, Hazards, LIST_OPERATIONS, MEMBERS,
-    NODE_HEALTH, REBALANCE, REMOVE_NODE, STATUS, STORAGE, UNDO_HEADER,
+    ADD_NODE, BOUND_HEADER, CANCEL_OPERATION, DESCRIBE_OPERATION, DESTRUCTIVE_HEADER, Hazards,
+    LIST_OPERATIONS, MEMBERS, NODE_HEALTH, REBALANCE, REMOVE_NODE, STATUS, STORAGE, UNDO_HEADER,
 };
 use hyper_util::client::proxy::matcher::Matcher;
 use reqwest::RequestBuilder;
@@ -85,6 +85,8 @@ pub struct AdminClient {
     undoable: Arc<Mutex<Vec<String>>>,
     /// See [`AdminClient::with_hazards`].
     hazards: Arc<Mutex<Hazards>>,
+    /// See [`AdminClient::is_bound`].
+    bound: Arc<AtomicBool>,
     /// See [`AdminClient::in_context`].
     context: Option<String>,
 }
@@ -113,6 +115,7 @@ impl AdminClient {
             stale: Arc::default(),
             undoable: Arc::default(),
             hazards: Arc::default(),
+            bound: Arc::default(),
             context: None,
         })
     }
@@ -319,7 +322,13 @@ impl AdminClient {
         if let Some(hazards) = header(DESTRUCTIVE_HEADER) {
             self.note_hazards(hazards);
         }
+        self.bound.fetch_or(header(BOUND_HEADER).is_some(), Ordering::Relaxed);
         reply
+    }
+
+    /// Whether a response has shown that the key or token is bound to a Kafka principal. Its lists may then be partial.
+    pub fn is_bound(&self) -> bool {
+        self.bound.load(Ordering::Relaxed)
     }
 
     /// Returns the nodes with their indexes, beginning with the node that responded last.

@@ -16,13 +16,12 @@ use chronik_admin_types::v1::{
     DESCRIBE_TOPIC, DRAIN_NODE, DeleteAclsRequest, DeleteGroupRequest, DeleteQuotaRequest,
     DeleteTopicRequest, DeleteUserRequest, DeletedTopics, DrainAnswer, DrainRequest, Endpoint, GroupAnswer,
     HEALTH_REPORT, HealthReport, KeyView, LIST_ACLS, LIST_NODES, LIST_PARTITIONS, LIST_QUOTAS,
-    LIST_RAFT_GROUPS, LIST_TOPICS, LIST_TRANSACTIONS, LIST_USERS, MOVE_REPLICAS, MoveReplicasAnswer,
-    MoveReplicasRequest, NODE_CONFIG, NODE_DEBUG_BUNDLE, NewPassword, NodeView, PROMOTE, PartitionView,
-    Partitions, PromoteRequest, Promoted, QuotaView, Quotas, RESTORE, REVOKE_KEY, RaftGroups, RaftView,
-    RestoreRequest, RestoreResult, RevokeKeyRequest, SET_PASSWORD, SetPasswordRequest, TOPIC_CLIENTS,
-    TOPIC_CONFIGS, TRANSFER_LEADER, TopicAnswer, TopicClients, TopicConfigs, TopicDetail, Topics,
-    TransferLeaderAnswer, TransferLeaderRequest, UNDELETE_TOPIC, UNDRAIN_NODE, UndeleteTopicRequest,
-    UnfinishedTransactions, UserView, Users,
+    LIST_RAFT_GROUPS, LIST_TOPICS, LIST_USERS, MOVE_REPLICAS, MoveReplicasAnswer, MoveReplicasRequest,
+    NODE_CONFIG, NODE_DEBUG_BUNDLE, NewPassword, NodeView, PROMOTE, PartitionView, Partitions,
+    PromoteRequest, Promoted, QuotaView, Quotas, RESTORE, REVOKE_KEY, RaftGroups, RaftView, RestoreRequest,
+    RestoreResult, RevokeKeyRequest, SET_PASSWORD, SetPasswordRequest, TOPIC_CLIENTS, TOPIC_CONFIGS,
+    TRANSFER_LEADER, TopicAnswer, TopicClients, TopicConfigs, TopicDetail, Topics, TransferLeaderAnswer,
+    TransferLeaderRequest, UNDELETE_TOPIC, UNDRAIN_NODE, UndeleteTopicRequest, UserView, Users,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -227,11 +226,6 @@ impl AdminClient {
         request: &DeleteGroupRequest,
     ) -> Result<GroupAnswer, AdminError> {
         self.send(&DELETE_GROUP, [group], request).await
-    }
-
-    /// The transactions that have not ended.
-    pub async fn transactions(&self) -> Result<UnfinishedTransactions, AdminError> {
-        self.fetch(&LIST_TRANSACTIONS, [], &[]).await
     }
 
     /// Aborts an open transaction.

@@ -3,9 +3,10 @@
 use chronik_admin_types::v1::{
     ALTER_LINK, ALTER_SETTINGS, AlterSettingsRequest, COPY_OFFSETS, CREATE_KEY, CREATE_LINK,
     CopyOffsetsRequest, DESCRIBE_GROUP, DESCRIBE_LINK, LIST_AUDIT, LIST_CONNECTIONS, LIST_EVENTS,
-    LIST_GROUPS, LIST_KEYS, LIST_NODES, LinkAnswer, PROMOTE_LINKED, PromoteLinkedRequest, RECOVER_PARTITIONS,
-    REDELIVER, RESET_LIVE_OFFSETS, RESET_OFFSETS, RESTORE, RecoveryRequest, RedeliverRequest,
-    ResetOffsetsRequest, RestoreRequest, SKIP_RECORDS, TIMELINE, UNDO, UndoRequest, VERIFY_BACKUP,
+    LIST_GROUPS, LIST_KEYS, LIST_NODES, LIST_TRANSACTIONS, LinkAnswer, PROMOTE_LINKED, PromoteLinkedRequest,
+    RECOVER_PARTITIONS, REDELIVER, RESET_LIVE_OFFSETS, RESET_OFFSETS, RESTORE, RecoveryRequest,
+    RedeliverRequest, ResetOffsetsRequest, RestoreRequest, SKIP_RECORDS, TIMELINE, UNDO, UndoRequest,
+    VERIFY_BACKUP,
 };
 
 use super::{
@@ -15,7 +16,7 @@ use super::{
     KeysWithRights, LinkDescription, LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress,
     NewKey, NewKeyWithRights, Nodes, OffsetsAnswer, RecoveryAnswer, Redelivery, ResetOffsetsAnswer,
     RestoreAnswer, RestoreReport, SkipRequest, Timeline, TypedGroupListing, UndoAnswer, UndoReport,
-    VerifiedLog, WithLinkExtras,
+    UnfinishedTransactions, VerifiedLog, WithLinkExtras,
 };
 use crate::admin::client::too_old_for;
 use crate::admin::{AdminClient, AdminError, Query};
@@ -45,6 +46,12 @@ impl AdminClient {
     #[deprecated(note = "use `admin::endpoints::LIST_AUDIT`")]
     pub async fn audit_with_hazards(&self, query: &Query<'_>) -> Result<AuditLogWithHazards, AdminError> {
         self.fetch(&LIST_AUDIT.with_types(), [], query).await
+    }
+
+    /// The transactions that have not ended.
+    #[deprecated(note = "use `admin::endpoints::LIST_TRANSACTIONS`")]
+    pub async fn transactions(&self) -> Result<UnfinishedTransactions, AdminError> {
+        self.fetch(&LIST_TRANSACTIONS.with_types(), [], &[]).await
     }
 
     /// Describes a link.

@@ -8,7 +8,7 @@ use super::{
     AuditExcerpt, ClientList, CopiedOffsets, CreateKeyWithExpiryRequest, EventsExcerpt, GroupDescription,
     GroupListing, GroupWithTasks, KeysWithExpiry, NewKeyWithExpiry, NodesWithForecast, OffsetsAnswer,
     RecoveryAnswer, Redelivery, RedeliveryReport, SkipRequest, TimelineExcerpt, TypedGroupListing,
-    UndoReport, UsageReport, VerifiedLog,
+    UndoReport, UnfinishedTransactions, UsageReport, VerifiedLog,
 };
 
 /// Reads back what the archive has of a partition, from an offset on, for a few seconds.
@@ -32,6 +32,9 @@ pub const CREATE_KEY: Endpoint<CreateKeyWithExpiryRequest, NewKeyWithExpiry, 0> 
 /// Lists the recent clients of all nodes.
 #[deprecated(note = "use `admin::endpoints::LIST_CLIENTS`")]
 pub const LIST_CLIENTS: Endpoint<(), ClientList, 0> = v1::LIST_CLIENTS.with_types();
+/// The transactions that have not ended.
+#[deprecated(note = "use `admin::endpoints::LIST_TRANSACTIONS`")]
+pub const LIST_TRANSACTIONS: Endpoint<(), UnfinishedTransactions, 0> = v1::LIST_TRANSACTIONS.with_types();
 /// Lists the nodes.
 #[deprecated(note = "use `admin::endpoints::LIST_NODES`")]
 pub const LIST_NODES: Endpoint<(), NodesWithForecast, 0> = v1::LIST_NODES.with_types();

@@ -20,6 +20,8 @@ mod links;
 mod render;
 #[cfg(test)]
 mod tests;
+#[deprecated(note = "its documentation names the successor")]
+mod transactions;
 
 pub use cluster::*;
 pub use endpoints::*;
@@ -28,3 +30,4 @@ pub use history::*;
 pub use keys::*;
 pub use links::*;
 pub use render::*;
+pub use transactions::*;

@@ -60,6 +60,7 @@ fn successors_keep_the_json_of_superseded_types() {
     assert_succeeds::<ConnectionsWithMetrics, ConnectionList>();
     assert_succeeds::<ClientList, ClientActivity>();
     assert_succeeds::<TypedGroupListing, GroupList>();
+    assert_succeeds::<UnfinishedTransactions, TransactionList>();
     assert_succeeds::<GroupWithTasks, GroupInfo>();
     assert_succeeds::<LinkDescription, LinkInfo>();
     assert_succeeds::<LinkPromotionWithProgress, PromotionReport>();

@@ -155,12 +155,23 @@ impl CheckArgs {
 
 /// Returns the commands after which the operation is allowed. A denial wins, so its entry has to be deleted.
 fn remedies(wanted: &AclEntry, decision: &AclDecision) -> Vec<CommandLine> {
-    if decision.allowed {
+    if decision.allowed || !operations_on(wanted.resource_type).contains(&wanted.operation) {
         return Vec::new();
     }
     let deletions = decision.denying.iter().map(|entry| CommandLine::new("acl delete").then(flags(entry)));
     let creation = decision.allowing.is_empty().then(|| CommandLine::new("acl create").then(flags(wanted)));
     deletions.chain(creation).collect()
+}
+
+/// What a right on the cluster gives a team beyond its own resources.
+fn cluster_caveat(operation: Operation) -> Option<&'static str> {
+    match operation {
+        Operation::Describe | Operation::DescribeConfigs => {
+            Some("This right reveals the names and settings of other teams.")
+        }
+        Operation::IdempotentWrite => None,
+        _ => Some("This right also allows changes to the resources of other teams."),
+    }
 }
 
 /// Returns the flags that select exactly this entry.
@@ -217,6 +228,11 @@ impl Check {
         if !other_hosts.is_empty() {
             let opposite = if *allowed { "denied" } else { "allowed" };
             lines.push(format!("It is {opposite} from {}.", other_hosts.join(", ")));
+        }
+        if !allowed && !operations_on(self.resource_type).contains(&self.operation) {
+            lines.push(format!("No request needs this operation on a {}.", word(self.resource_type)));
+        } else if !allowed && self.resource_type == ResourceType::Cluster {
+            lines.extend(cluster_caveat(self.operation).map(str::to_owned));
         }
         let alternative = match (self.operation, self.resource_type) {
             (Operation::Create, ResourceType::Topic) => Some("create on the cluster"),

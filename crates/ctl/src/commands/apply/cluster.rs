@@ -110,6 +110,30 @@ pub(super) async fn streams_applications(
     is_complete.then(|| list.affected.into_iter().filter(is_application).map(|it| it.name).collect())
 }
 
+/// A bound caller gets only the topics whose settings it may see. Returns those of the other names that it cannot take
+/// for missing topics, each with the reason.
+pub(super) async fn hidden_topics(
+    client: &AdminClient,
+    names: Vec<String>,
+) -> Result<BTreeMap<String, String>, AdminError> {
+    let describe = async |name: String| (client.topic(&name).await, name);
+    let mut responses = stream::iter(names).map(describe).buffer_unordered(IN_FLIGHT);
+    let mut hidden = BTreeMap::new();
+    while let Some((response, name)) = responses.next().await {
+        let reason = match response {
+            Ok(_) => "exists, but its settings are hidden; ask for describe_configs on it, or remove it from the file"
+                .to_owned(),
+            Err(AdminError::Unauthorized { problem, .. }) if problem.code == ACL_DENIED => {
+                format!("cannot be compared, because {}; {}", problem.detail, problem.hint)
+            }
+            Err(AdminError::Refused { problem, .. }) if problem.code == "unknown_topic" => continue,
+            Err(error) => return Err(error),
+        };
+        hidden.insert(name, reason);
+    }
+    Ok(hidden)
+}
+
 async fn topics(
     client: &AdminClient,
     needs_details: impl Fn(&str, &Topic) -> bool,

@@ -16,7 +16,7 @@ use chronik_admin_types::v1::{
 use chronik_common::CommandLine;
 use chronik_common::admin::command::Console;
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::admin::{AdminClient, AdminError, Proposal};
 use futures::{FutureExt, StreamExt, future, stream};
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -40,12 +40,14 @@ pub(super) struct Sender<'s> {
 
 impl Sender<'_> {
     /// Dry-runs the changes of topics and groups, and adds their effects and the nodes' objections to the plan. Of new topics that
-    /// differ only in their names, one stands for all: the names are already validated.
+    /// differ only in their names, one stands for all: the names are already validated. The rights of a bound caller
+    /// depend on the name, so each of its topics is tried.
     pub async fn dry_run(&self, plan: &mut Plan, file: &File) -> Result<(), AdminError> {
         let mut layouts = BTreeSet::new();
         let changes = plan.changes.iter_mut().filter(|change| match &change.step {
             Step::CreateTopic(_, topic) => {
                 layouts.insert((topic.partitions, topic.replication_factor, topic.config.clone()))
+                    || self.client.is_bound()
             }
             step => matches!(step, Step::AlterTopic { .. } | Step::DeleteTopic(_)),
         });
@@ -78,6 +80,43 @@ impl Sender<'_> {
                     plan.blockers.push(file.at_group(&group, message));
                 }
                 response => drop(response?),
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the denial that a change of users, ACLs or quotas would get. Their rights do not depend on names, so one
+    /// change of each phase is tried. An unbound caller that has read the users and ACLs may also change them.
+    pub async fn check_rights(&self, changes: &[Change]) -> Result<(), AdminError> {
+        let client = self.client;
+        for phase in changes.chunk_by(|a, b| a.phase() == b.phase()) {
+            let reason = self.reason.clone();
+            let outcome = match phase[0].step.clone() {
+                Step::AlterQuota(entity, limits) => {
+                    client.dry_run(Proposal::AlterQuota(&AlterQuotaRequest { entity, limits, reason })).await
+                }
+                _ if !client.is_bound() => continue,
+                Step::CreateUser(name) => {
+                    let request = CreateUserRequest { name, password: None, reason };
+                    client.dry_run(Proposal::CreateUser(&request)).await
+                }
+                Step::DeleteUser(name) => {
+                    client.dry_run(Proposal::DeleteUser(&name, &DeleteUserRequest { reason })).await
+                }
+                Step::CreateAcl(acl) => {
+                    let request = CreateAclsRequest { acls: vec![acl.into()], reason };
+                    client.dry_run(Proposal::CreateAcls(&request)).await
+                }
+                Step::DeleteAcl(acl) => {
+                    let request =
+                        DeleteAclsRequest { filters: vec![exactly(acl.into())], dry_run: true, reason };
+                    client.delete_acls(&request).await.map(drop)
+                }
+                _ => continue,
+            };
+            // Other errors concern the single change, or a node that is too old for the dry run.
+            if let Err(denial @ AdminError::Unauthorized { .. }) = outcome {
+                return Err(denial);
             }
         }
         Ok(())

@@ -175,6 +175,7 @@ impl ApplyArgs {
         }
         let sender = Sender { client: &client, reason: change.intent.reason.clone() };
         sender.dry_run(&mut plan, &file).await?;
+        sender.check_rights(&plan.changes).await?;
         // Scripts parse standard error after a failure, which is still possible.
         if change.dry_run || common.output.is_for_people() {
             warn_of_rules(call, &file);
@@ -275,6 +276,9 @@ impl FileArgs {
         let mut state = cluster::read(client, &file.state.sections(), needs_details).await?;
         state.cluster_id = cluster_id;
         let mut plan = Plan::new(file, &state, self.prune);
+        if client.is_bound() {
+            plan.block_creations(file, &cluster::hidden_topics(client, plan.new_topics()).await?);
+        }
         let candidates = plan.streams_candidates();
         if !candidates.is_empty() {
             plan.keep_streams_topics(cluster::streams_applications(client, candidates).await.as_ref());

@@ -254,6 +254,20 @@ impl Plan {
         plan
     }
 
+    /// The topics that the plan creates.
+    pub fn new_topics(&self) -> Vec<String> {
+        let creations = self.changes.iter().filter(|change| change.phase() == Phase::CreateTopics);
+        creations.map(|change| change.name.clone()).collect()
+    }
+
+    /// Replaces the creations of these topics by blockers with these reasons.
+    pub fn block_creations(&mut self, file: &File, reasons: &BTreeMap<String, String>) {
+        self.changes.retain(|it| it.phase() != Phase::CreateTopics || !reasons.contains_key(&it.name));
+        for (name, reason) in reasons {
+            self.blockers.push(file.at_topic(name, "name", format!("topic {name} {reason}")));
+        }
+    }
+
     /// The topics that [`Self::keep_streams_topics`] keeps if their application exists.
     pub fn streams_candidates(&self) -> Vec<String> {
         let deletions =

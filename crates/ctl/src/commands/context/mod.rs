@@ -250,7 +250,10 @@ fn list(contexts: &Contexts, output: Output) -> Result<Report, CommandError> {
                 if contexts.current.as_ref() == Some(name) { "*" } else { "" }.to_owned(),
                 context.admin.join(", "),
                 guard(context),
-                known(context.api_key_file.as_ref(), |file| file.display().to_string()),
+                match (&context.api_key_file, &context.login) {
+                    (None, Some(_)) => "(login)".to_owned(),
+                    (file, _) => known(file.as_ref(), |file| file.display().to_string()),
+                },
                 known(context.colour, word),
             ]
         })

@@ -177,6 +177,9 @@ impl ListArgs {
             [] if groups.missing_nodes.is_empty() && self.matching.is_given() => {
                 self.matching.no_match("group")
             }
+            [] if groups.missing_nodes.is_empty() && client.is_bound() => {
+                "There are no groups that the caller's ACLs allow it to describe.\n".to_owned()
+            }
             [] if groups.missing_nodes.is_empty() => call.next(
                 "There are no consumer groups. To see who reads a topic",
                 "topic clients NAME",
@@ -209,6 +212,9 @@ impl DescribeArgs {
 struct Deleted {
     group: String,
     dry_run: bool,
+    /// The node's description, which counts the offsets that a bound caller cannot see.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    message: Option<String>,
 }
 
 impl DeleteArgs {
@@ -217,10 +223,13 @@ impl DeleteArgs {
         let Some(group) = &self.group else {
             let send = async |group: &str, dry_run| {
                 let request = DeleteGroupRequest { dry_run, reason: self.change.intent.reason.clone() };
-                client
-                    .delete_group(group, &request)
-                    .await
-                    .map(|_| "deletes the group and its offsets".to_owned())
+                client.delete_group(group, &request).await.map(|it| {
+                    if client.is_bound() {
+                        it.message
+                    } else {
+                        "deletes the group and its offsets".to_owned()
+                    }
+                })
             };
             let Self { matching, change, common, .. } = &self;
             let bulk = BulkChange {
@@ -241,10 +250,14 @@ impl DeleteArgs {
         call.pass(&self.change, &effect, Risk::Destructive)?;
         let dry_run = self.change.dry_run;
         let request = DeleteGroupRequest { dry_run, reason: self.change.intent.reason };
-        client.delete_group(group, &request).await?;
+        let message = Some(client.delete_group(group, &request).await?.message).filter(|_| client.is_bound());
         let verb = if dry_run { "could be" } else { "is" };
-        let text = format!("Group {} {verb} deleted.\n", chronik_common::screen::visible(group));
-        let deleted = Deleted { group: group.clone(), dry_run };
+        let mut text = String::new();
+        match message.as_ref().and_then(|it| it.strip_prefix("group ")) {
+            Some(rest) => line(&mut text, format_args!("Group {rest}.")),
+            None => line(&mut text, format_args!("Group {group} {verb} deleted.")),
+        }
+        let deleted = Deleted { group: group.clone(), dry_run, message };
         let report = render_response(
             &self.common,
             "GroupDeleted",
@@ -337,6 +350,10 @@ fn describe(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
         let left = duration(seconds_between(now_ms, expiring.at_ms));
         line(&mut head, format_args!("Retention deletes {records} of {name}, the first in {left}."));
     }
+    if group.hidden_partitions > 0 {
+        let hidden = count(group.hidden_partitions, "partition");
+        hanging(&mut head, "", &format!("Hidden by the ACLs: the offsets and lag of {hidden}."), width);
+    }
     if let Some(streams) = &group.streams {
         if let Some(problem) = streams.problem.as_ref().filter(|_| !streams.members.is_empty()) {
             hanging(&mut head, "", &format!("No task is assigned. {problem}"), width);
@@ -389,6 +406,7 @@ fn partitions(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
         })
         .collect();
     match &*partitions {
+        [] if group.hidden_partitions > 0 => "All committed offsets of the group are hidden.\n".to_owned(),
         [] => "The group has no committed offsets.\n".to_owned(),
         partitions => render(&PARTITIONS, partitions, width),
     }

@@ -79,6 +79,9 @@ impl ListArgs {
         let names = || all.topics.iter().map(|topic| topic.topic.clone()).collect();
         let table = |width| match &*all.topics {
             [] if self.matching.is_given() => self.matching.no_match("topic"),
+            [] if client.is_bound() => {
+                "There are no topics that the caller's ACLs allow it to describe.\n".to_owned()
+            }
             [] => call.next("There are no topics. To create one", "topic create NAME", &self.common),
             _ => table(&all, &uses, sort, width),
         };

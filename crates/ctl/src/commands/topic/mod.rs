@@ -52,11 +52,11 @@ pub enum TopicCommand {
     Clients(ClientsArgs),
     /// Print a topic's records; needs the right records:read
     Consume(ConsumeArgs),
-    /// Find records by key, text, header or JSON field; needs the right records:read
+    /// Find records by key, text, header or field; needs the right records:read
     ///
-    /// A record must meet all conditions. The partitions' leaders search their logs and send only the matches.
-    /// Progress, and a summary of what was and was not read, go to standard error. The conditions apply to
-    /// the raw bytes, even if a schema registry decodes the matches.
+    /// A record must meet all conditions. The partitions' leaders search their logs and send only the matches,
+    /// except that chronikctl itself applies comparisons and decodes Avro and Protobuf for --field. The other
+    /// conditions apply to the raw bytes. Progress, and a summary of what was and was not read, go to standard error.
     Search(SearchArgs),
     /// Write one record for each line of the input; needs the right records:write
     Produce(ProduceArgs),
@@ -424,7 +424,11 @@ fn describe(topic: &TopicDetail, uses: &LastUses, width: Option<u16>) -> String 
         .filter(|entry| !is_about_tiers(&entry.name) || entry.origin != "default")
         .map(|entry| vec![entry.name.clone(), entry.value.clone(), entry.origin.clone()])
         .collect();
-    let settings = render(&[text("SETTING", 0), text("VALUE", 0), text("ORIGIN", 0)], &settings, width);
+    let settings = if topic.config.is_empty() {
+        "The settings are hidden: they need describe_configs on the topic.\n".to_owned()
+    } else {
+        render(&[text("SETTING", 0), text("VALUE", 0), text("ORIGIN", 0)], &settings, width)
+    };
     let mut partitions = topic.partition_views.clone();
     partition::worst_first(&mut partitions);
     format!("{head}\n{settings}\n{}", partition::list(&partitions, None, width))

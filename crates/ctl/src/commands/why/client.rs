@@ -109,8 +109,9 @@ fn signs(it: &ClientVitals) -> Vec<(&'static str, String)> {
     let software = it.software.as_ref().map(|software| format!(", with {software}")).unwrap_or_default();
     let nodes = if it.nodes.len() == 1 { "node" } else { "nodes" };
     let connections = count(it.new_connections, "new connection");
+    let hosts = if it.hosts.is_empty() { "an unknown address".to_owned() } else { it.hosts.join(", ") };
     let mut signs = vec![
-        ("From", format!("{}{software}", it.hosts.join(", "))),
+        ("From", format!("{hosts}{software}")),
         ("Requests", format!("{:.1}/s to {nodes} {}; {connections}", it.requests_per_sec, ids(&it.nodes))),
     ];
     if let Some(batch) = it.batch_bytes {

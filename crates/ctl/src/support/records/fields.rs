@@ -36,13 +36,42 @@ impl Uncompared {
 pub(super) struct FieldSearch {
     conditions: Vec<Condition>,
     decoder: Option<Arc<Decoder>>,
+    /// The [presence](Condition::presence) of each path that no examined record has had.
+    absent: Vec<Condition>,
+    /// The records that are known to lack all of `absent`.
+    examined: u64,
     /// Whether a record may have been missed.
     pub has_fault: bool,
 }
 
 impl FieldSearch {
     pub(super) fn new(conditions: Vec<Condition>, decoder: Option<Arc<Decoder>>) -> Self {
-        Self { conditions, decoder, has_fault: false }
+        let absent = conditions.iter().map(Condition::presence).collect();
+        Self { conditions, decoder, absent, examined: 0, has_fault: false }
+    }
+
+    /// Notes which of the paths a record has.
+    pub(super) async fn examine(&mut self, topic: &str, record: &RecordView) {
+        let (decoder, value) = (self.decoder.as_deref(), record.value.as_deref());
+        let mut is_compared = value.is_some();
+        for path in std::mem::take(&mut self.absent) {
+            let found =
+                search::matches(std::slice::from_ref(&path), decoder, topic, value, &record.headers).await;
+            is_compared &= found.is_ok();
+            self.absent.extend((found != Ok(true)).then_some(path));
+        }
+        self.examined += u64::from(is_compared);
+    }
+
+    /// Returns a hint for each condition whose path no examined record has.
+    pub(super) fn hints(&self) -> impl Iterator<Item = String> {
+        self.absent.iter().filter(|_| self.examined > 0).map(|condition| {
+            format!(
+                "No value at the path of {:?} in {}; check its spelling with topic consume.",
+                condition.to_string(),
+                count(self.examined, "examined record")
+            )
+        })
     }
 
     /// Returns the conditions with `=`.
@@ -69,6 +98,7 @@ impl FieldSearch {
         if self.conditions.is_empty() {
             return true;
         }
+        self.examine(topic, record).await;
         let (decoder, value) = (self.decoder.as_deref(), record.value.as_deref());
         let why = match search::matches(&self.conditions, decoder, topic, value, &record.headers).await {
             Ok(is_match) => return is_match,

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{
-    GROUP_CONFIGS, LetterCounts, LettersRedelivered, REDELIVER_LETTERS, RecordOffsetsRequest,
-    RedeliverLettersRequest,
+    ACL_DENIED, DESCRIBE_GROUP, GROUP_CONFIGS, HIDDEN_NAME, LetterCounts, LettersRedelivered,
+    REDELIVER_LETTERS, RecordOffsetsRequest, RedeliverLettersRequest,
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
@@ -81,11 +81,7 @@ pub(super) async fn redeliver(
     common: &CommonArgs,
 ) -> Result<Report, CommandError> {
     let (client, group) = (&call.client(common)?, &selection.group);
-    let mut values = client.fetch(&GROUP_CONFIGS, [], &[]).await?.groups.remove(group).unwrap_or_default();
-    let Some(topic) = values.remove(TOPIC_SETTING).filter(|name| !name.is_empty()) else {
-        let text = format!("group '{}' has no dead-letter topic; omit --dead-letters", visible(group));
-        return Err(CommandError::Foreign { text, code: "no_dead_letter_topic", exit_code: 1 });
-    };
+    let topic = dead_letter_topic(client, group).await?;
     let pass = |dry_run| Pass { client, selection, letters, change, topic: &topic, dry_run }.run();
     if call.decides(change) {
         call.session.console.note(&describe(&pass(true).await?, true, width()));
@@ -96,6 +92,29 @@ pub(super) async fn redeliver(
     let text = |width| describe(&summary, dry_run, width) + if dry_run { DRY_RUN_NOTE } else { "" };
     let report = render_response(common, "DeadLettersRedelivered", &summary, text, || vec![group.clone()])?;
     Ok(Report { exit_code: if summary.is_complete() { 0 } else { INCOMPLETE }, ..report })
+}
+
+async fn dead_letter_topic(client: &AdminClient, group: &str) -> Result<String, CommandError> {
+    let mut values = client.fetch(&GROUP_CONFIGS, [], &[]).await?.groups.remove(group).unwrap_or_default();
+    let mut topic = values.remove(TOPIC_SETTING).filter(|name| !name.is_empty());
+    if topic.is_none() && client.is_bound() {
+        // The ACLs may hide the group's settings or the topic.
+        topic = client.fetch(&DESCRIBE_GROUP, [group], &[]).await?.share.and_then(|it| it.dead_letter_topic);
+    }
+    let group = visible(group);
+    match topic {
+        Some(topic) if topic == HIDDEN_NAME => {
+            let text = format!(
+                "the ACLs hide the dead-letter topic of group '{group}'; ask an administrator to allow read on it"
+            );
+            Err(CommandError::Foreign { text, code: ACL_DENIED, exit_code: 4 })
+        }
+        Some(topic) => Ok(topic),
+        None => {
+            let text = format!("group '{group}' has no dead-letter topic; omit --dead-letters");
+            Err(CommandError::Foreign { text, code: "no_dead_letter_topic", exit_code: 1 })
+        }
+    }
 }
 
 /// One read of the dead-letter topic, up to the letters that it has at the beginning.

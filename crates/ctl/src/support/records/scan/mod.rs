@@ -12,10 +12,12 @@ use std::io::IsTerminal;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use chronik_admin_types::v1::{PartitionOffsets, RecordOffsets, RecordPage, RecordView, SearchFilter};
-use chronik_common::admin::Envelope;
+use chronik_admin_types::v1::{
+    ACL_DENIED, PartitionOffsets, RecordOffsets, RecordPage, RecordView, SearchFilter,
+};
 use chronik_common::admin::command::{CommandError, CommonArgs, Console, Output, Report};
 use chronik_common::admin::units::{bytes, count};
+use chronik_common::admin::{AdminError, Envelope};
 use chronik_schema::search::{Condition, is_json};
 use futures::future::join_all;
 use tokio::time::sleep;
@@ -186,7 +188,7 @@ impl<'a> Scan<'a> {
     }
 
     async fn read(&mut self, choose: Option<Choose<'_>>) -> Result<(), Stop> {
-        let first = self.source.offsets(&self.range.partition, None).await?;
+        let first = self.first_offsets().await?;
         (self.source.topic_id, self.partition_count) = (Some(first.topic_id.clone()), first.partition_count);
         self.select(choose);
         // The first response suffices unless a time has to be looked up.
@@ -195,7 +197,7 @@ impl<'a> Scan<'a> {
             self.resolve(known.take()).await?;
             let has_read = self.read_to_ends().await?;
             if !self.range.follow && !self.retries_remain() {
-                self.warn_unless_json().await;
+                self.examine_sample().await;
                 return Ok(());
             }
             if !has_read {
@@ -205,6 +207,18 @@ impl<'a> Scan<'a> {
                 self.poll(choose).await?;
             }
         }
+    }
+
+    /// Offsets need only the ACL `describe`. If that is denied, the denial of a read names the ACL that suffices.
+    async fn first_offsets(&self) -> Result<RecordOffsets, AdminError> {
+        let offsets = self.source.offsets(&self.range.partition, None).await;
+        if matches!(&offsets, Err(AdminError::Unauthorized { problem, .. }) if problem.code == ACL_DENIED)
+            && let Err(Failure::Fatal(denial @ AdminError::Unauthorized { .. })) =
+                self.source.page(0, 0..1, Some(1), None).await
+        {
+            return Err(denial);
+        }
+        offsets
     }
 
     fn select(&mut self, choose: Option<Choose<'_>>) {
@@ -509,8 +523,8 @@ impl<'a> Scan<'a> {
         notify(self.console, self.is_structured, message);
     }
 
-    /// Warns if a search by field has found nothing in records that seem not to be JSON.
-    async fn warn_unless_json(&self) {
+    /// Examines some records if the nodes have found none with the fields, and warns if they are not JSON.
+    async fn examine_sample(&mut self) {
         // Programs read standard error as a single summary.
         if self.is_structured
             || self.summary.records > 0
@@ -522,6 +536,9 @@ impl<'a> Scan<'a> {
         let Ok(page) = self.source.page(*partition, read.start..read.next, Some(SAMPLE), None).await else {
             return;
         };
+        for record in &page.records {
+            self.fields.examine(&self.source.topic, record).await;
+        }
         let mut values = page.records.iter().filter_map(|record| record.value.as_deref()).peekable();
         if values.peek().is_some() && !values.any(is_json) {
             self.notify(&format!(
@@ -571,6 +588,9 @@ impl<'a> Scan<'a> {
             let compares_bytes = |filter: &SearchFilter| filter.key.is_some() || !filter.text.is_empty();
             if self.decoder.is_some() && self.filter.as_ref().is_some_and(compares_bytes) {
                 self.console.note("--key and --text compared the raw bytes, not the decoded JSON.");
+            }
+            for hint in self.fields.hints().filter(|_| self.summary.records == 0) {
+                self.console.note(&hint);
             }
             for uncompared in &self.summary.not_compared {
                 self.console.note(&uncompared.line());
