@@ -38,6 +38,11 @@ class Block:
     line: int
     kind: str
     text: str
+    # The exit codes of chronikctl that count as success, besides 0.
+    accepts: str = ""
+    # Whether the numbers in a console block differ from run to run.
+    varies: bool = False
+    is_hidden: bool = False
 
     def __str__(self):
         return f"{self.page}:{self.line}"
@@ -49,15 +54,23 @@ def pages():
 
 
 def blocks(page, folder=DOCS):
-    """The fenced blocks of a page, in order."""
-    found, kind, lines = [], None, []
+    """The fenced blocks of a page, and the commands in its comments that begin with `test`, in order."""
+    found, kind, lines, options = [], None, [], {}
     for number, line in enumerate((folder / page).read_text().splitlines(), 1):
         fence = re.match(r"\s*(```+|~~~+)\s*(.*)", line)
-        if fence and kind is None:
+        if kind is None and (accepts := re.fullmatch(r"<!-- test accepts exit codes? ([\d ]+) -->", line)):
+            options = {"accepts": accepts[1]}
+        elif kind is None and line == "<!-- test ignores numbers -->":
+            options = {"varies": True}
+        elif kind is None and line == "<!-- test":
+            kind, lines, options = "bash", [], {"is_hidden": True}
+        elif kind is None and line.startswith("<!-- test"):
+            raise AssertionError(f"{page}:{number}: unknown instruction for the test")
+        elif fence and kind is None:
             kind, lines = fence[2].strip(), []
-        elif fence:
-            found.append(Block(page, number - len(lines), kind, "\n".join(lines) + "\n"))
-            kind = None
+        elif fence or (line == "-->" and options.get("is_hidden")):
+            found.append(Block(page, number - len(lines), kind, "\n".join(lines) + "\n", **options))
+            kind, options = None, {}
         elif kind is not None:
             lines.append(line)
     assert kind is None, f"{page}: the last block does not end"
@@ -129,7 +142,8 @@ class Shell:
     def run(self, block):
         """Runs a block, which must succeed in time; what it printed."""
         script = self.scripts / f"{block.page}-{block.line}".replace("/", "-")
-        script.write_text(block.text)
+        lenient = f'chronikctl() {{ command chronikctl "$@" || [[ " {block.accepts} " == *" $? "* ]]; }}\n'
+        script.write_text(f"{lenient}{block.text}unset -f chronikctl\n" if block.accepts else block.text)
         printed_before = self.output.stat().st_size
 
         def printed():

@@ -7,6 +7,12 @@ What a fence says is what is done with its block:
     text      an example of what is printed; not compared
     toml      read as a node's configuration
     sh        not run; it must be shell, its commands exist and so do the files of this repository (see NOT_RUN)
+
+Comments on lines of their own keep the test's needs out of the reader's sight:
+
+    <!-- test                            commands up to a line "-->", which wait for what a reader would wait for
+    <!-- test accepts exit code 10 -->   in the next block, chronikctl may also exit with these codes
+    <!-- test ignores numbers -->        in the next console block, a word with a digit matches any such word, and a unit any unit
 """
 
 import functools
@@ -25,10 +31,17 @@ from waiting import until
 pytestmark = pytest.mark.timeout(600)
 
 QUICK_START = "setup/quick-start.md"
-# How many blocks of the quick start a page's reader has behind him; all of them where it is not said.
-BEGINS_AFTER = {QUICK_START: 0, "setup/standalone.md": 0, "diagnosis/disasters.md": 3, "data/backup.md": 4, "setup/migration.md": 3, "nodes/testing-node-removal.md": 3}
-BEGINS_AFTER["nodes/moving-data.md"] = 3
-BEGINS_AFTER["diagnosis/snapshots.md"] = 3
+# The heading up to which a page's reader has followed the quick start. The readers of other pages have finished it.
+BEGINS_AT = {
+    QUICK_START: "Configure",
+    "setup/standalone.md": "Configure",
+    "diagnosis/disasters.md": "Use",
+    "diagnosis/snapshots.md": "Use",
+    "nodes/moving-data.md": "Use",
+    "nodes/testing-node-removal.md": "Use",
+    "setup/migration.md": "Use",
+    "data/backup.md": "Inspect",
+}
 KINDS = {"bash", "console", "text", "toml", "sh"}
 # Blocks of commands that are not run, and why: {(page, kind): reason}. All others are.
 NOT_RUN = {
@@ -66,6 +79,11 @@ def blocks_of_run(page):
 PAGES = [page for page in pages() if page not in EVERYDAY_LINKS and any(map(is_run, blocks_of_run(page)))]
 
 
+def words(line, varies):
+    """With `varies`, each run of numbers and units is one placeholder."""
+    return (re.sub(r"(?:\S*\d\S*(?: +(?:[KMG]?i?B(?:/s)?|ms|s|min|h)\b)?\s*)+", "# ", line) if varies else line).split()
+
+
 @pytest.fixture
 def shell(default_ports):
     with Shell() as running:
@@ -75,15 +93,19 @@ def shell(default_ports):
 @pytest.mark.kills
 @pytest.mark.parametrize("page", slow_except(PAGES, QUICK_START))
 def test_the_blocks_of_a_page_run(page, shell):
-    for block in list(filter(is_run, blocks(QUICK_START)))[: BEGINS_AFTER.get(page)]:
-        shell.run(block)
+    (end,) = [number for number, line in prose(QUICK_START) if line == f"## {BEGINS_AT.get(page, 'Everyday tasks')}"]
+    for block in blocks(QUICK_START):
+        if is_run(block) and block.line < end:
+            shell.run(block)
     printed = []
     for block in blocks_of_run(page):
         if is_run(block):
-            printed = [line.split() for line in shell.run(block).splitlines()]
+            output = shell.run(block).splitlines()
+            printed = printed if block.is_hidden else output
         elif block.kind == "console":
-            missing = [line for line in block.text.splitlines() if line.split() not in printed]
-            assert not missing, f"docs/{block} promises {missing}; the block before it printed {printed}"
+            found = [words(line, block.varies) for line in printed]
+            missing = [line for line in block.text.splitlines() if line and words(line, block.varies) not in found]
+            assert not missing, f"docs/{block} promises {missing}; the block before it printed:\n" + "\n".join(printed)
 
 
 def test_no_process_of_a_shell_listens_after_its_end():
@@ -105,6 +127,11 @@ def test_every_block_says_what_it_is():
     for block in all_blocks("text"):
         if block.page != GENERATED:
             assert not re.search(r"^\W*(chronik|kafka-|curl |kill )", block.text, re.M), f"docs/{block} holds commands: use bash"
+
+
+def test_the_reader_sees_no_command_that_only_the_test_needs():
+    shown = [block for block in all_blocks("bash") if not block.is_hidden and block.page != GENERATED]
+    assert [str(block) for block in shown if re.search(r"\buntil .*; do|\[ \$\? = |tail --pid|\|\| true", block.text)] == []
 
 
 @pytest.mark.parametrize("block", all_blocks("toml"), ids=str)
