@@ -7,6 +7,7 @@ What a fence says is what is done with its block:
     text      an example of what is printed; not compared
     toml      read as a node's configuration
     sh        not run; it must be shell, its commands exist and so do the files of this repository (see NOT_RUN)
+    java, python, go   saved under the name in its first line, a comment, for the commands after it
 
 Comments on lines of their own keep the test's needs out of the reader's sight:
 
@@ -17,8 +18,12 @@ Comments on lines of their own keep the test's needs out of the reader's sight:
 
 import functools
 import json
+import pathlib
 import re
+import shlex
 import subprocess
+import sys
+import time
 
 import pytest
 from cluster import REPOSITORY
@@ -31,6 +36,7 @@ from waiting import until
 pytestmark = pytest.mark.timeout(600)
 
 QUICK_START = "setup/quick-start.md"
+FIRST_APPLICATION = "applications/first-application.md"
 # The heading up to which a page's reader has followed the quick start. The readers of other pages have finished it.
 BEGINS_AT = {
     QUICK_START: "Configure",
@@ -42,9 +48,13 @@ BEGINS_AT = {
     "setup/migration.md": "Use",
     "data/backup.md": "Inspect",
 }
-KINDS = {"bash", "console", "text", "toml", "sh"}
+# The sections that send their reader through a section of another page first: {(page, heading): (page, heading)}.
+PREREQUISITES = {(FIRST_APPLICATION, "TLS and SASL"): ("setup/security.md", "Securing a cluster")}
+SOURCE_KINDS = {"java", "python", "go"}
+KINDS = {"bash", "console", "text", "toml", "sh", *SOURCE_KINDS}
 # Blocks of commands that are not run, and why: {(page, kind): reason}. All others are.
 NOT_RUN = {
+    (FIRST_APPLICATION, "sh"): "they download the client libraries; provide_client_libraries uses those of tests/install.sh",
     ("setup/kubernetes.md", "sh"): "they need Docker or Kubernetes; tests/containers runs the image and the chart",
     ("reference/performance.md", "bash"): "the benchmark takes many minutes; bench/tests tests it",
     ("setup/deployment.md", "sh"): "users, firewalls, services and Prometheus of a real host: they want root",
@@ -72,8 +82,25 @@ def all_blocks(*kinds):
 EVERYDAY_LINKS = re.findall(r"\]\(\.\./([\w/-]+\.md)", (DOCS / QUICK_START).read_text().partition("## Everyday tasks")[2])
 
 
+def section(page, heading):
+    """The numbers of the lines from a heading of the second level to the next one."""
+    starts = {line: number for number, line in prose(page) if line.startswith("## ")}
+    start = starts[f"## {heading}"]
+    return range(start, min((number for number in starts.values() if number > start), default=sys.maxsize))
+
+
+def blocks_with_prerequisites(page):
+    found = blocks(page)
+    for (its_page, heading), (other, other_heading) in PREREQUISITES.items():
+        if its_page == page:
+            lines, other_lines = section(page, heading), section(other, other_heading)
+            first = next(index for index, block in enumerate(found) if block.page == page and block.line in lines)
+            found[first:first] = [block for block in blocks(other) if block.line in other_lines]
+    return found
+
+
 def blocks_of_run(page):
-    return [block for part in [page, *(EVERYDAY_LINKS if page == QUICK_START else [])] for block in blocks(part)]
+    return [block for part in [page, *(EVERYDAY_LINKS if page == QUICK_START else [])] for block in blocks_with_prerequisites(part)]
 
 
 PAGES = [page for page in pages() if page not in EVERYDAY_LINKS and any(map(is_run, blocks_of_run(page)))]
@@ -82,6 +109,31 @@ PAGES = [page for page in pages() if page not in EVERYDAY_LINKS and any(map(is_r
 def words(line, varies):
     """With `varies`, each run of numbers and units is one placeholder."""
     return (re.sub(r"(?:\S*\d\S*(?: +(?:[KMG]?i?B(?:/s)?|ms|s|min|h)\b)?\s*)+", "# ", line) if varies else line).split()
+
+
+def save(shell, name, text):
+    """Writes a file in the shell's working directory."""
+    name = shlex.quote(name)
+    shell.run(Block(f"saving {name}", time.monotonic_ns(), "bash", f'mkdir -p "$(dirname {name})"; printf %s {shlex.quote(text)} > {name}'))
+
+
+def provide_client_libraries(shell):
+    """Does without a network what the page's downloads do, with the versions that the page names."""
+    downloads = "".join(block.text for block in blocks(FIRST_APPLICATION) if block.kind == "sh")
+    module = REPOSITORY / "tests/clients/go"
+    requirements = (module / "go.mod").read_text().partition("\n")[2]
+    assert "franz-go " + re.search(r"franz-go\S*@(\S+)", downloads)[1] in requirements
+    save(shell, "go.mod", f"module shop\n{requirements}")
+    save(shell, "go.sum", (module / "go.sum").read_text())
+    jars = [REPOSITORY / f"tests/.deps/kafka/{name}-{version}.jar" for name, version in re.findall(r"-Dartifact=\S+:(\S+):(\S+)", downloads)]
+    # The shell has an empty home directory, and Go keeps its modules and builds in the real one.
+    home = shlex.quote(str(pathlib.Path.home()))
+    commands = [
+        f"mkdir lib; cp {shlex.join(map(str, jars))} lib",
+        f"export GOMODCACHE=$(HOME={home} go env GOMODCACHE) GOCACHE=$(HOME={home} go env GOCACHE)",
+        "export GOPROXY=off GOTOOLCHAIN=local CGO_ENABLED=0",
+    ]
+    shell.run(Block("client libraries", 1, "bash", "\n".join(commands)))
 
 
 @pytest.fixture
@@ -97,9 +149,13 @@ def test_the_blocks_of_a_page_run(page, shell):
     for block in blocks(QUICK_START):
         if is_run(block) and block.line < end:
             shell.run(block)
+    if page == FIRST_APPLICATION:
+        provide_client_libraries(shell)
     printed = []
     for block in blocks_of_run(page):
-        if is_run(block):
+        if block.kind in SOURCE_KINDS:
+            save(shell, block.text.split()[1], block.text)
+        elif is_run(block):
             output = shell.run(block).splitlines()
             printed = printed if block.is_hidden else output
         elif block.kind == "console":
@@ -124,6 +180,8 @@ def test_every_block_says_what_it_is():
         assert is_run(block) or block.kind not in ("bash", "sh") or (block.page, block.kind) in NOT_RUN, (
             f"docs/{block}: {block.kind} is not run there; use bash"
         )
+    for block in all_blocks(*SOURCE_KINDS):
+        assert block.page in PAGES and re.match(r"(//|#) [\w/]+\.\w+\n", block.text), f"docs/{block} names no file, or nothing runs it"
     for block in all_blocks("text"):
         if block.page != GENERATED:
             assert not re.search(r"^\W*(chronik|kafka-|curl |kill )", block.text, re.M), f"docs/{block} holds commands: use bash"
@@ -209,6 +267,31 @@ def test_every_test_that_is_named_exists():
     assert set(re.findall(r"`(test_\w+)`", (REPOSITORY / "CONTRIBUTING.md").read_text())) <= known
     for page in pages():
         assert not re.findall(r"`test_\w+", (DOCS / page).read_text()), f"docs/{page}: tests are named in CONTRIBUTING.md"
+
+
+def table_rows(text, heading):
+    """The cells of the rows in a section's tables, without their headers."""
+    body = text.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+    return [row.strip("| ").split(" | ") for row in re.findall(r"^\| .*(?!\n\|-)$", body, re.M)]
+
+
+def test_the_figures_of_the_readme_are_the_measured_ones():
+    """Each row has the medians of both systems, and the median, the least and the greatest of the rounds' ratios."""
+    measured = set()
+    for line in (DOCS / "reference/performance/measured.md").read_text().splitlines():
+        cells = [cell.strip().split(" / ") for cell in line.split("|")]
+        if len(cells) > 10 and all(len(cells[column]) == 3 for column in (6, 7, 10)):
+            least, median, greatest = cells[10]
+            measured.add((cells[6][1], cells[7][1], f"{median} ({least} to {greatest})"))
+    rows = table_rows((REPOSITORY / "README.md").read_text(), "Performance")
+    assert rows and [row for row in rows if (row[1].split()[0], row[2].split()[0], row[3]) not in measured] == []
+
+
+def test_every_counterpart_of_a_kafka_setting_exists():
+    settings = {row[0].strip("`") for row in table_rows((DOCS / "reference/configuration.md").read_text(), "Settings")}
+    rows = table_rows((DOCS / "setup/coming-from-kafka.md").read_text(), "From server.properties")
+    named = {name for row in rows if len(row) == 3 for name in re.findall(r"`([^`]+)`", row[1])}
+    assert named and named - settings == set()
 
 
 def test_the_index_lists_every_page():
