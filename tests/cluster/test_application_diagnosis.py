@@ -14,11 +14,10 @@ import threading
 import time
 
 import cluster as clusters
-import libraries
 import pytest
 import security
+from application_runner import CLIENTS, COMMANDS, FOREVER_MS, JAVA_PROGRAM, Library
 from confluent_kafka import Producer
-from libraries import FOREVER_MS, Library
 from waiting import until
 
 pytestmark = pytest.mark.timeout(1500)
@@ -125,8 +124,8 @@ HEALTHY = [
     ("reloader", ALL, {"commit_ms": -1, "run_ms": 6000, "restart_ms": 4000}),
     ("assigned", POLLING, {"assigns": 1, "commit_ms": -1}),
     ("checkpoints", POLLING, {"assigns": 1, "commit_ms": 600_000}),
-    ("sleeper", POLLING, {"pause_ms": 85_000}),
-    ("long-batch", POLLING, {"poison_ms": 85_000}),
+    ("sleeper", POLLING, {"pause_ms": 85_000, "commit_ms": 1000}),
+    ("long-batch", POLLING, {"poison_ms": 85_000, "commit_ms": 1000}),
     ("series", ALL, PRODUCER | {"topic": "open-orders2", "pause_ms": 20_000}),
     ("cron", ALL, PRODUCER | {"run_ms": 0, "restart_ms": 10_000}),
     ("classic-standby", ("streams",), STREAMS | {"instances": 2}),
@@ -224,7 +223,7 @@ def scene(tmp_path):
     ("library", "selected"),
     [
         pytest.param("librdkafka", ("writer", "denied-typo", "writer-typo", "crash"), id="sample"),
-        *(pytest.param(library, None, id=library, marks=[pytest.mark.slow, pytest.mark.alone]) for library in libraries.COMMANDS),
+        *(pytest.param(library, None, id=library, marks=[pytest.mark.slow, pytest.mark.alone]) for library in COMMANDS),
     ],
 )
 def test_each_problem_gets_its_cause_and_no_other_and_is_cured_by_the_remedy(scene, library, selected):
@@ -299,7 +298,7 @@ def test_unusual_healthy_applications_get_no_diagnosis_and_leave_health_green(sc
 
 
 def test_kafka_has_the_client_settings_that_diagnoses_name():
-    source = (libraries.CLIENTS.parents[1] / "crates/status/src/advice.rs").read_text()
+    source = (CLIENTS.parents[1] / "crates/status/src/advice.rs").read_text()
     named = set(re.findall(r'= "(.+)",', source.partition("CLIENT_SETTINGS {")[2].partition("}")[0]))
-    known = subprocess.run([*libraries.JAVA_PROGRAM, "settings"], capture_output=True, text=True, check=True).stdout.split()
+    known = subprocess.run([*JAVA_PROGRAM, "settings"], capture_output=True, text=True, check=True).stdout.split()
     assert len(named) > 10 and named - set(known) == set()

@@ -28,7 +28,7 @@ import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.state.Stores;
 
 /**
- * Runs applications with default client ids; tests/cluster/libraries.py describes the commands and parameters.
+ * Runs applications with default client ids; tests/cluster/application_runner.py describes the commands and parameters.
  * With the argument "settings", it prints the names of the clients' settings instead.
  */
 public class Applications {

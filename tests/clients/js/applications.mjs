@@ -1,4 +1,4 @@
-// Runs applications on kafkajs with its default client id; tests/cluster/libraries.py describes the commands and parameters.
+// Runs applications on kafkajs with its default client id; tests/cluster/application_runner.py describes the commands and parameters.
 
 import readline from "node:readline";
 import { setTimeout } from "node:timers/promises";

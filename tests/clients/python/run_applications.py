@@ -1,4 +1,4 @@
-"""Runs applications on librdkafka or kafka-python with default client ids; see tests/cluster/libraries.py.
+"""Runs applications on librdkafka or kafka-python with default client ids; see tests/cluster/application_runner.py.
 
 Argument: librdkafka or kafka-python.
 """
