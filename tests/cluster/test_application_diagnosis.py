@@ -94,7 +94,7 @@ PROBLEMS = [
             {"topic": "open-orders"}),
     Problem("per-record", ALL, "short_connections", "producer for each record", PRODUCER | {"run_ms": 0, "restart_ms": 700},
             {"run_ms": -1}),
-    Problem("hung", ALL, "consumer_evicted commit_pending? consumer_pausing?", "hangs", HANGS, {"poison_ms": 0}),
+    Problem("hung", ALL, "consumer_stuck commit_pending? consumer_pausing?", "hangs", HANGS, {"poison_ms": 0}),
     # kafkajs has no limit on the time between polls.
     Problem("evicted", POLLING, "consumer_evicted", "hangs", HANGS | {"deadline_ms": 15_000}, {"poison_ms": 0}),
     Problem("overdue", POLLING, "consumer_evicted", "raise", {"poison_ms": 25_000, "deadline_ms": 15_000},

@@ -113,28 +113,19 @@ fn eviction<'a>(subject: &Subject<'a>, wait: Wait<'_>, now_ms: i64) -> Option<(C
             _ if is_gone && it.membership.is_member && group.members.is_empty() => {
                 Condition::Silent { since_ms, last_request_ms: it.membership.last_request_ms }
             }
-            Some(_)
-                if is_gone
-                    && !it.membership.is_member
-                    && it.membership.returns > 0
-                    && it.membership.joined_ms > since_ms =>
-            {
-                Condition::Overdue { since_ms, interval_ms: Some(interval_ms) }
-            }
-            Some(Departure { at_ms, .. }) if is_gone && !it.membership.is_member => {
-                Condition::Evicted { since_ms, at_ms, interval_ms }
-            }
             // After a change of coordinator, a healthy member can be removed once.
             Some(Departure { reason, .. })
                 if it.connection.state.closed_ms.is_none()
-                    && it.membership.is_member
+                    && it.membership.returns > 0
+                    && it.membership.joined_ms > since_ms
                     && (reason != LeaveReason::Removed || it.membership.removals > 1)
                     && wait.member.is_none_or(|member| member.name() == client) =>
             {
-                Condition::Overdue {
-                    since_ms,
-                    interval_ms: (reason != LeaveReason::Removed).then_some(interval_ms),
-                }
+                let interval_ms = (reason != LeaveReason::Removed).then_some(interval_ms);
+                Condition::Overdue { since_ms, interval_ms }
+            }
+            Some(Departure { at_ms, .. }) if is_gone && !it.membership.is_member => {
+                Condition::Evicted { since_ms, at_ms, interval_ms }
             }
             _ => return None,
         };

@@ -139,6 +139,9 @@ fn a_consumer_that_left_for_a_deadline_stays_stuck_while_it_runs() {
     }
     assert_eq!(Script::default().join(0).leave(301, LeaveReason::Deliberate).at(320), "");
     assert_eq!(Script::default().join(0).leave(20, LeaveReason::Unstated).at(320), "");
+    let mut overdue = Script::default();
+    overdue.join(0).leave(301, LeaveReason::PollTimeout).join(400).leave(701, LeaveReason::PollTimeout);
+    assert_eq!(overdue.at(702), evicted, "also just after leaving");
     let mut silent = Script::default();
     silent.join(0).fetch(1, 5).is_member = false;
     assert_eq!([silent.at(40), silent.at(70)], ["Problem consumer_evicted", evicted]);
