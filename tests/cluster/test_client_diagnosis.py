@@ -237,7 +237,7 @@ def test_rejected_batches_are_in_the_list_the_metrics_and_the_log_as_text(node):
 def test_a_client_that_fails_before_its_first_request_is_found_by_its_address(node, running):
     running["tls"] = Application(producer, {"bootstrap.servers": node.address, "security.protocol": "SSL", "topic": "orders"})
     until(lambda: "the client uses TLS" in ctl(node, "why client 127.0.0.1"), "the cause is named")
-    assert "No request of a client id, user or address 10.0.0.9" in ctl(node, "why client 10.0.0.9")
+    assert "No request of a client id, user, group or address 10.0.0.9" in ctl(node, "why client 10.0.0.9")
 
 
 @pytest.mark.smoke

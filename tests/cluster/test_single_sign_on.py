@@ -12,6 +12,7 @@ import urllib.request
 import pytest
 from cluster import UNHURRIED, Cluster, Node, ctl_binary
 from identity_provider import IdentityProvider
+from sessions import keep, literals, prompt, session
 from terminal import Terminal
 from waiting import until
 
@@ -76,9 +77,9 @@ class Workstation:
     def log_in(self, subject, claims, audience=AUDIENCE):
         flags = ["--issuer", self.provider.issuer, "--client-id", "chronikctl", "--resource", f"urn:{audience}"]
         process = self.start("context", "login", *flags)
-        prompt = process.stderr.readline()
-        code = re.search(r"confirm the code (\S+)", prompt)
-        assert code and self.provider.issuer in prompt, prompt
+        request = process.stderr.readline()
+        code = re.search(r"confirm the code (\S+)", request)
+        assert code and self.provider.issuer in request, request
         self.provider.decide(code[1], subject, claims)
         return finish(process)
 
@@ -142,6 +143,22 @@ def test_a_person_logs_in_is_named_in_the_audit_log_and_logs_out(cluster, provid
     desk.file.write_text(re.sub(r'(_at_ms": )\d+', r"\g<1>0", copy))
     code, output = desk.run("node", "list")
     assert code == 4 and "invalid_grant" in output, output
+
+
+@session("context login", "context logout")
+def test_a_login_and_a_logout_at_a_terminal(tmp_path, cluster, provider):
+    with prompt(cluster, tmp_path, 200, 40, CHRONIK_ADMIN_URL="", CHRONIK_ADMIN_API_KEY="", XDG_CONFIG_HOME="") as terminal:
+        terminal.run(f"chronikctl context add prod --admin {cluster.nodes[0].at('admin')}")
+        terminal.begin(f"chronikctl context login --issuer {provider.issuer} --client-id chronikctl --resource urn:{AUDIENCE}")
+        code = until(lambda: re.search(r"confirm the code (\w{4}-\w{4})", terminal.history()), terminal.history)[1]
+        provider.decide(code, "u-2", OPERATOR)
+        known = literals(cluster, tmp_path)
+
+        def shown(shot):
+            return shot.replace(provider.issuer, "<issuer>").replace(code, "<code>")
+
+        keep("context login", [shown(terminal.shot())], known)
+        keep("context logout", [shown(terminal.run("chronikctl context logout")) for _ in range(2)], known)
 
 
 def test_a_login_without_a_grant_or_approval_opens_nothing(tmp_path, cluster, provider):

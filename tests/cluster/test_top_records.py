@@ -30,7 +30,7 @@ def select(terminal, view, name):
     terminal.press(view, "/")
     terminal.type(name)
     terminal.press("Enter")
-    terminal.wait("1 of 1")
+    terminal.wait("· 1 of 1")
 
 
 def test_records_are_shown_safely_and_never_recorded(cluster, tmp_path):
@@ -106,7 +106,7 @@ def test_a_group_leads_to_its_committed_offset_across_transactions_and_deletions
 
 def test_a_key_without_the_right_is_told_what_it_needs(cluster):
     checker.create(cluster, "top-private", 1)
-    for allow, expected in (("", "requires the right records:read"), ("--allow records:read", "top-private-0 has no records")):
+    for allow, expected in (("", "right records:read, which the key"), ("--allow records:read", "top-private-0 has no records")):
         key = ctl(cluster.nodes[0], f"key create top --role read {allow} -o name").strip()
         with top(cluster, CHRONIK_ADMIN_API_KEY=key) as terminal:
             select(terminal, "3", "top-private")
