@@ -167,8 +167,9 @@ def test_a_new_coordinator_has_the_commits_in_memory(topic):
             def takeover_cost(node):
                 evict(node)
                 before = disk_bytes(node, "internal")
-                done = node.ctl("partition", "transfer-leader", "__consumer_offsets-0", "--to", node.id)
-                assert done.returncode == 0, done.stderr
+                # After a restart, gossip can still show the ISR from before it.
+                transfer = ("partition", "transfer-leader", "__consumer_offsets-0", "--to", node.id)
+                until(lambda: node.ctl(*transfer).returncode == 0, f"{node} takes over")
                 assert until(committed, "the new coordinator responds")[0].offset == 50
                 return disk_bytes(node, "internal") - before
 
