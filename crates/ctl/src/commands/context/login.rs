@@ -95,7 +95,7 @@ impl LoginArgs {
         Ok(Report { text: format!("Logged in to context \"{}\".\n", visible(&in_use.name)), exit_code: 0 })
     }
 
-    /// Applies the flags to the saved settings. `--issuer` begins anew, because those belong to their issuer.
+    /// Applies the flags to the saved settings. `--issuer` discards them, because they belong to their issuer.
     fn provider(self, saved: Option<Provider>) -> Result<Provider, CommandError> {
         let new = self.issuer.map(|issuer| Provider { issuer, ..Provider::default() });
         let base = new.or(saved).ok_or_else(|| {
