@@ -294,8 +294,8 @@ declare! {
     /// whatever its cause.
     AUTO_REBALANCE: bool = ("auto_rebalance", "CHRONIK_AUTO_REBALANCE", Values::Boolean(true), live);
 
-    /// Repair the cluster automatically; see self-repair.md. In a cluster that was created below feature level
-    /// 15, the default is `false`.
+    /// Repair the cluster automatically; see self-repair.md. In a cluster that was created before version 2.4, the
+    /// default is `false`.
     AUTO_REPAIR: bool = ("auto_repair", "CHRONIK_AUTO_REPAIR", Values::Boolean(true), live);
 
     /// How long a node must be missing before its replicas are rebuilt elsewhere, and back before it gets its

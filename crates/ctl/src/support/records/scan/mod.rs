@@ -5,6 +5,7 @@
 //!
 //! Must never: print a record twice, or pass over offsets without reporting them.
 
+mod report;
 mod source;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -15,9 +16,8 @@ use std::time::{Duration, Instant};
 use chronik_admin_types::v1::{
     ACL_DENIED, PartitionOffsets, RecordOffsets, RecordPage, RecordView, SearchFilter,
 };
+use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{CommandError, CommonArgs, Console, Output, Report};
-use chronik_common::admin::units::{bytes, count};
-use chronik_common::admin::{AdminError, Envelope};
 use chronik_schema::search::{Condition, is_json};
 use futures::future::join_all;
 use tokio::time::sleep;
@@ -28,15 +28,13 @@ use super::fields::FieldSearch;
 use super::print::{PrintArgs, Printer};
 use super::range::RangeArgs;
 use super::summary::{self, NotRead, Summary, not_read_lines};
-use super::{INTERRUPTED, PARALLEL_REQUESTS, PAUSE, conditions, notify, stdout};
+use super::{INTERRUPTED, PARALLEL_REQUESTS, PAUSE, conditions, stdout};
 use crate::support::call::Call;
 
 /// The exit code if a fault kept records from being read.
 pub(crate) const INCOMPLETE: u8 = 10;
 /// With `--follow`, a partition is reported once it has been unavailable for this long.
 const REPORT_AFTER: Duration = Duration::from_secs(3);
-/// The time between lines of progress, where they are not rewritten.
-const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 /// How much output is collected before it is written, in bytes. Decoding can make a page many times larger.
 const OUTPUT_BUFFER: usize = 1 << 20;
 /// How many records are read to find out whether a topic has JSON values.
@@ -519,10 +517,6 @@ impl<'a> Scan<'a> {
         }
     }
 
-    fn notify(&self, message: &str) {
-        notify(self.console, self.is_structured, message);
-    }
-
     /// Examines some records if the nodes have found none with the fields, and warns if they are not JSON.
     async fn examine_sample(&mut self) {
         // Programs read standard error as a single summary.
@@ -546,61 +540,5 @@ impl<'a> Scan<'a> {
                  Protobuf, pass --schema-registry or --proto."
             ));
         }
-    }
-
-    fn show_progress(&mut self) {
-        let is_due = !self.is_structured && self.last_progress.elapsed() >= PROGRESS_INTERVAL;
-        if self.filter.is_none() || !(self.console.rewrites() || (is_due && !self.range.follow)) {
-            return;
-        }
-        self.last_progress = Instant::now();
-        let sum = |length: fn(&Cursor) -> i64| {
-            self.cursors.values().map(|cursor| i128::from(length(cursor).max(0))).sum()
-        };
-        let (done, total): (i128, i128) = (sum(|at| at.next - at.start), sum(|at| at.end - at.start));
-        self.console.progress(&format!(
-            "Searched {}% ({}), found {}",
-            (100 * done / total.max(1)).min(100),
-            bytes(self.summary.scanned_bytes),
-            count(self.summary.records, "record"),
-        ));
-    }
-
-    fn clear_progress(&self) {
-        if self.filter.is_some() && self.console.rewrites() {
-            self.console.progress("");
-        }
-    }
-
-    /// Writes the summary to standard error. `topic consume` does so only if something was not read.
-    fn report(&self) -> Result<(), CommandError> {
-        let is_search = self.filter.is_some();
-        if self.is_structured {
-            if is_search || !self.summary.not_read.is_empty() {
-                let envelope = Envelope { kind: "ReadSummary".into(), version: 2, body: &self.summary };
-                let json = serde_json::to_string(&envelope);
-                self.console.note(&json.map_err(|error| CommandError::Internal(error.to_string()))?);
-            }
-            return Ok(());
-        }
-        if is_search {
-            self.console.note(&self.summary.search_line());
-            let compares_bytes = |filter: &SearchFilter| filter.key.is_some() || !filter.text.is_empty();
-            if self.decoder.is_some() && self.filter.as_ref().is_some_and(compares_bytes) {
-                self.console.note("--key and --text compared the raw bytes, not the decoded JSON.");
-            }
-            for hint in self.fields.hints().filter(|_| self.summary.records == 0) {
-                self.console.note(&hint);
-            }
-            for uncompared in &self.summary.not_compared {
-                self.console.note(&uncompared.line());
-            }
-        } else if self.summary.records == 0 && self.console.rewrites() && !self.range.follow {
-            self.console.note("There are no records in this range.");
-        }
-        for line in not_read_lines(&self.summary.not_read) {
-            self.console.note(&line);
-        }
-        Ok(())
     }
 }
