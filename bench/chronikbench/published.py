@@ -4,6 +4,7 @@ Pure but for `write`. The page says no other number of these, so that none can b
 """
 
 import re
+import shlex
 import statistics
 
 from chronikbench import table
@@ -19,6 +20,8 @@ BEGIN, END = "<!-- Written by bench/run --publish, -->\n", "<!-- until here. -->
 MOST_BUSY_CORES = 0.2
 # How much faster Kafka may be in the last round than in the first, over all unthrottled loads.
 MOST_GAIN = 1.1
+# The factor by which a system's throughput usually differs between its rounds.
+NOISE = 1.17
 
 (START,), (KILL,) = startup.CASES, failover.CASES
 PACED, READING, KEYED = page.AT_RATE.name, page.READING.name, page.PRODUCING[-1].name
@@ -128,7 +131,19 @@ def check(header, rows):
 
 def row(what, rounds, systems, kafka):
     cells = [cell([value for value in rounds if value["system"] == name]) for name in systems]
-    return table.row([what, *cells, *median_ratios(rounds, layouts_of(systems), kafka)])
+    return table.row([what, *cells, *(ratio_cell(rounds, name, kafka) for name in layouts_of(systems))])
+
+
+def ratio_cell(rounds, system, kafka):
+    """The median and the range of the rounds' ratios, and whether the difference is within the noise."""
+    ratios = table.ratios(rounds, kafka, system)
+    if not ratios:
+        return ""
+    ours, theirs = ([it["value"] for it in rounds if it["system"] == name and it["error"] is None] for name in (system, kafka))
+    overlap = min(ours) <= max(theirs) and min(theirs) <= max(ours)
+    is_level = overlap or any(1 / NOISE <= ratio <= NOISE for ratio in ratios)
+    median, least, greatest = map(table.figure, (statistics.median(ratios), min(ratios), max(ratios)))
+    return f"{median} ({least} to {greatest}){', level' if is_level else ''}"
 
 
 def median_ratios(rounds, systems, kafka):
@@ -176,9 +191,15 @@ def with_block(text, new):
     return changed
 
 
+def without_paths(command):
+    """The command without the absolute paths of the machine that ran it."""
+    return shlex.join(re.sub(r"(^|=)/.*", r"\1PATH", word) for word in shlex.split(command))
+
+
 def write(header, values, remarks):
     """Rewrites both pages."""
     changed = with_block(PAGE.read_text(encoding="utf-8"), block(header, values))
+    header = header | {"command": without_paths(header["command"])}
     ROUNDS.parent.mkdir(exist_ok=True)
     ROUNDS.write_text(f"# Every round\n\n{table.render(header, values, remarks)}", encoding="utf-8")
     PAGE.write_text(changed, encoding="utf-8")

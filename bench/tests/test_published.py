@@ -30,9 +30,25 @@ def row(block, name):
 
 def test_the_page_has_medians_and_ratios():
     block = published.block(HEADER, list(lines()))
-    assert row(block, "**1 MB") == ["2.00", "4.00", "8.00", "0.222", "0.5"]
+    assert row(block, "**1 MB") == ["2.00", "4.00", "8.00", "0.222 (0.125 to 0.429)", "0.5 (0.444 to 0.571)"]
     assert len(re.findall("^[|]", block, re.M)) == len(published.ROWS) + 2
     assert "Medians of 3 rounds, 2026-12-17" in block
+
+
+@pytest.mark.parametrize(
+    ("kafka", "expected"),
+    [
+        ((8, 4.5, 8), ["0.375 (0.125 to 0.444)", "0.5 (0.5 to 0.889), level"]),  # close in one round
+        ((2.5, 6, 1), ["0.4 (0.333 to 3.00), level", "1.60 (0.667 to 4.00), level"]),  # the ranges overlap
+    ],
+)
+def test_a_difference_within_the_noise_is_called_level(kafka, expected):
+    assert row(published.block(HEADER, list(lines(kafka))), "**1 MB")[3:] == expected
+
+
+def test_the_published_command_has_no_path_of_the_machine():
+    command = "bench/run --page --server '/my builds/server' --compare 2.5.0=/tmp/old"
+    assert published.without_paths(command) == "bench/run --page --server PATH --compare 2.5.0=PATH"
 
 
 def test_the_page_has_the_share_of_the_disk_and_the_memory_limit():
@@ -46,14 +62,14 @@ def test_another_build_has_a_table_of_its_own():
     values += [value | {"system": "chronik-2.5.0", "value": 6.0} for value in values if value["system"] == "chronik"]
     header = HEADER | {"systems": HEADER["systems"] | {"chronik-2.5.0": None}, "other_builds": ["chronik-2.5.0"]}
     block = published.block(header, values)
-    assert row(block, "**1 MB") == ["2.00", "4.00", "8.00", "0.222", "0.5"]
+    assert row(block, "**1 MB") == ["2.00", "4.00", "8.00", "0.222 (0.125 to 0.429)", "0.5 (0.444 to 0.571)"]
     assert row(block, "CPU time per GB") == ["chronik-2.5.0", "chronik-threads"]
     assert row(block, "Single-record") == ["0.75", "0.5"]
 
 
 def test_a_failure_is_in_the_page_too():
     block = published.block(HEADER, list(lines((9, 8, 7), failing=[(3, "kafka"), (1, "chronik"), (2, "chronik"), (3, "chronik")])))
-    assert row(block, "**1 MB") == ["failed 3 of 3", "4.00", "8.50 failed 1 of 3", "", "0.472"]
+    assert row(block, "**1 MB") == ["failed 3 of 3", "4.00", "8.50 failed 1 of 3", "", "0.472 (0.444 to 0.5)"]
 
 
 def test_figures_of_a_busy_machine_are_refused():

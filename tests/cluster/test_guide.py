@@ -276,15 +276,11 @@ def table_rows(text, heading):
 
 
 def test_the_figures_of_the_readme_are_the_measured_ones():
-    """Each row has the medians of both systems, and the median, the least and the greatest of the rounds' ratios."""
-    measured = set()
-    for line in (DOCS / "reference/performance/measured.md").read_text().splitlines():
-        cells = [cell.strip().split(" / ") for cell in line.split("|")]
-        if len(cells) > 10 and all(len(cells[column]) == 3 for column in (6, 7, 10)):
-            least, median, greatest = cells[10]
-            measured.add((cells[6][1], cells[7][1], f"{median} ({least} to {greatest})"))
+    """Each row has the medians of both systems and their ratio, and is level exactly if the published row is."""
+    measured = [row[1:] for row in table_rows((DOCS / "reference/performance.md").read_text(), "Results")]
     rows = table_rows((REPOSITORY / "README.md").read_text(), "Performance")
-    assert rows and [row for row in rows if (row[1].split()[0], row[2].split()[0], row[3]) not in measured] == []
+    claimed = [[ours.split()[0], theirs.split()[0], ratio + (", level" if faster == "Level" else "")] for _, ours, theirs, ratio, faster in rows]
+    assert claimed and [row for row in claimed if row not in measured] == []
 
 
 def test_every_counterpart_of_a_kafka_setting_exists():
