@@ -14,6 +14,7 @@ from waiting import until
 
 PARTITIONS = 24
 POLL_SECONDS = 0.002
+RESTARTS = 60
 
 
 @pytest.fixture(scope="module")
@@ -65,9 +66,22 @@ def departures(cluster, node):
     return {event["message"] for event in events if event["object"] == f"node {node.id}"}
 
 
-# It fails occasionally on a saturated machine; see Nodes in docs/reference/known-issues.md.
 @pytest.mark.slow
-@pytest.mark.alone
+@pytest.mark.kills
+@pytest.mark.timeout(600)
+def test_metadata_names_a_leader_throughout_many_restarts(cluster, topic):
+    """The last moments of a stop are short, so a single restart rarely has a request in them."""
+    checker.create(cluster, topic, PARTITIONS)
+    with reported_leaders(cluster, topic) as leaders:
+        for _ in range(RESTARTS):
+            wait_for_preferred_leaders(cluster, topic)
+            node = cluster.others(cluster.metadata_leader())[0]
+            assert node.stop() == 0
+            cluster.start()
+    assert set(leaders) == set(cluster.ids), leaders
+
+
+@pytest.mark.slow
 @pytest.mark.kills
 def test_a_clean_stop_leaves_no_partition_without_a_leader_and_is_no_loss_of_contact(cluster, topic):
     checker.create(cluster, topic, PARTITIONS)

@@ -66,6 +66,8 @@ impl Maintenance {
             pace.run(rest, None).await;
         };
         if tokio::time::timeout(timeout, all).await.is_ok() {
+            // The other nodes name this one as the leader only while it is alive, and may get the last claim later than it did.
+            context.liveness.wait_for_round_trip().await;
             info!(count, "handed leadership over");
         } else {
             warn!("could not transfer all leaderships in time; the other nodes will elect new leaders");
@@ -81,8 +83,7 @@ fn led_groups(context: &Context) -> Vec<Arc<Group>> {
     groups
 }
 
-/// Returns once the successor has claimed the group. The other nodes name this one as the leader until then, but only
-/// while it is alive.
+/// Returns once the successor has claimed the group.
 async fn transfer(context: &Context, group: Arc<Group>) {
     let targets = transfer_targets(&group, &context.metadata.image(), &context.liveness);
     if !targets.is_empty() && group.hand_over(&targets).await {

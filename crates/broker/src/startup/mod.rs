@@ -135,6 +135,7 @@ impl Running {
         self.node.ports.readiness.set_not_ready("stopping");
         self.node.maintenance.transfer_all_leaderships().await;
         self.node.ports.is_closing.store(true, Ordering::Release);
+        self.node.context.liveness.ignore_closed_connections();
         if tokio::time::timeout(Duration::from_secs(10), self.node.context.tasks.stop()).await.is_err() {
             warn!("some connections did not end in time");
         }

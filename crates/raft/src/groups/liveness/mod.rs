@@ -87,6 +87,8 @@ struct Inner {
     elections_won: AtomicU64,
     /// Whether this node's gossip announces a stop.
     is_stopping: AtomicBool,
+    /// Whether this node closes its connections to the peers.
+    is_closing: AtomicBool,
     /// The last peer that has rejected this node because its data directory is retired, and the reason.
     retired: watch::Sender<Option<(i32, String)>>,
 }
@@ -113,6 +115,7 @@ impl Liveness {
             generation: AtomicU64::new(0),
             elections_won: AtomicU64::new(0),
             is_stopping: AtomicBool::new(false),
+            is_closing: AtomicBool::new(false),
             retired: watch::Sender::new(None),
         };
         Self { inner: Arc::new(inner) }
@@ -375,7 +378,7 @@ impl PeerEvents for Liveness {
             // voters answer.
             groups.awake(|_| true).iter().filter(|g| g.elected().is_some()).for_each(|g| g.reachable(peer));
         }
-        if class == Class::Control {
+        if class == Class::Control && !self.inner.is_closing.load(Ordering::SeqCst) {
             self.inner.contacts.lock().link_changed(peer, state, Instant::now());
             self.inner.wake.notify_one();
         }
@@ -386,6 +389,9 @@ impl PeerEvents for Liveness {
     }
 
     fn session_ended(&self, peer: i32) {
+        if self.inner.is_closing.load(Ordering::SeqCst) {
+            return;
+        }
         self.inner.contacts.lock().session_ended(peer, Instant::now());
         self.inner.wake.notify_one();
     }

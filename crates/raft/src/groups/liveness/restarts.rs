@@ -32,8 +32,19 @@ impl Liveness {
     /// Announces that this node is about to stop, and waits until the reachable peers have received that.
     pub async fn announce_stop(&self) {
         self.inner.is_stopping.store(true, Ordering::SeqCst);
-        let announced = Instant::now() + ROUNDING;
-        wait_briefly(|| self.inner.contacts.lock().all_confirm_after(announced, Instant::now())).await;
+        self.wait_for_round_trip().await;
+    }
+
+    /// Waits until the reachable peers have confirmed a gossip that this node sends after the call.
+    pub async fn wait_for_round_trip(&self) {
+        let since = Instant::now() + ROUNDING;
+        wait_briefly(|| self.inner.contacts.lock().all_confirm_after(since, Instant::now())).await;
+    }
+
+    /// Ignores the end of every connection from now on, because this node is about to close them itself. Its last responses
+    /// would otherwise report the peers as dead, and all partitions as leaderless.
+    pub fn ignore_closed_connections(&self) {
+        self.inner.is_closing.store(true, Ordering::SeqCst);
     }
 
     /// Whether the broker, which may be this one, has announced a stop and has not been heard since a new start.

@@ -46,6 +46,16 @@ async fn clients_see_the_former_leader_while_it_is_alive_and_can_have_a_successo
     assert_eq!(advertised(), None);
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_node_that_closes_its_connections_still_names_the_leaders() {
+    let liveness = liveness(1);
+    let claim = wire::Leadership { group: 7, term: 4, isr: vec![2, 3], read_isr: Vec::new() };
+    liveness.gossip(PEER, Gossip { leaderships: vec![claim], ..Gossip::default() });
+    liveness.ignore_closed_connections();
+    liveness.session_ended(PEER);
+    assert_eq!(liveness.advertised_leadership(7).map(|l| l.leader), Some(PEER));
+}
+
 #[tokio::test]
 async fn chance_follows_from_the_seed() {
     let numbers = |seed| {
