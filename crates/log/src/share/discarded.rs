@@ -99,6 +99,12 @@ impl DiscardList {
         if self.is_long { LONG_LIST } else { SHORT_LIST }
     }
 
+    /// Makes this a short list.
+    pub(super) fn shorten(&mut self) {
+        self.is_long = false;
+        self.drop_oldest();
+    }
+
     pub(super) fn push(&mut self, mut new: Discarded) {
         let total = &mut self.totals[new.cause as usize];
         *total = total.saturating_add_signed(length(&new.offsets));

@@ -3,7 +3,7 @@
 //! Each leader does it before its partition serves share consumers. A standby does it in every round, because a
 //! promotion may not reach the archive.
 //!
-//! Must never: leave a state that covers offsets beyond the restored log.
+//! Must never: leave a state that covers offsets beyond the restored log, or store one in a format of a later feature level.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +14,9 @@ use chronik_archive::settings::TopicSettings;
 use chronik_coordinator::Logged;
 use chronik_coordinator::share_snapshot::ShareSnapshots;
 use chronik_log::share::ShareState;
-use chronik_metadata::{Restoring, SHARE_GROUP_STATE_ID, SHARE_GROUPS_LEVEL};
+use chronik_metadata::{
+    JOB_QUEUE_LEVEL, LETTER_IDENTITY_LEVEL, Restoring, SHARE_GROUP_STATE_ID, SHARE_GROUPS_LEVEL,
+};
 use chronik_partition::{LivePartition, ShareError};
 use chronik_raft::GroupId;
 use parking_lot::Mutex;
@@ -177,7 +179,14 @@ impl Archive {
                 partition.import_share(&group, None).await?;
             }
         }
-        for (group, state) in states {
+        let level = self.context.metadata.image().level();
+        for (group, mut state) in states {
+            if level < LETTER_IDENTITY_LEVEL {
+                state.remove_list_id();
+            }
+            if level < JOB_QUEUE_LEVEL {
+                state.shorten_list();
+            }
             let key = (partition.id(), group.to_owned());
             if shares.imported.lock().remove(&key).as_ref() != Some(&state) {
                 partition.import_share(group, Some(state.clone())).await?;
@@ -196,6 +205,16 @@ mod tests {
     use super::*;
     use crate::archive::tests::{archive, archived_in, until};
     use crate::test_node::TestNode;
+
+    /// Restores a topic with two groups as `copy`, and returns its partition.
+    async fn restore(target: &TestNode, request: RestoreRequest) -> Arc<LivePartition> {
+        let node = target.node();
+        let report = node.archive.clone().restore(request, Requester::default()).await.unwrap();
+        assert_eq!((report.groups, report.warnings), (2, Vec::new()));
+        let copy = || node.context.metadata.image().topic("copy").cloned();
+        until("it is restored", async || copy().is_some_and(|it| it.partitions[0].restoring.is_none())).await;
+        target.partition(copy().unwrap().id)
+    }
 
     #[tokio::test]
     async fn a_restored_topic_opens_with_the_state_of_its_share_groups() {
@@ -230,17 +249,30 @@ mod tests {
             new_name: Some("copy".into()),
             ..Default::default()
         };
-        let report = node.archive.clone().restore(request, Requester::default()).await.unwrap();
-        assert_eq!((report.groups, report.warnings), (2, Vec::new()));
-        let copy = || node.context.metadata.image().topic("copy").cloned();
-        until("it is restored", async || copy().is_some_and(|it| it.partitions[0].restoring.is_none())).await;
-        let copy = alone.partition(copy().unwrap().id);
+        let copy = restore(&alone, request.clone()).await;
         let state = |group| {
             copy.share_state(group).map(|it| (it.start_offset(), it.lag(0..5), it.discarded().count()))
         };
         assert_eq!(state("working"), Some((Some(2), Some(2), 1)));
         assert_eq!(state("ahead"), Some((Some(5), Some(0), 0)));
         assert_eq!(state("deleted"), None);
+
+        // The first byte is the version of the format. Replicas of earlier releases stop at a version that they do not know.
+        let cluster = node.context.metadata.image().cluster_id().map(str::to_owned);
+        for (level, version) in [(LETTER_IDENTITY_LEVEL, 3), (JOB_QUEUE_LEVEL, 2), (SHARE_GROUPS_LEVEL, 1)] {
+            let other = TestNode::start(|config| {
+                archived_in(dir.path())(config);
+                config.newest_feature_level = Some(level);
+            })
+            .await;
+            let request = RestoreRequest { cluster: cluster.clone(), ..request.clone() };
+            let state = restore(&other, request).await.share_state("working").unwrap();
+            assert_eq!(
+                (state.to_bytes()[0], state.start_offset(), state.discarded().count()),
+                (version, Some(2), 1)
+            );
+            other.stop().await;
+        }
         alone.stop().await;
     }
 }
