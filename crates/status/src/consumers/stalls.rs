@@ -260,7 +260,8 @@ fn pause(
     let interval_ms = own().map(Participant::poll_interval_ms).max().unwrap_or(DEFAULT_POLL_INTERVAL_MS);
     let changes = readers.iter().filter_map(|it| it.state.position(id)).map(|position| position.changed_ms);
     let active_ms = changes.max().or_else(|| own().map(|it| it.membership.joined_ms).max());
-    if !is_complete && readers.is_empty() {
+    // The consumer may be fetching this partition from the node that has not responded.
+    if !is_complete && readers.iter().all(|it| it.state.position(id).is_none()) {
         return Some(Condition::Hung { since_ms, is_known: false });
     }
     // Until its deadline, a consumer that sleeps or works on a long batch sends the same requests as one that hangs.

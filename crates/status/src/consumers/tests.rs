@@ -10,12 +10,15 @@ const COMMITTED: i64 = 5;
 /// The connections of the client `app` in the group `billing`, which has committed offset 5 of `orders-0` at second 0. The
 /// partition gets a record every second.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 struct Script {
     open: Consumption,
     closed: Vec<ConsumerState>,
     is_member: bool,
     has_no_offsets: bool,
     lacks_a_node: bool,
+    /// Another node reports the connection, although a node is missing.
+    is_reported_elsewhere: bool,
 }
 
 impl Script {
@@ -75,7 +78,7 @@ impl Script {
         }];
         let members = self.connections(&ConsumerSelection::Members);
         let examination = Examination::new(&groups, &members, &image, second * 1000);
-        let selection = examination.readers().filter(|_| !self.lacks_a_node);
+        let selection = examination.readers().filter(|_| !self.lacks_a_node || self.is_reported_elsewhere);
         let readers = selection.map(|it| self.connections(&it)).unwrap_or_default();
         let found = examination.finish(&readers, !self.lacks_a_node, trends);
         for it in &found {
@@ -112,6 +115,16 @@ fn a_consumer_that_keeps_fetching_is_not_stuck() {
     assert_eq!(sink.fetch(599, 604).at(600), "Observation commit_pending");
     sink.lacks_a_node = true;
     assert_eq!(sink.at(600), "Stuck consumer_stuck", "without evidence, the committed offset decides");
+}
+
+#[test]
+fn the_fetches_of_other_partitions_are_no_evidence_of_a_pause_while_a_node_is_missing() {
+    let mut script = Script::default();
+    script.join(0).open.note_fetch(199_000);
+    script.open.note_position((ORDERS.0, 1), 9, true, 199_000);
+    assert!(script.at(200).starts_with("Observation"));
+    (script.lacks_a_node, script.is_reported_elsewhere) = (true, true);
+    assert_eq!(script.at(200), "Stuck consumer_stuck");
 }
 
 #[test]
