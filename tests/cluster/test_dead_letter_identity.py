@@ -125,7 +125,8 @@ def test_a_migration_repeats_no_finished_job_and_its_letters_go_back_once(nodes,
         new.ctl("link", "create", "old", "--bootstrap", nodes.bootstrap, "--topics", f"*{topic}", "--groups", topic)
         until(lambda: topic in new.ctl("group", "list"), "the group is copied", SECONDS, 0.2)
         until(lambda: not target.nodes[0].ctl("link", "verify").returncode, "the copy is equal", SECONDS, 0.2)
-        assert "a link still copies" in target.nodes[0].ctl("group", "redeliver", topic, "--yes").stderr
+        for verb, *partition in (["redeliver"], ["pause"], ["skip", f"{topic}-0"]):
+            assert "a link still copies" in target.nodes[0].ctl("group", verb, topic, *partition, "--yes").stderr
         assert "again" not in " ".join(linking.ctl(target, "link", "promote", "--link", "old", "--yes")["warnings"])
         assert new.describe()["lag"] == 1
         assert new.send_back() == (0, {"redelivered": 2, "sent_back": 1})
@@ -148,6 +149,20 @@ def test_a_forged_letter_redelivers_a_listed_record_and_is_republished_only_on_r
     assert queue.values() == ["kept", "real"]
     assert queue.send_back("--republish", "--include-unverified", f"{topic}-0", "--offsets", 1) == (0, {"republished": 1})
     assert queue.values() == ["kept", "real", "forged"]
+
+
+def test_letters_after_an_open_transaction_are_reported_as_not_read(nodes, topic):
+    queue = Queue(nodes, topic).create()
+    producer = Producer(queue.client | {"transactional.id": topic})
+    producer.init_transactions(SECONDS)
+    producer.begin_transaction()
+    producer.produce(queue.letters, "of another application")
+    assert producer.flush(SECONDS) == 0
+    queue.reject("job")
+    exit_code, outcomes = queue.send_back()
+    assert exit_code == INCOMPLETE and "a transaction is open at offset 0" in outcomes["errors"][0]
+    producer.commit_transaction(SECONDS)
+    until(lambda: queue.send_back() == (0, {"redelivered": 1}), "the letter is sent back", SECONDS)
 
 
 def test_a_client_cannot_write_the_mark_of_a_broker(nodes, topic):

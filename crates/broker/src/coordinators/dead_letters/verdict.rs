@@ -154,7 +154,9 @@ impl<'a> Judge<'a> {
             // The absence of the key proves nothing: compaction also removes tombstones.
             plan.others.compacted += 1;
         } else if is_verified || self.request.include_unverified {
-            plan.republished.push(Republication { offset, is_listed: listed_at.is_some(), record });
+            // The broker's letter may follow in a later page, and would count as sent back if the offset left the list.
+            let is_listed = listed_at.is_some() && (is_verified || !needs_identity);
+            plan.republished.push(Republication { offset, is_listed, record });
         } else {
             plan.others.unverified += 1;
         }
@@ -254,7 +256,8 @@ mod tests {
             (unmarked(LISTED), Deleted, "", "unverified"),
             (forged(LISTED_EARLY), Deleted, "unlisted", "unverified"),
             (forged(FINISHED), Other, "unlisted", "unverified"),
-            (forged(LISTED), Deleted, "unverified", "writes forged and unlists"),
+            (forged(LISTED), Deleted, "unverified", "writes forged"),
+            (forged(LISTED_EARLY), Deleted, "unverified", "writes forged and unlists"),
         ] {
             let case = format!("{letter:?} {found:?} {options}");
             assert_eq!(outcome(vec![(letter, found)], options), expected, "{case}");

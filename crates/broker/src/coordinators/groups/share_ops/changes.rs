@@ -87,7 +87,7 @@ impl ConsumerGroups {
     ) -> Result<GroupPause, ServiceError> {
         let selected =
             self.own_partitions(&report, request.topics.as_deref(), request.partitions.as_deref())?;
-        self.check_not_restoring(&selected)?;
+        self.check_not_copied(&report.group, &selected).await?;
         if pauses && selected.is_empty() {
             let detail = format!("share group '{}' has no partitions to pause", shortened(&report.group));
             return Err(conflict("not_subscribed", detail, "see chronikctl group describe"));
@@ -118,7 +118,7 @@ impl ConsumerGroups {
         report.share_partitions =
             self.own_partitions(report, Some(&[topic.to_owned()]), Some(&[partition]))?;
         report.added_partitions.clear();
-        self.check_not_restoring(&report.share_partitions)?;
+        self.check_not_copied(&report.group, &report.share_partitions).await?;
         let shares = self.with_start_offsets(report, None).await?;
         if report.offsets.is_empty() {
             let detail = format!(

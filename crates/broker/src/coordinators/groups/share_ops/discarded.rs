@@ -147,7 +147,7 @@ impl ConsumerGroups {
         Ok(OffsetsRedelivered { records, offsets, deleted, deferred, unfinished, unlisted })
     }
 
-    /// A restore, a standby or a link would overwrite a redelivery with its next copy of the state.
+    /// A restore, a standby or a link would overwrite a change with its next copy of the state.
     pub(super) async fn check_not_copied(
         &self,
         group: &str,
@@ -169,7 +169,7 @@ impl ConsumerGroups {
             if offsets.start_offset >= 0 && !offsets.has_begun {
                 let detail =
                     format!("a link still copies the state of group '{}' in {name}", shortened(group));
-                let remedy = "redeliver the records at the source, or after chronikctl link promote";
+                let remedy = "make this change at the source, or after chronikctl link promote";
                 return Err(conflict("topic_read_only", detail, remedy));
             }
         }

@@ -160,6 +160,12 @@ impl Pass<'_> {
                 summary.errors.extend(page.errors.into_iter().take(MAX_ERRORS - summary.errors.len()));
                 request.offset = if is_stuck { bounds.end_offset } else { page.next_offset };
             }
+            if bounds.end_offset < bounds.high_watermark && summary.errors.len() < MAX_ERRORS {
+                summary.errors.push(format!(
+                    "{}-{}: a transaction is open at offset {}; repeat the command when it has ended",
+                    self.topic, bounds.partition, bounds.end_offset
+                ));
+            }
         }
         summary.unlisted = summary.letters.sent_back + summary.letters.unknown;
         summary.lists_incomplete = !is_list_whole || summary.letters.unknown > 0;
