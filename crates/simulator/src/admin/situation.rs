@@ -1,7 +1,7 @@
 //! The faults of the admin run, each aimed at the leader in one role.
 //!
 //! Must never: let requests begin outside the moment that the situation names. Slow disks prolong each
-//! election, and the nodes are polled until the role has no leader.
+//! election, and the nodes are polled until the role has lost its leader.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,9 +12,10 @@ use chronik_metadata::{CLUSTER_HISTORY, CONSUMER_OFFSETS, TRANSACTION_STATE};
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use serde_json::json;
+use tokio::task::JoinHandle;
 
 use super::world::World;
-use crate::clients::admin::{Request, Route};
+use crate::clients::admin::{Request, Response, Route};
 use crate::cluster::STEP;
 use crate::network::MachineId;
 
@@ -137,8 +138,9 @@ impl Fault {
             set_flush_time(world, FLUSH_TIME);
         }
         let machine = world.cluster.machines.get_mut(&victim).expect("the leader is a machine");
+        let mut transfers = None;
         match situation {
-            Situation::Transfer | Situation::TransferAll => self.transfer(world, random),
+            Situation::Transfer | Situation::TransferAll => transfers = Some(self.transfer(world, random)),
             Situation::Stop => machine.stop(),
             Situation::Restart => {
                 machine.kill();
@@ -155,13 +157,19 @@ impl Fault {
             world.pass(STEP);
             let views = views(world);
             let is_noticed = leader_in(&views[&world.route.server], role) != Some(victim);
-            let has_begun =
-                if situation == Situation::Election { is_noticed } else { leader(&views, role).is_none() };
+            let has_begun = match situation {
+                Situation::Election => is_noticed,
+                // Rarely, the successor claims the role before the former leader has given it up.
+                Situation::Transfer | Situation::TransferAll => leader(&views, role) != Some(victim),
+                _ => leader(&views, role).is_none(),
+            };
             if has_begun {
                 return Ok(());
             }
         }
-        Err(format!("{self} has not begun."))
+        let responses = transfers.map(|transfers| world.wait(transfers)).unwrap_or_default();
+        let bodies: Vec<_> = responses.iter().map(|response| response.body.to_string()).collect();
+        Err(format!("{self} has not begun. {}", bodies.join(" ")))
     }
 
     /// Whether the role still has no leader.
@@ -169,7 +177,7 @@ impl Fault {
         leader(&views(world), self.role).is_none()
     }
 
-    fn transfer(&self, world: &mut World, random: &mut StdRng) {
+    fn transfer(&self, world: &mut World, random: &mut StdRng) -> JoinHandle<Vec<Response>> {
         let led = views(world).remove(&self.victim).unwrap_or_default().into_iter();
         let led = led.filter(|((topic, _), (leader, _))| *leader == Some(self.victim) && topic != STEERED);
         let led = led.filter(|((topic, partition), _)| {
@@ -184,7 +192,7 @@ impl Fault {
                 body,
             })
         });
-        world.send_all(requests.collect(), false);
+        world.send_all(requests.collect(), false)
     }
 
     /// Ends the fault, and waits until all nodes agree on the leaders and all replicas are in sync.
