@@ -3,6 +3,8 @@
 Real clients go to the leader, so this one asks by hand.
 """
 
+import contextlib
+
 import clients
 import pytest
 import wire
@@ -18,6 +20,12 @@ def placed(cluster, topic):
     cluster.wait_in_sync(topic)
     until(lambda: cluster.partitions(topic)[0].leader == cluster.partitions(topic)[0].replicas[0], "the preferred leader leads")
     leader = cluster.node(cluster.partitions(topic)[0].leader)
+
+    def knows_its_end():
+        with contextlib.suppress(wire.KafkaError), wire.Connection(leader.address) as connection:
+            return connection.list_offset(topic, 0, wire.LATEST) == 0
+
+    until(knows_its_end, "the leader has taken over")
     return topic, leader, cluster.others(leader)[0]
 
 
