@@ -14,7 +14,7 @@ import transactional
 from command_facts import output_facts
 from installation import VERSION
 from marks import runs_a_release
-from node import server_binary
+from node import ctl_binary, server_binary
 from waiting import until
 
 # The time limit includes the build of the release.
@@ -41,6 +41,8 @@ def test_nodes_are_upgraded_one_by_one_while_clients_work(tmp_path):
                 cluster.start()
                 cluster.wait_settled()
                 wait_for_versions(cluster)
+                if node is cluster.nodes[0]:
+                    check_new_commands(cluster, new=node, old=cluster.nodes[1])
                 # Each version leads some partitions while the other one follows.
                 for index in range(PARTITIONS):
                     lead(cluster, "plain", index, cluster.nodes[index])
@@ -72,6 +74,26 @@ def wait_for_versions(cluster):
         return [re.findall(r"newest version, (\d+\.\d+\.\d+)", message) for message in messages]
 
     until(lambda: newest_versions() == expected, lambda: f"the nodes report {expected}, not {newest_versions()}", 60, 1)
+
+
+def check_new_commands(cluster, new, old):
+    """The new chronikctl names an old node as the cause of what it cannot do."""
+
+    def run(node, *words):
+        command = [ctl_binary(), *words, "--admin", f"http://{node.at('admin')}"]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=120, env=node.environment())
+        return done.returncode, " ".join((done.stdout + done.stderr).split())
+
+    def is_unknown(node):
+        exit_code, text = run(node, "backup", "verify", "plain")
+        return exit_code == 1 and "runs version 2.5 or earlier" in text
+
+    lead(cluster, "plain", 0, old)
+    for node in (new, old):
+        until(lambda node=node: is_unknown(node), lambda node=node: str(run(node, "backup", "verify", "plain")), 60, 1)
+    for words in (("backup", "resume", "--dry-run"), ("key", "create", "team", "--role", "viewer", "--principal", "User:app")):
+        exit_code, text = run(old, *words)
+        assert exit_code == 1 and "may run an older version" in text, text
 
 
 def lead(cluster, topic, index, node):

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::Archive;
 use crate::base::context::Context;
 use chronik_archive::compare::{Checksums, LiveLog};
-use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, PeerError, Timeouts};
+use chronik_cluster::calls::{CALL_TIMEOUT, CallError, JsonCall, LeaderCall, Method, PeerError, Timeouts};
 use chronik_raft::GroupId;
 
 /// How many bytes of the log one call reads.
@@ -45,7 +45,15 @@ impl LiveLog for LeaderLog<'_> {
     fn checksums(&self, offsets: Range<i64>) -> BoxFuture<'_, Result<Checksums, String>> {
         let request = ChecksumsRequest { group: self.group, offsets };
         Box::pin(async move {
-            self.context.caller.call_leader(self.group, request, TIMEOUTS).await.map_err(|e| e.to_string())
+            let call = |timeouts| self.context.caller.call_leader(self.group, request.clone(), timeouts);
+            // Retries at a leader of an earlier version would delay the verification by seconds for each object.
+            match call(Timeouts::once(TIMEOUTS.response)).await {
+                Err(CallError::Peer(node, PeerError::NoHandler(_))) => {
+                    Err(format!("node {node} is starting, or runs version 2.5 or earlier"))
+                }
+                Err(_) => call(TIMEOUTS).await.map_err(|e| e.to_string()),
+                Ok(checksums) => Ok(checksums),
+            }
         })
     }
 }

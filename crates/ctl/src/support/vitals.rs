@@ -116,7 +116,10 @@ pub fn gaps(list: &ClientActivity, width: Option<u16>) -> String {
         ),
         (
             list.unchecked.is_empty(),
-            format!("Not checked, because a coordinator did not respond: {}.", list.unchecked.join(", ")),
+            format!(
+                "Not checked, because a node did not respond or is too old: {}.",
+                list.unchecked.join(", ")
+            ),
         ),
     ] {
         if !is_absent {

@@ -151,7 +151,7 @@ impl ConsumerGroups {
             return Err(conflict(
                 "feature_level_too_low",
                 detail,
-                "upgrade all nodes: see chronikctl status",
+                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
             ));
         }
         let (mut report, mut finished) = (self.group_report(source).await?, None);
@@ -201,7 +201,7 @@ impl ConsumerGroups {
             return Err(conflict(
                 "feature_level_too_low",
                 detail,
-                "upgrade all nodes: see chronikctl status",
+                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
             ));
         }
         self.find_group(group, UNTIL_READY).await?;

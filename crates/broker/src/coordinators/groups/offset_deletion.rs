@@ -27,7 +27,7 @@ impl ConsumerGroups {
             return Err(conflict(
                 "feature_level_too_low",
                 detail,
-                "upgrade all nodes: see chronikctl status",
+                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
             ));
         }
         if report.is_share_group {

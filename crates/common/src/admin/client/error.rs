@@ -124,6 +124,9 @@ fn describe_problem(
         format!("{detail}; {hint}")
     } else if title == TOKEN_REJECTED || *status == 403 {
         format!("{url} rejected the request: {detail}; {hint}")
+    } else if hint.contains("the routes are") || detail.starts_with("invalid request body: unknown field") {
+        // This client composes its requests itself, so the node's advice on routes and fields does not help the user.
+        format!("{url} {verdict}: {detail}; the node may run an older version, see chronikctl node list")
     } else {
         format!("{url} {verdict}: {detail}; {hint}")
     }

@@ -10,7 +10,7 @@ use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, duration, grouped};
 use chronik_common::screen::{hanging, line};
 use clap::{Args, Subcommand};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::{Column, known, number, render, text};
@@ -116,6 +116,15 @@ struct VerifiedTopic {
     found: LogVerification,
 }
 
+/// The response for a part of a partition.
+#[derive(Deserialize)]
+struct Step {
+    /// Absent if the node's version makes no comparison with the log.
+    compared: Option<i64>,
+    #[serde(flatten)]
+    found: LogVerification,
+}
+
 impl VerifiedTopic {
     fn is_bad(&self) -> bool {
         self.found.missing > 0 || !self.found.damaged.is_empty()
@@ -136,11 +145,16 @@ impl VerifyArgs {
                 let mut next = Some(0);
                 while let Some(from) = next {
                     let place = [&*topic.topic, &partition.to_string(), &from.to_string()];
-                    let step = client.fetch(&VERIFY_BACKUP, place, &[]).await?;
+                    let Step { compared, found: step } =
+                        client.fetch(&VERIFY_BACKUP.with_types(), place, &[]).await?;
+                    if compared.is_none() && step.records > 0 {
+                        found.comparison_error =
+                            Some("the responding node runs version 2.5 or earlier".into());
+                    }
                     found.records += step.records;
                     found.bytes += step.bytes;
                     found.missing += step.missing;
-                    found.compared += step.compared;
+                    found.compared += compared.unwrap_or_default();
                     found.damaged.extend(step.damaged);
                     found.differing.extend(step.differing);
                     found.comparison_error = found.comparison_error.or(step.comparison_error);

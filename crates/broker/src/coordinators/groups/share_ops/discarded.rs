@@ -115,7 +115,7 @@ impl ConsumerGroups {
             return Err(conflict(
                 "feature_level_too_low",
                 detail,
-                "upgrade all nodes: see chronikctl status",
+                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
             ));
         }
         if offsets.iter().any(|offset| !(0..i64::MAX).contains(offset)) {

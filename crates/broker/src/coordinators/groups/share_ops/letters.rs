@@ -45,7 +45,7 @@ impl ConsumerGroups {
             return Err(conflict(
                 "feature_level_too_low",
                 detail,
-                "upgrade all nodes: see chronikctl status",
+                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
             ));
         }
         check(&request.filter).map_err(|(cause, remedy)| invalid("invalid_request", cause, remedy))?;

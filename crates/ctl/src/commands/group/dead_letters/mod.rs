@@ -208,7 +208,8 @@ fn describe(summary: &Summary, is_plan: bool, width: Option<u16>) -> String {
         (
             counts.unknown,
             "Not sent back now, and not known to have been sent back before",
-            " The group's list of discarded records does not cover them. --include-unlisted delivers them anyway.",
+            " The group's list of discarded records does not cover them; they may be from before an upgrade. \
+             --since leaves out older letters. --include-unlisted delivers them, even if that repeats their records.",
         ),
         (
             counts.deleted,
