@@ -22,6 +22,19 @@ pytestmark, release = test_pods.pytestmark, test_pods.release
 VALUES = {"config": CONFIG, "dnsCacheSeconds": DNS_DELAY_SECONDS}
 
 
+def delete_pods(release, selector):
+    """As the manual warns, kubectl's own wait can miss that a pod of the same name has replaced the deleted one."""
+
+    def uids():
+        return set(
+            release.api.kubectl("get", "pods", "--selector", selector, "--output=jsonpath={.items[*].metadata.uid}").split()
+        )
+
+    old = uids()
+    release.api.kubectl("delete", "pods", "--selector", selector, "--wait=false")
+    release.wait(lambda: not old & uids(), "the pods are deleted")
+
+
 def follow(release, title, values=None):
     """Runs the commands of a runbook. No kubelet serves `kubectl exec`, so runc does."""
     section = (REPOSITORY / "docs/setup/kubernetes.md").read_text().split(f"\n### {title}\n")[1]
@@ -32,6 +45,8 @@ def follow(release, title, values=None):
                 container = release.kubelet.container(pod)
                 until(container.log, f"{pod} runs")
                 container.output(*command)
+            case ["kubectl", "delete", "pods", "--selector", selector]:
+                delete_pods(release, selector)
             case ["kubectl", *arguments]:
                 release.api.kubectl(*arguments)
             case ["helm", *arguments]:
