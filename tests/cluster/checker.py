@@ -161,6 +161,7 @@ class Load:
             self.producer.produce(
                 self.topic,
                 payload(partition, sequence, self.record_bytes),
+                self.key(sequence),
                 partition=partition,
                 on_delivery=lambda error, message: self._answered(partition, sequence, phase, began, error, message),
             )
@@ -168,6 +169,9 @@ class Load:
             phase.sent += 1
         except BufferError:
             self.producer.poll(0.05)  # the producer's queue is full: the nodes are behind
+
+    def key(self, sequence):
+        """The key of a record. A subclass can give its records keys."""
 
     def _answered(self, partition, sequence, phase, began, error, message):
         if error:

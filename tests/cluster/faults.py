@@ -1,6 +1,7 @@
 """Partial faults of running nodes: a disk that is stalled, slow, full or damaged, and a port that is cut. Most need root."""
 
 import contextlib
+import functools
 import os
 import pathlib
 import shutil
@@ -28,15 +29,21 @@ class FaultyNode(hosts.HostedNode):
 
 @contextlib.contextmanager
 def cluster(
-    settings: dict[str, Any] | None = None, threads: int = THREADS, count: int = 3, node_class: type[FaultyNode] = FaultyNode
+    settings: dict[str, Any] | None = None,
+    threads: int = THREADS,
+    count: int = 3,
+    node_class: type[FaultyNode] = FaultyNode,
+    place: pathlib.Path | None = None,
 ) -> Iterator[Any]:
-    """Yields running nodes. Each has a small disk in memory, on which a flush takes no time."""
+    """Yields running nodes. Without a `place` for their data, each has a small disk in memory, where a flush takes no time."""
     with hosts.Network() as network, contextlib.ExitStack() as cleanup:
-        nodes = Cluster(count, lambda *place: node_class(network, *place), merged(SMALL_FILES, settings), threads=threads)
+        nodes = Cluster(
+            count, functools.partial(node_class, network), merged(SMALL_FILES, settings), threads=threads, place=place
+        )
         cleanup.callback(shutil.rmtree, nodes.directory, ignore_errors=True)
         source = pathlib.Path(__file__).with_name("flush_delay.c")
         hosts.run("cc", "-shared", "-fPIC", "-o", nodes.directory / "flush_delay.so", source, "-ldl")
-        for node in nodes.nodes:
+        for node in () if place else nodes.nodes:
             node.data.mkdir()
             hosts.run("mount", "-t", "tmpfs", "-o", f"size={SMALL_DISK_BYTES}", "none", node.data)
             cleanup.callback(hosts.run, "umount", "--lazy", node.data)

@@ -1,6 +1,7 @@
 """Nine nodes in three racks are upgraded from the newest release, and then live through faults without an operator.
 
-The nodes use TLS and ACLs, and have limited links, disks and memory. `pytest -s` prints the pauses and the memory.
+The nodes use TLS and ACLs, and have limited links and memory. Their data is on the disk of the checkout, and they sort, compact
+and tier it all the time. `pytest -s` prints the pauses and the memory.
 """
 
 import collections
@@ -11,6 +12,7 @@ import pathlib
 import re
 
 import builds
+import bulk_data
 import checker
 import faults
 import pytest
@@ -42,6 +44,9 @@ SETTINGS = {
     "acl": {"enabled": True, "super_users": ["User:ANONYMOUS"]},
     "feature_level_after_ms": 0,
     "repair_after_ms": 45_000,
+    # The nodes share their disk with other files.
+    "repair_disk_percent": 100,
+    **bulk_data.NODE_SETTINGS,
 }
 NEEDLE = b"a value that is easily found in a file"
 
@@ -74,8 +79,11 @@ class RackNode(faults.FaultyNode):
             f"{kind}_file": str(self.authority.directory / f"node{self.id}.{end}")
             for kind, end in (("cert", "pem"), ("key", "key"))
         }
+        archive = self.directory.parent / "archive"
+        archive.mkdir(exist_ok=True)
         self.settings = {
             "broker": {"rack": self.rack},
+            "object_store": {"backend": "local", "bucket": str(archive)},
             "node_tls": files | {"ca_file": self.authority.file},
             "listeners": [
                 {"name": security.SECURE, "bind": self.at(security.SECURE), "tls": files, "sasl": list(security.SCRAM)}
@@ -135,15 +143,17 @@ def wait_replicated(cluster):
     until(lambda: not unprotected(), lambda: f"full replication: {unprotected()[:5]}", SECONDS, 2)
 
 
-def upgrade(cluster, go_on):
+def upgrade(bulk, cluster, go_on):
     level = cluster.status()["feature_level"]
     for node in cluster.nodes:
+        bulk.wait_for_activities()
         assert node.stop() == 0
         node.program = server_binary()
         cluster.start()
         wait_replicated(cluster)
     go_on()
     until(lambda: cluster.status()["feature_level"] > level, "the feature level rises", SECONDS, 1)
+    bulk.wait_for_activities()
 
 
 def lose_a_rack(cluster, go_on):
@@ -190,11 +200,24 @@ def replay(cluster, load):
     assert [index for index, records in enumerate(expected) if found[index][: len(records)] != records] == []
 
 
+def check_archive_and_health(cluster):
+    verified = cluster.any_node().ctl("backup", "verify", seconds=SECONDS)
+    assert verified.returncode == 0, verified.stdout + verified.stderr
+
+    def problems():
+        return [it for it in cluster.any_node().admin("/admin/v1/health", timeout=30)["findings"] if it["severity"] != "info"]
+
+    until(lambda: not problems(), lambda: f"health has no problem: {problems()}", SECONDS, 2)
+
+
 @pytest.fixture
 def cluster():
+    # The directory for temporary files may be in memory.
+    place = builds.FOLDER.with_name("tmp")
+    place.mkdir(parents=True, exist_ok=True)
     with (
         contextlib.ExitStack() as cleanup,
-        faults.cluster(SETTINGS, threads=2, count=9, node_class=functools.partial(RackNode, cleanup)) as nodes,
+        faults.cluster(SETTINGS, threads=2, count=9, node_class=functools.partial(RackNode, cleanup), place=place) as nodes,
     ):
         hosts = {node.network.address(node.id): node.host for node in nodes.nodes}
         # Changing the routes of running nodes would cause elections.
@@ -231,6 +254,7 @@ def test_an_upgraded_cluster_loses_nothing_through_faults(cluster, application, 
         ] + [enter(JavaMember(cluster.bootstrap, "java", PLAIN))]
         jobs, words = enter(JobQueue(application)), []
         with (
+            bulk_data.BulkData(cluster, application) as bulk,
             PacedLoad(cluster, PLAIN, PARTITIONS[PLAIN], 50, **application) as plain,
             PacedLoad(cluster, WIDE, PARTITIONS[WIDE], 100, **application) as wide,
             transaction_load.Load(cluster, java, TRANSACTIONAL) as transactions,
@@ -253,7 +277,7 @@ def test_an_upgraded_cluster_loses_nothing_through_faults(cluster, application, 
 
             go_on()
             steps = {
-                "upgrade": upgrade,
+                "upgrade": functools.partial(upgrade, bulk),
                 "start of a Streams group": start_streams,
                 "rack outage": lose_a_rack,
                 "dead node": lose_a_node,
@@ -276,3 +300,5 @@ def test_an_upgraded_cluster_loses_nothing_through_faults(cluster, application, 
     replay(cluster, wide)
     print(f"{checker.verify(plain) + sum(wide.sent)} records; {len(jobs.submitted)} jobs, {jobs.accepted.total()} deliveries")
     print(transactions.judge())
+    print(f"{bulk.verify() // 1_000_000} MB in the sorted, compacted and tiered topics")
+    check_archive_and_health(cluster)
