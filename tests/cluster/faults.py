@@ -5,6 +5,7 @@ import functools
 import os
 import pathlib
 import shutil
+import subprocess
 from collections.abc import Iterator
 from typing import Any
 
@@ -97,7 +98,11 @@ def cut_port(port: str, connections: list[tuple[FaultyNode, FaultyNode]]) -> Ite
 def flip_a_bit_of(node: Any, value: bytes) -> tuple[pathlib.Path, int]:
     """Flips one bit of the value's first copy in the node's WAL; the file and where."""
     wal = node.directory / "data" / "wal"
-    for path in [*sorted(wal.rglob("*.seg")), *sorted(wal.rglob("*.wal"))]:  # what is in a segment was moved there
+    # Beside the threads of a load, this process would take minutes to read thousands of files.
+    command = ["grep", "-rlFs", "--include=*.seg", "--include=*.wal", "--", os.fsdecode(value), str(wal)]
+    found = subprocess.run(command, capture_output=True, text=True, env=os.environ | {"LC_ALL": "C"}).stdout.splitlines()
+    # What is in a segment was moved there.
+    for path in sorted(map(pathlib.Path, found), key=lambda path: (path.suffix != ".seg", path)):
         try:
             at = path.read_bytes().find(value)
         except FileNotFoundError:  # the node has reclaimed the file, and may have moved the value to a new one
