@@ -482,6 +482,18 @@ fn a_long_list_is_bounded_too_and_is_redelivered_at_once_within_the_lock_limit()
 }
 
 #[test]
+fn a_shortened_list_has_the_first_format_and_counts_the_dropped_records() {
+    let mut state = with_scattered_rejections(2_020).commit();
+    assert_eq!(state.to_bytes()[0], 2);
+    state.shorten_list();
+    assert_eq!(
+        (state.to_bytes()[0], state.discarded().count(), state.unlisted()),
+        (1, discarded::SHORT_LIST, 10)
+    );
+    assert_eq!(ShareState::from_bytes(&state.to_bytes()), Ok(state));
+}
+
+#[test]
 fn a_named_record_is_redelivered_once_unless_unlisted_ones_are_included() {
     let mut queue = with_scattered_rejections(10);
     let mut request = OffsetRedelivery { offsets: vec![4, 0, 4, 5, 99], ..OffsetRedelivery::default() };

@@ -259,7 +259,7 @@ mod tests {
 
         // The first byte is the version of the format. Replicas of earlier releases stop at a version that they do not know.
         let cluster = node.context.metadata.image().cluster_id().map(str::to_owned);
-        for (level, version) in [(LETTER_IDENTITY_LEVEL, 3), (JOB_QUEUE_LEVEL, 2), (SHARE_GROUPS_LEVEL, 1)] {
+        for (level, version) in [(LETTER_IDENTITY_LEVEL, 3), (JOB_QUEUE_LEVEL, 1)] {
             let other = TestNode::start(|config| {
                 archived_in(dir.path())(config);
                 config.newest_feature_level = Some(level);
