@@ -20,7 +20,7 @@ def test_the_page_has_a_second_table_with_only_their_cases():
     plain, encrypted, _ = published.block(HEADER, VALUES).split("\n\n")
     assert "tls" not in plain
     assert [case for case in page.CASES if f"**{case.name}**" in encrypted] == [page.PRODUCING[2], page.READING]
-    assert encrypted.endswith("| 3.00 | 20.0 | 0.15 |")
+    assert encrypted.endswith("| 3.00 | 20.0 | 0.15 (0.15 to 0.15) |")
 
 
 def test_a_goal_is_judged_by_the_systems_that_it_names():
