@@ -91,7 +91,7 @@ def check_new_commands(cluster, new, old):
     lead(cluster, "plain", 0, old)
     for node in (new, old):
         until(lambda node=node: is_unknown(node), lambda node=node: str(run(node, "backup", "verify", "plain")), 60, 1)
-    for words in (("backup", "resume", "--dry-run"), ("key", "create", "team", "--role", "viewer", "--principal", "User:app")):
+    for words in (("backup", "resume", "--dry-run"), ("key", "create", "team", "--role", "read", "--principal", "User:app")):
         exit_code, text = run(old, *words)
         assert exit_code == 1 and "may run an older version" in text, text
 
