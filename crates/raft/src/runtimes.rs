@@ -109,7 +109,7 @@ fn start_runtime(name: &str, threads: usize, blocking: usize, end: &Cancellation
     if threads > 1 {
         builder.worker_threads(threads).thread_name(name);
     }
-    let runtime = builder.max_blocking_threads(blocking).enable_all().build()?;
+    let runtime = chronik_util::blocking::configure(&mut builder, blocking).enable_all().build()?;
     let (handle, end) = (runtime.handle().clone(), end.clone());
     let run = move || {
         runtime.block_on(end.cancelled());

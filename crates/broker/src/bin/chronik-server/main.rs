@@ -16,6 +16,7 @@ use chronik_common::admin::command::ClusterCommand;
 use chronik_common::config::{
     CLUSTER_CONFIG_FILE, ConfigError, Environment, Flags, NodeConfig, load, settings,
 };
+use chronik_util::blocking;
 use chronik_util::retry::Backoff;
 use clap::{Args, Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
@@ -169,7 +170,7 @@ fn block_on(threads: Option<NonZeroUsize>, task: impl Future<Output = ExitCode>)
     if let Some(threads) = threads {
         builder.worker_threads(threads.get());
     }
-    match builder.max_blocking_threads(Resources::blocking_threads()).enable_all().build() {
+    match blocking::configure(&mut builder, Resources::blocking_threads()).enable_all().build() {
         Ok(runtime) => {
             let code = runtime.block_on(task);
             // A name lookup cannot be cancelled, and may wait for a name server for many seconds.
