@@ -23,9 +23,10 @@ impl BindingObstacle {
             Self::NoAcls => {
                 ("this node does not apply ACLs", "an admin must set acl.enabled = true on every node")
             }
-            Self::OldNodes => {
-                ("the cluster is below feature level 19", "an admin must finish the upgrade of every node")
-            }
+            Self::OldNodes => (
+                "the cluster is below feature level 19",
+                "the level rises after every node has run 2.6 or later for feature_level_after_ms",
+            ),
         }
     }
 }
