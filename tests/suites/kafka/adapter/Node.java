@@ -29,6 +29,7 @@ final class Node {
     final int brokerId;
     private final Service clientService;
     private final Path directory;
+    private boolean shutsDownGracefully;
     private volatile Process process;
 
     Node(int brokerId, Service clientService, Path parent) {
@@ -59,6 +60,7 @@ final class Node {
     }
 
     void configure(List<Node> peers, Map<String, String> properties) {
+        shutsDownGracefully = Boolean.parseBoolean(properties.getOrDefault(Settings.CONTROLLED_SHUTDOWN, "true"));
         var settings = Settings.translate(properties, peers.size());
         settings.put("enabled", "true");
         settings.put("node_id", String.valueOf(nodeId()));
@@ -117,10 +119,14 @@ final class Node {
         }
     }
 
-    /** Stops the node gracefully. A crashed node stays crashed, so that the cluster reports it. */
+    /** A crashed node stays crashed, so that the cluster reports it. */
     void shutdown() {
         if (isStarted() && !hasCrashed()) {
-            process.destroy();
+            if (shutsDownGracefully) {
+                process.destroy();
+            } else {
+                process.destroyForcibly();
+            }
             Nodes.await("node " + nodeId() + " stops", () -> !process.isAlive());
             process = null;
         }

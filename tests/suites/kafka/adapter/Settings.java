@@ -51,6 +51,9 @@ final class Settings {
     /** Topic defaults, which Chronik accepts only through Kafka's API. */
     static final Set<String> DYNAMIC = Set.of("log.cleanup.policy", "log.message.timestamp.after.max.ms");
 
+    /** A node always transfers its leaderships when it stops, so the adapter kills it if this property is false. */
+    static final String CONTROLLED_SHUTDOWN = "controlled.shutdown.enable";
+
     private static final Map<String, String> DEFAULTS = Map.of(
         // As in Kafka.
         "min_insync_replicas", "1",
@@ -80,7 +83,7 @@ final class Settings {
             } else if (name.equals("authorizer.class.name")) {
                 settings.put("acl.enabled", "true");
                 settings.put("acl.super_users", superUsers(properties.getOrDefault("super.users", "")));
-            } else if (!name.equals("super.users") && !DYNAMIC.contains(name)) {
+            } else if (!Set.of("super.users", CONTROLLED_SHUTDOWN).contains(name) && !DYNAMIC.contains(name)) {
                 System.err.println("No setting corresponds to: " + name + "=" + value);
             }
         });
