@@ -9,12 +9,13 @@ from typing import Any, Self
 import checker
 import wire
 from kafka.record import MemoryRecords
+from paced_load import PacedLoad
 from waiting import until
 
 SORTED, COMPACTED, TIERED = "app-sorted", "app-compacted", "app-tiered"
 CONFIGS: dict[str, dict[str, Any]] = {
     SORTED: {},
-    COMPACTED: {"cleanup.policy": "compact", "segment.ms": 5000, "min.cleanable.dirty.ratio": 0.1},
+    COMPACTED: {"cleanup.policy": "compact", "segment.ms": 15_000, "min.cleanable.dirty.ratio": 0.1},
     TIERED: {"remote.storage.enable": "true", "local.retention.bytes": 1_000_000, "segment.ms": 5000},
 }
 NODE_SETTINGS = {"sort_after_ms": 1000, "retention_check_interval_ms": 2000}
@@ -30,7 +31,7 @@ def key_of(sequence: int) -> bytes:
     return b"%d" % (sequence if sequence < PERMANENT_KEYS else PERMANENT_KEYS + sequence % REPLACED_KEYS)
 
 
-class KeyedLoad(checker.Load):
+class KeyedLoad(PacedLoad):
     def key(self, sequence: int) -> bytes:
         return key_of(sequence)
 
@@ -88,7 +89,7 @@ class BulkData(contextlib.ExitStack):
         with contextlib.ExitStack() as started:
             for topic, config in CONFIGS.items():
                 checker.create(self.cluster, topic, PARTITIONS, config=config)
-                kind = KeyedLoad if topic == COMPACTED else checker.Load
+                kind = KeyedLoad if topic == COMPACTED else PacedLoad
                 load = started.enter_context(
                     kind(self.cluster, topic, PARTITIONS, 10_000, RECORD_BYTES, INITIAL_RECORDS, **self.client)
                 )

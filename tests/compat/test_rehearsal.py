@@ -26,6 +26,7 @@ from confluent_kafka import Producer
 from marks import runs_a_release
 from members import JavaMember, Member, Running
 from node import server_binary
+from paced_load import PacedLoad
 from waiting import until
 from word_count import PARTITIONS as WORD_PARTITIONS
 from word_count import WordCount, Words
@@ -95,15 +96,6 @@ class RackNode(faults.FaultyNode):
 
     def peak_memory(self):
         return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]) << 10
-
-
-class PacedLoad(checker.Load):
-    """Sends one record at a time, so that its latency shows pauses and not a backlog."""
-
-    def _send(self, partition):
-        self.ended.wait(self.interval)
-        self.producer.poll(0)
-        super()._send(partition)
 
 
 class JobQueue(Running):
@@ -205,9 +197,12 @@ def check_archive_and_health(cluster):
     assert verified.returncode == 0, verified.stdout + verified.stderr
 
     def problems():
-        return [it for it in cluster.any_node().admin("/admin/v1/health", timeout=30)["findings"] if it["severity"] != "info"]
+        findings = cluster.any_node().admin("/admin/v1/health", timeout=30)["findings"]
+        return {it["code"]: it["count"] for it in findings if it["severity"] != "info"}
 
-    until(lambda: not problems(), lambda: f"health has no problem: {problems()}", SECONDS, 2)
+    # No operator removes the dead node, and the tests' certificates are valid for a day.
+    expected = {"node_down": 1, "certificate_expiring": len(cluster.nodes)}
+    until(lambda: problems() == expected, lambda: f"health reports only {expected}: {problems()}", SECONDS, 2)
 
 
 @pytest.fixture
