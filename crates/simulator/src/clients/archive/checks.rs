@@ -39,6 +39,8 @@ const PRECISION: Duration = Duration::from_secs(3);
 const KEPT_MS: i64 = KEEP_DELETED.as_millis() as i64 * 3 / 4;
 /// After this time, in milliseconds, all tasks that remove an object have run, even with faults.
 const REMOVED_WITHIN_MS: i64 = 5 * KEEP_DELETED.as_millis() as i64;
+/// Part of the warning of a restore that aborts committed transactions.
+const ABORT_WARNING: &str = "are aborted together with their offsets";
 
 /// What the topics had at a time at which all of it was archived.
 pub struct Checkpoint {
@@ -262,7 +264,7 @@ impl Workload {
             at_ms,
             ..RestoreRequest::default()
         };
-        let response = restore(session, request).await?;
+        let (response, warnings) = restore_with_warnings(session, request).await?;
         let id =
             until!(format!("{target} is created by {what}: {response:?}"), session.agreed_id(target).await?);
         if !self.restored_ids.insert(id) {
@@ -274,7 +276,9 @@ impl Workload {
         let is_expired = at_ms.is_some()
             && cluster == self.cluster
             && date_ms() - checkpoint_ms > KEEP_DELETED.as_millis() as i64;
-        if is_expired {
+        // After the clocks have gone back, a restore can mistake a topic for an earlier one of its name.
+        let has_aborted = !self.has_true_clocks() && warnings.iter().any(|it| it.contains(ABORT_WARNING));
+        if is_expired || has_aborted {
             return session.delete(target, true).await;
         }
         // Retention has gone on since the last checkpoint.
@@ -407,6 +411,13 @@ async fn offsets_if_archived(
 
 /// Asks for the restore of one topic until there is an answer.
 pub(super) async fn restore(session: &mut Session, request: RestoreRequest) -> Result<RestoredTopic, String> {
+    Ok(restore_with_warnings(session, request).await?.0)
+}
+
+async fn restore_with_warnings(
+    session: &mut Session,
+    request: RestoreRequest,
+) -> Result<(RestoredTopic, Vec<String>), String> {
     let response = until!(format!("{request:?} is answered"), {
         let request = request.clone();
         let response = session
@@ -414,7 +425,7 @@ pub(super) async fn restore(session: &mut Session, request: RestoreRequest) -> R
             .await?;
         Some(response).filter(|response| !response.as_ref().is_err_and(|problem| problem.status >= 500))
     });
-    let topic =
-        response.map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))?.topics.pop();
-    topic.ok_or_else(|| format!("{request:?} restores nothing."))
+    let mut result = response.map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))?;
+    let topic = result.topics.pop().ok_or_else(|| format!("{request:?} restores nothing."))?;
+    Ok((topic, result.warnings))
 }
