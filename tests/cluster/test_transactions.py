@@ -150,6 +150,20 @@ def test_kafka_s_tool_shows_an_open_transaction_and_does_not_take_it_for_a_hangi
     producer.close()
 
 
+def test_followers_describe_the_same_producers_as_their_leader(cluster, topic):
+    def producers(node):
+        with messages.Connection(node.address) as connection:
+            response = connection.ask("DescribeProducers", 0, topics=[{"name": topic, "partition_indexes": [0]}])
+        return response["topics"][0]["partitions"][0]["active_producers"]
+
+    checker.create(cluster, topic)
+    with contextlib.closing(opened(transactional.OlderProducer(cluster, topic), topic, "open")) as producer:
+        (active,) = producers(cluster.leader(topic))
+        for node in cluster.nodes:
+            until(lambda node=node: producers(node) == [active], f"node {node.id} describes {active}", SECONDS)
+        producer.commit()
+
+
 def test_a_compacted_topic_keeps_the_committed_value_and_not_a_later_one_that_was_aborted(cluster, java, topic):
     checker.create(cluster, topic, config={"cleanup.policy": "compact", "segment.ms": 1000, "min.cleanable.dirty.ratio": 0.01})
     with contextlib.closing(transactional.JavaProducer(java, cluster, topic)) as producer:
