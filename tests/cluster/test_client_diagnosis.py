@@ -62,7 +62,7 @@ PROBLEMS = [
             {"linger.ms": 100}),
     Problem("eager", "frequent_commits", "once a second", committer, {"pause": 0.005}, {"pause": 1}),
     Problem("script", "short_connections", "reuse", producer, {"topic": "sink", "once": True}, {"once": False}),
-    Problem("sluggish", "forces_rebalances", "max.poll.interval.ms", consumer, IMPATIENT,
+    Problem("sluggish", "consumer_evicted", "max.poll.interval.ms", consumer, IMPATIENT,
             {"max.poll.interval.ms": None, "session.timeout.ms": None}),
     Problem("restarter", "forces_rebalances", "keep one consumer", consumer,
             {"group.protocol": "consumer", "group.id": "shared", "pause": 1, "once": True}, {"once": False}),
