@@ -58,8 +58,7 @@ def test_a_node_with_slow_flushes_leads_nothing_until_it_has_recovered(topic):
                 demoted = produce_p99(producer, measured)
                 print(f"demoted after {took:.1f} s; p99 {normal * 1000:.1f} ms before, {demoted * 1000:.1f} ms afterwards")
                 assert took < 30
-                # On a fast machine the normal p99 is below a millisecond, and varies by more than that.
-                assert demoted < max(2 * normal, 0.01)
+                assert demoted < 2 * normal
                 evidence = rf"node {node.id} gives up its leaderships .* its flushes take \d{{3}} ms, against"
                 until(lambda: re.search(evidence, events(healthy)), "the event has the evidence")
                 # Under enough load, the slow node also drops out of the ISR.
