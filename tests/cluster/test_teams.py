@@ -610,7 +610,8 @@ def test_an_outage_shows_only_the_own_partitions(teams):
 @pytest.mark.parametrize("partitions", [1, 50])
 def test_twenty_team_dashboards_cost_at_most_twice_as_much_as_twenty_full_ones(partitions):
     """The CPU time of a node with 10,000 partitions, beyond what it uses without dashboards. Every topic gets records."""
-    with clusters.Cluster(1, settings=SETTINGS) as nodes, ThreadPoolExecutor(20) as pool:
+    # Sorting the first WAL file takes more CPU time than the dashboards, and would count in only one of the periods.
+    with clusters.Cluster(1, settings=SETTINGS | {"sort_after_ms": 0}) as nodes, ThreadPoolExecutor(20) as pool:
         node = nodes.nodes[0]
         admin, producer = Caller(node), Producer({"bootstrap.servers": nodes.bootstrap, "linger.ms": 100})
         topics = [f"team{number % 20}.{number}" for number in range(10_000 // partitions)]
