@@ -8,10 +8,20 @@ import checker
 import clients
 import cluster as clusters
 import pytest
+import queues
 import s3
 import security
 from cluster import until
-from confluent_kafka import Consumer, ConsumerGroupState, ConsumerGroupType, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import (
+    OFFSET_INVALID,
+    Consumer,
+    ConsumerGroupState,
+    ConsumerGroupType,
+    KafkaError,
+    KafkaException,
+    Producer,
+    TopicPartition,
+)
 from confluent_kafka.admin import (
     AclBinding,
     AclOperation,
@@ -132,6 +142,25 @@ def test_java_shares_a_group_with_classic_members_and_kafka_reads_its_records(no
     }
     assert any("name='cooperative-sticky'" in value for _, _, value in records)
     assert set({key: value for _, key, value in records}.values()) == {"null"}, "the classic group leaves none of them"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("commit", "expected"), [("automatic", OFFSET_INVALID), ("explicit", 1)])
+def test_a_java_consumer_that_closes_after_a_change_of_leader_needs_an_explicit_commit(nodes, topic, commit, expected):
+    """The manual recommends the explicit commit. That advice can go when the client's automatic one is complete."""
+    checker.create(nodes, topic, 1)
+    client, java = {"bootstrap.servers": nodes.bootstrap}, clients.TESTS / "clients" / "java"
+    queues.produce(client, topic, ["x"], 0)
+    command = [java / "run", java / "LastCommit.java", nodes.bootstrap, topic, commit]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as consumer, contextlib.ExitStack() as cleanup:
+        cleanup.callback(consumer.kill)
+        assert "read\n" in consumer.stdout
+        nodes.wait_in_sync(topic)
+        leader = nodes.leader(topic)
+        leader.post(f"/admin/v1/partitions/{topic}/0/leader", to=nodes.others(leader)[0].id)
+        assert consumer.wait(SECONDS) == 0
+    with contextlib.closing(Consumer(client | {"group.id": topic})) as successor:
+        assert successor.committed([TopicPartition(topic, 0)], SECONDS)[0].offset == expected
 
 
 def test_a_pattern_matches_only_topics_that_the_member_may_describe_and_follows_their_growth(nodes, admin, topic):
