@@ -24,6 +24,10 @@ pub struct RemoteSegment {
 
 impl RemoteSegment {
     fn of(object: Object) -> Option<Self> {
+        // Every segment has a footer. An empty object counts as missing, so that its records are uploaded again.
+        if object.size == 0 {
+            return None;
+        }
         if let Some((part, copy)) = names::read_copy_part(&object.name) {
             return Some(Self { part, copy: Some(copy), object });
         }

@@ -241,6 +241,15 @@ impl ArchivedLog {
         self.coverage.from(offset).map(|(_, offsets)| offsets.start.max(offset))
     }
 
+    /// Reads the offsets below `offset` only from segments, as consumers of tiered records do.
+    pub fn ignore_tails_below(&mut self, offset: i64) {
+        let part = |Source { part, copy, run, .. }: &Source| {
+            let first = if run.is_some() { part.first.max(offset) } else { part.first };
+            (Part { first, ..*part }, *copy)
+        };
+        self.coverage = Layout(self.sources.iter().map(part).collect()).coverage(self.copy);
+    }
+
     /// Where the first gap after `offset` begins.
     pub fn reaches(&self, offset: i64) -> i64 {
         self.coverage.reaches(offset)
@@ -461,6 +470,18 @@ impl ArchivedRange {
             (is_wanted && is_sound()).then_some((*header, batch))
         });
         sound.collect()
+    }
+
+    /// How many of the offsets are in no [intact batch](Self::batches).
+    pub fn corrupt_offsets(&self) -> i64 {
+        if self.is_intact {
+            return 0;
+        }
+        let part = |(header, _): (BatchHeader, Bytes)| {
+            let first = header.base_offset;
+            Part { term: 0, first, end: first + header.offsets().map_or(0, i64::from) }
+        };
+        Coverage::of(self.batches().into_iter().map(part)).lacks(&self.offsets)
     }
 }
 

@@ -1,5 +1,8 @@
 //! The cluster's settings in the archive: what is needed to restore its topics, and their access rules.
 //!
+//! An object is JSON. From version 2.6 on, its first field is `crc32c`: the checksum of all bytes after that field's comma,
+//! in eight hexadecimal digits. Earlier versions ignore the field.
+//!
 //! Must never: contain a password or an API key. It has what passwords are checked by, as the nodes do.
 
 use std::collections::BTreeMap;
@@ -8,12 +11,15 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::group_settings::GroupSettings;
-use crate::{Store, StoreError, names};
+use crate::{Object, Store, StoreError, names};
 use chronik_acl::Binding;
 use chronik_metadata::link::Origin;
 use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage};
 use chronik_quota::Quotas;
 use chronik_sasl::Credentials;
+
+/// The beginning of an object that has a checksum.
+const CHECKSUM_FIELD: &str = r#"{"crc32c":"#;
 
 /// The settings of a cluster at some time.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -75,6 +81,29 @@ impl Settings {
             groups: Some(image.group_configs().clone()),
         }
     }
+
+    /// The contents of an object with these settings.
+    pub fn encode(&self) -> serde_json::Result<Vec<u8>> {
+        let json = serde_json::to_vec(self)?;
+        let fields = json.strip_prefix(b"{").unwrap_or_default();
+        Ok([checksum_field(fields).as_bytes(), fields].concat())
+    }
+
+    /// `None` if the object is corrupt.
+    fn decode(object: &[u8]) -> Option<Self> {
+        if object.starts_with(CHECKSUM_FIELD.as_bytes()) {
+            let (checksum, fields) = object.split_at(object.iter().position(|byte| *byte == b',')? + 1);
+            if checksum != checksum_field(fields).as_bytes() {
+                return None;
+            }
+        }
+        serde_json::from_slice(object).ok()
+    }
+}
+
+/// The bytes of an object that precede its other `fields`.
+fn checksum_field(fields: &[u8]) -> String {
+    format!(r#"{CHECKSUM_FIELD}"{:08x}","#, crc32c::crc32c(fields))
 }
 
 /// The current value of [`TopicSettings::inherits_from`].
@@ -83,21 +112,61 @@ pub fn inherits_from(image: &MetadataImage, topic: Uuid) -> Option<String> {
     source(topic).or_else(|| source(image.topic(CONSUMER_OFFSETS)?.id))
 }
 
-/// The name of the settings that a cluster had at `at_ms`, or of its last ones.
-pub async fn newest(store: &Store, cluster: &str, at_ms: Option<i64>) -> Result<Option<String>, StoreError> {
-    let is_early =
-        |name: &String| names::read_settings_time(name).is_some_and(|time| at_ms.is_none_or(|at| time <= at));
-    let all = store.list(&names::settings_folder(cluster)).await?;
-    Ok(all.into_iter().map(|object| object.name).rfind(is_early))
+/// The object with the settings that a cluster had at `at_ms`, or with its last ones.
+pub async fn newest(store: &Store, cluster: &str, at_ms: Option<i64>) -> Result<Option<Object>, StoreError> {
+    let is_early = |object: &Object| {
+        names::read_settings_time(&object.name).is_some_and(|time| at_ms.is_none_or(|at| time <= at))
+    };
+    Ok(store.list(&names::settings_folder(cluster)).await?.into_iter().rfind(is_early))
 }
 
 /// Reads the settings that a cluster had at `at_ms`, or its last ones. `None`: it was not archived then.
 pub async fn read(store: &Store, cluster: &str, at_ms: Option<i64>) -> Result<Option<Settings>, StoreError> {
-    let Some(name) = newest(store, cluster, at_ms).await? else { return Ok(None) };
-    read_object(store, name).await.map(Some)
+    let Some(object) = newest(store, cluster, at_ms).await? else { return Ok(None) };
+    read_object(store, object.name).await.map(Some)
 }
 
 /// Reads the settings in an object.
 pub async fn read_object(store: &Store, name: String) -> Result<Settings, StoreError> {
-    serde_json::from_slice(&store.read_all(&name).await?).map_err(|_| StoreError::Corrupt(name))
+    Settings::decode(&store.read_all(&name).await?).ok_or(StoreError::Corrupt(name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn settings() -> Settings {
+        let topic = TopicSettings {
+            name: "orders".into(),
+            id: Uuid::from_u128(7),
+            internal: false,
+            partitions: 3,
+            replication_factor: 1,
+            config: BTreeMap::new(),
+            origin: None,
+            inherits_from: None,
+        };
+        Settings { topics: vec![topic], ..Settings::default() }
+    }
+
+    #[test]
+    fn no_flipped_bit_and_no_truncation_yields_other_settings() {
+        let object = settings().encode().unwrap();
+        assert_eq!(Settings::decode(&object).unwrap().topics, settings().topics);
+        for at in 0..object.len() {
+            assert!(Settings::decode(&object[..at]).is_none());
+            for bit in 0..8 {
+                let mut changed = object.clone();
+                changed[at] ^= 1 << bit;
+                assert!(Settings::decode(&changed).is_none_or(|read| read.encode().unwrap() == object));
+            }
+        }
+    }
+
+    #[test]
+    fn objects_with_and_without_a_checksum_are_read_by_both_versions() {
+        let (old, new) = (serde_json::to_vec(&settings()).unwrap(), settings().encode().unwrap());
+        assert_eq!(Settings::decode(&old).unwrap().topics, settings().topics);
+        assert_eq!(serde_json::from_slice::<Settings>(&new).unwrap().topics, settings().topics);
+    }
 }

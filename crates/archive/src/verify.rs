@@ -1,18 +1,21 @@
-//! Lists the clusters in a store, and checks that archived records can be read back.
+//! Lists the clusters in a store, and checks that archived records, settings and indexes can be read back.
 //!
 //! Must never: change anything in the store.
 
 use std::ops::Range;
 use std::time::Duration;
 
+use futures::{StreamExt, TryStreamExt, stream};
 use tokio::time::Instant;
 
 use crate::compare::{Comparison, LiveLog, compare};
 use crate::search::ArchivedLog;
-use crate::{Store, StoreError, names, settings, timelines};
+use crate::{Object, Store, StoreError, index, names, settings, timelines};
 
 /// How long records are read for one answer. One object more at most.
 const READS_FOR: Duration = Duration::from_secs(2);
+/// How many settings or indexes are read at the same time.
+const AT_ONCE: usize = 4;
 
 /// A cluster that has objects in the store.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -48,6 +51,17 @@ pub struct ReadBack {
     pub differing: Vec<String>,
     /// Why the live log could not be read; absent if it could.
     pub comparison_error: Option<String>,
+}
+
+/// The result of reading back a part of a cluster's settings and indexes.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct MetadataReadBack {
+    /// Whether the archive has no settings, so that nothing can be restored.
+    pub lacks_settings: bool,
+    /// The corrupt objects.
+    pub damaged: Vec<String>,
+    /// The name after which to continue; absent at the end.
+    pub last: Option<String>,
 }
 
 /// Describes the clusters in the store. `own` is the caller's timeline.
@@ -121,4 +135,90 @@ pub async fn read_back(
     }
     verified.missing += (offsets.end - at).max(0);
     Ok(verified)
+}
+
+/// Reads the indexes and settings whose names sort `after` this one, until the time for one response is over.
+pub async fn read_back_metadata(
+    store: &Store,
+    cluster: &str,
+    after: &str,
+) -> Result<MetadataReadBack, StoreError> {
+    let (folder, began) = (names::settings_folder(cluster), Instant::now());
+    let mut objects = store.list(&folder).await?;
+    objects.retain(|object| names::read_settings_time(&object.name).is_some());
+    let mut verified = MetadataReadBack { lacks_settings: objects.is_empty(), ..MetadataReadBack::default() };
+    objects.extend(index::list(store, cluster).await?.into_iter().map(|(_, object)| object));
+    objects.retain(|object| *object.name > *after);
+    objects.sort_by(|a, b| a.name.cmp(&b.name));
+    let check = async |object: Object| {
+        let read = if object.name.starts_with(&folder) {
+            settings::read_object(store, object.name.clone()).await.map(drop)
+        } else {
+            store.footer(&object).await.map(drop)
+        };
+        match read {
+            // The object may have expired after it was listed.
+            Ok(()) | Err(StoreError::Missing(_)) => Ok((object.name, false)),
+            Err(StoreError::Corrupt(_)) => Ok((object.name, true)),
+            Err(error) => Err(error),
+        }
+    };
+    let mut checks = stream::iter(objects).map(check).buffered(AT_ONCE);
+    while let Some((name, is_corrupt)) = checks.try_next().await? {
+        verified.damaged.extend(is_corrupt.then(|| name.clone()));
+        if began.elapsed() >= READS_FOR {
+            return Ok(MetadataReadBack { last: Some(name), ..verified });
+        }
+    }
+    Ok(verified)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use futures::future::BoxFuture;
+
+    use super::*;
+    use crate::names::Index;
+    use crate::settings::Settings;
+    use crate::{Link, ObjectBuilder};
+
+    #[derive(Debug)]
+    struct Slow;
+
+    impl Link for Slow {
+        fn carry(&self) -> BoxFuture<'static, Result<(), StoreError>> {
+            Box::pin(async {
+                tokio::time::sleep(READS_FOR).await;
+                Ok(())
+            })
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn each_corrupt_index_and_settings_object_is_named_once_over_several_responses() {
+        let (store, mut corrupt) = (Store::in_memory(), Vec::new());
+        assert!(read_back_metadata(&store, "c", "").await.unwrap().lacks_settings);
+        for number in 1..=2 {
+            let index = names::index("c", Index { number, first_ms: 1, last_ms: 2 }, 1);
+            let settings = (names::settings("c", number, None), Settings::default().encode().unwrap());
+            for (name, mut object) in [(index, ObjectBuilder::default().finish().0.concat()), settings] {
+                if number == 1 {
+                    object.pop();
+                    corrupt.push(name.clone());
+                }
+                store.write(&name, vec![object.into()]).await.unwrap();
+            }
+        }
+        let (store, mut next) = (store.through(Arc::new(Slow)), Some(String::new()));
+        let mut responses = Vec::new();
+        while let Some(after) = next {
+            let verified = read_back_metadata(&store, "c", &after).await.unwrap();
+            assert!(!verified.lacks_settings);
+            responses.push(verified.damaged);
+            next = verified.last;
+        }
+        assert_eq!((responses.concat(), responses.len()), (corrupt, 5));
+    }
 }

@@ -81,7 +81,7 @@ impl Node {
         let audit = Audit::new(recorder.clone());
         let registrar = Arc::new(Registrar::new(context.clone()));
         let records = Arc::new(Records::new(context.clone(), registrar.clone()));
-        let history = Arc::new(History::new(context.clone(), records.clone(), recorder));
+        let history = Arc::new(History::new(context.clone(), records.clone(), recorder.clone()));
         let access = Arc::new(Access::new(context.clone(), audit.clone()));
         let topics = Arc::new(Topics::new(context.clone(), audit.clone(), access.clone()));
         let consumer_groups = Arc::new(ConsumerGroups::new(
@@ -96,6 +96,7 @@ impl Node {
         let archive = Arc::new(Archive::new(
             context.clone(),
             audit.clone(),
+            recorder,
             consumer_groups.clone(),
             ShareCopy::new(context.clone(), topics.clone(), records.clone(), consumer_groups.clone()),
             store,

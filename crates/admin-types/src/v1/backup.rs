@@ -15,6 +15,9 @@ pub const VERIFY_BACKUP: Endpoint<(), LogVerification, 3> = Endpoint::new(
     Access::Read,
     &[Resource::Topic(Scope::Path("topic")), Resource::Archive],
 );
+/// Reads back the cluster's archived settings and indexes, for a few seconds.
+pub const VERIFY_BACKUP_METADATA: Endpoint<(), MetadataVerification, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/backup/verify-metadata", Access::Read, &[Resource::Archive]);
 /// Resumes paused archiving in a new timeline.
 pub const RESUME_ARCHIVING: Endpoint<TimelineRequest, ChangedTimeline, 0> =
     Endpoint::new(HttpMethod::Post, "/admin/v1/backup/resume", Access::Operator, &[Resource::Archive]).slow();
@@ -151,6 +154,19 @@ impl LogVerification {
     pub fn continued_at(self, offset: i64) -> Self {
         Self { next_offset: Some(offset), ..self }
     }
+}
+
+/// `GET /admin/v1/backup/verify-metadata`: the result of reading back the cluster's archived settings and indexes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct MetadataVerification {
+    /// Whether the archive has no settings, so that nothing can be restored.
+    pub lacks_settings: bool,
+    /// The corrupt objects.
+    pub damaged: Vec<String>,
+    /// The value of `after` with which to continue; absent at the end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last: Option<String>,
 }
 
 /// The request to resume archiving, or to abandon a timeline.

@@ -5,10 +5,10 @@ use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ChangedTimeline,
     CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
     EraseTopicRequest, GroupAnswer, GroupInfo, GroupList, GroupSummary, LeadershipMove, LogVerification,
-    MoveReplicasRequest, NodeReplacement, OffsetsReport, PromoteRequest, Promoted, RecoveryReport,
-    RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreRequest, RestoreResult, TimelineRequest,
-    TopicAnswer, TopicClients, TopicErasures, TransactionList, TransferLeaderAnswer, TransferLeaderRequest,
-    UndeleteTopicRequest, UndoResult,
+    MetadataVerification, MoveReplicasRequest, NodeReplacement, OffsetsReport, PromoteRequest, Promoted,
+    RecoveryReport, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreRequest, RestoreResult,
+    TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TransactionList, TransferLeaderAnswer,
+    TransferLeaderRequest, UndeleteTopicRequest, UndoResult,
 };
 use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
 use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffsets};
@@ -125,6 +125,10 @@ impl BackupAdmin for FakeNode {
 
     fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<LogVerification> {
         self.changes((topic, from), partition != 9, LogVerification::default())
+    }
+
+    fn verify_backup_metadata(&self, _: String) -> ResponseFuture<MetadataVerification> {
+        Box::pin(std::future::ready(Ok(MetadataVerification::default())))
     }
 
     fn restore(&self, request: RestoreRequest, _: crate::Requester) -> ResponseFuture<RestoreResult> {

@@ -2,16 +2,17 @@
 
 use axum::body::Body;
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
+use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
-    ABANDON_TIMELINE, ARCHIVED_CLUSTERS, ArchivedClusters, ChangedTimeline, LogVerification, PROMOTE,
-    PromoteRequest, Promoted, RESTORE, RESUME_ARCHIVING, RestoreRequest, RestoreResult, Role,
-    TimelineRequest, VERIFY_BACKUP,
+    ABANDON_TIMELINE, ARCHIVED_CLUSTERS, ArchivedClusters, ChangedTimeline, LogVerification,
+    MetadataVerification, PROMOTE, PromoteRequest, Promoted, RESTORE, RESUME_ARCHIVING, RestoreRequest,
+    RestoreResult, Role, TimelineRequest, VERIFY_BACKUP, VERIFY_BACKUP_METADATA,
 };
 
 use super::number;
+use super::observe::query::Query;
 use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::auth::{allow, allow_new_name};
@@ -23,10 +24,12 @@ use crate::{Requester, ResponseFuture};
 
 /// The operations on the archive.
 pub trait BackupAdmin {
-    /// The clusters in the object store. Problems: `no_archive` (409), `archive_unavailable` (503), as in the next two.
+    /// The clusters in the object store. Problems: `no_archive` (409), `archive_unavailable` (503), as in the next three.
     fn archived_clusters(&self) -> ResponseFuture<ArchivedClusters>;
     /// Reads back what the archive has of a partition, from an offset on.
     fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<LogVerification>;
+    /// Reads back the archived settings and indexes whose names sort `after` this one.
+    fn verify_backup_metadata(&self, after: String) -> ResponseFuture<MetadataVerification>;
     /// Restores topics from the archive. Problems: `unknown_cluster`, `unknown_topic` (404), `no_archive`, `feature_level_too_low`
     /// (409), `archive_unavailable` (503).
     ///
@@ -54,6 +57,10 @@ pub(super) fn routes() -> Vec<Route> {
         Route::read("partitions", &VERIFY_BACKUP)
             .summary("Verify a partition's archive by reading it back for a few seconds, starting at an offset.")
             .handler(verify),
+        Route::read("partitions", &VERIFY_BACKUP_METADATA)
+            .summary("Verify the archived settings and indexes by reading them back for a few seconds.")
+            .query(&[("after", "the field last of the previous response")])
+            .handler(verify_metadata),
         Route::change("partitions", &RESUME_ARCHIVING)
             .summary("Resume paused archiving in a new timeline.")
             .handler(resume),
@@ -135,4 +142,9 @@ async fn verify(
         ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, "start at 0")
     })?;
     Ok(Json(backend.verify_backup(topic, partition, from).await?))
+}
+
+async fn verify_metadata(State(backend): Backend, uri: Uri) -> Result<Json<MetadataVerification>, ApiError> {
+    let query = Query::of(&uri, &["after"])?;
+    Ok(Json(backend.verify_backup_metadata(query.get("after").unwrap_or_default().to_owned()).await?))
 }

@@ -10,10 +10,10 @@ use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ChangedTimeline,
     ClientActivity, ClientFilter, ConfigView, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
     DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest, GroupAnswer, GroupInfo, GroupList,
-    HealthReport, LogVerification, MoveReplicasRequest, NodeReplacement, OffsetsReport, PromoteRequest,
-    Promoted, RackTraffic, RecoveryReport, RecoveryRequest, ResetOffsetsRequest, RestoreRequest,
-    RestoreResult, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter, TransactionList,
-    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UndoResult,
+    HealthReport, LogVerification, MetadataVerification, MoveReplicasRequest, NodeReplacement, OffsetsReport,
+    PromoteRequest, Promoted, RackTraffic, RecoveryReport, RecoveryRequest, ResetOffsetsRequest,
+    RestoreRequest, RestoreResult, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter,
+    TransactionList, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UndoResult,
 };
 use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
 use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffsets};
@@ -125,6 +125,10 @@ impl BackupAdmin for Node {
 
     fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<LogVerification> {
         respond(&self.archive, async move |archive| archive.verify_step(topic, partition, from).await)
+    }
+
+    fn verify_backup_metadata(&self, after: String) -> ResponseFuture<MetadataVerification> {
+        respond(&self.archive, async move |archive| archive.verify_metadata(&after).await)
     }
 
     fn restore(

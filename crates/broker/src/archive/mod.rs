@@ -60,6 +60,7 @@ use chronik_archive::lazy_store::LazyStore;
 use chronik_archive::progress::UploadProgress;
 use chronik_archive::schedule::Schedule;
 use chronik_archive::{Moments, Run, Starts, Store, StoreError};
+use chronik_history::Recorder;
 use chronik_metadata::is_tiered;
 use chronik_metadata::timelines::Fork;
 use chronik_partition::{LivePartition, ReadError};
@@ -71,6 +72,7 @@ use remote_read::RemoteReader;
 pub(crate) struct Archive {
     context: Arc<Context>,
     audit: Audit,
+    recorder: Arc<Recorder>,
     consumer_groups: Arc<ConsumerGroups>,
     share_copy: Arc<ShareCopy>,
     lazy_store: Arc<LazyStore>,
@@ -118,6 +120,7 @@ impl Archive {
     pub(crate) fn new(
         context: Arc<Context>,
         audit: Audit,
+        recorder: Arc<Recorder>,
         consumer_groups: Arc<ConsumerGroups>,
         share_copy: ShareCopy,
         store: Option<Store>,
@@ -133,6 +136,7 @@ impl Archive {
             writer: timelines::claims::Writer::new(&context),
             context,
             audit,
+            recorder,
             consumer_groups,
             share_copy: Arc::new(share_copy),
             lazy_store,

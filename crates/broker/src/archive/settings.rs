@@ -12,7 +12,7 @@ use chronik_archive::{Store, StoreError, names};
 use chronik_cluster::now_ms;
 
 /// How often the leader checks that its settings are the newest in the store. A deposed leader may have written after it, and the
-/// object may be lost.
+/// object may be lost or truncated.
 const CHECKED: Duration = Duration::from_secs(30);
 /// How long the leader waits for the confirmation that its metadata is current.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -37,7 +37,8 @@ impl Archive {
             return Ok(());
         }
         let current = || {
-            serde_json::to_vec(&Settings::of(&self.context.metadata.image()))
+            Settings::of(&self.context.metadata.image())
+                .encode()
                 .map_err(|e| StoreError::Refused(e.to_string()))
         };
         let json = current()?;
@@ -48,7 +49,9 @@ impl Archive {
             return Ok(());
         }
         let newest = newest(store, cluster, None).await?;
-        if let Some(same) = same.filter(|same| newest.as_ref() == Some(&same.name)) {
+        let (newest, size) = newest.map(|object| (object.name, object.size)).unzip();
+        let is_newest = |same: &ArchivedSettings| newest.as_ref() == Some(&same.name);
+        if let Some(same) = same.filter(|same| is_newest(same) && size == Some(json.len() as u64)) {
             same.checked = Instant::now();
         } else if self.context.metadata.catch_up(TIMEOUT).await.is_ok() {
             let (json, name) = (current()?, names::settings(cluster, now_ms(), newest.as_deref()));
@@ -59,5 +62,30 @@ impl Archive {
             *last = Some(ArchivedSettings { name, json, checked: Instant::now() });
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::archive::tests::{archive, archived_in, until};
+    use crate::test_node::TestNode;
+
+    #[tokio::test]
+    async fn truncated_settings_are_archived_again() {
+        let dir = tempfile::tempdir().unwrap();
+        let alone = TestNode::start(archived_in(dir.path())).await;
+        until("the store is ready", async || archive(&alone).await).await;
+        let (archive, image) = (&alone.node().archive, alone.node().context.metadata.image());
+        let (store, cluster) = (archive.store().await.unwrap(), image.timeline().unwrap());
+        let mut last = None;
+        archive.archive_settings(&store, cluster, &mut last).await.unwrap();
+        let truncated = last.as_ref().unwrap().name.clone();
+        std::fs::write(dir.path().join(&truncated), b"{").unwrap();
+
+        last.as_mut().unwrap().checked -= CHECKED;
+        archive.archive_settings(&store, cluster, &mut last).await.unwrap();
+        assert!(last.unwrap().name > truncated);
+        alone.stop().await;
     }
 }

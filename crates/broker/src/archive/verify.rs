@@ -7,19 +7,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::build;
-use chronik_admin_types::v1::{ArchivedCluster, ArchivedClusters, LogVerification};
+use chronik_admin_types::v1::{ArchivedCluster, ArchivedClusters, LogVerification, MetadataVerification};
 use futures::FutureExt;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::Archive;
-use super::live_log::LeaderLog;
+use super::live_log::{LeaderLog, tiered_offsets};
 use super::restore::{lost, no_archive};
 use crate::base::errors::{ServiceError, partition_named, unavailable};
 use chronik_archive::compare::LiveLog;
 use chronik_archive::search::{ArchivedLog, Copies, Extent, Search};
 use chronik_archive::shared_task::{SharedTask, begin};
-use chronik_archive::verify::{ClusterSummary, ReadBack, clusters, read_back};
+use chronik_archive::verify::{
+    ClusterSummary, MetadataReadBack, ReadBack, clusters, read_back, read_back_metadata,
+};
 use chronik_archive::{Store, StoreError};
 use chronik_cluster::now_ms;
 
@@ -107,26 +109,46 @@ impl Archive {
         let assigned =
             topic.partitions.get(partition as usize).filter(|assigned| assigned.restoring.is_none());
         let live = assigned.and_then(|assigned| self.context.partitions.get(assigned.group));
+        let leader = assigned.map(|assigned| LeaderLog { context: &self.context, group: assigned.group });
         // Records leave the disk only after their upload, so the listing that follows must have them.
-        let tiered_end = live.as_ref().map_or(0, |live| live.local_log_start_offset());
-        let log = self.log_to_verify(&store, cluster, topic.id, partition).await.map_err(|e| lost(&e))?;
+        let tiered = match (&live, &leader) {
+            (Some(live), _) => Ok(tiered_offsets(live)),
+            (None, Some(leader)) => leader.tiered_offsets().await,
+            (None, None) => Ok(0..0),
+        };
+        let mut log = self.log_to_verify(&store, cluster, topic.id, partition).await.map_err(|e| lost(&e))?;
         let Extent { mut start, mut end, .. } =
             log.extent(&store).await.map_err(|e| lost(&e))?.unwrap_or_default();
+        if let Ok(tiered) = &tiered {
+            log.ignore_tails_below(tiered.end);
+            (start, end) = (start.max(tiered.start), end.max(tiered.end));
+        }
         if let Some(live) = &live {
             // The replica also knows of records that never reached the store.
             let late =
                 self.moments.lock().get(&live.id()).and_then(|moments| moments.end_at(now_ms() - LATE_MS));
-            (start, end) = (start.max(live.bounds().0), end.max(late.unwrap_or(0)).max(tiered_end));
+            (start, end) = (start.max(live.bounds().0), end.max(late.unwrap_or(0)));
         }
-        let leader = assigned.map(|assigned| LeaderLog { context: &self.context, group: assigned.group });
-        let leader = leader.as_ref().map(|leader| leader as &dyn LiveLog);
-        let verified = read_back(&store, &log, start.max(from)..end, leader).await.map_err(|e| lost(&e))?;
-        if let Some((live, term)) =
-            live.filter(|_| verified.missing > 0).and_then(|live| Some((live.clone(), live.ready_term()?)))
-        {
-            self.update(&live, term, |progress| progress.needs_listing = true);
+        let leader = leader.filter(|_| tiered.is_ok());
+        let compared = leader.as_ref().map(|leader| leader as &dyn LiveLog);
+        let mut verified =
+            read_back(&store, &log, start.max(from)..end, compared).await.map_err(|e| lost(&e))?;
+        verified.comparison_error = tiered.err().or(verified.comparison_error);
+        if let Some(leader) = leader.filter(|_| verified.missing > 0) {
+            leader.relist().await;
         }
         Ok(verification_view(verified))
+    }
+
+    /// Reads back this cluster's settings and indexes whose names sort `after` this one.
+    pub(crate) async fn verify_metadata(&self, after: &str) -> Result<MetadataVerification, ServiceError> {
+        let (store, image) = (self.store_for_operators().await?, self.context.metadata.image());
+        let Some(cluster) = image.timeline() else {
+            return Ok(build!(MetadataVerification { lacks_settings: true }));
+        };
+        let MetadataReadBack { lacks_settings, damaged, last } =
+            read_back_metadata(&store, cluster, after).await.map_err(|e| lost(&e))?;
+        Ok(build!(MetadataVerification { lacks_settings, damaged, last }))
     }
 
     /// The log of a partition. The tails are read once for all partitions of a topic that are verified one after the other.

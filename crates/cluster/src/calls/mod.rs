@@ -120,6 +120,10 @@ pub enum Method {
     Fence = 41,
     /// Report the checksums of a partition's batches, at its leader.
     BatchChecksums = 131,
+    /// Report the offsets of a partition that are only in the archive, at its leader.
+    TieredOffsets = 132,
+    /// List the archived objects of a partition again, at its leader.
+    RelistArchive = 133,
     /// Look up the readable offsets of partitions for an operator, at their leader.
     RecordOffsets = 50,
     /// Read or search records for an operator, at the partition's leader.
@@ -182,6 +186,8 @@ impl Method {
             | Self::Link
             | Self::Fence
             | Self::BatchChecksums
+            | Self::TieredOffsets
+            | Self::RelistArchive
             | Self::Register
             | Self::WriteMarkers
             | Self::Unfinished

@@ -6,11 +6,13 @@ use chronik_common::admin::units::grouped;
 use chronik_common::screen::{hanging, line};
 use clap::Args;
 
-use crate::commands::backup::BLOCKED;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, number, prose, render, text};
 use crate::support::{completion, time};
+
+/// The exit code if a topic cannot be restored.
+const BLOCKED: u8 = 10;
 
 /// The arguments of `restore`.
 #[derive(Debug, Clone, Args)]

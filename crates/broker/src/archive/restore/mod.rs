@@ -532,6 +532,9 @@ pub(super) fn no_archive() -> ServiceError {
 }
 
 pub(super) fn lost(error: &StoreError) -> ServiceError {
-    let hint = "see chronikctl backup status, and the settings under object_store";
+    let hint = match error {
+        StoreError::Corrupt(_) => r#"see "Repair the archive" in backup.md"#,
+        _ => "see chronikctl backup status, and the settings under object_store",
+    };
     unavailable("archive_unavailable", error.to_string(), hint)
 }

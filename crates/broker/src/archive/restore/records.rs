@@ -4,7 +4,7 @@
 //! that they wait; see [`topics::view`](crate::data::topics). In a standby cluster the partition then keeps
 //! [following](crate::archive::standby), and only its promotion ends that.
 //!
-//! Must never: give a record another offset, let producers in before all records are there, or let a link continue
+//! Must never: give a record another offset, skip one silently, let producers in before all records are there, or let a link continue
 //! a transaction whose abort marker may be lost.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,8 +24,12 @@ use crate::archive::standby::log_start::follow_start;
 use crate::archive::standby::records::{Followed, compacted_log};
 use crate::archive::transactions::CommitRule;
 use crate::base::tasks::Task;
-use chronik_archive::search::{ArchivedLog, Copies, Search};
+use chronik_admin_types::units::count;
+use chronik_admin_types::v1::Event;
+use chronik_archive::search::{ArchivedLog, ArchivedRange, Copies, Search};
 use chronik_archive::{Store, StoreError};
+use chronik_cluster::now_ms;
+use chronik_history::Entry;
 use chronik_log::{BatchError, BatchHeader, patched_prefix, trim_start};
 use chronik_metadata::link::{Fault, FaultKind, LinkChange};
 use chronik_metadata::{Command, RELINK_LEVEL, Restoring, SHARE_GROUP_STATE_ID, TIMELINE_LEVEL};
@@ -252,13 +256,13 @@ impl Archive {
         &self,
         store: &Store,
         log: &ArchivedLog,
-        LedPartition { partition, term, .. }: &LedPartition,
+        led @ LedPartition { partition, term, .. }: &LedPartition,
         Range { start: mut at, end }: Range<i64>,
         takes_the_rest: bool,
         commits: CommitRule<'_>,
     ) -> Result<i64, RestoreError> {
         while at < end {
-            let Some(found) = log.read(store, at).await? else { break };
+            let Some(mut found) = log.read(store, at).await? else { break };
             if !found.is_intact && !takes_the_rest {
                 return Err(RestoreError::Corrupt(at));
             }
@@ -268,6 +272,8 @@ impl Archive {
                 return Err(RestoreError::Over);
             }
             self.context.check_disk_space(partition.id()).map_err(RestoreError::DiskSpaceLevel)?;
+            found.offsets.end = found.offsets.end.min(end).max(found.offsets.start);
+            self.report_skipped(led, &found);
             let (mut run, is_linked) = (Run::default(), image.is_linked(partition.id()));
             let (start, first) = partition.bounds();
             for (header, batch) in found.batches().into_iter().filter(|(header, _)| header.base_offset < end)
@@ -299,6 +305,27 @@ impl Archive {
             at = found.offsets.end;
         }
         Ok(partition.bounds().1)
+    }
+
+    /// Logs and records the offsets that a corrupt object cannot provide, before the log advances beyond them.
+    fn report_skipped(&self, LedPartition { partition, name, .. }: &LedPartition, found: &ArchivedRange) {
+        let (skipped, image) = (found.corrupt_offsets(), self.context.metadata.image());
+        let Some((topic, index, _)) = image.partition(partition.id()).filter(|_| skipped > 0) else { return };
+        let (first, last) = (found.offsets.start, found.offsets.end - 1);
+        let message = format!(
+            "{name}: the restore skipped {} between {first} and {last}, because {} is corrupt in the archive",
+            count(skipped.unsigned_abs(), "offset"),
+            found.name
+        );
+        warn!("{message}");
+        self.recorder.record(Entry::Event(Event {
+            id: self.recorder.ids().next(),
+            at_ms: now_ms(),
+            object: name.clone(),
+            message,
+            partitions: [(topic.name.clone(), index.to_string())].into(),
+            ..Event::default()
+        }));
     }
 
     /// Lets a partition of a promoted cluster continue with what it has: the archive may be lost.

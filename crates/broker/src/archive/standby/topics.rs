@@ -81,7 +81,7 @@ impl Archive {
     ) -> Result<Vec<String>, StoreError> {
         let _alone = self.following.lock().await;
         let store = self.store().await?;
-        let newest = settings::newest(&store, cluster, None).await?;
+        let newest = settings::newest(&store, cluster, None).await?.map(|object| object.name);
         // Without any, the archive is being deleted.
         let Some(name) = newest.clone().filter(|_| newest > *seen) else { return Ok(Vec::new()) };
         let theirs = settings::read_object(&store, name).await?;

@@ -1,25 +1,17 @@
 //! `backup …`: what of the cluster is in an object store.
 
 mod timeline;
+mod verify;
 
-use chronik_admin_types::v1::{
-    ArchivedCluster, ArchivedClusters, BackupStatus, Following, LogVerification, RestoreProgress,
-    VERIFY_BACKUP,
-};
+use chronik_admin_types::v1::{ArchivedCluster, ArchivedClusters, BackupStatus, Following, RestoreProgress};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{bytes, duration, grouped};
+use chronik_common::admin::units::{duration, grouped};
 use chronik_common::screen::{hanging, line};
-use clap::{Args, Subcommand};
-use serde::{Deserialize, Serialize};
+use clap::Subcommand;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::{Column, known, number, render, text};
-use crate::support::{completion, time};
-
-/// The exit code if a topic cannot be restored, or is corrupt in the archive.
-pub(crate) const BLOCKED: u8 = 10;
-/// The exit code if a topic is intact in the archive, but could not be compared with its log.
-const NOT_COMPARED: u8 = 1;
+use crate::support::time;
 
 /// `backup …`.
 #[derive(Debug, Clone, Subcommand)]
@@ -33,7 +25,7 @@ pub enum BackupCommand {
     /// Read this cluster's topics back from the archive and compare them with the live logs
     ///
     /// This reads all archived data, which takes time and may incur charges from the storage provider.
-    Verify(VerifyArgs),
+    Verify(verify::VerifyArgs),
     /// Resume archiving in a new timeline, after it was paused in a clone or a restored cluster
     ///
     /// The store copies the segments from before the fork, so the new timeline takes as much space as they do.
@@ -42,19 +34,6 @@ pub enum BackupCommand {
     ///
     /// The timeline stays restorable for as long as deleted topics do, a week by default.
     Abandon(timeline::AbandonArgs),
-}
-
-/// The arguments of `backup verify`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["backup verify orders", "backup verify"]))]
-pub struct VerifyArgs {
-    /// Only this topic
-    #[arg(add = completion::topics())]
-    pub topic: Option<String>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl BackupCommand {
@@ -100,145 +79,6 @@ fn render_clusters(found: &ArchivedClusters, width: Option<u16>) -> String {
         ]
     };
     render(&CLUSTERS, &found.clusters.iter().map(row).collect::<Vec<_>>(), width)
-}
-
-/// The output of `backup verify`, which must be an object.
-#[derive(Debug, Serialize)]
-struct VerifiedTopics<'t> {
-    topics: &'t [VerifiedTopic],
-}
-
-/// What was read back of a topic.
-#[derive(Debug, Serialize)]
-struct VerifiedTopic {
-    topic: String,
-    #[serde(flatten)]
-    found: LogVerification,
-}
-
-/// The response for a part of a partition.
-#[derive(Deserialize)]
-struct Step {
-    /// Absent if the node's version makes no comparison with the log.
-    compared: Option<i64>,
-    #[serde(flatten)]
-    found: LogVerification,
-}
-
-impl VerifiedTopic {
-    fn is_bad(&self) -> bool {
-        self.found.missing > 0 || !self.found.damaged.is_empty()
-    }
-}
-
-impl VerifyArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
-        let mut topics = client.topics(true).await?.topics;
-        if let Some(named) = &self.topic {
-            topics = vec![client.topic(named).await?.summary];
-        }
-        let mut all = Vec::new();
-        for topic in topics {
-            let mut found = LogVerification::default();
-            for partition in 0..topic.partitions {
-                let mut next = Some(0);
-                while let Some(from) = next {
-                    let place = [&*topic.topic, &partition.to_string(), &from.to_string()];
-                    let Step { compared, found: step } =
-                        client.fetch(&VERIFY_BACKUP.with_types(), place, &[]).await?;
-                    if compared.is_none() && step.records > 0 {
-                        found.comparison_error =
-                            Some("the responding node runs version 2.5 or earlier".into());
-                    }
-                    found.records += step.records;
-                    found.bytes += step.bytes;
-                    found.missing += step.missing;
-                    found.compared += compared.unwrap_or_default();
-                    found.damaged.extend(step.damaged);
-                    found.differing.extend(step.differing);
-                    found.comparison_error = found.comparison_error.or(step.comparison_error);
-                    next = step.next_offset;
-                }
-            }
-            all.push(VerifiedTopic { topic: topic.topic, found });
-        }
-        let bad = || all.iter().filter(|it| it.is_bad()).map(|topic| topic.topic.clone()).collect::<Vec<_>>();
-        let body = VerifiedTopics { topics: &all };
-        let report = render_response(
-            &self.common,
-            "VerifiedTopics",
-            &body,
-            |width| render_verified(&all, width),
-            bad,
-        )?;
-        Ok(Report { exit_code: exit_code(&all), ..report })
-    }
-}
-
-fn exit_code(topics: &[VerifiedTopic]) -> u8 {
-    if topics.iter().any(VerifiedTopic::is_bad) || is_empty(topics) {
-        BLOCKED
-    } else if topics.iter().any(|topic| topic.found.comparison_error.is_some()) {
-        NOT_COMPARED
-    } else {
-        0
-    }
-}
-
-/// Whether no record was read, so that nothing is verified.
-fn is_empty(topics: &[VerifiedTopic]) -> bool {
-    topics.iter().all(|topic| topic.found.records == 0)
-}
-
-const VERIFIED: [Column; 6] = [
-    text("TOPIC", 0),
-    number("RECORDS", 0),
-    number("SIZE", 1),
-    number("CORRUPT OBJECTS", 0),
-    number("MISSING", 0),
-    number("EQUAL TO LOG", 0),
-];
-
-fn render_verified(topics: &[VerifiedTopic], width: Option<u16>) -> String {
-    let row = |VerifiedTopic { topic, found }: &VerifiedTopic| {
-        let number = |records: i64| grouped(records.unsigned_abs());
-        let damaged = found.damaged.len().to_string();
-        vec![
-            topic.clone(),
-            number(found.records),
-            bytes(found.bytes),
-            damaged,
-            number(found.missing),
-            number(found.compared),
-        ]
-    };
-    let mut out = render(&VERIFIED, &topics.iter().map(row).collect::<Vec<_>>(), width);
-    for object in topics.iter().flat_map(|topic| &topic.found.damaged) {
-        line(&mut out, format_args!("corrupt: {object}"));
-    }
-    for VerifiedTopic { topic, found } in topics {
-        for object in &found.differing {
-            line(&mut out, format_args!("differs from the log: {object}"));
-        }
-        if let Some(cause) = &found.comparison_error {
-            hanging(&mut out, "unknown: ", &format!("{topic} was not compared with its log: {cause}"), width);
-        }
-    }
-    out.push('\n');
-    hanging(
-        &mut out,
-        "",
-        if topics.iter().any(|topic| !topic.found.differing.is_empty()) {
-            "The archive has records of another history. See \"Objects that differ\" in timelines.md."
-        } else if is_empty(topics) {
-            "Nothing was verified: the archive has no intact record of these topics."
-        } else {
-            "Records of the last minute may not be archived yet."
-        },
-        width,
-    );
-    out
 }
 
 const NODES: [Column; 3] = [number("NODE", 0), text("STORE", 0), text("BEHIND", 0)];
@@ -348,19 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_that_was_not_compared_is_not_verified() {
-        let code = |missing, comparison_error: Option<&str>| {
-            let mut found = LogVerification::default();
-            (found.records, found.missing) = (5, missing);
-            found.comparison_error = comparison_error.map(Into::into);
-            exit_code(&[VerifiedTopic { topic: "orders".into(), found }])
-        };
-        let cause = Some("the partition has no leader");
-        assert_eq!([code(0, None), code(0, cause), code(1, cause)], [0, NOT_COMPARED, BLOCKED]);
-    }
-
-    #[test]
-    fn clusters_are_listed_with_their_times_and_topics_with_their_damage() {
+    fn clusters_are_listed_with_their_times() {
         let cluster = |cluster: &str, own| ArchivedCluster {
             cluster: cluster.into(),
             own,
@@ -372,18 +200,6 @@ mod tests {
             cluster("28ec53d931a948c58c8cff9c2c402d97", true),
             cluster("9f3c53d931a948c58c8cff9c2c402d97", false),
         ];
-        let damaged =
-            vec!["28ec…/log/1hG7…/0/00000000000000000000-00000000000000000700-0000000003".to_owned()];
-        let verified = |topic: &str, damaged| {
-            let mut found = LogVerification::default();
-            (found.records, found.compared, found.bytes, found.damaged) =
-                (6_060_051, 60_051, 3 << 30, damaged);
-            VerifiedTopic { topic: topic.into(), found }
-        };
-        let shown = [
-            render_clusters(&ArchivedClusters { clusters }, Some(120)),
-            render_verified(&[verified("orders", vec![]), verified("payments", damaged)], Some(80)),
-        ];
-        insta::assert_snapshot!("archived", shown.join("\n"));
+        insta::assert_snapshot!("archived", render_clusters(&ArchivedClusters { clusters }, Some(120)));
     }
 }

@@ -1,0 +1,272 @@
+//! `backup verify`: reads the archive back, and compares it with the live logs.
+
+use std::collections::BTreeMap;
+
+use chronik_admin_types::v1::{LogVerification, VERIFY_BACKUP, VERIFY_BACKUP_METADATA};
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::{bytes, count, grouped};
+use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::screen::{hanging, line};
+use clap::Args;
+use serde::{Deserialize, Serialize};
+
+use crate::support::call::{Call, help_end, render_response};
+use crate::support::completion;
+use crate::support::table::{Column, number, render, text};
+
+/// The exit code if the archive is incomplete, or no record was read.
+const BLOCKED: u8 = 10;
+/// The exit code if no fault was found, but a check could not be made.
+const UNKNOWN: u8 = 1;
+const OLD_NODE: &str = "the responding node runs version 2.5 or earlier";
+
+/// The arguments of `backup verify`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["backup verify orders", "backup verify"]))]
+pub struct VerifyArgs {
+    /// Only this topic
+    #[arg(add = completion::topics())]
+    pub topic: Option<String>,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The output of `backup verify`.
+#[derive(Debug, Serialize)]
+struct Verified {
+    topics: Vec<VerifiedTopic>,
+    /// Absent if the node's version cannot verify settings and indexes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    metadata: Option<VerifiedMetadata>,
+}
+
+/// The result for a topic.
+#[derive(Debug, Serialize)]
+struct VerifiedTopic {
+    topic: String,
+    #[serde(flatten)]
+    found: LogVerification,
+    /// The number of missing records, for each partition that has some.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    missing_by_partition: BTreeMap<u64, i64>,
+}
+
+/// The result for the cluster's settings and indexes.
+#[derive(Debug, Default, Serialize)]
+struct VerifiedMetadata {
+    lacks_settings: bool,
+    damaged: Vec<String>,
+}
+
+/// The response for a part of a partition.
+#[derive(Deserialize)]
+struct Step {
+    /// Absent if the node's version makes no comparison with the log.
+    compared: Option<i64>,
+    #[serde(flatten)]
+    found: LogVerification,
+}
+
+impl VerifyArgs {
+    pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let mut summaries = client.topics(true).await?.topics;
+        if let Some(named) = &self.topic {
+            summaries = vec![client.topic(named).await?.summary];
+        }
+        let mut topics = Vec::new();
+        for summary in summaries {
+            let mut topic = VerifiedTopic::new(summary.topic);
+            for partition in 0..summary.partitions {
+                topic.verify_partition(&client, partition).await?;
+            }
+            topics.push(topic);
+        }
+        let verified = Verified { topics, metadata: verify_metadata(&client).await? };
+        let bad = || verified.topics.iter().filter(|it| it.is_bad()).map(|it| it.topic.clone()).collect();
+        let report =
+            render_response(&self.common, "VerifiedTopics", &verified, |width| verified.render(width), bad)?;
+        Ok(Report { exit_code: verified.exit_code(), ..report })
+    }
+}
+
+impl VerifiedTopic {
+    fn new(topic: String) -> Self {
+        Self { topic, found: LogVerification::default(), missing_by_partition: BTreeMap::new() }
+    }
+
+    async fn verify_partition(&mut self, client: &AdminClient, partition: u64) -> Result<(), AdminError> {
+        let (found, mut next) = (&mut self.found, Some(0));
+        while let Some(from) = next {
+            let place = [&*self.topic, &partition.to_string(), &from.to_string()];
+            let Step { compared, found: step } =
+                client.fetch(&VERIFY_BACKUP.with_types(), place, &[]).await?;
+            if compared.is_none() && step.records > 0 {
+                found.comparison_error = Some(OLD_NODE.into());
+            }
+            if step.missing > 0 {
+                *self.missing_by_partition.entry(partition).or_default() += step.missing;
+            }
+            found.records += step.records;
+            found.bytes += step.bytes;
+            found.missing += step.missing;
+            found.compared += compared.unwrap_or_default();
+            found.damaged.extend(step.damaged);
+            found.differing.extend(step.differing);
+            found.comparison_error = found.comparison_error.take().or(step.comparison_error);
+            next = step.next_offset;
+        }
+        Ok(())
+    }
+
+    fn is_bad(&self) -> bool {
+        self.found.missing > 0 || !self.found.damaged.is_empty()
+    }
+}
+
+/// `None` if the node's version cannot do that.
+async fn verify_metadata(client: &AdminClient) -> Result<Option<VerifiedMetadata>, AdminError> {
+    let (mut verified, mut next) = (VerifiedMetadata::default(), Some(String::new()));
+    while let Some(after) = next {
+        let step = match client.fetch(&VERIFY_BACKUP_METADATA, [], &[("after", after)]).await {
+            Err(AdminError::Refused { problem, .. }) if problem.code == "not_found" => return Ok(None),
+            step => step?,
+        };
+        verified.lacks_settings = step.lacks_settings;
+        verified.damaged.extend(step.damaged);
+        next = step.last;
+    }
+    Ok(Some(verified))
+}
+
+const COLUMNS: [Column; 6] = [
+    text("TOPIC", 0),
+    number("RECORDS", 0),
+    number("SIZE", 1),
+    number("CORRUPT OBJECTS", 0),
+    number("MISSING", 0),
+    number("EQUAL TO LOG", 0),
+];
+
+impl Verified {
+    fn is_bad(&self) -> bool {
+        self.topics.iter().any(VerifiedTopic::is_bad)
+            || self.metadata.as_ref().is_some_and(|it| it.lacks_settings || !it.damaged.is_empty())
+    }
+
+    /// Whether no record was read, so that nothing is verified.
+    fn is_empty(&self) -> bool {
+        self.topics.iter().all(|topic| topic.found.records == 0)
+    }
+
+    fn is_unknown(&self) -> bool {
+        self.metadata.is_none() || self.topics.iter().any(|topic| topic.found.comparison_error.is_some())
+    }
+
+    fn exit_code(&self) -> u8 {
+        if self.is_bad() || self.is_empty() {
+            BLOCKED
+        } else if self.is_unknown() {
+            UNKNOWN
+        } else {
+            0
+        }
+    }
+
+    fn conclusion(&self) -> &'static str {
+        if self.topics.iter().any(|topic| !topic.found.differing.is_empty()) {
+            r#"The archive has records of another history. See "Objects that differ" in timelines.md."#
+        } else if self.is_bad() {
+            r#"The archive is incomplete. See "Repair the archive" in backup.md."#
+        } else if self.is_empty() {
+            "Nothing was verified: the archive has no intact record of these topics."
+        } else if self.is_unknown() {
+            "Repeat the command when all nodes are upgraded and all partitions have leaders."
+        } else {
+            "Records of the last minute may not be archived yet."
+        }
+    }
+
+    fn render(&self, width: Option<u16>) -> String {
+        let row = |VerifiedTopic { topic, found, .. }: &VerifiedTopic| {
+            let number = |records: i64| grouped(records.unsigned_abs());
+            vec![
+                topic.clone(),
+                number(found.records),
+                bytes(found.bytes),
+                found.damaged.len().to_string(),
+                number(found.missing),
+                number(found.compared),
+            ]
+        };
+        let mut out = render(&COLUMNS, &self.topics.iter().map(row).collect::<Vec<_>>(), width);
+        let of_topics = self.topics.iter().flat_map(|topic| &topic.found.damaged);
+        for object in of_topics.chain(self.metadata.iter().flat_map(|it| &it.damaged)) {
+            line(&mut out, format_args!("corrupt: {object}"));
+        }
+        for VerifiedTopic { topic, found, missing_by_partition } in &self.topics {
+            for (partition, records) in missing_by_partition {
+                let records = count(records.unsigned_abs(), "record");
+                line(&mut out, format_args!("missing: {records} of {topic}-{partition}"));
+            }
+            for object in &found.differing {
+                line(&mut out, format_args!("differs from the log: {object}"));
+            }
+            if let Some(cause) = &found.comparison_error {
+                hanging(
+                    &mut out,
+                    "unknown: ",
+                    &format!("{topic} was not compared with its log: {cause}"),
+                    width,
+                );
+            }
+        }
+        match &self.metadata {
+            None => {
+                hanging(&mut out, "unknown: ", &format!("the settings were not verified: {OLD_NODE}"), width);
+            }
+            Some(it) if it.lacks_settings => line(&mut out, format_args!("missing: the cluster's settings")),
+            Some(_) => {}
+        }
+        out.push('\n');
+        hanging(&mut out, "", self.conclusion(), width);
+        out
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The result for an intact archive, after `change`.
+    fn verified(change: fn(&mut VerifiedTopic, &mut Option<VerifiedMetadata>)) -> Verified {
+        let (mut topic, mut metadata) =
+            (VerifiedTopic::new("orders".into()), Some(VerifiedMetadata::default()));
+        (topic.found.records, topic.found.compared, topic.found.bytes) = (6_060_051, 60_051, 3 << 30);
+        change(&mut topic, &mut metadata);
+        Verified { topics: vec![topic], metadata }
+    }
+
+    #[test]
+    fn each_fault_and_each_omitted_check_is_named_and_fails_the_command() {
+        let results = [
+            verified(|_, _| {}),
+            verified(|topic, _| topic.found.comparison_error = Some("the partition has no leader".into())),
+            verified(|_, metadata| *metadata = None),
+            verified(|topic, metadata| {
+                (topic.found.missing, topic.missing_by_partition) = (30, [(2, 30)].into());
+                *metadata = None;
+            }),
+            verified(|topic, _| topic.found.damaged.push("28ec…/log/1hG7…/0/00…00-00…700-0000000003".into())),
+            verified(|_, metadata| {
+                metadata.get_or_insert_default().damaged.push("28ec…/settings/001800000000000".into());
+            }),
+            verified(|_, metadata| metadata.get_or_insert_default().lacks_settings = true),
+        ];
+        let exit_codes = results.each_ref().map(Verified::exit_code);
+        assert_eq!(exit_codes, [0, UNKNOWN, UNKNOWN, BLOCKED, BLOCKED, BLOCKED, BLOCKED]);
+        insta::assert_snapshot!("verified", results.map(|it| it.render(Some(80))).join("\n"));
+    }
+}
