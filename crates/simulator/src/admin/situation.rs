@@ -160,7 +160,9 @@ impl Fault {
             let has_begun = match situation {
                 Situation::Election => is_noticed,
                 // Rarely, the successor claims the role before the former leader has given it up.
-                Situation::Transfer | Situation::TransferAll => leader(&views, role) != Some(victim),
+                Situation::Transfer | Situation::TransferAll | Situation::Stop => {
+                    leader(&views, role) != Some(victim)
+                }
                 _ => leader(&views, role).is_none(),
             };
             if has_begun {
