@@ -24,11 +24,12 @@ class Archived:
         with wire.Connection(self.node.address) as connection:
             until(lambda: connection.local_log_start(topic, 0) == len(VALUES), "the records are tiered", SECONDS, 0.2)
         self.folder = root / self.node.identity()["cluster_id"]
-        [self.segment] = [path for path in self.folder.glob("log/*/0/*") if VALUES[0].encode() in path.read_bytes()]
-        until(lambda: self.verify()[0] == 0 and topic in self.settings().read_text(), "the archive is intact", SECONDS, 0.2)
+        [self.segment] = self.objects("log/*/0/*", VALUES[0])
+        until(lambda: self.verify()[0] == 0 and self.objects("settings/*", topic), "the archive is intact", SECONDS, 0.2)
 
-    def settings(self):
-        return max(path for path in self.folder.glob("settings/*") if "#" not in path.name)
+    def objects(self, pattern, text=""):
+        """The objects that contain the text. The name of an unfinished upload has a `#`."""
+        return [path for path in self.folder.glob(pattern) if "#" not in path.name and text.encode() in path.read_bytes()]
 
     def ctl(self, *words, node=None):
         done = (node or self.node).ctl(*words)
@@ -63,9 +64,8 @@ def test_tiered_records_without_a_segment_are_missing_although_a_shared_object_h
         exit_code, text = archived.verify(node)
         assert exit_code == 10 and f"missing: 3 records of {archived.topic}-0" in text and "backup.md" in text, text
         until(lambda: "archive_incomplete" in archived.ctl("health", "-o", "json")[1], "the leader has noticed", SECONDS, 0.2)
-    for tail in archived.folder.glob("tail/*[0-9a-f]"):
-        if VALUES[0].encode() in tail.read_bytes():
-            tail.unlink()
+    for tail in archived.objects("tail/*", VALUES[0]):
+        tail.unlink()
     until(lambda: archived.restore("--dry-run")["missing"] == len(VALUES), "the preview counts them as missing", SECONDS, 0.2)
 
 
@@ -79,7 +79,7 @@ def test_a_restore_records_an_event_for_the_corrupt_records_that_it_skips(archiv
 
 
 def test_corrupt_settings_are_named_and_not_restored_until_the_operator_removes_them(archived):
-    settings = archived.settings()
+    settings = max(archived.objects("settings/*"))
     flip_a_bit(settings, archived.segment.parts[-3][:8])
     exit_code, text = archived.verify()
     assert exit_code == 10 and f"corrupt: {archived.folder.name}/settings/{settings.name}" in text, text
@@ -89,5 +89,35 @@ def test_corrupt_settings_are_named_and_not_restored_until_the_operator_removes_
     settings.unlink()
     # A change makes the node archive its settings without waiting for its next check.
     assert archived.ctl("topic", "create", "another")[0] == 0
-    until(lambda: archived.verify()[0] == 0 and "another" in archived.settings().read_text(), "it is repaired", SECONDS, 0.2)
+    until(lambda: archived.verify()[0] == 0 and archived.objects("settings/*", "another"), "it is repaired", SECONDS, 0.2)
     assert archived.restore()["records"] == len(VALUES)
+
+
+def write_plain_topic(archived, config):
+    """Writes a record to the new topic `plain`, and returns a node that has no replica of it."""
+    checker.create(archived.cluster, "plain", 1, 1, config=config)
+    queues.produce({"bootstrap.servers": archived.cluster.bootstrap}, "plain", ["damson"])
+    return archived.cluster.others(archived.cluster.leader("plain"))[0]
+
+
+def test_a_missing_segment_is_uploaded_again_although_a_shared_object_has_its_records(archived):
+    node = write_plain_topic(archived, {"segment.ms": 6000})
+    until(lambda: archived.objects("log/*/0/*", "damson"), "the segment is written", SECONDS, 0.2)
+    [segment] = archived.objects("log/*/0/*", "damson")
+    assert archived.objects("tail/*", "damson")
+    segment.unlink()
+    until(lambda: archived.ctl("backup", "verify", "plain", node=node)[0] == 0 and segment.exists(), "it is back", SECONDS, 0.2)
+
+
+def test_a_truncated_shared_object_is_named_and_its_records_are_uploaded_again(archived):
+    node = write_plain_topic(archived, {})
+    until(lambda: archived.ctl("backup", "verify", "plain")[0] == 0, "the record is archived", SECONDS, 0.2)
+    [tail] = archived.objects("tail/*", "damson")
+    tail.write_bytes(tail.read_bytes()[:-1])
+    exit_code, text = archived.ctl("backup", "verify", "plain", node=node)
+    assert exit_code == 10 and f"corrupt: {archived.folder.name}/tail/{tail.name}" in text, text
+    assert tail.name in archived.ctl("restore", archived.topic, "--as", "copy", "--dry-run")[1]
+
+    tail.unlink()
+    until(lambda: archived.ctl("backup", "verify", "plain", node=node)[0] == 0, "it is repaired", SECONDS, 0.2)
+    assert archived.objects("tail/*", "damson")

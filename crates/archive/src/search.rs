@@ -46,6 +46,8 @@ pub struct Search {
     tails: HashMap<PartitionKey, Vec<InTail>>,
     /// The names of the tails that were read; `None` before the first listing.
     read: Option<HashSet<String>>,
+    /// The names of the tails whose footer is corrupt. Each refresh reads them again.
+    corrupt: Vec<String>,
     /// The names of the indexes that were read.
     indexes: HashSet<String>,
     bounds: HashMap<PartitionKey, Bounds>,
@@ -97,16 +99,16 @@ impl Search {
 
     /// Nothing is known yet.
     pub fn new(store: Store, cluster: &str) -> Self {
-        let (tails, indexes, bounds) = Default::default();
-        Self { store, cluster: cluster.to_owned(), at_ms: None, tails, read: None, indexes, bounds }
+        let (tails, corrupt, indexes, bounds) = Default::default();
+        Self { store, cluster: cluster.to_owned(), at_ms: None, tails, read: None, corrupt, indexes, bounds }
     }
 
     /// Reads the tails that were written since, and forgets those that are gone. Only the records that are `wanted` are remembered,
     /// by topic and partition.
     pub async fn refresh(&mut self, wanted: impl Fn(Uuid, i32) -> bool) -> Result<(), StoreError> {
-        let Self { store, cluster, at_ms, tails, read, indexes, bounds } = self;
+        let Self { store, cluster, at_ms, tails, read, corrupt, indexes, bounds } = self;
         let all = store.list(&names::tail_folder(cluster)).await?;
-        let listed: HashSet<String> = all.iter().map(|object| object.name.clone()).collect();
+        let mut listed: HashSet<String> = all.iter().map(|object| object.name.clone()).collect();
         let new: Vec<_> = all
             .into_iter()
             .filter(|object| read.as_ref().is_none_or(|read| !read.contains(&object.name)))
@@ -134,7 +136,7 @@ impl Search {
                 }
             }
         });
-        visited.await?;
+        *corrupt = visited.await?;
         // An index is written before its tails are deleted, so it has what a tail had that was missed above.
         if was_swept || unread > 0 {
             let all = index::list(store, cluster).await?;
@@ -145,6 +147,9 @@ impl Search {
             let names = known.iter().chain(&new).map(|object| object.name.clone()).collect();
             store.visit_footers(new, |_, footer| footer.histories.iter().for_each(&mut add)).await?;
             *indexes = names;
+        }
+        for name in corrupt {
+            listed.remove(name);
         }
         *read = Some(listed);
         Ok(())
@@ -164,6 +169,11 @@ impl Search {
             runs.drain(..runs.len().saturating_sub(RECENT_RUNS));
             runs.shrink_to(2 * RECENT_RUNS);
         }
+    }
+
+    /// The tails whose footer is corrupt. Their records, and the partitions that these belong to, are unknown.
+    pub fn corrupt_tails(&self) -> &[String] {
+        &self.corrupt
     }
 
     /// The id of the cluster.
@@ -241,7 +251,7 @@ impl ArchivedLog {
         self.coverage.from(offset).map(|(_, offsets)| offsets.start.max(offset))
     }
 
-    /// Reads the offsets below `offset` only from segments, as consumers of tiered records do.
+    /// Reads the offsets below `offset` only from segments, because the tails with them will be deleted.
     pub fn ignore_tails_below(&mut self, offset: i64) {
         let part = |Source { part, copy, run, .. }: &Source| {
             let first = if run.is_some() { part.first.max(offset) } else { part.first };

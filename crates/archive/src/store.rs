@@ -510,8 +510,8 @@ impl Store {
         })
     }
 
-    /// Passes the footers of these objects to `visit`. Skips objects that are corrupt or have been deleted
-    /// meanwhile.
+    /// Passes the footers of these objects to `visit`, and returns the names of the corrupt ones. Skips objects
+    /// that have been deleted meanwhile.
     ///
     /// # Errors
     /// The store does not respond.
@@ -519,19 +519,18 @@ impl Store {
         &self,
         objects: Vec<Object>,
         mut visit: impl FnMut(Object, Footer),
-    ) -> Result<(), StoreError> {
-        let read = async |object: Object| match self.footer(&object).await {
-            Ok(footer) => Ok(Some((object, footer))),
-            Err(StoreError::Missing(_) | StoreError::Corrupt(_)) => Ok(None),
-            Err(error) => Err(error),
-        };
-        let mut all = futures::stream::iter(objects).map(read).buffered(AT_ONCE);
-        while let Some(found) = all.try_next().await? {
-            if let Some((object, footer)) = found {
-                visit(object, footer);
+    ) -> Result<Vec<String>, StoreError> {
+        let read = async |object: Object| (self.footer(&object).await, object);
+        let (mut all, mut corrupt) = (futures::stream::iter(objects).map(read).buffered(AT_ONCE), Vec::new());
+        while let Some((footer, object)) = all.next().await {
+            match footer {
+                Ok(footer) => visit(object, footer),
+                Err(StoreError::Missing(_)) => {}
+                Err(StoreError::Corrupt(_)) => corrupt.push(object.name),
+                Err(error) => return Err(error),
             }
         }
-        Ok(())
+        Ok(corrupt)
     }
 
     /// Reads the batches of a run.

@@ -14,8 +14,8 @@ use crate::{Object, Store, StoreError, index, names, settings, timelines};
 
 /// How long records are read for one answer. One object more at most.
 const READS_FOR: Duration = Duration::from_secs(2);
-/// How many settings or indexes are read at the same time.
-const AT_ONCE: usize = 4;
+/// How many settings or footers are read at the same time.
+const AT_ONCE: usize = 8;
 
 /// A cluster that has objects in the store.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -53,7 +53,7 @@ pub struct ReadBack {
     pub comparison_error: Option<String>,
 }
 
-/// The result of reading back a part of a cluster's settings and indexes.
+/// The result of reading back a part of a cluster's settings, indexes and footers of tails.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct MetadataReadBack {
     /// Whether the archive has no settings, so that nothing can be restored.
@@ -137,7 +137,8 @@ pub async fn read_back(
     Ok(verified)
 }
 
-/// Reads the indexes and settings whose names sort `after` this one, until the time for one response is over.
+/// Reads the indexes, the settings and the footers of the tails whose names sort `after` this one, until the time for one
+/// response is over.
 pub async fn read_back_metadata(
     store: &Store,
     cluster: &str,
@@ -148,6 +149,7 @@ pub async fn read_back_metadata(
     objects.retain(|object| names::read_settings_time(&object.name).is_some());
     let mut verified = MetadataReadBack { lacks_settings: objects.is_empty(), ..MetadataReadBack::default() };
     objects.extend(index::list(store, cluster).await?.into_iter().map(|(_, object)| object));
+    objects.extend(store.list(&names::tail_folder(cluster)).await?);
     objects.retain(|object| *object.name > *after);
     objects.sort_by(|a, b| a.name.cmp(&b.name));
     let check = async |object: Object| {

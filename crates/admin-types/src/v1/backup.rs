@@ -15,7 +15,7 @@ pub const VERIFY_BACKUP: Endpoint<(), LogVerification, 3> = Endpoint::new(
     Access::Read,
     &[Resource::Topic(Scope::Path("topic")), Resource::Archive],
 );
-/// Reads back the cluster's archived settings and indexes, for a few seconds.
+/// Reads back the cluster's archived settings and indexes, and the footers of its shared objects, for a few seconds.
 pub const VERIFY_BACKUP_METADATA: Endpoint<(), MetadataVerification, 0> =
     Endpoint::new(HttpMethod::Get, "/admin/v1/backup/verify-metadata", Access::Read, &[Resource::Archive]);
 /// Resumes paused archiving in a new timeline.
@@ -156,7 +156,7 @@ impl LogVerification {
     }
 }
 
-/// `GET /admin/v1/backup/verify-metadata`: the result of reading back the cluster's archived settings and indexes.
+/// `GET /admin/v1/backup/verify-metadata`: the result of reading back the archived settings, indexes and footers of shared objects.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct MetadataVerification {

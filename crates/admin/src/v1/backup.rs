@@ -28,7 +28,7 @@ pub trait BackupAdmin {
     fn archived_clusters(&self) -> ResponseFuture<ArchivedClusters>;
     /// Reads back what the archive has of a partition, from an offset on.
     fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<LogVerification>;
-    /// Reads back the archived settings and indexes whose names sort `after` this one.
+    /// Reads back the archived settings, indexes and footers of shared objects whose names sort `after` this one.
     fn verify_backup_metadata(&self, after: String) -> ResponseFuture<MetadataVerification>;
     /// Restores topics from the archive. Problems: `unknown_cluster`, `unknown_topic` (404), `no_archive`, `feature_level_too_low`
     /// (409), `archive_unavailable` (503).
@@ -58,7 +58,7 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Verify a partition's archive by reading it back for a few seconds, starting at an offset.")
             .handler(verify),
         Route::read("partitions", &VERIFY_BACKUP_METADATA)
-            .summary("Verify the archived settings and indexes by reading them back for a few seconds.")
+            .summary("Verify the archived settings, indexes and footers of shared objects by reading them back for a few seconds.")
             .query(&[("after", "the field last of the previous response")])
             .handler(verify_metadata),
         Route::change("partitions", &RESUME_ARCHIVING)

@@ -59,7 +59,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.status, StatusService::report_health_history);
     handlers.serve(&node.archive, Archive::fence_here);
     handlers.serve(&node.archive, Archive::report_checksums);
-    handlers.serve(&node.archive, Archive::report_tiered_offsets);
+    handlers.serve(&node.archive, Archive::report_archived_offsets);
     handlers.serve(&node.archive, Archive::relist);
     handlers.serve(&node.status, StatusService::report_traffic);
     handlers.serve(&node.status, StatusService::report_clients);

@@ -12,9 +12,12 @@ use super::Archive;
 use crate::base::context::Context;
 use chronik_archive::compare::{Checksums, LiveLog};
 use chronik_cluster::calls::{CALL_TIMEOUT, CallError, JsonCall, LeaderCall, Method, PeerError, Timeouts};
+use chronik_cluster::now_ms;
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
 
+/// A record of this age, in milliseconds, counts as missing if it is not in the archive.
+const LATE_MS: i64 = 60_000;
 /// How many bytes of the log one call reads.
 const READ_BYTES: usize = 4 << 20;
 const TIMEOUTS: Timeouts = Timeouts { response: Duration::from_secs(20), retry: CALL_TIMEOUT };
@@ -43,16 +46,27 @@ impl LeaderCall for ChecksumsRequest {
     }
 }
 
-/// See [`LeaderLog::tiered_offsets`].
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct TieredOffsetsRequest(GroupId);
-
-impl JsonCall for TieredOffsetsRequest {
-    const METHOD: Method = Method::TieredOffsets;
-    type Reply = Range<i64>;
+/// The offsets of a partition that the archive must have.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct ArchivedOffsets {
+    /// The log start offset.
+    pub(super) start: i64,
+    /// The records below this offset must be in segments, because they may leave the disks.
+    pub(super) settled: i64,
+    /// The records below this offset must be in segments or tails.
+    pub(super) end: i64,
 }
 
-impl LeaderCall for TieredOffsetsRequest {
+/// See [`LeaderLog::archived_offsets`].
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct ArchivedOffsetsRequest(GroupId);
+
+impl JsonCall for ArchivedOffsetsRequest {
+    const METHOD: Method = Method::ArchivedOffsets;
+    type Reply = ArchivedOffsets;
+}
+
+impl LeaderCall for ArchivedOffsetsRequest {
     fn is_idempotent(&self) -> bool {
         true
     }
@@ -70,9 +84,9 @@ impl JsonCall for RelistRequest {
 impl LeaderCall for RelistRequest {}
 
 impl LeaderLog<'_> {
-    /// The offsets from the log start to the first one on the leader's disk. The error is the cause.
-    pub(super) async fn tiered_offsets(&self) -> Result<Range<i64>, String> {
-        self.call(TieredOffsetsRequest(self.group)).await
+    /// The offsets that the leader relies on the archive to have. The error is the cause.
+    pub(super) async fn archived_offsets(&self) -> Result<ArchivedOffsets, String> {
+        self.call(ArchivedOffsetsRequest(self.group)).await
     }
 
     /// Makes the leader list the partition's objects, so that it uploads missing records or reports them as lost.
@@ -101,26 +115,39 @@ impl LiveLog for LeaderLog<'_> {
     }
 }
 
-/// The offsets of a replica that have left its disk.
-pub(super) fn tiered_offsets(partition: &LivePartition) -> Range<i64> {
-    // The log start is read last, so that a deletion in between cannot appear as tiered records.
-    let end = partition.local_log_start_offset();
-    partition.bounds().0..end
-}
-
 impl Archive {
-    /// Responds to a [`TieredOffsetsRequest`].
-    pub(crate) fn report_tiered_offsets(
+    /// Responds to a [`ArchivedOffsetsRequest`].
+    pub(crate) fn report_archived_offsets(
         self: Arc<Self>,
-        TieredOffsetsRequest(group): TieredOffsetsRequest,
-    ) -> Ready<Result<Range<i64>, String>> {
-        ready(self.led_partition(group).map(|(partition, _)| tiered_offsets(&partition)))
+        ArchivedOffsetsRequest(group): ArchivedOffsetsRequest,
+    ) -> Ready<Result<ArchivedOffsets, String>> {
+        ready(self.led_partition(group).map(|(partition, _)| self.archived_offsets(&partition)))
+    }
+
+    /// The offsets that the archive must have, as far as this replica knows. Only a leader knows its uploads.
+    pub(super) fn archived_offsets(&self, partition: &LivePartition) -> ArchivedOffsets {
+        let (group, term) = (partition.id(), partition.ready_term());
+        let progress =
+            self.uploads.lock().get(&group).copied().filter(|progress| Some(progress.term) == term);
+        let (settled, safe) = progress.map_or((0, 0), |progress| (progress.settled, progress.safe));
+        // The replica also knows of records that never reached the store.
+        let late = self.moments.lock().get(&group).and_then(|moments| moments.end_at(now_ms() - LATE_MS));
+        let settled = settled.max(partition.local_log_start_offset());
+        // The log start is read last, so that the records of a deletion in between are not expected.
+        ArchivedOffsets {
+            start: partition.bounds().0,
+            settled,
+            end: settled.max(safe).max(late.unwrap_or(0)),
+        }
     }
 
     /// Responds to a [`RelistRequest`].
     pub(crate) fn relist(self: Arc<Self>, RelistRequest(group): RelistRequest) -> Ready<Result<(), String>> {
         ready(self.led_partition(group).map(|(partition, term)| {
-            self.update(&partition, term, |progress| progress.needs_listing = true);
+            // The listing shows only segments. Tails may be lost too, so the later records are uploaded again.
+            self.update(&partition, term, |progress| {
+                (progress.needs_listing, progress.safe) = (true, progress.settled);
+            });
         }))
     }
 

@@ -4,23 +4,26 @@
 //!
 //! Must never: take the records of another topic or history for those of the partition.
 
-use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::collections::{BTreeSet, HashMap};
 
 use chronik_archive::{StoreError, settings};
 use chronik_metadata::{MetadataImage, RECOVER_FROM_ARCHIVE_LEVEL, Restoring};
 use chronik_raft::GroupId;
 
 use super::Archive;
+use super::restore::corruption_warning;
 use crate::base::errors::listed;
 use chronik_archive::search::{Copies, Search};
 
 impl Archive {
     /// What partitions can get from the archive whose logs end at these offsets. Nothing if there is none.
+    /// Adds a warning if objects are corrupt.
     pub(crate) async fn records_after(
         &self,
         image: &MetadataImage,
         ends: &HashMap<GroupId, i64>,
+        warnings: &mut Vec<String>,
     ) -> Result<HashMap<GroupId, Restoring>, StoreError> {
         let mut found = HashMap::new();
         let has_archive =
@@ -66,6 +69,7 @@ impl Archive {
             };
             found.insert(partition.group, from);
         }
+        warnings.extend(searches.values().filter_map(corruption_warning).collect::<BTreeSet<_>>());
         Ok(found)
     }
 

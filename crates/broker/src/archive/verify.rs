@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::Archive;
-use super::live_log::{LeaderLog, tiered_offsets};
+use super::live_log::{ArchivedOffsets, LeaderLog};
 use super::restore::{lost, no_archive};
 use crate::base::errors::{ServiceError, partition_named, unavailable};
 use chronik_archive::compare::LiveLog;
@@ -23,10 +23,7 @@ use chronik_archive::verify::{
     ClusterSummary, MetadataReadBack, ReadBack, clusters, read_back, read_back_metadata,
 };
 use chronik_archive::{Store, StoreError};
-use chronik_cluster::now_ms;
 
-/// A record of this age, in milliseconds, counts as missing if it is not in the archive.
-const LATE_MS: i64 = 60_000;
 /// How long the tails are remembered after a request.
 const REMEMBERED: Duration = Duration::from_mins(1);
 /// How long a request waits for its step.
@@ -110,37 +107,36 @@ impl Archive {
             topic.partitions.get(partition as usize).filter(|assigned| assigned.restoring.is_none());
         let live = assigned.and_then(|assigned| self.context.partitions.get(assigned.group));
         let leader = assigned.map(|assigned| LeaderLog { context: &self.context, group: assigned.group });
-        // Records leave the disk only after their upload, so the listing that follows must have them.
-        let tiered = match (&live, &leader) {
-            (Some(live), _) => Ok(tiered_offsets(live)),
-            (None, Some(leader)) => leader.tiered_offsets().await,
-            (None, None) => Ok(0..0),
+        // These records were uploaded before the listing that follows, so it must have them.
+        let (expected, leader, leader_error) = match leader {
+            Some(leader) => match leader.archived_offsets().await {
+                Ok(offsets) => (offsets, Some(leader), None),
+                Err(cause) => (
+                    live.as_deref().map(|it| self.archived_offsets(it)).unwrap_or_default(),
+                    None,
+                    Some(cause),
+                ),
+            },
+            None => (ArchivedOffsets::default(), None, None),
         };
         let mut log = self.log_to_verify(&store, cluster, topic.id, partition).await.map_err(|e| lost(&e))?;
         let Extent { mut start, mut end, .. } =
             log.extent(&store).await.map_err(|e| lost(&e))?.unwrap_or_default();
-        if let Ok(tiered) = &tiered {
-            log.ignore_tails_below(tiered.end);
-            (start, end) = (start.max(tiered.start), end.max(tiered.end));
-        }
-        if let Some(live) = &live {
-            // The replica also knows of records that never reached the store.
-            let late =
-                self.moments.lock().get(&live.id()).and_then(|moments| moments.end_at(now_ms() - LATE_MS));
-            (start, end) = (start.max(live.bounds().0), end.max(late.unwrap_or(0)));
-        }
-        let leader = leader.filter(|_| tiered.is_ok());
+        log.ignore_tails_below(expected.settled);
+        (start, end) = (start.max(expected.start), end.max(expected.end));
+        // Retention may have deleted records during the listing.
+        start = start.max(live.map_or(0, |live| live.bounds().0));
         let compared = leader.as_ref().map(|leader| leader as &dyn LiveLog);
         let mut verified =
             read_back(&store, &log, start.max(from)..end, compared).await.map_err(|e| lost(&e))?;
-        verified.comparison_error = tiered.err().or(verified.comparison_error);
+        verified.comparison_error = leader_error.or(verified.comparison_error);
         if let Some(leader) = leader.filter(|_| verified.missing > 0) {
             leader.relist().await;
         }
         Ok(verification_view(verified))
     }
 
-    /// Reads back this cluster's settings and indexes whose names sort `after` this one.
+    /// Reads back this cluster's settings, indexes and footers of tails whose names sort `after` this one.
     pub(crate) async fn verify_metadata(&self, after: &str) -> Result<MetadataVerification, ServiceError> {
         let (store, image) = (self.store_for_operators().await?, self.context.metadata.image());
         let Some(cluster) = image.timeline() else {

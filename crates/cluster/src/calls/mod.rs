@@ -120,8 +120,8 @@ pub enum Method {
     Fence = 41,
     /// Report the checksums of a partition's batches, at its leader.
     BatchChecksums = 131,
-    /// Report the offsets of a partition that are only in the archive, at its leader.
-    TieredOffsets = 132,
+    /// Report how far a partition is archived, at its leader.
+    ArchivedOffsets = 132,
     /// List the archived objects of a partition again, at its leader.
     RelistArchive = 133,
     /// Look up the readable offsets of partitions for an operator, at their leader.
@@ -186,7 +186,7 @@ impl Method {
             | Self::Link
             | Self::Fence
             | Self::BatchChecksums
-            | Self::TieredOffsets
+            | Self::ArchivedOffsets
             | Self::RelistArchive
             | Self::Register
             | Self::WriteMarkers

@@ -26,7 +26,9 @@ use uuid::{Builder, Uuid};
 
 use super::Archive;
 use super::transactions::{Plan, has_transactions, settled_end};
-use crate::base::errors::{ErrorKind, ServiceError, conflict, failure, shortened, unavailable, unknown};
+use crate::base::errors::{
+    ErrorKind, ServiceError, conflict, failure, listed, shortened, unavailable, unknown,
+};
 use crate::data::group_config::{self, dead_letter_rights};
 use chronik_admin::Requester;
 use chronik_archive::access::{self, Way};
@@ -206,6 +208,7 @@ impl Archive {
         warnings: &mut Vec<String>,
     ) -> Result<(Plan, Committed), StoreError> {
         let mut plan = Plan::default();
+        warnings.extend(corruption_warning(search));
         if !follows {
             plan = self.plan_transactions(search, settings, topics, Dependencies::All, warnings).await?;
             warnings.extend(plan.gap_warnings(search, topics).await?);
@@ -529,6 +532,16 @@ fn not_empty(topic: &str) -> ServiceError {
 pub(super) fn no_archive() -> ServiceError {
     let hint = "set OBJECT_STORE_BACKEND and S3_BUCKET on all nodes: see backup.md in the guide";
     conflict("no_archive", "no object store is configured", hint)
+}
+
+/// Names the tails that a search could not read. No gap reveals the loss of a partition's last records.
+pub(super) fn corruption_warning(search: &Search) -> Option<String> {
+    listed(search.corrupt_tails().iter().cloned()).map(|names| {
+        format!(
+            "any partition may lack records that are not counted as missing, because these objects are corrupt: \
+             {names}; see \"Repair the archive\" in backup.md"
+        )
+    })
 }
 
 pub(super) fn lost(error: &StoreError) -> ServiceError {

@@ -25,8 +25,8 @@ use tracing::info;
 
 use super::Archive;
 use super::restore::offsets::{Committed, are_copies, committed};
-use super::restore::searched;
 use super::restore::shares::ArchivedShares;
+use super::restore::{corruption_warning, searched};
 use super::transactions::Plan;
 use crate::base::errors::{ServiceError, conflict, unavailable};
 use chronik_archive::StoreError;
@@ -110,6 +110,7 @@ impl Archive {
         let restored = if is_promotion { &topics[..] } else { &[] };
         let wanted = searched(&settings, restored);
         let search = Search::begin(store, cluster, &wanted, None).await?;
+        obstacles.extend(corruption_warning(&search).filter(|_| is_promotion));
         let plan = self
             .plan_transactions(&search, &settings, restored, Dependencies::SharedPartitions, obstacles)
             .await?;

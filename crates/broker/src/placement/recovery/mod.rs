@@ -63,8 +63,9 @@ impl Placement {
         let (mut found, mut requests) = self.judge(&without, &leaderless, &logs, request.give_up_damaged);
         let ends = requests.iter().map(|request| (request.group, request.end_offset)).collect();
         let deadline = Instant::now() + ARCHIVE_TIMEOUT;
+        let mut corruption = Vec::new();
         let (archived, archive_trouble) =
-            from_archive(deadline, self.archive.records_after(&image, &ends)).await;
+            from_archive(deadline, self.archive.records_after(&image, &ends, &mut corruption)).await;
         for request in &mut requests {
             request.restoring = archived.get(&request.group).cloned();
         }
@@ -77,7 +78,7 @@ impl Placement {
         let (plan, failure) = from_archive(deadline, planning).await;
         let mut warnings =
             transactions.prepare_recovery(&partitions, &doubts, &plan.ids, request.dry_run).await;
-        warnings.extend(plan.warnings);
+        warnings.extend(corruption.into_iter().chain(plan.warnings));
         warnings
             .extend(failure.map(|cause| format!("partly archived transactions are not aborted: {cause}")));
         let (lost_partitions, failure) =

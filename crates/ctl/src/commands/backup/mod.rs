@@ -24,7 +24,7 @@ pub enum BackupCommand {
     List(CommonArgs),
     /// Read this cluster's topics back from the archive and compare them with the live logs
     ///
-    /// This reads all archived data, which takes time and may incur charges from the storage provider.
+    /// This reads all records that a restore without --at would use, which takes time and may incur charges from the storage provider.
     Verify(verify::VerifyArgs),
     /// Resume archiving in a new timeline, after it was paused in a clone or a restored cluster
     ///

@@ -53,7 +53,7 @@ struct VerifiedTopic {
     missing_by_partition: BTreeMap<u64, i64>,
 }
 
-/// The result for the cluster's settings and indexes.
+/// The result for the cluster's settings, indexes and footers of shared objects.
 #[derive(Debug, Default, Serialize)]
 struct VerifiedMetadata {
     lacks_settings: bool,
