@@ -464,3 +464,23 @@ fn an_unhealthy_cluster_exits_with_10() {
         assert_eq!(node.run_ctl(&["health"]).status.code(), Some(code), "{verdict}");
     }
 }
+
+#[test]
+fn a_verification_of_all_topics_omits_one_that_is_deleted_meanwhile() {
+    let topics = ["deleted", "orders"].map(|name| {
+        format!(
+            r#"{{"topic":"{name}","topic_id":"x","partitions":1,"replication_factor":1,"state":"healthy",
+            "unhealthy_partitions":0,"records":5,"bytes":9,"records_per_second":0,"bytes_per_second":0}}"#
+        )
+    });
+    let node = FakeNode::responding(&[
+        (200, &format!(r#"{{"topics":[{}]}}"#, topics.join(","))),
+        (404, &problem(404, "unknown_topic")),
+        (200, r#"{"records":5,"bytes":9,"missing":0,"damaged":[],"compared":5}"#),
+        (200, r#"{"lacks_settings":false,"damaged":[]}"#),
+    ]);
+    let output = node.run_ctl(&["backup", "verify"]);
+    assert_eq!(output.status.code(), Some(0), "{output:?}");
+    let table = String::from_utf8(output.stdout).unwrap();
+    assert!(table.contains("orders") && !table.contains("deleted"), "{table}");
+}

@@ -78,11 +78,13 @@ impl VerifyArgs {
         }
         let mut topics = Vec::new();
         for summary in summaries {
-            let mut topic = VerifiedTopic::new(summary.topic);
-            for partition in 0..summary.partitions {
-                topic.verify_partition(&client, partition).await?;
+            match verify_topic(&client, summary.topic, summary.partitions).await {
+                // The topic was deleted after the listing, and perhaps created again with fewer partitions.
+                Err(AdminError::Refused { problem, .. })
+                    if self.topic.is_none()
+                        && matches!(&*problem.code, "unknown_topic" | "unknown_partition") => {}
+                topic => topics.push(topic?),
             }
-            topics.push(topic);
         }
         let verified = Verified { topics, metadata: verify_metadata(&client).await? };
         let bad = || verified.topics.iter().filter(|it| it.is_bad()).map(|it| it.topic.clone()).collect();
@@ -124,6 +126,18 @@ impl VerifiedTopic {
     fn is_bad(&self) -> bool {
         self.found.missing > 0 || !self.found.damaged.is_empty()
     }
+}
+
+async fn verify_topic(
+    client: &AdminClient,
+    name: String,
+    partitions: u64,
+) -> Result<VerifiedTopic, AdminError> {
+    let mut topic = VerifiedTopic::new(name);
+    for partition in 0..partitions {
+        topic.verify_partition(client, partition).await?;
+    }
+    Ok(topic)
 }
 
 /// `None` if the node's version cannot do that.
