@@ -538,8 +538,8 @@ pub(super) fn no_archive() -> ServiceError {
 pub(super) fn corruption_warning(search: &Search) -> Option<String> {
     listed(search.corrupt_tails().iter().cloned()).map(|names| {
         format!(
-            "any partition may lack records that are not counted as missing, because these objects are corrupt: \
-             {names}; see \"Repair the archive\" in backup.md"
+            "the records in these corrupt objects, which can be of any partition, are left out: {names}; \
+             see \"Repair the archive\" in backup.md"
         )
     })
 }
