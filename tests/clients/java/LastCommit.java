@@ -22,7 +22,8 @@ public class LastCommit {
             "group.protocol", "consumer",
             "auto.offset.reset", "earliest",
             "auto.commit.interval.ms", 600_000,
-            "metadata.max.age.ms", 100);
+            // The client validates its position only if the response to a waiting fetch names the new leader.
+            "fetch.max.wait.ms", 25_000);
         try (var consumer = new KafkaConsumer<>(settings, bytes, bytes)) {
             consumer.subscribe(List.of(topic));
             var processed = new HashMap<TopicPartition, OffsetAndMetadata>();
