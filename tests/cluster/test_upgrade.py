@@ -17,7 +17,7 @@ PARTITIONS = 3
 DAY_MS = 24 * 60 * 60 * 1000
 FROM_TOMORROW = {"message.timestamp.after.max.ms": 2 * DAY_MS}  # a setting that level 2 brought
 INVALID_TIMESTAMP = 32
-NEWEST = 19  # feature level
+NEWEST = 20  # feature level
 
 pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
 

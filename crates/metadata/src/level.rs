@@ -72,8 +72,12 @@ pub const FIRST_LEVEL: Level = 1;
 /// Level 19: the archive has timelines, and the metadata records rollbacks and clones. A WAL checkpoint can refer to
 /// states in earlier files. Batches in dead-letter topics name their author, and lists of discarded records have an id.
 /// API keys can be bound to a Kafka principal.
-pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 19 };
+///
+/// Level 20: the metadata records the decisions of an operator that risk or accept a loss.
+pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 20 };
 
+/// The level from which the metadata records the decisions of an operator that risk or accept a loss.
+pub const SAFEGUARD_LEVEL: Level = 20;
 /// The level from which a WAL checkpoint can refer to states in earlier files.
 pub const STATE_REFERENCE_LEVEL: Level = 19;
 /// The level from which the archive has timelines, and the metadata records rollbacks and clones.
