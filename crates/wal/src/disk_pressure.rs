@@ -153,6 +153,11 @@ impl Gauge {
         self.limits.low
     }
 
+    /// Half of the space between the levels low and full.
+    pub fn margin(&self) -> u64 {
+        self.limits.margin()
+    }
+
     /// Whether the next file is allocated.
     pub fn has_next_file(&self) -> bool {
         self.free.lock().next > 0

@@ -46,7 +46,7 @@ pub enum WalError {
     },
     /// A file of another format version.
     #[error(
-        "WAL file {path} has format version {version}, this program reads versions 3 to 5; use the program that wrote it"
+        "WAL file {path} has format version {version}, this program reads versions 3 to 6; use the program that wrote it"
     )]
     Version {
         /// The file.

@@ -15,7 +15,8 @@ use super::frame::{FrameType, HEADER_LEN, Header};
 use super::group::{Durable, Group};
 use super::manifest::tail;
 use super::scan::{Rest, ScanItem, Scanner, read_body};
-use super::states::{StateRef, schedule};
+use super::states::StateRef;
+use super::states::schedule::{self, Contained};
 use super::{GroupId, GroupState, Position, Shared, WalError};
 
 /// A flag in the first frame: the file `TAIL` existed. Releases up to 2.5 neither set nor read it.
@@ -37,10 +38,10 @@ pub fn add_checkpoint(
     shared: &Shared,
     batch: &mut Batch,
     file: u64,
-    may_refer: bool,
+    contained: Contained,
 ) -> Vec<(Arc<Group>, Bytes, StateRef)> {
     let live = shared.live_groups();
-    let mut states = schedule::for_checkpoint(shared, &live, may_refer);
+    let mut states = schedule::for_checkpoint(shared, &live, contained);
     let referring = live.iter().filter(|group| !states.contains_key(&group.id));
     let leader =
         referring.filter_map(|group| Some(group.lock().durable.app_place()?.file)).min().unwrap_or(0);

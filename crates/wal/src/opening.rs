@@ -27,7 +27,7 @@ use super::stats::Counters;
 use super::threads::Inner;
 use super::trigger::Trigger;
 use super::volumes::{self, GuardedDisk, SegmentDir, SegmentVolume};
-use super::writer::Writer;
+use super::writer::{FirstFile, Writer};
 use super::{Options, Recovered, Shared, Wal, WalError, full_disk, lock, manifest, preallocator, sealing};
 
 /// The changes that precede the first write. Most fields are those of [`Image`](crate::recover::Image).
@@ -35,6 +35,8 @@ pub struct Preparation {
     is_unclaimed: bool,
     has_new_loss: bool,
     has_void_loss: bool,
+    /// Whether files may be deleted before the next checkpoint, which would record damage.
+    is_undamaged: bool,
     leftovers: Leftovers,
     tail: Option<(u64, u64)>,
     next_seq: u64,
@@ -86,6 +88,7 @@ impl Wal {
             is_unclaimed,
             has_new_loss: image.has_lost_writes,
             has_void_loss: !has_lost_writes && loss != Loss::Unrecorded,
+            is_undamaged: !has_lost_writes && recovered.corruptions.is_empty(),
             leftovers: image.leftovers,
             tail: image.tail,
             next_seq: image.next_seq,
@@ -136,9 +139,10 @@ impl Wal {
     }
 
     /// Removes leftover files, cuts off a torn tail and begins a new file; on a full disk that is the file that was
-    /// allocated beforehand. Waits for the disk. A further call does nothing, and after an error the WAL must be dropped.
+    /// allocated beforehand. If that is too small, the reclaimer frees space first, and the call fails if it cannot.
+    /// Waits for the disk. A further call does nothing, and after an error the WAL must be dropped.
     pub fn begin(&self) -> Result<(), WalError> {
-        let Some(preparation) = self.inner.preparation.lock().take() else { return Ok(()) };
+        let Some(mut preparation) = self.inner.preparation.lock().take() else { return Ok(()) };
         let shared = &self.inner.shared;
         let (disk, dir) = (&*shared.options.disk, &shared.dir);
         if preparation.is_unclaimed {
@@ -150,20 +154,31 @@ impl Wal {
             self.clear_lost_writes()?;
         }
         preparation.leftovers.clean_up(disk, dir)?;
-        let next = preparation.seal_tail(shared)?;
-        let writer = Writer::start(shared.clone(), next).map_err(WalError::io("begin a file in", dir))?;
+        let mut early_reclaimer = None;
+        let first = loop {
+            match preparation.first_file(shared) {
+                Err(WalError::Io { source, .. })
+                    if is_out_of_space(&source)
+                        && preparation.is_undamaged
+                        && early_reclaimer
+                            .get_or_insert_with(|| preparation.reclaimer(shared))
+                            .free_space_for_start() => {}
+                first => break first?,
+            }
+        };
+        let writer = Writer::start(shared.clone(), first).map_err(WalError::io("begin a file in", dir))?;
         if preparation.has_new_loss {
             loss::name_file(disk, dir, self.position());
         }
-        let reclaimer = Reclaimer::new(shared.clone(), preparation.summaries);
+        let reclaimer = early_reclaimer.unwrap_or_else(|| preparation.reclaimer(shared));
         reclaimer.set_aside_unused(&preparation.unreadable, &preparation.leftovers.retained);
         self.inner.start(writer, reclaimer).map_err(WalError::io("start the threads of", dir))
     }
 }
 
 impl Preparation {
-    /// Returns the file that is to follow the tail.
-    fn seal_tail(&self, shared: &Shared) -> Result<WalFile, WalError> {
+    /// Seals the tail, and returns the file that is to follow it. Can be repeated after an error.
+    fn first_file(&mut self, shared: &Shared) -> Result<FirstFile, WalError> {
         let make =
             || preallocator::make(&shared.options, &shared.dir, self.next_seq, shared.states.file_version());
         let mut next = make();
@@ -177,11 +192,16 @@ impl Preparation {
             tail.sync()
                 .and_then(|()| full_disk::borrowing(next.as_ref().ok(), size, seal))
                 .map_err(WalError::io("seal", &tail.path))?;
+            self.tail = None;
         }
         if next.as_ref().is_err_and(is_out_of_space) {
             // Sealing the tail has freed the space after its frames.
             next = make();
         }
-        next.map_err(WalError::io("begin a file in", &shared.dir))
+        next.and_then(|file| FirstFile::new(shared, file)).map_err(WalError::io("begin a file in", &shared.dir))
+    }
+
+    fn reclaimer(&mut self, shared: &Arc<Shared>) -> Reclaimer {
+        Reclaimer::new(shared.clone(), std::mem::take(&mut self.summaries), self.next_seq)
     }
 }

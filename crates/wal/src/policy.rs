@@ -12,7 +12,8 @@
 //! entries may have lost its quorum permanently.
 //!
 //! On a disk with little free space it is enough that an eighth of the bytes is dead: a topic that was
-//! deleted to free space shared its files with other topics.
+//! deleted to free space shared its files with other topics. Once the node rejects records, votes and checkpoints still
+//! add dead bytes, so the WAL files are also emptied before these reach the last part of the reserve.
 //!
 //! As a result, WAL files take at most twice the space of their live entries, plus the oldest file. A byte is moved out
 //! of a WAL file at most once, and only if it outlives the other bytes of the file. While sorting has a backlog, its
@@ -123,11 +124,13 @@ pub fn plan(files: &[FileUse], tolerated: u64, segments: &[SegmentUse], slack: u
     oldest.or_else(|| rewrite(segments, slack).map(Reclamation::Rewrite))
 }
 
-/// Returns the next step if the disk has little free space.
-pub fn plan_when_low(files: &[FileUse], segments: &[SegmentUse]) -> Option<Reclamation> {
+/// Returns the next step if the disk has little free space. WAL files with `enough` dead bytes are emptied, however
+/// many are live.
+pub fn plan_when_low(files: &[FileUse], segments: &[SegmentUse], enough: u64) -> Option<Reclamation> {
     let is_worth_it = |dead: u64, bytes: u64| dead > bytes / 8;
     let dead = files.iter().map(FileUse::dead).sum();
-    let oldest = files.first().filter(|_| is_worth_it(dead, files.iter().map(|file| file.bytes).sum()));
+    let bytes = files.iter().map(|file| file.bytes).sum();
+    let oldest = files.first().filter(|_| dead >= enough || is_worth_it(dead, bytes));
     let worst = segments.iter().filter(|segment| segment.movable).max_by_key(|segment| segment.dead());
     let worst = worst.filter(|segment| is_worth_it(segment.dead(), segment.bytes));
     oldest
@@ -302,12 +305,13 @@ mod tests {
     #[test]
     fn in_need_an_eighth_that_is_dead_is_worth_moving_the_rest() {
         let files = |dead| [file(1, MIB), file(2, MIB - 2 * dead)];
-        assert_eq!(plan_when_low(&files(MIB / 16), &[]), None);
-        assert_eq!(plan_when_low(&files(MIB / 4), &[]), Some(Reclamation::Empty(1)));
+        assert_eq!(plan_when_low(&files(MIB / 16), &[], u64::MAX), None);
+        assert_eq!(plan_when_low(&files(MIB / 16), &[], MIB / 16), Some(Reclamation::Empty(1)));
+        assert_eq!(plan_when_low(&files(MIB / 4), &[], u64::MAX), Some(Reclamation::Empty(1)));
         assert_eq!(plan(&files(MIB / 4), 0, &[], 0), None);
         let segment = |live| SegmentUse { number: 9, bytes: MIB, live, movable: true };
-        assert_eq!(plan_when_low(&[], &[segment(MIB - MIB / 16)]), None);
-        assert_eq!(plan_when_low(&[], &[segment(MIB / 2)]), Some(Reclamation::Rewrite(9)));
+        assert_eq!(plan_when_low(&[], &[segment(MIB - MIB / 16)], 0), None);
+        assert_eq!(plan_when_low(&[], &[segment(MIB / 2)], 0), Some(Reclamation::Rewrite(9)));
     }
 
     #[test]

@@ -167,7 +167,9 @@ fn current_records(shared: &Shared) -> BTreeMap<u64, Record> {
         end: *end,
         is_deleted: end.file < shared.first_file || !files.contains_key(&end.file),
     };
-    let mut records: Vec<Record> = sealed.values().map(of_file).collect();
+    // To a start, a sealed file means that a later one exists.
+    let tail = files.last_key_value().map_or(0, |(seq, _)| *seq);
+    let mut records: Vec<Record> = sealed.range(..tail).map(|(_, end)| of_file(end)).collect();
     drop((sealed, files));
     let is_awaited = |segment: &&SegmentRecord| {
         let group = shared.live.read().get(&segment.group).cloned();

@@ -107,9 +107,10 @@ impl Worker for Reclaimer {
 }
 
 impl Reclaimer {
-    /// Returns the reclaimer of a WAL that has begun its first file, and replaces the manifest.
-    pub fn new(shared: Arc<Shared>, summaries: Summaries) -> Self {
-        let (dir, directory, begun) = (shared.dir.clone(), shared.segment_dir.clone(), shared.tail_file());
+    /// Returns the reclaimer of a process whose first file is `begun`, and replaces the manifest. If start-up has found
+    /// damage, the checkpoint of that file must be durable.
+    pub fn new(shared: Arc<Shared>, summaries: Summaries, begun: u64) -> Self {
+        let (dir, directory) = (shared.dir.clone(), shared.segment_dir.clone());
         // The copy of an earlier process may have records that are to be erased.
         let _ = shared.options.disk.remove_file(&dir.join(faulty_files::UNFINISHED_COPY));
         let mut reclaimer = Self {
@@ -126,6 +127,15 @@ impl Reclaimer {
         };
         reclaimer.update_manifest();
         reclaimer
+    }
+
+    /// Does a step before the writer has started. Returns whether it has moved entries or deleted a file.
+    pub fn free_space_for_start(&mut self) -> bool {
+        let shared = self.shared.clone();
+        let count = || (shared.files.read().len(), shared.segments.read().len());
+        let before = count();
+        shared.gauge.look(&*shared.options.disk, &shared.dir, 0, true);
+        self.step().unwrap_or(false) || count() != before
     }
 
     /// The catalog, for the other work that moves entries.
@@ -210,9 +220,10 @@ impl Reclaimer {
                 duplicated_bytes(shared, files),
                 shared.spare_for_segments().max(file_size),
             );
+        let enough = if is_ample { u64::MAX } else { shared.gauge.margin() };
         policy::plan(files, tolerated, segments, file_size + usage.whole_segment_bytes)
             .filter(|_| is_ample)
-            .or_else(|| policy::plan_when_low(files, segments).filter(|_| is_short))
+            .or_else(|| policy::plan_when_low(files, segments, enough).filter(|_| is_short))
             .or_else(|| {
                 files.first().filter(|_| frees_duplicates).map(|oldest| Reclamation::Empty(oldest.seq))
             })

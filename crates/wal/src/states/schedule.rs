@@ -2,7 +2,8 @@
 //!
 //! | When | States |
 //! |---|---|
-//! | The first checkpoint after a start, or one in which all states fit | All |
+//! | The first checkpoint after a start | All, or none if they would leave the disk low |
+//! | A later checkpoint in which all states fit | All |
 //! | Any other checkpoint | The essential ones, and those of the busiest groups, as far as they fit |
 //! | A flush | The oldest ones, in proportion to the bytes written, and those that are evicted |
 //! | The last flush before a close | Those of the groups with later entries |
@@ -17,6 +18,8 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
 
+use crate::disk_pressure::free;
+use crate::file::WalFile;
 use crate::frame::frame_len;
 use crate::group::Group;
 use crate::{GroupId, Shared};
@@ -35,11 +38,38 @@ pub fn present_state(shared: &Shared, group: &Group) -> Option<Bytes> {
     source.and_then(|source| source.app_state(group.id)).or_else(|| group.lock().durable.app.clone())
 }
 
+/// The states that a checkpoint contains. It refers to the others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Contained {
+    All,
+    /// The essential ones, and others as far as they fit.
+    Selected,
+    None,
+}
+
+impl Contained {
+    /// For a checkpoint that follows a full file.
+    pub fn at_rotation(file: &WalFile) -> Self {
+        if file.allows_references() { Self::Selected } else { Self::All }
+    }
+
+    /// For the first checkpoint of a process. Earlier copies of the states can be freed only with all older files, so
+    /// each start would otherwise take their size from the reserve.
+    pub fn at_start(shared: &Shared, file: &WalFile) -> Self {
+        let bytes: u64 = shared.live_groups().iter().map(|group| group.lock().durable.app_len()).sum();
+        let free = free(&*shared.options.disk, &shared.dir).unwrap_or(u64::MAX).saturating_add(file.len());
+        if file.allows_references() && free < shared.gauge.reserve() + bytes { Self::None } else { Self::All }
+    }
+}
+
 /// Returns the states that a new checkpoint contains.
-pub fn for_checkpoint(shared: &Shared, groups: &[Arc<Group>], may_refer: bool) -> HashMap<GroupId, Bytes> {
+pub fn for_checkpoint(shared: &Shared, groups: &[Arc<Group>], contained: Contained) -> HashMap<GroupId, Bytes> {
     let (mut states, mut optional) = (HashMap::new(), Vec::new());
+    if contained == Contained::None {
+        return states;
+    }
     for group in groups {
-        if !may_refer || is_essential(shared, group) {
+        if contained == Contained::All || is_essential(shared, group) {
             states.extend(present_state(shared, group).map(|state| (group.id, state)));
         } else {
             let durable = &group.lock().durable;
@@ -78,7 +108,7 @@ pub struct Schedule {
 
 impl Schedule {
     /// Must be called when the checkpoint of `file` is durable.
-    pub fn begin(&mut self, shared: &Shared, file: u64, may_refer: bool) {
+    pub fn begin(&mut self, shared: &Shared, file: u64, contained: Contained) {
         if self.waiting.is_empty() {
             self.due_at = shared.counters.bytes.load(Relaxed);
         }
@@ -86,7 +116,7 @@ impl Schedule {
         for group in shared.live_groups().iter().filter(|group| !is_essential(shared, group)) {
             let durable = &group.lock().durable;
             bytes += durable.app_len();
-            if may_refer && durable.app_place().is_none_or(|at| at.file < file) {
+            if contained != Contained::All && durable.app_place().is_none_or(|at| at.file < file) {
                 waiting.push((durable.app_place(), group.id));
             }
         }
@@ -98,6 +128,10 @@ impl Schedule {
         let fitting = volume.map_or(u64::MAX, |volume| volume.total / CYCLES_PER_VOLUME / bytes);
         self.ratio = fitting.clamp(2, BYTES_PER_STATE_BYTE);
         shared.states.cycle_bytes.store(if is_cyclic { bytes * self.ratio } else { 0 }, Relaxed);
+        if contained == Contained::None {
+            // Otherwise the first flush of every start would store a state.
+            self.due_at += shared.options.clamped_file_size();
+        }
     }
 
     /// Whether a state that is to be evicted may still be waiting.

@@ -10,6 +10,7 @@ mod deletion;
 mod descriptors;
 mod erasure;
 mod footers;
+mod full_disk;
 mod holes;
 mod hostile;
 mod lookups;

@@ -45,7 +45,7 @@ use super::mark::{Changes, MarkedState};
 use super::preallocator::{Preallocator, adopt};
 use super::queue::{Done, Op, Taken, id_frame};
 use super::states::StateRef;
-use super::states::schedule::{Schedule, present_state};
+use super::states::schedule::{Contained, Schedule, present_state};
 use super::{Body, DiskSpaceLevel, GroupId, Shared};
 
 /// The approximate number of marks in a file of a busy node.
@@ -90,13 +90,28 @@ pub struct Writer {
     failure: Option<Failure>,
 }
 
-impl Writer {
-    /// Begins `first`, a prepared file, with a checkpoint of all groups that contains their states.
-    pub fn start(shared: Arc<Shared>, first: WalFile) -> io::Result<Self> {
-        let preallocator = Preallocator::start(&shared.dir, shared.clone())?;
+/// The first file of a process, which has space for its checkpoint.
+pub struct FirstFile {
+    file: WalFile,
+    checkpoint: Checkpoint,
+}
+
+impl FirstFile {
+    /// Encodes the checkpoint of a prepared file, and allocates its space. Does not wait for space.
+    pub fn new(shared: &Shared, file: WalFile) -> io::Result<Self> {
         // `adopt` syncs the directory, so the name is durable before the checkpoint states that it exists.
         tail::create(&*shared.options.disk, &shared.dir);
-        let file = adopt(&*shared.options.disk, &shared.dir, first)?;
+        let checkpoint = Checkpoint::new(shared, file.seq, Contained::at_start(shared, &file));
+        file.reserve(checkpoint.end())?;
+        Ok(Self { file, checkpoint })
+    }
+}
+
+impl Writer {
+    /// Begins a file with its checkpoint.
+    pub fn start(shared: Arc<Shared>, FirstFile { file, checkpoint }: FirstFile) -> io::Result<Self> {
+        let preallocator = Preallocator::start(&shared.dir, shared.clone())?;
+        let file = adopt(&*shared.options.disk, &shared.dir, file)?;
         let flushed = shared.options.clock.now();
         let mut writer = Self {
             tail_file: TailFile::new(shared.options.disk.clone(), &shared.dir),
@@ -118,7 +133,7 @@ impl Writer {
             requested: flushed,
             failure: None,
         };
-        writer.begin_file(Checkpoint::new(&writer.shared, writer.file.seq, false))?;
+        writer.begin_file(checkpoint)?;
         writer.mark_synced()?;
         Ok(writer)
     }

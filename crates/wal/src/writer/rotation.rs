@@ -30,6 +30,7 @@ use crate::manifest::Position;
 use crate::mark::Changes;
 use crate::preallocator::adopt;
 use crate::states::StateRef;
+use crate::states::schedule::Contained;
 use crate::{Shared, Threads, sealing};
 
 /// The first flush of a file, before it is written.
@@ -37,15 +38,20 @@ pub struct Checkpoint {
     batch: Batch,
     /// The states that it contains, and their places.
     states: Vec<(Arc<Group>, Bytes, StateRef)>,
-    may_refer: bool,
+    contained: Contained,
 }
 
 impl Checkpoint {
     /// Encodes the durable state of all groups. No flush may come between this call and the checkpoint's own.
-    pub fn new(shared: &Shared, file: u64, may_refer: bool) -> Self {
+    pub fn new(shared: &Shared, file: u64, contained: Contained) -> Self {
         let mut batch = Batch::new(PAGE, PAGE);
-        let states = add_checkpoint(shared, &mut batch, file, may_refer);
-        Self { batch, states, may_refer }
+        let states = add_checkpoint(shared, &mut batch, file, contained);
+        Self { batch, states, contained }
+    }
+
+    /// The offset at which it ends in its file.
+    pub fn end(&self) -> u64 {
+        self.batch.end()
     }
 }
 
@@ -77,7 +83,7 @@ impl Writer {
     /// Does step 1, and returns the checkpoint of `next`.
     fn seal_before(&mut self, next: &WalFile) -> io::Result<Checkpoint> {
         let shared = self.shared.clone();
-        let encode = || Checkpoint::new(&shared, next.seq, next.allows_references());
+        let encode = || Checkpoint::new(&shared, next.seq, Contained::at_rotation(next));
         thread::scope(|scope| {
             let spawn =
                 || thread::Builder::new().name("wal-checkpoint".into()).spawn_scoped(scope, encode).ok();
@@ -98,7 +104,7 @@ impl Writer {
     /// Does step 3. From then on the file is part of the WAL.
     pub(super) fn begin_file(
         &mut self,
-        Checkpoint { batch, states, may_refer }: Checkpoint,
+        Checkpoint { batch, states, contained }: Checkpoint,
     ) -> io::Result<()> {
         self.appender.begin(&self.file);
         (self.flush_start, self.end, self.batch) = (PAGE, PAGE, batch);
@@ -117,7 +123,7 @@ impl Writer {
         for (group, state, at) in states {
             group.lock().durable.set_app(state, at);
         }
-        self.schedule.begin(&self.shared, self.file.seq, may_refer);
+        self.schedule.begin(&self.shared, self.file.seq, contained);
         self.changes = Changes::begin(self.end);
         self.earlier_frames = self.shared.counters.frames.load(Relaxed);
         self.shared.gauge.next_taken(self.capacity - self.end);
