@@ -91,6 +91,18 @@ def test_an_upgrade_keeps_records_without_a_timestamp_and_sets_overdue_ones_asid
         wait_bounds(one, topic, (0, 4))
 
 
+def test_records_with_timestamps_in_seconds_age_from_their_arrival(topic):
+    with clusters.Cluster(1, settings=QUICK) as one:
+        checker.create(one, topic, 1, 1, config={"retention.ms": DAY_MS})
+        write(one, topic, b"overdue", 2 * DAY_MS)
+        linking.append(one.bootstrap, topic, wire.record_batch([b"in seconds"], int(time.time())))
+        wait_bounds(one, topic, (1, 2))
+        expire_one_of_two(one, f"{topic}-witness")
+        assert linking.values(one, topic) == [(1, "in seconds")]
+        set_retention(one, topic, 1)
+        wait_bounds(one, topic, (2, 2))
+
+
 def test_what_a_shorter_default_retention_deletes_can_be_undeleted(topic):
     with clusters.Cluster(1, settings=QUICK) as one:
         checker.create(one, topic, 1, 1)

@@ -13,6 +13,7 @@ use super::compression::Codec;
 use super::error::BatchError;
 use super::marker::ProducerEpoch;
 use super::producers::Sequenced;
+use super::write_times::write_time;
 
 /// Bytes of a batch header; the records follow.
 pub const HEADER_LEN: usize = 61;
@@ -77,10 +78,9 @@ impl BatchHeader {
         Self::read(header.ok_or(BatchError::Truncated { have, need: HEADER_LEN })?, have)
     }
 
-    /// The greatest timestamp, or the first one if the producer has left that field unset; `None` if the
-    /// records have no timestamp.
-    pub fn timestamp(&self) -> Option<i64> {
-        [self.max_timestamp, self.base_timestamp].into_iter().find(|timestamp| *timestamp >= 0)
+    /// The [`write_time`] of the greatest timestamp, or of the first one if the producer has left that field unset.
+    pub fn write_time(&self) -> Option<i64> {
+        write_time(if self.max_timestamp >= 0 { self.max_timestamp } else { self.base_timestamp })
     }
 
     /// Like [`Self::parse`], for a batch in two pieces: its [`patched_prefix`] and the rest.

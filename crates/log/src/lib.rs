@@ -20,7 +20,7 @@
 //! | [`epochs`] | the end offset of each leader epoch (KIP-101, KIP-320) |
 //! | [`times`] | the time index |
 //! | [`retention`] | retention by age and by size |
-//! | [`write_times`] | the age of records without a timestamp |
+//! | [`write_times`] | the age of records without a timestamp, or with one in seconds |
 //! | [`cleaning`] | log compaction |
 //! | [`trimming`] | the rest of a batch in which a log starts |
 //! | [`share`] | the progress and the locks of share groups (KIP-932) |
@@ -85,4 +85,4 @@ pub use transactions::{Aborted, Participant, Transactions};
 pub use trimming::trim_start;
 pub use validate::{BatchSummary, Limits, greatest_timestamp, validate_produce};
 pub use wire::DecodeError;
-pub use write_times::{Stamp, WriteTimes};
+pub use write_times::{Stamp, WriteTimes, write_time};

@@ -14,7 +14,7 @@
 //!   remaining intervals are then judged by age.
 //! - Records without a timestamp are deleted with the next interval that has one, since they were written
 //!   before it. (Kafka uses the file's modification time.) If no later record has a timestamp, only retention
-//!   by size deletes them.
+//!   by size deletes them. Unlike in Kafka, a timestamp in seconds counts as none.
 //!
 //! One leader decides this at one moment, and sends the result to the other replicas through the log. So a clock and
 //! estimates may be used here. The result must never be an offset beyond the high watermark.
@@ -41,7 +41,7 @@ impl Retention {
         for span in times.spans(log.end) {
             remaining = remaining.saturating_sub(span.bytes);
             let surplus = self.bytes.is_some_and(|keep| remaining >= keep);
-            match span.newest {
+            match span.write_time() {
                 _ if surplus => start = Some(span.end),
                 Some(newest) if self.is_old(now_ms.saturating_sub(newest)) => start = Some(span.end),
                 Some(_) => break,
@@ -58,9 +58,9 @@ impl Retention {
         let ms = i64::try_from(self.ms?).unwrap_or(i64::MAX);
         let mut newest = None;
         for span in times.spans(high_watermark) {
-            newest = newest.max(span.newest);
+            newest = newest.max(span.write_time());
             // An interval without a timestamp is deleted with the next one that has one.
-            if span.end > offset && span.newest.is_some() {
+            if span.end > offset && span.write_time().is_some() {
                 return Some(newest?.saturating_add(ms).saturating_add(1));
             }
         }
@@ -151,6 +151,12 @@ mod tests {
         assert_eq!(due(AGE, &[-1, -1, 1, -1]), Some(3));
         assert_eq!(due(AGE, &[-1, -1, 950]), None);
         assert_eq!(due(AGE, &[-1]), None, "nothing says how old it is");
+    }
+
+    #[test]
+    fn records_with_timestamps_in_seconds_are_not_old() {
+        let (times, now_ms) = (log_of(&[1_800_000_000]), 1_800_000_000_000);
+        assert_eq!((AGE.log_start(&times, 0..1, now_ms), AGE.expires(&times, 1, 0)), (None, None));
     }
 
     #[test]

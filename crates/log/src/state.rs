@@ -286,7 +286,7 @@ impl PartitionState {
     /// The stamp that the leader should append at `now_ms`, if any.
     pub fn due_stamp(&self, now_ms: i64) -> Option<Stamp> {
         let offsets = if let Some(times) = &self.write_times {
-            times.unstamped()?
+            times.due(&self.times, self.end)?
         } else {
             let log = Some(self.first_kept()..self.end).filter(|log| !log.is_empty())?;
             let last = Retention { ms: None, bytes: Some(FIRST_STAMP_BYTES) };
@@ -483,7 +483,7 @@ impl PartitionState {
                 out_of_sequence += 1;
             }
             let next = base + header.offsets().map_or(0, i64::from);
-            if header.timestamp().is_none()
+            if header.write_time().is_none()
                 && header.count > 0
                 && let Some(times) = &mut self.write_times
             {

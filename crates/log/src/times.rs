@@ -13,6 +13,7 @@ use std::ops::Range;
 use bytes::BytesMut;
 
 use super::wire::{DecodeError, Reader, put_i64, put_u64};
+use super::write_times::write_time;
 
 /// Bytes of log that an interval covers at first.
 pub const INTERVAL_BYTES: u64 = 64 << 10;
@@ -51,6 +52,13 @@ pub struct Span {
     pub newest: Option<i64>,
     /// Bytes of its batches.
     pub bytes: u64,
+}
+
+impl Span {
+    /// The [`write_time`] of its greatest timestamp.
+    pub fn write_time(&self) -> Option<i64> {
+        self.newest.and_then(write_time)
+    }
 }
 
 impl Interval {

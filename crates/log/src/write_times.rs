@@ -1,4 +1,4 @@
-//! When records without a timestamp were written, so that they have an age.
+//! When records without a [usable timestamp](write_time) were written, so that they have an age.
 //!
 //! Kafka uses the modification time of the segment file. Here the leader appends a [`Stamp`] with its clock's
 //! time at the first retention check after the write. The first stamp of a partition also dates all records
@@ -10,11 +10,21 @@ use std::ops::Range;
 
 use bytes::BytesMut;
 
+use super::times::TimeIndex;
 use super::wire::{DecodeError, Reader, put_i64, put_u64};
 
 /// The maximum number of stamps: 24 KiB of memory. Merging two of them makes records younger by at most
 /// 1/500 of the time that all stamps span.
 const MAX_STAMPS: usize = 1024;
+
+/// The Unix times in seconds of the years 2001 to 2106. Read as milliseconds, they lie in the first 50 days of 1970.
+const IN_SECONDS: Range<i64> = 1_000_000_000..1 << 32;
+
+/// The time from which a record with this timestamp ages, in ms since the epoch. `None` if it has no timestamp, or one in
+/// seconds: it then ages from its arrival.
+pub fn write_time(timestamp: i64) -> Option<i64> {
+    (timestamp >= 0 && !IN_SECONDS.contains(&timestamp)).then_some(timestamp)
+}
 
 /// States that the records below `end` had been written by `at_ms`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,7 +51,21 @@ impl WriteTimes {
         self.unstamped = self.unstamped().map_or(offsets.start, |earlier| earlier.start)..offsets.end;
     }
 
-    pub(super) fn unstamped(&self) -> Option<Range<i64>> {
+    /// The offsets that need a stamp, in a log with this index that ends at `end`. The index also shows records with
+    /// timestamps in seconds that a release up to 2.6 has applied without noting them.
+    pub(super) fn due(&self, index: &TimeIndex, end: i64) -> Option<Range<i64>> {
+        let (mut due, stamped) = (self.unstamped(), self.stamps.last().map_or(0, |last| last.end));
+        let mut start = stamped;
+        for span in index.spans(end).filter(|span| span.end > stamped) {
+            if span.newest.is_some() && span.write_time().is_none() {
+                due = Some(due.map_or(start..span.end, |due| due.start.min(start)..due.end.max(span.end)));
+            }
+            start = span.end;
+        }
+        due
+    }
+
+    fn unstamped(&self) -> Option<Range<i64>> {
         Some(self.unstamped.clone()).filter(|offsets| !offsets.is_empty())
     }
 
@@ -111,6 +135,25 @@ impl WriteTimes {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_timestamps_in_seconds_and_negative_ones_give_no_age() {
+        for timestamp in [0, 999_999_999, 1 << 32, 1_800_000_000_000] {
+            assert_eq!(write_time(timestamp), Some(timestamp));
+        }
+        assert_eq!([-1, 1_000_000_000, 1_800_000_000, (1 << 32) - 1].map(write_time), [None; 4]);
+    }
+
+    #[test]
+    fn records_in_seconds_that_were_not_noted_get_one_stamp() {
+        let (mut index, mut times) = (TimeIndex::default(), WriteTimes::default());
+        for (offset, timestamp) in (0..).zip([1_800_000_000_000, 1_800_000_000, 1_800_000_000_000]) {
+            index.append(offset, timestamp, crate::times::INTERVAL_BYTES);
+        }
+        assert_eq!(times.due(&index, 3), Some(1..2));
+        times.add(Stamp { from: 1, end: 2, at_ms: 5 });
+        assert_eq!(times.due(&index, 3), None);
+    }
 
     #[test]
     fn merged_stamps_make_no_record_older_and_none_much_younger() {

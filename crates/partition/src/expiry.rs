@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{AppendError, LivePartition, ReadError};
 use chronik_log::times::Span;
-use chronik_log::{BatchHeader, Control, Retention, WriteTimes, batches};
+use chronik_log::{BatchHeader, Control, Retention, WriteTimes, batches, write_time};
 
 /// The most bytes of the log that are read in one step.
 const STEP: usize = 1 << 20;
@@ -94,7 +94,8 @@ impl LivePartition {
         let searched = timeout_at(deadline, self.pass_expired(&mut below, &spans, &ages)).await;
         let error =
             searched.unwrap_or_else(|_| Err(ReadError::Unavailable("the read timed out".into()))).err();
-        let is_young = |span: &&Span| span.end > below && span.newest.is_some_and(|ms| !ages.has_expired(ms));
+        let is_young =
+            |span: &&Span| span.end > below && span.write_time().is_some_and(|ms| !ages.has_expired(ms));
         let last = spans.iter().find(is_young).or(spans.last()).filter(|_| error.is_some());
         Expired { below, error, at_most: last.map_or(below, |span| span.end) }
     }
@@ -107,7 +108,7 @@ impl LivePartition {
             if offsets.is_empty() {
                 break;
             }
-            let newest = span.newest.or_else(|| ages.write_times.written_by(span.end - 1));
+            let newest = span.write_time().or_else(|| ages.write_times.written_by(span.end - 1));
             let looks_expired = newest.is_some_and(|ms| ages.has_expired(ms));
             if looks_expired && ages.write_times.newest_in(&offsets).is_none_or(|ms| ages.has_expired(ms)) {
                 *below = span.end;
@@ -123,7 +124,7 @@ impl LivePartition {
                 }
             }
             let pass = |header: &BatchHeader, batch: Range<i64>| {
-                let head = Head { from: *below, offset: batch.start, timestamp: header.timestamp() };
+                let head = Head { from: *below, offset: batch.start, timestamp: header.write_time() };
                 if !head.written_ms(&ages.write_times).is_some_and(|ms| ages.has_expired(ms)) {
                     return ControlFlow::Break(head);
                 }
@@ -153,11 +154,11 @@ impl LivePartition {
             && let Some(remote_log) = self.node.remote_log.get()
         {
             let timestamp = remote_log.segment_timestamp(self.topic, self.index, from).await;
-            head = timestamp.map(|_| Head { from, offset: from, timestamp });
+            head = timestamp.map(|ms| Head { from, offset: from, timestamp: write_time(ms) });
         }
         if head.is_none() {
             let first = |header: &BatchHeader, batch: Range<i64>| {
-                ControlFlow::Break(Head { from, offset: batch.start, timestamp: header.timestamp() })
+                ControlFlow::Break(Head { from, offset: batch.start, timestamp: header.write_time() })
             };
             head = self.visit_batches(from..self.bounds().1, first).await?;
         }

@@ -75,14 +75,14 @@ impl LivePartition {
     }
 
     /// When the record at `offset` was written, at the latest, in ms since the epoch: the greatest timestamp
-    /// of its batch, which needs no decompression. `None` if the batch has no timestamp. Of records that are
-    /// only in the archive, the time index knows it well enough.
+    /// of its batch, which needs no decompression. `None` if the batch has no usable timestamp. Of records that
+    /// are only in the archive, the time index knows it well enough.
     pub async fn written_ms(&self, offset: i64) -> Result<Option<i64>, ReadError> {
         {
             let state = self.state.lock();
             if offset < state.local_log_start_offset() {
                 let mut spans = state.all_times().spans(state.high_watermark());
-                return Ok(spans.find(|span| span.end > offset).and_then(|span| span.newest));
+                return Ok(spans.find(|span| span.end > offset).and_then(|span| span.write_time()));
             }
         }
         for piece in self.pieces(offset..offset + 1, 1).await? {
@@ -91,7 +91,7 @@ impl LivePartition {
                 for (header, _) in batches(chunk).flatten() {
                     next += header.offsets().map_or(0, i64::from);
                     if next > offset {
-                        return Ok((header.max_timestamp >= 0).then_some(header.max_timestamp));
+                        return Ok(header.write_time());
                     }
                 }
             }

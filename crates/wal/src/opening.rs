@@ -198,7 +198,8 @@ impl Preparation {
             // Sealing the tail has freed the space after its frames.
             next = make();
         }
-        next.and_then(|file| FirstFile::new(shared, file)).map_err(WalError::io("begin a file in", &shared.dir))
+        next.and_then(|file| FirstFile::new(shared, file))
+            .map_err(WalError::io("begin a file in", &shared.dir))
     }
 
     fn reclaimer(&mut self, shared: &Arc<Shared>) -> Reclaimer {

@@ -53,6 +53,15 @@ fn stored_records_without_a_timestamp_are_as_old_as_the_first_stamp() {
 }
 
 #[test]
+fn a_record_with_a_timestamp_in_seconds_gets_a_stamp_also_among_other_records() {
+    let mut state = PartitionState::new();
+    state.apply(&entry(at(1, 1), 0, 1, &[batch(&[1_800_000_000_000], None)])).unwrap();
+    state.control(at(1, 2), &Control::Stamp(state.due_stamp(500).unwrap()).encode()).unwrap();
+    state.apply(&entry(at(1, 3), 1, 1, &[batch(&[1_800_000_001], None)])).unwrap();
+    assert_eq!(state.due_stamp(700), Some(Stamp { from: 1, end: 2, at_ms: 700 }));
+}
+
+#[test]
 fn records_that_retention_set_aside_can_be_undeleted_in_part() {
     let (mut state, baseline) = (PartitionState::new(), Retention { ms: Some(5), bytes: None });
     state.apply(&entry(at(1, 1), 0, 4, &[batch(&[1, 2, 3, 4], None)])).unwrap();

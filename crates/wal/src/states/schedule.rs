@@ -63,7 +63,11 @@ impl Contained {
 }
 
 /// Returns the states that a new checkpoint contains.
-pub fn for_checkpoint(shared: &Shared, groups: &[Arc<Group>], contained: Contained) -> HashMap<GroupId, Bytes> {
+pub fn for_checkpoint(
+    shared: &Shared,
+    groups: &[Arc<Group>],
+    contained: Contained,
+) -> HashMap<GroupId, Bytes> {
     let (mut states, mut optional) = (HashMap::new(), Vec::new());
     if contained == Contained::None {
         return states;

@@ -33,7 +33,8 @@ fn new_disk() -> MemoryDisk {
 }
 
 fn save_states(wal: &Wal) -> HashMap<GroupId, Bytes> {
-    let states: HashMap<_, Bytes> = (0..4).map(|group| (group, vec![group as u8; STATE_BYTES].into())).collect();
+    let states: HashMap<_, Bytes> =
+        (0..4).map(|group| (group, vec![group as u8; STATE_BYTES].into())).collect();
     for (group, state) in &states {
         durably(|done| wal.group(*group).save_app_state(state.clone(), done));
     }

@@ -286,7 +286,7 @@ async fn read_content(
     let headers = || batches(&bytes).flatten().map(|(header, _)| header);
     Some(match headers().take_while(|header| header.is_control() || header.count == 0).last() {
         Some(last) => OffsetContent::Gap { end: last.base_offset + i64::from(last.offsets().ok()?) },
-        None => OffsetContent::Record(Some(headers().next()?.max_timestamp).filter(|ms| *ms >= 0)),
+        None => OffsetContent::Record(headers().next()?.write_time()),
     })
 }
 
