@@ -11,7 +11,6 @@ use parking_lot::{Mutex, RwLock};
 use super::budget::Budget;
 use super::corrupt_entries::CorruptEntries;
 use super::disk_pressure::{self, Gauge, is_out_of_space};
-use super::file::WalFile;
 use super::group::Group;
 use super::head::Directories;
 use super::manifest::loss::{self, Loss};
@@ -33,8 +32,7 @@ use super::{Options, Recovered, Shared, Wal, WalError, full_disk, lock, manifest
 /// The changes that precede the first write. Most fields are those of [`Image`](crate::recover::Image).
 pub struct Preparation {
     is_unclaimed: bool,
-    has_new_loss: bool,
-    has_void_loss: bool,
+    loss: Option<LossChange>,
     /// Whether files may be deleted before the next checkpoint, which would record damage.
     is_undamaged: bool,
     leftovers: Leftovers,
@@ -42,6 +40,13 @@ pub struct Preparation {
     next_seq: u64,
     summaries: Summaries,
     unreadable: Vec<PathBuf>,
+}
+
+/// A change of the file that records [lost writes](loss).
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LossChange {
+    Record,
+    Clear,
 }
 
 impl Wal {
@@ -84,10 +89,13 @@ impl Wal {
             corruptions: image.corruptions,
             torn_tail: image.torn,
         };
+        let is_void = !has_lost_writes && loss != Loss::Unrecorded;
         let preparation = Preparation {
             is_unclaimed,
-            has_new_loss: image.has_lost_writes,
-            has_void_loss: !has_lost_writes && loss != Loss::Unrecorded,
+            loss: image
+                .has_lost_writes
+                .then_some(LossChange::Record)
+                .or(is_void.then_some(LossChange::Clear)),
             is_undamaged: !has_lost_writes && recovered.corruptions.is_empty(),
             leftovers: image.leftovers,
             tail: image.tail,
@@ -148,10 +156,10 @@ impl Wal {
         if preparation.is_unclaimed {
             volumes::claim(&shared.options, dir, &shared.segment_dir)?;
         }
-        if preparation.has_new_loss {
-            loss::record(disk, dir)?;
-        } else if preparation.has_void_loss {
-            self.clear_lost_writes()?;
+        match preparation.loss {
+            Some(LossChange::Record) => loss::record(disk, dir)?,
+            Some(LossChange::Clear) => self.clear_lost_writes()?,
+            None => {}
         }
         preparation.leftovers.clean_up(disk, dir)?;
         let mut early_reclaimer = None;
@@ -167,7 +175,7 @@ impl Wal {
             }
         };
         let writer = Writer::start(shared.clone(), first).map_err(WalError::io("begin a file in", dir))?;
-        if preparation.has_new_loss {
+        if preparation.loss == Some(LossChange::Record) {
             loss::name_file(disk, dir, self.position());
         }
         let reclaimer = early_reclaimer.unwrap_or_else(|| preparation.reclaimer(shared));
