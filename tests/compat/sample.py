@@ -47,11 +47,12 @@ class Sample:
     """`full` adds transactions, compaction, tiering, users, ACLs, quotas and the archive, which WAL 3 did not have.
 
     `shares` adds a share group, which needs feature level 15. `level_18` adds sorted segments, a share group with a long
-    list of discarded records, a Streams group and an API key with an expiry date."""
+    list of discarded records, a Streams group and an API key with an expiry date. `level_19` adds a bound API key."""
 
     full: bool
     shares: bool = False
     level_18: bool = False
+    level_19: bool = False
 
     @property
     def topics(self) -> dict[str, tuple[int, int, dict[str, str]]]:
@@ -116,6 +117,8 @@ class Sample:
             write_transactions(cluster)
             write_compacted_and_tiered(cluster)
             write_access(cluster)
+        if self.level_19:
+            cluster.request("/admin/v1/keys", {"name": "bound-key", "role": "read", "principal": f"User:{USER}"})
         if self.shares:
             write_share_group(cluster, "jobs", 5, range(1, 2))
         if self.level_18:

@@ -20,6 +20,7 @@ SAMPLES = {
     "34d55c9c": Sample(full=True),  # the second archive format
     "fc833aab": Sample(full=True, shares=True),  # WAL summaries, share groups and the archive's marker
     "85472da5": Sample(full=True, shares=True, level_18=True),  # segment format 5 and share state 2
+    "5733d609": Sample(full=True, shares=True, level_18=True, level_19=True),  # WAL 6, share state 3 and timelines
 }
 EXPECTED = "expected.json"
 
@@ -46,6 +47,8 @@ def read_cluster(cluster: Any, content: Sample) -> Json:
         optional["long_list"] = until(lambda: sample.read_share_group(cluster, "reviewers"), "the share group is loaded")
         optional["streams"] = until(lambda: sample.read_streams_groups(cluster), "the Streams group is loaded")
         optional["key_expiry"] = {key["name"]: key.get("expires_at_ms") for key in keys}
+    if content.level_19:
+        optional["key_principals"] = {key["name"]: key.get("principal") for key in keys}
     return optional | {
         "cluster_id": cluster.status()["cluster_id"],
         "replicas": {topic: [at.replicas for _, at in sorted(cluster.partitions(topic).items())] for topic in content.topics},
