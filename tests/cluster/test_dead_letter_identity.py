@@ -151,6 +151,26 @@ def test_a_forged_letter_redelivers_a_listed_record_and_is_republished_only_on_r
     assert queue.values() == ["kept", "real", "forged"]
 
 
+def test_a_record_that_is_trimmed_after_its_redelivery_is_republished_once(nodes, topic):
+    queue = Queue(nodes, topic).create()
+    queue.reject("job")
+    assert queue.send_back() == (0, {"redelivered": 1})
+    queue.trim(1)
+    assert queue.send_back() == (INCOMPLETE, {"deleted": 1})
+    assert queue.send_back("--republish") == (0, {"republished": 1})
+    assert queue.send_back("--republish") == (0, {"sent_back": 1})
+    assert queue.work(1) == queue.values() == ["job"]
+
+
+def test_a_redelivery_of_no_record_is_audited_as_unchanged(nodes, topic):
+    queue = Queue(nodes, topic).create()
+    queue.reject("job")
+    for flags in ([], [], ["--dead-letters"]):
+        queue.ctl("group", "redeliver", topic, "--yes", *flags)
+    entries = nodes.nodes[0].admin(f"/admin/v1/audit?object={topic}")["entries"]
+    assert [it["result"] for it in entries if it["action"] == "group.redeliver"] == ["unchanged", "unchanged", "ok"]
+
+
 def test_letters_after_an_open_transaction_are_reported_as_not_read(nodes, topic):
     queue = Queue(nodes, topic).create()
     producer = Producer(queue.client | {"transactional.id": topic})
@@ -234,20 +254,21 @@ def test_sending_letters_back_needs_the_rights_to_records(nodes, topic):
     assert (status([read], False), status([read, write], True)) == (200, 200)
 
 
-def test_letters_from_before_the_upgrade_are_republished_and_later_forgeries_are_not(topic):
+def test_letters_from_before_the_upgrade_are_republished_only_on_request(topic):
     with clusters.Cluster(1, Upgradable, SETTINGS | {"feature_level_after_ms": 0}) as cluster:
         queue, node = Queue(cluster, topic).create(), cluster.nodes[0]
         queue.reject("before", "across")
         queue.put("skipped")
         queue.ctl("group", "skip", topic, f"{topic}-0", "--through", 2, "--yes")
         queue.trim(3)
-        assert queue.send_back("--republish", f"{topic}-0", "--offsets", 0) == (0, {"republished": 1})
+        assert queue.send_back("--republish") == (INCOMPLETE, {"unverified": 2})
+        assert queue.send_back("--republish", "--include-unverified", f"{topic}-0", "--offsets", 0) == (0, {"republished": 1})
         node.stop()
         node.is_upgraded = True
         cluster.start()
         until(lambda: node.admin("/admin/status")["feature_level"] >= 19, "the level rises", SECONDS)
         assert queue.work(1, lambda _: REJECT) == ["before"]
         queue.forge(2)
-        outcomes = {"republished": 1, "redelivered": 1, "unverified": 1, "unknown": 1}
-        assert queue.send_back("--republish") == (INCOMPLETE, outcomes)
+        assert queue.send_back("--republish") == (INCOMPLETE, {"redelivered": 1, "unverified": 2, "unknown": 1})
+        assert queue.send_back("--republish", "--include-unverified", f"{topic}-0", "--offsets", 1) == (0, {"republished": 1})
         assert queue.values() == ["before", "across"]

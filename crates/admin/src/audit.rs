@@ -105,6 +105,26 @@ impl Audit {
         self.note(response, |note, response| note.changes(values(response))).await
     }
 
+    /// Like [`Self::record_values`], for a request that changes nothing but these values. Without any, its result is
+    /// `unchanged`, and it causes no event.
+    pub(super) async fn record_effects<T>(
+        mut self,
+        response: ResponseFuture<T>,
+        effects: impl FnOnce(&T) -> Vec<ChangedValue>,
+    ) -> Result<T, ApiError> {
+        let response = response.await.map_err(ApiError::from);
+        let result = match response.as_ref().map(effects) {
+            Ok(values) if values.is_empty() => "unchanged",
+            Ok(values) => {
+                self.0.changes(values);
+                "ok"
+            }
+            Err(error) => error.code(),
+        };
+        self.end(result);
+        response
+    }
+
     /// Names the values that this change sets. Other values may change at the same time for another reason.
     pub(super) fn sets(mut self, names: Vec<String>) -> Self {
         self.0.sets(names);

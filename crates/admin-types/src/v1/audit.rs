@@ -38,7 +38,7 @@ pub struct AuditEntry {
     /// The reason that the caller gave.
     #[serde(default)]
     pub reason: String,
-    /// `ok`, the problem code, or `abandoned` if the caller disconnected first.
+    /// `ok`, the problem code, `unchanged` for a redelivery of no record, or `abandoned` if the caller disconnected first.
     pub result: String,
     /// The number of occurrences, when identical requests within a minute are merged into one entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]

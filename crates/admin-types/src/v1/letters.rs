@@ -39,7 +39,7 @@ pub struct RedeliverLettersRequest {
     pub include_unlisted: bool,
     /// Write the copies of deleted records to their partition again, unless its topic is compacted.
     pub republish: bool,
-    /// Also republish the letters that a client may have written.
+    /// Also republish the letters that are not known to be a broker's.
     pub include_unverified: bool,
     /// Only report what would be done.
     pub dry_run: bool,

@@ -74,4 +74,8 @@ pub struct OffsetsReport {
     /// Whether unfinished records before the skipped ones stay. Only a skip in a share group has this field.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_earlier: bool,
+    /// The first and the last offset of each range that would be skipped. Only the dry run of a skip has this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub ranges: Option<Vec<[i64; 2]>>,
 }

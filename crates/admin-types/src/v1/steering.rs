@@ -129,6 +129,10 @@ pub struct SkipRecordsRequest {
         deserialize_with = "decimal::option::deserialize"
     )]
     pub through: Option<i64>,
+    /// The `ranges` of a dry run. A share group skips no record outside them, and another group fails with
+    /// `offset_moved` if it has gone back since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ranges: Option<Vec<[i64; 2]>>,
     /// Only report what would be done.
     #[serde(default)]
     pub dry_run: bool,

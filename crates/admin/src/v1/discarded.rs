@@ -100,7 +100,7 @@ async fn redeliver(
     require_topics(&*backend, &group, request.filter.topic.as_ref().map(std::slice::from_ref)).await?;
     let audit =
         Audit::new("group.redeliver", format!("group {group}"), request.dry_run, request.reason.as_ref());
-    audit.record_values(backend.redeliver(group, request), audited_values).await.map(Json)
+    audit.record_effects(backend.redeliver(group, request), audited_values).await.map(Json)
 }
 
 async fn redeliver_offsets(
@@ -113,11 +113,15 @@ async fn redeliver_offsets(
     let name = format!("{}-{}", request.topic, request.partition);
     let audit =
         Audit::new("group.redeliver", format!("group {group}"), request.dry_run, request.reason.as_ref());
-    let values = |OffsetsRedelivered { records, offsets, .. }: &OffsetsRedelivered| {
-        let new = Some(format!("{} at {offsets}", count(*records, "record")));
-        Vec::from_iter((*records > 0).then_some(ChangedValue { name, old: None, new }))
+    let forgets_deleted = request.forget_deleted;
+    let values = |OffsetsRedelivered { records, offsets, deleted, .. }: &OffsetsRedelivered| {
+        let redelivered = (*records > 0).then(|| format!("{} at {offsets}", count(*records, "record")));
+        let forgotten = (forgets_deleted && !deleted.is_empty())
+            .then(|| format!("{} unlisted", count(deleted.len() as u64, "deleted record")));
+        let effects = redelivered.into_iter().chain(forgotten);
+        effects.map(|effect| ChangedValue { name: name.clone(), old: None, new: Some(effect) }).collect()
     };
-    audit.record_values(backend.redeliver_offsets(group, request), values).await.map(Json)
+    audit.record_effects(backend.redeliver_offsets(group, request), values).await.map(Json)
 }
 
 async fn redeliver_letters(
@@ -139,9 +143,14 @@ async fn redeliver_letters(
                 new: Some(format!("{verb} {offsets}")),
             })
         });
-        first_values(effects)
+        let unconfirmed = (!page.errors.is_empty()).then(|| ChangedValue {
+            name: "unconfirmed partitions".into(),
+            old: None,
+            new: Some(page.errors.len().to_string()),
+        });
+        first_values(unconfirmed.into_iter().chain(effects))
     };
-    audit.record_values(backend.redeliver_letters(group, request, by.into()), values).await.map(Json)
+    audit.record_effects(backend.redeliver_letters(group, request, by.into()), values).await.map(Json)
 }
 
 fn audited_values(redelivery: &RedeliveryResult) -> Vec<ChangedValue> {

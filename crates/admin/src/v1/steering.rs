@@ -13,13 +13,16 @@ use chronik_admin_types::v1::{
 use super::group::offsets;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};
-use crate::body::{RequestBody, read};
+use crate::body::{RequestBody, parse, read, receive_at_most};
 use crate::bound::AclView;
 use crate::bound::groups::{changed_settings, require_topics};
 use crate::caller::Principal;
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
 use crate::{Requester, ResponseFuture};
+
+/// The largest request for a skip, in bytes. A backlog of delayed and redelivered records can have many ranges.
+const MAX_SKIP_BODY: usize = 1 << 20;
 
 /// Changes groups that have members. Problems of every change: `unknown_group` (404), `classic_group` (409),
 /// `coordinator_unavailable` (503).
@@ -169,7 +172,8 @@ async fn skip(
     Name(group): Name,
     body: Body,
 ) -> Result<Json<OffsetsReport>, ApiError> {
-    let request: SkipRecordsRequest = read(body).await?;
+    let request: SkipRecordsRequest =
+        parse(&receive_at_most::<SkipRecordsRequest>(body, MAX_SKIP_BODY).await?)?;
     require_topics(&*backend, &group, request.topic.as_ref().map(std::slice::from_ref)).await?;
     let audit = Audit::new("group.skip", format!("group {group}"), request.dry_run, request.reason.as_ref());
     audit.record_values(backend.skip_records(group, request), offsets).await.map(Json)

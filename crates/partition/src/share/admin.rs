@@ -94,14 +94,14 @@ impl LivePartition {
     pub async fn skip_share(
         self: &Arc<Self>,
         group: &str,
-        offsets: Range<i64>,
+        ranges: &[Range<i64>],
         gaps: &[Range<i64>],
     ) -> Result<Vec<Range<i64>>, ShareError> {
         self.change_share(group, |share| {
             let (log_start, end) = self.bounds();
             share.follow_log_start(log_start, now());
             share.finish_gaps(gaps);
-            share.skip(offsets.start..offsets.end.min(end), now())
+            ranges.iter().flat_map(|offsets| share.skip(offsets.start..offsets.end.min(end), now())).collect()
         })
         .await
     }
@@ -126,7 +126,11 @@ impl LivePartition {
         request: &OffsetRedelivery,
         has_record: impl Fn(i64) -> bool,
     ) -> Result<OffsetOutcomes, ShareError> {
-        self.change_share(group, |share| share.redeliver_offsets(request, has_record)).await
+        self.change_share(group, |share| {
+            share.follow_log_start(self.bounds().0, now());
+            share.redeliver_offsets(request, has_record)
+        })
+        .await
     }
 
     /// See [`SharePartition::finish_archiving`].

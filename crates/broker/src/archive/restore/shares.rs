@@ -240,7 +240,7 @@ mod tests {
         original.reset_share("deleted", 1, None).await.unwrap();
         wait_archived(&["ahead", "deleted"]).await;
         original.reset_share("working", 2, None).await.unwrap();
-        original.skip_share("working", 3..4, &[]).await.unwrap();
+        original.skip_share("working", std::slice::from_ref(&(3..4)), &[]).await.unwrap();
         original.delete_share("deleted", None).await.unwrap();
         wait_archived(&["ahead", "working"]).await;
 

@@ -1,7 +1,7 @@
 //! Decides what a redelivery does with the letters of one share partition. Pure.
 //!
 //! Must never: call a letter sent back unless its own list proves that, republish into a compacted topic, or republish a
-//! letter that a client may have written unless that was requested.
+//! letter without a broker's mark unless that was requested.
 
 use std::collections::BTreeMap;
 
@@ -46,6 +46,7 @@ pub(crate) struct Republication {
 /// A share partition, and the request that concerns it.
 pub(crate) struct Judge<'a> {
     state: &'a ShareState,
+    trimmed: &'a [i64],
     request: &'a RedeliverLettersRequest,
     is_compacted: bool,
     /// The end and the time of each listed range, by its start.
@@ -54,14 +55,16 @@ pub(crate) struct Judge<'a> {
 }
 
 impl<'a> Judge<'a> {
-    /// `state` must have a start offset.
+    /// `state` must have a start offset. `trimmed` has the ascending offsets that are unfinished in it, but that the leader
+    /// lists because their records are deleted.
     pub(crate) fn new(
         state: &'a ShareState,
+        trimmed: &'a [i64],
         request: &'a RedeliverLettersRequest,
         is_compacted: bool,
     ) -> Self {
         let listed = state.discarded().map(|it| (it.offsets.start, (it.offsets.end, it.at_ms))).collect();
-        Self { state, request, is_compacted, listed, archiving: state.archiving().collect() }
+        Self { state, trimmed, request, is_compacted, listed, archiving: state.archiving().collect() }
     }
 
     /// Plans for letters that are in the order of their topic.
@@ -94,8 +97,15 @@ impl<'a> Judge<'a> {
 
     /// The time at which a listed offset was discarded.
     fn listed_at(&self, offset: i64) -> Option<i64> {
+        if self.is_trimmed(offset) {
+            return Some(i64::MAX);
+        }
         let (_, (end, at_ms)) = self.listed.range(..=offset).next_back()?;
         (offset < *end).then_some(*at_ms)
+    }
+
+    fn is_trimmed(&self, offset: i64) -> bool {
+        self.trimmed.binary_search(&offset).is_ok()
     }
 
     fn is_archiving(&self, offset: i64) -> bool {
@@ -112,12 +122,14 @@ impl<'a> Judge<'a> {
             AtOffset::Deleted | AtOffset::Gap => is_of_list || letter.list_id.is_none(),
         };
         let listed_at = self.listed_at(offset).filter(|_| is_own);
-        if is_own && self.state.unfinished(offset..offset + 1).next().is_some() {
-            // A deleted or archiving record is about to be listed.
-            if found == AtOffset::Record && !self.is_archiving(offset) {
-                plan.others.unfinished += 1;
-            } else {
+        if is_own && !self.is_trimmed(offset) && self.state.unfinished(offset..offset + 1).next().is_some() {
+            if found == AtOffset::Deleted || self.is_archiving(offset) {
+                // A member holds the record, or it is about to be listed.
                 plan.others.deferred += 1;
+            } else if found == AtOffset::Gap {
+                self.republish(letter, found, None, plan);
+            } else {
+                plan.others.unfinished += 1;
             }
         } else if listed_at.is_none() && !self.request.include_unlisted {
             if found == AtOffset::Other {
@@ -144,12 +156,7 @@ impl<'a> Judge<'a> {
         };
         // A record that was discarded after the list got its id has a broker's letter, if it has any.
         let needs_identity = listed_at.zip(self.state.list_id()).is_some_and(|(at_ms, id)| at_ms >= id);
-        let has_rival = plan.republished.last().is_some_and(|earlier| earlier.offset == offset);
-        let is_verified = match author {
-            Author::Broker => true,
-            Author::Unknown => !needs_identity && !has_rival,
-            Author::Client => false,
-        };
+        let is_verified = author == Author::Broker;
         if self.is_compacted || found == AtOffset::Gap {
             // The absence of the key proves nothing: compaction also removes tombstones.
             plan.others.compacted += 1;
@@ -179,6 +186,7 @@ mod tests {
     const LISTED_EARLY: i64 = 1;
     const LISTED: i64 = 2;
     const UNFINISHED: i64 = 3;
+    const TRIMMED: i64 = 4;
 
     fn state() -> ShareState {
         let at = |wall_ms| Now { instant: Instant::now(), wall_ms };
@@ -218,7 +226,7 @@ mod tests {
             include_unlisted: options.contains("unlisted"),
             include_unverified: options.contains("unverified"),
         });
-        let plan = Judge::new(&state(), &request, options.contains("compacted")).plan(letters);
+        let plan = Judge::new(&state(), &[TRIMMED], &request, options.contains("compacted")).plan(letters);
         let writes = plan.republished.iter().map(|it| {
             let value = it.record.value.as_ref().unwrap().as_text().unwrap();
             format!("writes {value}{}", if it.is_listed { " and unlists" } else { "" })
@@ -241,6 +249,8 @@ mod tests {
             (forged(LISTED), Record, "", "redelivers"),
             (own(UNFINISHED), Record, "unlisted", "unfinished"),
             (own(UNFINISHED), Deleted, "", "deferred"),
+            (own(UNFINISHED), Gap, "", "compacted"),
+            (own(TRIMMED), Deleted, "", "writes job and unlists"),
             (own(FINISHED), Record, "", "sent_back"),
             (earlier(FINISHED), Record, "", "unknown"),
             (unmarked(FINISHED), Record, "", "unknown"),
@@ -252,7 +262,9 @@ mod tests {
             (own(LISTED), Deleted, "", "writes job and unlists"),
             (own(LISTED), Deleted, "compacted unlisted unverified", "compacted"),
             (own(LISTED), Gap, "", "compacted"),
-            (unmarked(LISTED_EARLY), Deleted, "", "writes unmarked and unlists"),
+            (unmarked(LISTED_EARLY), Deleted, "", "unverified"),
+            (unmarked(FINISHED), Deleted, "unlisted", "unverified"),
+            (unmarked(LISTED_EARLY), Deleted, "unverified", "writes unmarked and unlists"),
             (unmarked(LISTED), Deleted, "", "unverified"),
             (forged(LISTED_EARLY), Deleted, "unlisted", "unverified"),
             (forged(FINISHED), Other, "unlisted", "unverified"),
@@ -272,10 +284,5 @@ mod tests {
         let again = Letter { cause: DiscardCause::DeliveryLimit, ..own(LISTED) };
         let rounds = [Letter { copy: None, ..own(LISTED) }, own(LISTED), again];
         assert_eq!(outcome(rounds.map(|it| (it, Deleted)).to_vec(), ""), "writes job and unlists, ignored");
-        let rivals = [unmarked(LISTED_EARLY), letter(LISTED_EARLY, Author::Unknown, None, "rival")];
-        assert_eq!(
-            outcome(rivals.map(|it| (it, Deleted)).to_vec(), ""),
-            "writes unmarked and unlists, unverified"
-        );
     }
 }

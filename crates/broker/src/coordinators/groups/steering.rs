@@ -181,9 +181,13 @@ impl ConsumerGroups {
                 return Err(nothing(format!("is committed at offset {from}, which is past {through}")));
             }
             Some(through) => through,
-            None => first_record(records, &topic, partition, from)
-                .await?
-                .ok_or_else(|| nothing("has no unread record".into()))?,
+            None => {
+                let mut next = first_record(records, &topic, partition, from).await?;
+                if report.is_share_group && next != Some(from) {
+                    next = self.resolve_gap(&group, (topic.clone(), partition), from, next).await?;
+                }
+                next.ok_or_else(|| nothing("has no unread record".into()))?
+            }
         };
         let (topics, partitions, to) =
             (Some(vec![topic.clone()]), Some(vec![partition]), ResetTo::Offset(through.saturating_add(1)));
@@ -192,13 +196,24 @@ impl ConsumerGroups {
         if changes.iter().any(|change| change.out_of_range.is_some()) {
             return Err(nothing(format!("has no offset {through}")));
         }
-        if let (true, [change]) = (report.is_share_group, &mut *changes) {
+        let mut previewed = request.ranges;
+        let ranges = if let (true, [change]) = (report.is_share_group, &mut *changes) {
+            if request.dry_run && previewed.is_none() {
+                previewed = Some(self.unfinished_ranges(&group, &topic, partition, [from, through]).await?);
+            }
             change.from = Some(from);
-            self.skip_shares(&group, change, request.dry_run).await?;
-        } else if !request.dry_run {
-            self.apply(&report, &changes, true).await?;
-        }
-        Ok(build!(OffsetsReport { group, changes, keeps_earlier: from > committed.max(0) }))
+            self.skip_shares(&group, change, previewed.as_deref(), request.dry_run).await?;
+            previewed
+        } else if previewed.is_some_and(|ranges| ranges.iter().all(|[first, _]| from < *first)) {
+            return Err(rejection(&group, SteeringError::OffsetMoved(topic, partition)));
+        } else {
+            if !request.dry_run {
+                self.apply(&report, &changes, true).await?;
+            }
+            Some(vec![[from, through]])
+        };
+        let (keeps_earlier, ranges) = (from > committed.max(0), ranges.filter(|_| request.dry_run));
+        Ok(build!(OffsetsReport { group, changes, keeps_earlier, ranges }))
     }
 
     /// Without a committed offset in the log, a group reads where its `auto.offset.reset` has put it, which may be the end.

@@ -9,13 +9,18 @@ use chronik_admin_types::v1::{
 };
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::GroupReport;
+use chronik_log::share::ShareState;
+use chronik_metadata::{LETTER_IDENTITY_LEVEL, Topic, compaction};
 use kafka_protocol::error::ResponseError;
 
 use super::leader::{Action, ShareReply};
 use super::states::GroupShares;
-use crate::base::errors::{ErrorKind, ServiceError, conflict, partition_named, shortened};
+use crate::base::errors::{
+    ErrorKind, ServiceError, conflict, leaderless, partition_named, shortened, topic_named,
+};
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::groups::reset::selection;
+use crate::coordinators::share_partitions::SharePartitions;
 
 /// The most partitions that an error names.
 const MAX_NAMED: usize = 10;
@@ -130,15 +135,80 @@ impl ConsumerGroups {
         Ok(shares.window_starts().into_values().next())
     }
 
-    /// Discards the unfinished records that a change passes, and corrects its count of them.
+    /// Returns the last offset of a skip of one record, if the log has no record at the offset `gap`. `next` is the first
+    /// record after it.
+    pub(in crate::coordinators::groups) async fn resolve_gap(
+        &self,
+        group: &str,
+        partition: (String, i32),
+        gap: i64,
+        next: Option<i64>,
+    ) -> Result<Option<i64>, ServiceError> {
+        let reply = self
+            .at_each_leader(group, std::slice::from_ref(&partition), Action::Status(usize::MAX))
+            .await
+            .pop();
+        let Some(ShareReply::Status(status)) = reply.flatten() else {
+            return Err(leaderless(&name(&partition)));
+        };
+        // A record that was delivered before compaction removed it still holds up the window.
+        if status.partition.in_flight.iter().any(|it| (it.first_offset..=it.last_offset).contains(&gap)) {
+            return Ok(Some(gap));
+        }
+        let image = self.context.metadata.image();
+        let is_compacted =
+            compaction(topic_named(&image, &partition.0)?, &self.context.topic_defaults()).is_some();
+        // In other topics, the gap is a transaction marker, which nobody means to skip.
+        let Some(next) = next.filter(|_| is_compacted) else { return Ok(next) };
+        let detail =
+            format!("{} has no record at offset {gap}, so the group passes it by itself", name(&partition));
+        Err(conflict("nothing_to_skip", detail, format!("to skip the next record, add --offsets {next}")))
+    }
+
+    /// Returns the committed state of a share group in a partition.
+    pub(super) async fn exported_state(
+        &self,
+        group: &str,
+        topic: &Topic,
+        partition: i32,
+    ) -> Result<ShareState, ServiceError> {
+        let leaders = SharePartitions::new(self.context.clone());
+        let exported = leaders.export(group, &[(topic.id, partition)]).await.pop();
+        let state = exported.and_then(|result| ShareState::from_bytes(&result.ok()?.1?).ok());
+        state.ok_or_else(|| leaderless(&format!("{}-{partition}", topic.name)))
+    }
+
+    /// Returns the first and the last offset of each range of unfinished records within these offsets.
+    pub(in crate::coordinators::groups) async fn unfinished_ranges(
+        &self,
+        group: &str,
+        topic: &str,
+        partition: i32,
+        [first, last]: [i64; 2],
+    ) -> Result<Vec<[i64; 2]>, ServiceError> {
+        let image = self.context.metadata.image();
+        if image.level() < LETTER_IDENTITY_LEVEL {
+            return Ok(vec![[first, last]]);
+        }
+        let state = self.exported_state(group, topic_named(&image, topic)?, partition).await?;
+        let parts: Vec<_> = state.unfinished(first..last.saturating_add(1)).collect();
+        let runs = parts.chunk_by(|one, next| one.end == next.start);
+        Ok(runs.map(|run| [run[0].start, run[run.len() - 1].end - 1]).collect())
+    }
+
+    /// Discards the unfinished records that a change passes, and corrects its count of them. Records outside the
+    /// `previewed` ranges stay.
     pub(in crate::coordinators::groups) async fn skip_shares(
         &self,
         group: &str,
         change: &mut OffsetChange,
+        previewed: Option<&[[i64; 2]]>,
         dry_run: bool,
     ) -> Result<(), ServiceError> {
         let partitions = [(change.topic.clone(), change.partition)];
-        let action = Action::Skip { offsets: change.from.unwrap_or(0)..change.to, dry_run };
+        let only = previewed
+            .map(|ranges| ranges.iter().map(|[first, last]| *first..last.saturating_add(1)).collect());
+        let action = Action::Skip { offsets: change.from.unwrap_or(0)..change.to, only, dry_run };
         let replies = self.at_each_leader(group, &partitions, action).await;
         if let [Some(ShareReply::Skipped(records))] = *replies {
             change.skipped = records as i64;

@@ -74,6 +74,9 @@ pub(super) enum Action {
     Pause(bool),
     Skip {
         offsets: Range<i64>,
+        /// If present, the offsets outside these ranges stay.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        only: Option<Vec<Range<i64>>>,
         dry_run: bool,
     },
     /// Set the start offset.
@@ -217,7 +220,9 @@ impl ConsumerGroups {
             Action::Pause(pauses) => {
                 partition.pause_share(group, pauses).await.map(|()| ShareReply::Changed).ok()?
             }
-            Action::Skip { offsets, dry_run } => ShareReply::Skipped(share.skip(offsets, dry_run).await?),
+            Action::Skip { offsets, only, dry_run } => {
+                ShareReply::Skipped(share.skip(&ranges::restrict(offsets, only), dry_run).await?)
+            }
             Action::Reset(offset) => {
                 partition.reset_share(group, offset, None).await.map(|()| ShareReply::Changed).ok()?
             }
@@ -313,15 +318,18 @@ impl LedShare {
         self.with_gaps(ranges, |gaps| gaps.records(ranges).unsigned_abs()).await
     }
 
-    async fn skip(&self, offsets: Range<i64>, dry_run: bool) -> Option<u64> {
+    async fn skip(&self, ranges: &[Range<i64>], dry_run: bool) -> Option<u64> {
         let view = self.view().filter(|view| view.state.start_offset().is_some())?;
-        let unfinished: Vec<_> = view.state.unfinished(offsets.clone()).collect();
+        let unfinished: Vec<_> =
+            ranges.iter().flat_map(|offsets| view.state.unfinished(offsets.clone())).collect();
         if dry_run {
             return Some(self.count_records(&unfinished).await);
         }
-        let gaps: Vec<_> = self.with_gaps(&unfinished, |index| index.gaps(offsets.clone()).collect()).await;
+        let within =
+            |index: &GapIndex| ranges.iter().flat_map(|offsets| index.gaps(offsets.clone())).collect();
+        let gaps: Vec<_> = self.with_gaps(&unfinished, within).await;
         let omitted = if gaps.len() <= MAX_SKIPPED_GAPS { &gaps[..] } else { &[] };
-        let skipped = self.partition.skip_share(&self.group, offsets, omitted).await.ok()?;
+        let skipped = self.partition.skip_share(&self.group, ranges, omitted).await.ok()?;
         Some(self.count_records(&skipped).await)
     }
 }

@@ -18,11 +18,10 @@ use futures::{StreamExt, stream};
 use super::discarded::check;
 use super::leader::{Action, ShareReply};
 use super::ranges::render;
-use crate::base::errors::{ServiceError, conflict, invalid, leaderless, shortened, unavailable};
+use crate::base::errors::{ServiceError, conflict, invalid, shortened, unavailable};
 use crate::coordinators::dead_letters::letter::{self, Letter, batch_len};
 use crate::coordinators::dead_letters::verdict::{AtOffset, Judge, Plan, Republication};
 use crate::coordinators::groups::ConsumerGroups;
-use crate::coordinators::share_partitions::SharePartitions;
 use crate::data::group_config::share_settings;
 use crate::data::record_access::RecordAccess;
 
@@ -158,21 +157,22 @@ impl Return<'_> {
 
     async fn send_back(&self, letters: Vec<Letter>, done: &mut Done) -> Result<(), ServiceError> {
         self.groups.check_not_copied(self.group, &self.place()).await?;
-        let state = self.state().await?;
+        let state = self.groups.exported_state(self.group, &self.topic, self.partition).await?;
         if state.start_offset().is_none() {
             done.counts.orphaned = letters.len() as u64;
             return Ok(());
         }
         let letters = self.look_up(letters).await?;
+        let trimmed = self.trimmed(&state, &letters).await?;
         let is_compacted = compaction(&self.topic, &self.groups.context.topic_defaults()).is_some();
         let Plan { redelivered, republished, others } =
-            Judge::new(&state, self.request, is_compacted).plan(letters);
+            Judge::new(&state, &trimmed, self.request, is_compacted).plan(letters);
         done.counts = others;
         if !redelivered.is_empty() {
             let includes_unlisted = self.request.include_unlisted;
             let request =
                 OffsetRedelivery { offsets: redelivered, includes_unlisted, forgets_deleted: false };
-            let outcomes = self.at_leader(request).await?;
+            let outcomes = self.at_leader(request, self.request.dry_run).await?;
             done.redelivered = outcomes.redelivered;
             done.counts.unfinished += outcomes.unfinished;
             // The log or the list has changed since it was read, so only a later request can judge some letters.
@@ -181,11 +181,20 @@ impl Return<'_> {
         self.republish(republished, &mut done.republished).await
     }
 
-    async fn state(&self) -> Result<ShareState, ServiceError> {
-        let leaders = SharePartitions::new(self.groups.context.clone());
-        let exported = leaders.export(self.group, &[(self.topic.id, self.partition)]).await.pop();
-        let state = exported.and_then(|result| ShareState::from_bytes(&result.ok()?.1?).ok());
-        state.ok_or_else(|| leaderless(&self.name()))
+    /// Returns the ascending offsets of the deleted records that no member holds, but that `state` has as unfinished until the
+    /// group's next fetch.
+    async fn trimmed(
+        &self,
+        state: &ShareState,
+        letters: &[(Letter, AtOffset)],
+    ) -> Result<Vec<i64>, ServiceError> {
+        let deleted =
+            letters.iter().filter(|(_, found)| *found == AtOffset::Deleted).map(|(it, _)| it.offset);
+        let offsets: Vec<_> = deleted.filter(|at| state.unfinished(*at..at + 1).next().is_some()).collect();
+        if offsets.is_empty() {
+            return Ok(offsets);
+        }
+        Ok(self.at_leader(OffsetRedelivery { offsets, ..OffsetRedelivery::default() }, true).await?.deleted)
     }
 
     /// Compares each letter with the record at its offset.
@@ -233,8 +242,12 @@ impl Return<'_> {
         Ok(letters.into_iter().zip(found).collect())
     }
 
-    async fn at_leader(&self, request: OffsetRedelivery) -> Result<OffsetOutcomes, ServiceError> {
-        let action = Action::RedeliverOffsets { request, dry_run: self.request.dry_run };
+    async fn at_leader(
+        &self,
+        request: OffsetRedelivery,
+        dry_run: bool,
+    ) -> Result<OffsetOutcomes, ServiceError> {
+        let action = Action::RedeliverOffsets { request, dry_run };
         match self.groups.at_each_leader(self.group, &self.place(), action).await.pop().flatten() {
             Some(ShareReply::OffsetsRedelivered(outcomes)) => Ok(outcomes),
             _ => Err(unavailable(
@@ -270,12 +283,9 @@ impl Return<'_> {
             let listed = offsets.drain(..len).filter_map(|(offset, is_listed)| is_listed.then_some(offset));
             let listed: Vec<_> = listed.collect();
             if !listed.is_empty() {
-                self.at_leader(OffsetRedelivery {
-                    offsets: listed,
-                    includes_unlisted: false,
-                    forgets_deleted: true,
-                })
-                .await?;
+                let request =
+                    OffsetRedelivery { offsets: listed, includes_unlisted: false, forgets_deleted: true };
+                self.at_leader(request, false).await?;
             }
         }
         Ok(())

@@ -45,6 +45,19 @@ pub(super) fn unlisted(state: &ShareState, filter: &DiscardFilter, selected: &[D
     if are_older || has_all { 0 } else { state.unlisted() }
 }
 
+/// Returns the parts of `offsets` that are in `only`, ascending and without overlaps.
+pub(super) fn restrict(offsets: Range<i64>, only: Option<Vec<Range<i64>>>) -> Vec<Range<i64>> {
+    let Some(mut parts) = only else { return vec![offsets] };
+    parts.sort_by_key(|part| part.start);
+    let mut start = offsets.start;
+    parts.retain_mut(|part| {
+        *part = part.start.max(start)..part.end.min(offsets.end);
+        start = start.max(part.end);
+        part.start < part.end
+    });
+    parts
+}
+
 pub(super) fn count<'a>(ranges: impl IntoIterator<Item = &'a Range<i64>>) -> u64 {
     ranges.into_iter().map(|range| range.end.abs_diff(range.start)).sum()
 }
@@ -81,6 +94,13 @@ mod tests {
                 select(list.iter(), &filter, 5).into_iter().map(|part| part.offsets).collect();
             assert_eq!(selected, expected, "{filter:?}");
         }
+    }
+
+    #[test]
+    fn a_skip_is_restricted_to_its_previewed_ranges() {
+        assert_eq!(restrict(3..20, Some(vec![12..30, 0..5, 4..7, 5..6, 40..50])), [3..5, 5..7, 12..20]);
+        assert!(restrict(3..20, Some(Vec::new())).is_empty());
+        assert_eq!(count(&restrict(3..20, None)), 17);
     }
 
     #[test]

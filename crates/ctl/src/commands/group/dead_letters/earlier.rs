@@ -93,6 +93,10 @@ impl Page<'_> {
             counts.compacted += copies.len() as u64;
             return Ok(());
         }
+        if !self.request.include_unverified {
+            counts.unverified += copies.len() as u64;
+            return Ok(());
+        }
         counts.republished += copies.len() as u64;
         while !request.dry_run && !copies.is_empty() {
             let mut bytes = 0;
