@@ -455,9 +455,9 @@ def test_acls_and_quotas_follow_without_fences_and_without_covering_local_topics
             def reasons():
                 return " ".join(entry["reason"] for entry in link.describe()["not_copied"])
 
-            until(lambda: "to fence" in reasons() and "deleted at the source" in reasons(), reasons, SECONDS)
+            until(lambda: "to fence" in reasons(), reasons, SECONDS)
             assert any("to fence" in warning for warning in link.promote()["warnings"])
-            assert acls(admin) == expected
+            assert acls(admin) == expected - {reads}
 
 
 @slow

@@ -16,6 +16,7 @@ from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AclBinding, NewPartitions, ScramCredentialInfo, ScramMechanism, UserScramCredentialUpsertion
 from kafka_cluster import running_kafka
 from linking import DIFFERS, NOT_READY, SECONDS, Link, append, commit, done, producer_of, records, send
+from members import Member
 from slow_line import DistantNode, slow_line
 from waiting import until
 
@@ -92,6 +93,45 @@ def test_both_verdicts_name_everything_that_the_copy_lacks(cluster, source, topi
 
 
 @slow
+def test_a_group_with_members_at_the_source_blocks_the_promotion(cluster, source, topic):
+    source.create([topic])
+    send(producer_of(source), topic, range(10))
+    commit(source, topic, topic, 10)
+    with Link(cluster, source, topic) as link:
+        link.wait_copied(topic)
+        with Member(source.bootstrap, topic, [topic], "range") as member:
+            until(lambda: member.holds, "the member has joined", SECONDS)
+            assert f"group {topic}: it still has members at the source" in link.blockers()
+        wait_ready(link)
+        assert link.promote()["groups"] == 1
+
+
+def test_an_acl_that_the_source_revokes_before_the_promotion_ends_here(topic):
+    def change(side, verb, user):
+        linking.ctl(side, "acl", verb, "--principal", f"User:{user}", "--operation", "read", "--topic", topic, "--yes")
+
+    def users():
+        return {acl["principal"].removeprefix("User:") for acl in linking.ctl(here, "acl", "list")["acls"]}
+
+    settings = clusters.UNHURRIED | linking.WITH_ACLS
+    with clusters.Cluster(1, settings=settings) as there, clusters.Cluster(1, settings=settings) as here:
+        checker.create(there, topic, 1, 1)
+        for user in ("early", "late", "moved", "own"):
+            change(there, "create", user)
+        with Link(here, there, topic) as link:
+            until(lambda: len(users()) == 4, "the ACLs are copied", SECONDS)
+            change(here, "delete", "own")
+            change(here, "create", "own")
+            change(there, "delete", "own")
+            change(there, "delete", "early")
+            until(lambda: users() == {"late", "moved", "own"}, lambda: f"a round revokes the ACL: {users()}", SECONDS)
+            wait_ready(link)
+            change(there, "delete", "late")
+            assert link.promote()["promoted"] and users() == {"moved", "own"}
+            change(there, "delete", "moved")
+            assert "promoted topics" in link.wait_not_copied("ACL") and users() == {"moved", "own"}
+
+
 def test_a_first_offset_in_an_open_transaction_blocks_the_promotion_and_top_shows_that(cluster, source, topic):
     source.create([topic])
     send(producer_of(source), topic, range(10))

@@ -9,6 +9,7 @@ import cluster as clusters
 from cluster import until
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
+from members import Member
 
 PARTITIONS = 3
 RECORDS = 15_000
@@ -88,3 +89,13 @@ def test_what_was_copied_half_way_is_neither_lost_nor_doubled(cluster, topic):
         (place,) = reader(cluster, topic).committed([TopicPartition(topic, 1)], 30)
         assert place.offset == READ - DELETED
         assert copy(old, cluster, topic) == (0, "0 records copied\n")
+
+
+def test_a_group_with_members_is_not_carried_over(cluster, topic):
+    with clusters.Cluster(1) as old:
+        checker.create(old, topic, 1, 1)
+        checker.create(cluster, topic, 1, 3)
+        with Member(old.bootstrap, topic, [topic]) as member:
+            until(lambda: member.holds, "the member has joined")
+            code, said = copy(old, cluster, topic, "--group", topic)
+        assert code == 1 and "still has members" in said, said

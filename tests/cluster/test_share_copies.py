@@ -166,10 +166,14 @@ def test_a_link_copies_the_start_offsets_and_the_settings(kind, topic, tmp_path)
         leave_backlog(source, topic)
         with linking.Link(cluster, source, topic) as link:
             link.wait_copied(topic)
-            assert link.promote()["groups"] == 1
             # The start offset that Kafka reports does not include the last acknowledgement.
             start = start_offset(source, topic)
             assert start == 5 or (kind == "kafka" and start in range(5))
+            promotion = link.promote(codes=(0,) if start == 5 else (0, linking.NOT_READY))
+            if not promotion["promoted"]:
+                assert all("again that it has finished" in blocker for blocker in promotion["blockers"])
+                promotion = link.promote("--force")
+            assert promotion["groups"] == 1
             assert_backlog(cluster, topic, start)
 
 

@@ -5,6 +5,7 @@ import os
 
 import checker
 import cluster as clusters
+import linking
 import pytest
 from cluster import until
 from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
@@ -212,12 +213,45 @@ def test_a_skip_discards_the_record_that_holds_up_the_window_and_keeps_delayed_o
         assert set(queue.discarded()) == {3, 4, 20}
 
 
+def test_a_confirmed_skip_keeps_the_records_that_were_redelivered_since_its_preview(nodes, topic, tmp_path):
+    queue = Queue(nodes, topic, {"share.retry.backoff.ms": "600000"})
+    queue.produce(["job"] * 4)
+    with queue.member() as member:
+        work(member, 4, reject=(0, 2), release=(1, 3))
+    with prompt(nodes, tmp_path) as terminal:
+        terminal.begin(f"chronikctl group skip {topic} {topic}-0 --through 3")
+        terminal.wait("Continue? [y/N]")
+        queue.group("redeliver", "--yes")
+        terminal.answer("Continue? [y/N]", "y")
+        assert "skips 2 records" in terminal.shot()
+    assert queue.discarded() == {1: "skipped", 3: "skipped"}
+
+
+@pytest.mark.parametrize("is_delivered", [True, False])
+def test_a_skip_of_a_compacted_record_keeps_the_next_one(topic, is_delivered):
+    with clusters.Cluster(1, settings=clusters.merged(linking.SETTINGS, {"broker": BROKER})) as cluster:
+        queue = Queue(cluster, topic, {"share.retry.backoff.ms": "600000"})
+        queue.produce(["old"] * 2)
+        with queue.member() as member:
+            work(member, 2, release=(1,) if is_delivered else ())
+        queue.produce(["old", "new"])
+        compaction = ["cleanup.policy=compact", "max.compaction.lag.ms=1000", "min.cleanable.dirty.ratio=0"]
+        queue.ctl("topic", "alter", topic, *(f"--set={setting}" for setting in compaction), "--yes")
+        until(lambda: "old" not in queue.ctl("topic", "consume", topic), "the topic is compacted", SECONDS)
+        if is_delivered:
+            assert [(it["from"], it["to"]) for it in queue.group("skip", f"{topic}-0", "--yes")["changes"]] == [(1, 2)]
+        else:
+            assert queue.rejection("skip", f"{topic}-0") == "nothing_to_skip"
+        with queue.member() as member:
+            assert work(member, 1) == [(3, 1)]
+
+
 class Level18(clusters.Node):
     def environment(self):
         return super().environment() | {"CHRONIK_NEWEST_FEATURE_LEVEL": "18"}
 
 
-def test_a_link_that_copies_only_start_offsets_counts_the_finished_records_that_it_repeats(nodes, topic):
+def test_a_link_that_copies_only_start_offsets_is_not_promoted_while_it_would_repeat_finished_records(nodes, topic):
     queue = Queue(nodes, topic)
     with queue.member() as member:
         delay_first_records(queue, member, 1)
@@ -226,12 +260,22 @@ def test_a_link_that_copies_only_start_offsets_counts_the_finished_records_that_
     with clusters.Cluster(1, Level18, settings=clusters.UNHURRIED | {"broker": BROKER}) as target:
         ctl = target.any_node().ctl
         assert ctl("link", "create", "old", "--bootstrap", nodes.bootstrap, "--topics", topic).returncode == 0
-        until(lambda: ctl("link", "promote", topic, "--dry-run").returncode == 0, "the topic is copied", SECONDS)
         repeated = f"group {topic}: it gets 2,100 records again"
+
+        def promote(*flags):
+            return json.loads(ctl("link", "promote", "--link", "old", *flags, "-o", "json").stdout or "{}")
+
+        def is_only_blocker():
+            return [repeated in text for text in promote("--dry-run").get("blockers", [])] == [True]
+
+        until(is_only_blocker, "the topic is copied", SECONDS)
         verdict = json.loads(ctl("link", "verify", "-o", "json").stdout)
         assert not verdict["equal"] and [text for text in verdict["differences"] if repeated in text]
-        promotion = json.loads(ctl("link", "promote", topic, "--yes", "-o", "json").stdout)
-        assert promotion["promoted"] and [text for text in promotion["warnings"] if repeated in text]
+        assert not promote("--yes")["promoted"]
+        queue.configure({"share.retry.backoff.ms": "0"})
+        with queue.member() as member:
+            assert work(member, 1) == [(0, 2)]
+        until(lambda: promote("--yes")["promoted"], "the drained queue is promoted", SECONDS)
 
 
 @pytest.mark.smoke

@@ -1,7 +1,7 @@
-//! Which of the source's ACLs a link creates here.
+//! Which of the source's ACLs a link creates here, and which it revokes.
 //!
-//! Must never: delete an ACL, create one that covers a topic or a group of this cluster's own, create one again that an
-//! operator has deleted, or copy a denial that fences the source's producers.
+//! Must never: delete a denial or an ACL that was created here, create one that covers a topic or a group of this cluster's
+//! own, create one again that an operator has deleted, or copy a denial that fences the source's producers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -31,6 +31,11 @@ fn is_fence(older_denials: &BTreeSet<Binding>, binding: &Binding) -> bool {
 
 fn is_wildcard(pattern: &Pattern) -> bool {
     pattern.pattern == PatternType::Literal && pattern.name == WILDCARD
+}
+
+/// Whether a pattern names exactly one resource.
+fn is_single(pattern: &Pattern) -> bool {
+    pattern.pattern == PatternType::Literal && !is_wildcard(pattern)
 }
 
 fn overlap(one: &Pattern, other: &Pattern) -> bool {
@@ -71,7 +76,7 @@ pub fn plan(
     };
     for binding in source.iter().filter(|binding| is_new(binding)) {
         let pattern = &binding.resource;
-        let is_one = pattern.pattern == PatternType::Literal && !is_wildcard(pattern);
+        let is_one = is_single(pattern);
         let is_denial = binding.permission == Permission::Deny;
         match pattern.kind {
             ResourceType::Topic if covered(pattern, &linked).next().is_none() => {
@@ -127,14 +132,42 @@ pub fn plan(
         }
         !lacks_denial && is_new(binding)
     });
-    for binding in deleted_at_source(link, source).filter(|binding| image.acls().contains(binding)) {
+    let revocable = revocable(image, link);
+    for binding in
+        deleted_at_source(link, source).filter(|it| image.acls().contains(it) && !revocable.contains(it))
+    {
         note(
             Resource::Acl,
             binding,
-            "it was deleted at the source or its principal is mapped differently now, and a link deletes no ACL here",
+            "it was deleted at the source, but a link deletes no denial, and no ACL for promoted topics",
         );
     }
     (wanted, left_out)
+}
+
+/// Returns the allowances that the link has created, and that end when the source revokes them. Those of promoted topics and
+/// of their clients do not, so that cleaning up the source locks nobody out here.
+pub fn revocable<'l>(image: &MetadataImage, link: &'l Link) -> BTreeSet<&'l Binding> {
+    let linked: BTreeSet<&str> = image.attached_to(link.id).map(|(topic, _)| topic.name.as_str()).collect();
+    let promoted: BTreeSet<&str> = link.promoted.keys().map(String::as_str).collect();
+    let is_for = |binding: &Binding, topics: &BTreeSet<&str>| {
+        binding.resource.kind == ResourceType::Topic && covered(&binding.resource, topics).next().is_some()
+    };
+    let allowances = || link.acls.iter().filter(|binding| binding.permission == Permission::Allow);
+    let has_moved = |binding: &Binding| is_for(binding, &promoted) && !is_for(binding, &linked);
+    let moved: BTreeSet<_> = allowances().filter(|it| has_moved(it)).map(|it| &it.principal).collect();
+    let is_finished = linked.is_empty() && !promoted.is_empty();
+    let stays = |binding: &Binding| match binding.resource.kind {
+        ResourceType::Topic => has_moved(binding),
+        _ => is_finished || moved.contains(&binding.principal),
+    };
+    allowances().filter(|binding| !stays(binding)).collect()
+}
+
+/// Returns the [`revocable`] allowances that the source no longer has, or whose principal is mapped differently now.
+pub fn revoked(image: &MetadataImage, link: &Link, source: &BTreeSet<Binding>) -> Vec<Binding> {
+    let (source, revocable) = (principals::bindings(link, source), revocable(image, link));
+    deleted_at_source(link, &source).filter(|binding| revocable.contains(binding)).cloned().collect()
 }
 
 /// The bindings that the link has created, and that no binding of the source accounts for any more.
@@ -147,13 +180,17 @@ fn deleted_at_source<'l>(link: &'l Link, source: &'l BTreeSet<Binding>) -> impl 
     }
     link.acls.iter().filter(move |binding| {
         let mut wider = patterns.get(&rule(binding)).into_iter().flatten();
-        !source.contains(binding)
-            && !wider.any(|wider| wider.kind == binding.resource.kind && wider.covers(&binding.resource.name))
+        let own = &binding.resource;
+        let is_narrowed =
+            is_single(own) && wider.any(|wider| wider.kind == own.kind && wider.covers(&own.name));
+        !source.contains(binding) && !is_narrowed
     })
 }
 
 #[cfg(test)]
 mod tests {
+    use chronik_metadata::link::PromotedTopic;
+
     use super::*;
     use crate::samples::{LINK, image};
 
@@ -227,6 +264,44 @@ mod tests {
         };
         let expected = ["deny User:shop write topic orders", "allow User:shop all topic *", source[2]];
         assert_eq!(copied(&[], mapped, &source), (bindings(&expected), 0));
+    }
+
+    fn revoked_of(copied: &[&str], promoted: &[&str], source: &[&str]) -> BTreeSet<Binding> {
+        let linked: Vec<_> =
+            ["orders", "sales"].into_iter().filter(|name| !promoted.contains(name)).collect();
+        let image = image(&linked, promoted);
+        let mut link = Link { acls: bindings(copied), ..Link::clone(image.link(&LINK).unwrap()) };
+        for name in promoted {
+            let id = image.topic(name).unwrap().id;
+            link.promoted.insert((*name).into(), PromotedTopic { id, source_id: id, ends: vec![0] });
+        }
+        revoked(&image, &link, &bindings(source)).into_iter().collect()
+    }
+
+    #[test]
+    fn an_allowance_ends_with_the_source_s_and_a_denial_stays() {
+        let copied = [
+            "allow User:a read topic orders",
+            "allow User:a read group billing",
+            "allow User:b read topic orders+",
+            "allow User:c read topic sales",
+            "allow User:d read topic sales",
+            "deny User:e read topic sales",
+        ];
+        let source = ["allow User:b read topic orders", "allow User:c read topic *", copied[4]];
+        assert_eq!(revoked_of(&copied, &[], &source), bindings(&copied[..3]));
+    }
+
+    #[test]
+    fn cleaning_up_the_source_locks_no_client_of_a_promoted_topic_out() {
+        let copied = [
+            "allow User:a read topic orders",
+            "allow User:a read group billing",
+            "allow User:b read topic *",
+            "allow User:b read group audit",
+        ];
+        assert_eq!(revoked_of(&copied, &["orders"], &[]), bindings(&copied[2..]));
+        assert_eq!(revoked_of(&copied, &["orders", "sales"], &[]), BTreeSet::new());
     }
 
     #[test]

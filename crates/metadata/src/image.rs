@@ -133,6 +133,7 @@ pub struct MetadataImage {
     pub(super) following: Option<String>,
     pub(super) links: Arc<Links>,
     pub(super) repairs: Arc<Repairs>,
+    pub(super) has_strict_defaults: bool,
     pub(super) deleted: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
     pub(super) tombstones: Arc<Vec<TopicTombstone>>,
     pub(super) kept_groups: KeptGroups,
@@ -161,6 +162,11 @@ impl MetadataImage {
     /// The cluster's id, once it has one.
     pub fn cluster_id(&self) -> Option<&str> {
         self.cluster_id.as_deref()
+    }
+
+    /// Whether the cluster was created at [`SAFEGUARD_LEVEL`](super::SAFEGUARD_LEVEL) or above, rather than upgraded to it.
+    pub fn has_strict_defaults(&self) -> bool {
+        self.has_strict_defaults
     }
 
     /// The id of the cluster whose standby this one is. What that one archives is taken over here.

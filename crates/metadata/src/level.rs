@@ -273,6 +273,7 @@ pub fn level_of(command: &Command) -> Level {
             SHARE_GROUPS_LEVEL
         }
         Command::RestoreTopic { origin: Some(_), .. } => RELINK_LEVEL,
+        Command::Link { change } if matches!(**change, LinkChange::RevokeAcls(..)) => SAFEGUARD_LEVEL,
         Command::Link { change } if change.needs_timeline_level() => TIMELINE_LEVEL,
         Command::Link { change } if change.needs_relink_level() => RELINK_LEVEL,
         Command::RestoreTopic {

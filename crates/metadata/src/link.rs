@@ -56,6 +56,9 @@ pub struct Link {
     pub write_denials: BTreeSet<Binding>,
     /// The ACLs that the link has created. One that an operator deletes is not created again.
     pub acls: BTreeSet<Binding>,
+    /// Those of them that were created here too since. They stay if the source revokes them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub kept_acls: BTreeSet<Binding>,
     /// The quotas that the link has set.
     pub quotas: Quotas,
     /// The topics that were promoted, by name. They are never copied again.
@@ -329,6 +332,8 @@ pub enum LinkChange {
     FollowOrigin(Uuid, Option<Origin>),
     /// Lets a link copy the topics of these names again. No effect on a promoted topic that still exists.
     ForgetPromoted(Uuid, Vec<String>),
+    /// Deletes ACLs that a link has created, except its `kept_acls`. The link may copy them again later.
+    RevokeAcls(Uuid, Vec<Binding>),
 }
 
 impl LinkChange {

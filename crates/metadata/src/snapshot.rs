@@ -78,6 +78,8 @@ struct SerializeView<'a> {
     timelines: &'a Timelines,
     #[serde(skip_serializing_if = "Repairs::is_empty")]
     repairs: &'a Repairs,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    has_strict_defaults: bool,
     topics: Vec<&'a Topic>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     deleted: Vec<&'a DeletedTopic>,
@@ -140,6 +142,8 @@ struct Read {
     timelines: Timelines,
     #[serde(default)]
     repairs: Repairs,
+    #[serde(default)]
+    has_strict_defaults: bool,
     topics: Vec<Topic>,
     #[serde(default)]
     deleted: Vec<DeletedTopic>,
@@ -200,6 +204,7 @@ impl Serialize for MetadataImage {
             links: &self.links,
             timelines: &self.timelines,
             repairs: &self.repairs,
+            has_strict_defaults: self.has_strict_defaults,
             topics: self.topics().map(AsRef::as_ref).collect(),
             tombstones: &self.tombstones,
             deleted: self.deleted.values().map(AsRef::as_ref).collect(),
@@ -244,6 +249,7 @@ impl TryFrom<Read> for MetadataImage {
         image.links = Arc::new(read.links);
         image.timelines = read.timelines;
         image.repairs = Arc::new(read.repairs);
+        image.has_strict_defaults = read.has_strict_defaults;
         image.brokers = Arc::new(read.brokers.into_iter().map(|b| (b.id, b)).collect());
         image.invited = Arc::new(read.invited);
         image.retired = Arc::new(read.retired);

@@ -2,7 +2,8 @@
 //!
 //! 1. Every selected topic and partition exists here, and the source hides none.
 //! 2. Each partition has the source's offsets from its log start to its log end, and no open transaction.
-//! 3. The offsets of every selected group were read, stored and read back.
+//! 3. No selected group has members at the source, or would get finished records again. The offsets of every one were
+//!    read, stored and read back.
 //! 4. The first two still hold after the third, which can take minutes.
 //!
 //! Must never: change anything that a round of the link would not change too.
@@ -279,13 +280,15 @@ impl Links {
     ) {
         let names: BTreeSet<String> = candidates.topics.iter().map(|(topic, _)| topic.name.clone()).collect();
         let topics = &names & &intact_topics(&candidates.image, survey.link, &survey.topology);
-        let (committed, unknown) = survey.committed(&topics, true, self.imports_states()).await;
+        let (mut committed, unknown) = survey.committed(&topics, true, self.imports_states()).await;
         evidence.blockers.extend(unknown);
         for (group, _) in committed.iter().filter(|(group, _)| group.is_active) {
-            let warning = "it still has members at the source; what they commit from now on is not copied";
-            evidence.warnings.push(format!("group {}: {warning}", shown(&group.name)));
+            let blocker =
+                "it still has members at the source, whose further commits would not be copied; stop them";
+            evidence.blockers.push(format!("group {}: {blocker}", shown(&group.name)));
         }
-        evidence.warnings.extend(self.repetitions(&committed, bounds).into_iter().map(|it| it.text));
+        self.pass_finished(&mut committed, bounds);
+        evidence.blockers.extend(self.repetitions(&committed, bounds).into_iter().map(|it| it.text));
         // Stored offsets are protected from periodic copies for minutes, so a refusal should come first.
         if stores_for == Some(Purpose::Promotion) {
             let mut trial = Evidence::default();

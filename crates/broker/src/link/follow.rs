@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_acl::{Binding, Permission};
 use chronik_admin_types::v1::AuditEntry;
 use chronik_archive::access::audited;
 use chronik_cluster::now_ms;
@@ -15,7 +16,7 @@ use chronik_link::source::{Source, SourceError, SourceTopic, Topology, Which};
 use chronik_link::views::Round;
 use chronik_link::{acls, not_copied, principals, quotas, selection, settings, shown};
 use chronik_metadata::link::{Link, LinkChange, LinkedTopic};
-use chronik_metadata::{Command, MetadataImage};
+use chronik_metadata::{Command, MetadataImage, SAFEGUARD_LEVEL};
 use futures::{StreamExt, stream};
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
@@ -207,8 +208,7 @@ impl Links {
     pub(super) async fn follow_access(&self, id: Uuid, source: &Source, round: &mut Round) {
         let Some(link) = self.context.metadata.image().link(&id).cloned() else { return };
         if link.options.acls {
-            let copied = self.follow_acls(&link, source, round).await;
-            round.errors.extend(copied.err().map(|error| shown(format_args!("ACLs: {}", error.message))));
+            self.follow_acls(&link, source, round).await;
         }
         if link.options.quotas
             && let Some((theirs, invalid)) = read("quotas", source.quotas().await, round)
@@ -225,9 +225,55 @@ impl Links {
         }
     }
 
-    async fn follow_acls(&self, link: &Link, source: &Source, round: &mut Round) -> Result<(), ServiceError> {
-        let Some((theirs, invalid)) = read("ACLs", source.acls().await, round) else { return Ok(()) };
+    /// Whether a link's allowances include one that still grants access here.
+    fn is_any_in_force<'l>(&self, link: &Link, copied: impl IntoIterator<Item = &'l Binding>) -> bool {
+        let image = self.context.metadata.image();
+        copied.into_iter().any(|binding| image.acls().contains(binding) && !link.kept_acls.contains(binding))
+    }
+
+    async fn follow_acls(&self, link: &Link, source: &Source, round: &mut Round) {
+        let described = source.acls().await;
+        if let Err(error) = &described
+            && error.is_refusal
+            && self.is_any_in_force(link, acls::revocable(&self.context.metadata.image(), link))
+        {
+            let remedy =
+                "allow the link's user to describe the cluster, or create the link again with --no-acls";
+            round
+                .errors
+                .push(format!("ACLs: it is unknown whether the source has revoked any: {error}; {remedy}"));
+        }
+        let Some((theirs, invalid)) = read("ACLs", described, round) else { return };
         round.not_copied.extend(invalid);
+        // In this order, a client whose ACL is replaced keeps its access.
+        let copied = self.copy_acls(link, &theirs, round).await.map_err(|error| error.message);
+        let errors = [copied, self.revoke_acls(link, &theirs).await].into_iter().filter_map(Result::err);
+        round.errors.extend(errors.map(|error| shown(format_args!("ACLs: {error}"))));
+    }
+
+    async fn revoke_acls(&self, link: &Link, theirs: &BTreeSet<Binding>) -> Result<(), String> {
+        let image = self.context.metadata.image();
+        let revoked = acls::revoked(&image, link, theirs);
+        if image.level() < SAFEGUARD_LEVEL {
+            let error =
+                "some that the source has revoked still apply here; finish the upgrade, or delete them here";
+            return if self.is_any_in_force(link, &revoked) { Err(error.to_owned()) } else { Ok(()) };
+        }
+        for bindings in revoked.chunks(ACLS_AT_ONCE) {
+            let deleted = bindings.iter().filter(|binding| self.is_any_in_force(link, [*binding]));
+            let like = Command::DeleteAcls { bindings: deleted.cloned().collect() };
+            let change = LinkChange::RevokeAcls(link.id, bindings.to_vec());
+            self.propose_audited(link, change, &like).await.map_err(|error| error.message)?;
+        }
+        Ok(())
+    }
+
+    async fn copy_acls(
+        &self,
+        link: &Link,
+        theirs: &BTreeSet<Binding>,
+        round: &mut Round,
+    ) -> Result<(), ServiceError> {
         if theirs.is_empty() && link.acls.is_empty() {
             return Ok(());
         }
@@ -250,10 +296,10 @@ impl Links {
             group.offsets.iter().map(|(topic, ..)| topic).chain(assigned).any(|topic| is_own_topic(topic))
         });
         let own: BTreeSet<&str> = own.map(|group| group.group.as_str()).collect();
-        let (mut bindings, left_out) = acls::plan(&image, link, &theirs, &own);
+        let (mut bindings, left_out) = acls::plan(&image, link, theirs, &own);
         round.not_copied.extend(left_out);
         // No allowance takes effect before the denials that restrict it.
-        bindings.sort_by_key(|binding| binding.permission != chronik_acl::Permission::Deny);
+        bindings.sort_by_key(|binding| binding.permission != Permission::Deny);
         for bindings in bindings.chunks(ACLS_AT_ONCE) {
             let like = Command::CreateAcls { bindings: bindings.to_vec() };
             self.propose_audited(link, LinkChange::CopyAcls(link.id, bindings.to_vec()), &like).await?;

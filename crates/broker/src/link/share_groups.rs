@@ -4,6 +4,7 @@
 //! Must never: change a group in a partition in which it has begun here.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use chronik_common::admin::units::count;
@@ -57,39 +58,76 @@ pub(super) struct Repetition {
     pub(super) exceeds_window: bool,
 }
 
+/// Evaluates the offsets after a group's start offset in each partition, with the backlog among them.
+fn repetition(group: &SourceGroup, partitions: &[(Range<i64>, Option<i64>)]) -> Option<Repetition> {
+    let finished = partitions.iter().filter_map(|(offsets, backlog)| {
+        let backlog = (*backlog)?;
+        Some((offsets.end.abs_diff(offsets.start).saturating_sub(backlog.unsigned_abs()), backlog))
+    });
+    let finished: Vec<_> = finished.collect();
+    let total = finished.iter().map(|(records, _)| *records).fold(0, u64::saturating_add);
+    let problem = if total > 0 {
+        format!(
+            "it gets {} again that it has finished at the source, because only its start offsets are copied; \
+             let it finish its oldest records there first",
+            count(total, "record"),
+        )
+    } else if finished.len() < partitions.len() {
+        "it may get finished records again, because the source does not report its backlog; \
+         let it finish all records there, and reset its offsets there to the latest"
+            .to_owned()
+    } else {
+        return None;
+    };
+    let window = group.settings.get(WINDOW_SETTING).and_then(|value| value.parse().ok());
+    let window = window.unwrap_or(DEFAULT_WINDOW);
+    Some(Repetition {
+        text: format!("group {}: {problem}", shown(&group.name)),
+        exceeds_window: finished.iter().any(|(records, backlog)| *records > window && *backlog > 0),
+    })
+}
+
 impl Links {
     /// Whether every node here can store the whole state of a share partition.
     pub(super) fn imports_states(&self) -> bool {
         self.context.metadata.image().level() >= LETTER_IDENTITY_LEVEL
     }
 
+    /// Returns the source's offsets from a share group's start offset on, and the backlog among them if it is known. `None`
+    /// if the group has not begun, or its whole state is copied.
+    fn after_start(
+        &self,
+        group: &SourceGroup,
+        offset: &Offset,
+        bounds: &SourceBounds,
+    ) -> Option<(Range<i64>, Option<i64>)> {
+        let (topic, index, start, _) = offset;
+        let at = (topic.clone(), *index);
+        (group.is_share_group && *start >= 0 && !group.states.contains_key(&at)).then_some(())?;
+        let log = bounds.get(&self.context.group_of(&self.topic_id(offset)?, *index)?)?.as_ref().ok()?;
+        let offsets = log.log_start.max(*start)..log.high_watermark;
+        (!offsets.is_empty()).then(|| (offsets, group.backlogs.get(&at).copied()))
+    }
+
+    /// Moves the start offsets of drained partitions to the end: Kafka's stay behind the last acknowledgement. `bounds` must
+    /// be older than `committed`.
+    pub(super) fn pass_finished(&self, committed: &mut Committed, bounds: &SourceBounds) {
+        for (group, offsets) in committed {
+            for offset in offsets {
+                if let Some((finished, Some(0))) = self.after_start(group, offset, bounds) {
+                    offset.2 = finished.end;
+                }
+            }
+        }
+    }
+
     /// Returns the repetitions of the share groups. `bounds` must be older than `committed`, so that new records do
     /// not count as finished.
     pub(super) fn repetitions(&self, committed: &Committed, bounds: &SourceBounds) -> Vec<Repetition> {
         let of_group = |(group, offsets): &(SourceGroup, Vec<Offset>)| {
-            let finished = offsets.iter().filter(|_| group.is_share_group).filter_map(|offset| {
-                let (topic, index, start, _) = offset;
-                let at = (topic.clone(), *index);
-                let backlog =
-                    group.backlogs.get(&at).filter(|_| *start >= 0 && !group.states.contains_key(&at))?;
-                let log =
-                    bounds.get(&self.context.group_of(&self.topic_id(offset)?, *index)?)?.as_ref().ok()?;
-                let after_start = log.high_watermark.saturating_sub(log.log_start.max(*start));
-                Some((u64::try_from(after_start.saturating_sub(*backlog)).ok()?, *backlog))
-            });
-            let finished: Vec<_> = finished.collect();
-            let total = finished.iter().map(|(records, _)| *records).fold(0, u64::saturating_add);
-            let window = group.settings.get(WINDOW_SETTING).and_then(|value| value.parse().ok());
-            let window = window.unwrap_or(DEFAULT_WINDOW);
-            (total > 0).then(|| Repetition {
-                text: format!(
-                    "group {}: it gets {} again that it has finished at the source, because only its start offsets are \
-                     copied; to avoid that, let it finish its oldest records there first",
-                    shown(&group.name),
-                    count(total, "record"),
-                ),
-                exceeds_window: finished.iter().any(|(records, backlog)| *records > window && *backlog > 0),
-            })
+            let partitions: Vec<_> =
+                offsets.iter().filter_map(|it| self.after_start(group, it, bounds)).collect();
+            repetition(group, &partitions)
         };
         committed.iter().filter_map(of_group).collect()
     }
@@ -179,5 +217,19 @@ impl Links {
         }
         let command = Command::AlterGroupConfig { group: name.to_owned(), changes };
         self.context.metadata.propose(command, METADATA_TIMEOUT).await.map(drop).map_err(|e| e.to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_known_backlog_of_all_offsets_rules_out_a_repetition() {
+        let group = SourceGroup { name: "workers".into(), ..SourceGroup::default() };
+        let text = |backlog| repetition(&group, &[(0..3, Some(3)), (5..10, backlog)]).map(|it| it.text);
+        assert_eq!(text(Some(5)), None);
+        assert!(text(Some(4)).unwrap().contains("it gets 1 record again"));
+        assert!(text(None).unwrap().contains("does not report its backlog"));
     }
 }

@@ -21,7 +21,7 @@ const SINGLES_AT_ONCE: usize = 16;
 pub type Offset = (String, i32, i64, String);
 
 /// A group of the source.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SourceGroup {
     /// The group id.
     pub name: String,

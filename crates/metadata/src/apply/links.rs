@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use chronik_acl::Binding;
 use uuid::Uuid;
 
+use super::Applied;
 use crate::broker::BrokerId;
 use crate::command::{Assignment, Command};
 use crate::error::MetadataError;
 use crate::image::MetadataImage;
-use crate::level::RELINK_LEVEL;
+use crate::level::{RELINK_LEVEL, SAFEGUARD_LEVEL};
 use crate::link::{Fault, Link, LinkChange, LinkedTopic, MAX_LINKS, Origin, PromotedTopic};
 use crate::partition::GroupId;
 
@@ -66,6 +68,11 @@ impl MetadataImage {
                 self.create_acls(bindings.clone())?;
                 self.link_mut(id)?.acls.extend(bindings);
             }
+            LinkChange::RevokeAcls(id, mut bindings) => {
+                let link = self.link_mut(id)?;
+                bindings.retain(|binding| link.acls.remove(binding) && !link.kept_acls.remove(binding));
+                self.delete_acls(&bindings);
+            }
             LinkChange::CopyQuotas(id, changes) => {
                 self.existing_link(id)?;
                 self.alter_quotas(changes.clone())?;
@@ -85,6 +92,20 @@ impl MetadataImage {
             }
         }
         Ok(())
+    }
+
+    /// Creates ACLs for a client of this cluster. No link deletes them, even if it has copied the same ones before.
+    pub(super) fn create_own_acls(&mut self, bindings: Vec<Binding>) -> Applied {
+        let mut copied = Vec::new();
+        for link in self.links().filter(|_| self.level() >= SAFEGUARD_LEVEL) {
+            copied
+                .extend(bindings.iter().filter(|it| link.acls.contains(it)).map(|it| (link.id, it.clone())));
+        }
+        let outcome = self.create_acls(bindings)?;
+        for (link, binding) in copied {
+            self.link_mut(link)?.kept_acls.insert(binding);
+        }
+        Ok(outcome)
     }
 
     /// Rejects a command that adds partitions to a linked topic: the source would not have them.

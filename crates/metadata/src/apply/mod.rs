@@ -166,7 +166,7 @@ impl MetadataImage {
             Command::RevokeKey { id } => Ok(self.revoke_key(&id)),
             Command::Tracked { command } => self.apply_tracked(*command),
             Command::Revert { revision } => self.revert(&revision),
-            Command::CreateAcls { bindings } => self.create_acls(bindings),
+            Command::CreateAcls { bindings } => self.create_own_acls(bindings),
             Command::DeleteAcls { bindings } => Ok(self.delete_acls(&bindings)),
             Command::AlterQuotas { changes } => self.alter_quotas(changes),
             Command::AlterBrokerConfig { broker, changes } => self.alter_broker_config(broker, changes),
@@ -180,6 +180,7 @@ impl MetadataImage {
         if self.cluster_id.is_none() {
             self.raise_level(level)?;
             Arc::make_mut(&mut self.repairs).is_default = level >= REPAIR_LEVEL;
+            self.has_strict_defaults = level >= crate::SAFEGUARD_LEVEL;
         }
         Ok(Outcome::ClusterId { cluster_id: self.cluster_id.get_or_insert(proposed).clone() })
     }

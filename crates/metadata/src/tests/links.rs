@@ -229,3 +229,33 @@ fn an_undecided_transaction_waits_for_its_level_and_stops_the_partition_for_good
     change(&mut image, LinkChange::Verified(1, 20));
     assert!(image.linked(&TOPIC).unwrap().is_stopped(0));
 }
+
+#[test]
+fn a_link_revokes_only_the_acls_that_it_alone_has_created() {
+    let [copied, repeated, own] = ["User:a", "User:b", "User:c"].map(|principal| chronik_acl::Binding {
+        resource: chronik_acl::Pattern {
+            kind: chronik_acl::ResourceType::Topic,
+            name: "orders".into(),
+            pattern: chronik_acl::PatternType::Literal,
+        },
+        principal: principal.into(),
+        host: "*".into(),
+        operation: chronik_acl::Operation::Read,
+        permission: chronik_acl::Permission::Allow,
+    });
+    let mut image = linked();
+    change(&mut image, LinkChange::CopyAcls(LINK, vec![copied.clone(), repeated.clone()]));
+    let create = Command::CreateAcls { bindings: vec![repeated.clone(), own.clone()] };
+    change(&mut image, create.clone());
+    assert!(!serde_json::to_string(&image).unwrap().contains("kept_acls"), "older nodes reject it");
+
+    let revoke = LinkChange::RevokeAcls(LINK, vec![copied.clone(), repeated.clone(), own.clone()]);
+    assert_eq!(level_of(&revoke.clone().into()), crate::SAFEGUARD_LEVEL);
+    change(&mut image, Command::RaiseLevel { level: crate::SAFEGUARD_LEVEL });
+    change(&mut image, create);
+    change(&mut image, revoke.clone());
+    change(&mut image, revoke);
+    assert_eq!(image.acls().iter().collect::<Vec<_>>(), [&repeated, &own]);
+    change(&mut image, LinkChange::CopyAcls(LINK, vec![copied.clone()]));
+    assert!(image.acls().contains(&copied), "the source has granted it again");
+}

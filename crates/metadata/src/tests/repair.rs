@@ -25,6 +25,16 @@ fn only_a_new_cluster_repairs_by_default() {
 }
 
 #[test]
+fn only_a_new_cluster_has_strict_defaults() {
+    let level = crate::SAFEGUARD_LEVEL;
+    assert!(reloaded(&created_at(level)).has_strict_defaults());
+    let mut older = created_at(level - 1);
+    older.apply(Command::RaiseLevel { level }).unwrap();
+    older.apply(Command::SetClusterId { cluster_id: "c".into(), level }).unwrap();
+    assert!(!older.has_strict_defaults() && !serde_json::to_string(&older).unwrap().contains("strict"));
+}
+
+#[test]
 fn a_phase_needs_its_level_and_ends_with_the_membership() {
     let set = || Command::SetRepairPhase { id: 2, phase: Some(RepairPhase::Rebuilding) };
     assert!(matches!(created_at(REPAIR_LEVEL - 1).apply(set()), Err(MetadataError::LevelTooLow { .. })));

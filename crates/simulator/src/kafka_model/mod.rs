@@ -47,6 +47,8 @@ pub enum Fault {
     /// The broker does not respond to requests with this API key.
     Silent(i32, i16),
     CoordinatorLoading(i32),
+    /// A consumer of this group is still running.
+    GroupActive(String),
     /// Leaders and coordinators move between requests.
     LeadersMove,
     /// A quota rejects most fetches.
@@ -143,6 +145,10 @@ impl Kafka {
         self.topics.values().flat_map(|topic| &topic.partitions).any(|it| it.open_since.is_some())
     }
 
+    pub fn has_active_group(&self) -> bool {
+        self.faults.iter().any(|fault| matches!(fault, Fault::GroupActive(_)))
+    }
+
     /// Creates a topic with a record in each partition. It replaces one of that name.
     pub fn create(&mut self, name: &str, partitions: usize) {
         self.topics
@@ -214,7 +220,7 @@ impl Kafka {
             (self.partition(&at).leader, self.partition(&offsets_partition(&group)).leader);
         let is_settled = !self.has_open_transaction() && self.partition(&at).frozen_at.is_none();
         let (mut faults, mut action) = (Vec::new(), "has");
-        match random.random_range(0..18) {
+        match random.random_range(0..19) {
             0 | 1 => {
                 let partition = self.partition(&at);
                 partition.frozen_at = Some(partition.high_watermark());
@@ -269,6 +275,7 @@ impl Kafka {
             13 => faults.push(Fault::CoordinatorLoading(coordinator)),
             14 => faults.push(if self.random.random() { Fault::Throttled } else { Fault::SlowRemoteStorage }),
             15 => faults.push(Fault::SlowLine),
+            16 => faults.push(Fault::GroupActive(group.clone())),
             _ => faults.push(Fault::LeadersMove),
         }
         if !faults.is_empty() {

@@ -166,8 +166,11 @@ impl Kafka {
         let is_hidden =
             |group: &str| self.has(Fault::ClusterHidden) && self.has(Fault::GroupHidden(group.into()));
         let names = self.groups.keys().filter(|group| self.coordinates(broker, group) && !is_hidden(group));
-        ListGroupsResponse::default()
-            .with_groups(names.map(|name| ListedGroup::default().with_group_id(text(name).into())).collect())
+        let listed = |name: &String| {
+            let state = if self.has(Fault::GroupActive(name.clone())) { "Stable" } else { "Empty" };
+            ListedGroup::default().with_group_id(text(name).into()).with_group_state(text(state))
+        };
+        ListGroupsResponse::default().with_groups(names.map(listed).collect())
     }
 
     /// A group's error code, and the topic, partition, offset and error code of each of its commits.

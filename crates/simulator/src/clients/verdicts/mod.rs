@@ -2,7 +2,7 @@
 //!
 //! 1. If `link verify` reports equality, the simulator's own [comparison] agrees.
 //! 2. If `link promote` succeeds without `--force`, every acknowledged record and every committed offset is here, and
-//!    no transaction is open.
+//!    no transaction is open and no group has members.
 //! 3. Once both sides are repaired, both succeed, also on a slow line and under a quota.
 //!
 //! The source's clients rest while a command runs, so its verdict has one state to be compared with.
@@ -250,6 +250,9 @@ impl Operator {
         *if promotion.promoted { &mut self.tally.promoted } else { &mut self.tally.refused } += 1;
         if promotion.promoted && self.kafka.lock().has_open_transaction() {
             return Err("The promotion has succeeded, but a transaction is open.".into());
+        }
+        if promotion.promoted && self.kafka.lock().has_active_group() {
+            return Err("The promotion has succeeded, but a group has members at the source.".into());
         }
         if promotion.promoted
             && let Some(difference) = self.difference(true).await?
