@@ -19,8 +19,8 @@ PAGE = 100  # fewer than S3's, so that lists are read in pages
 class Store:
     """Use as a context manager. `objects` are {name: (bytes, when they were written)}."""
 
-    def __init__(self, handler=None):
-        self.handler = handler
+    def __init__(self, handler=None, tls=None):
+        self.handler, self.tls = handler, tls
         self.objects, self.lock = {}, threading.Lock()
         self.refuses = None  # an HTTP status for every request
         self.cuts_uploads = False  # the connection ends in the middle of a body
@@ -31,6 +31,8 @@ class Store:
         handler = type("Handler", (self.handler or Handler,), {"store": self})
         self.server = type("Server", (ThreadingHTTPServer,), {"request_queue_size": 512})(("127.0.0.1", 0), handler)
         self.server.daemon_threads = True
+        if self.tls:
+            self.server.socket = self.tls.wrap_socket(self.server.socket, server_side=True)
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
         return self
 
@@ -41,7 +43,7 @@ class Store:
     @property
     def settings(self):
         """What a node has to be told."""
-        endpoint = f"http://127.0.0.1:{self.server.server_port}"
+        endpoint = f"{'https' if self.tls else 'http'}://127.0.0.1:{self.server.server_port}"
         keys = {"access_key": ACCESS_KEY, "secret_key": SECRET_KEY}
         return {"object_store": {"backend": "s3", "bucket": BUCKET, "endpoint": endpoint, "prefix": "a/b"} | keys}
 

@@ -1,10 +1,10 @@
 //! The HTTP clients of the cloud stores. A request fails when it stalls, and may take any time while it
 //! makes progress.
 //!
-//! The library's read timeout does that for downloads. It also runs while a body is sent, so uploads have a
+//! The HTTP library's read timeout does that for downloads. It also runs while a body is sent, so uploads have a
 //! client of their own.
 //!
-//! Must never: wait forever for a silent store.
+//! Must never: wait forever for a silent store, or accept an issuer that is not a CA, as the library's own client would.
 
 use std::io;
 use std::sync::Arc;
@@ -16,10 +16,14 @@ use chronik_util::is_local_host;
 use futures::{Stream, StreamExt, TryStreamExt, stream};
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse,
-    HttpResponseBody, HttpService, ReqwestConnector,
+    HttpResponseBody, HttpService,
 };
 use object_store::{ClientConfigKey, ClientOptions};
-use reqwest::{Body, Certificate, Client, Method, NoProxy, Proxy};
+use rand::seq::SliceRandom;
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
+use reqwest::{Body, Client, ClientBuilder, Method, NoProxy, Proxy};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
@@ -45,8 +49,6 @@ pub(crate) fn options(endpoint: Option<&str>, variable: impl Fn(&str) -> Option<
     let is_plain = endpoint.is_some_and(|endpoint| endpoint.starts_with("http://"));
     let mut options = ClientOptions::new()
         .with_timeout_disabled()
-        .with_read_timeout(STALL_TIMEOUT)
-        .with_connect_timeout(CONNECT_TIMEOUT)
         .with_allow_http(is_plain || variable("ALLOW_HTTP").is_some_and(is_true));
     if let Some(url) = variable("PROXY_URL") {
         let excludes =
@@ -93,9 +95,35 @@ impl HttpService for ProxyBypass {
     }
 }
 
-fn upload_client(options: &ClientOptions) -> reqwest::Result<Client> {
+/// Spreads the connections over all addresses of a store.
+struct ShuffledAddresses;
+
+impl Resolve for ShuffledAddresses {
+    fn resolve(&self, name: Name) -> Resolving {
+        Box::pin(async move {
+            let mut addresses: Vec<_> = tokio::net::lookup_host((name.as_str(), 0)).await?.collect();
+            addresses.shuffle(&mut rand::rng());
+            Ok(Box::new(addresses.into_iter()) as Addrs)
+        })
+    }
+}
+
+type BuildError = Box<dyn std::error::Error + Send + Sync>;
+
+fn tls_config(options: &ClientOptions) -> Result<rustls::ClientConfig, BuildError> {
+    let mut trusted = chronik_tls::system_certificates();
+    let of_proxy = options.get_config_value(&ClientConfigKey::ProxyCaCertificate).unwrap_or_default();
+    for certificate in CertificateDer::pem_slice_iter(of_proxy.as_bytes()) {
+        trusted.push(certificate?);
+    }
+    Ok(chronik_tls::https_config(Some(trusted), None)?)
+}
+
+fn builder(options: &ClientOptions, tls: rustls::ClientConfig) -> reqwest::Result<ClientBuilder> {
     let value = |key| options.get_config_value(&key);
     let mut builder = Client::builder()
+        .tls_backend_preconfigured(tls)
+        .dns_resolver(Arc::new(ShuffledAddresses))
         .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")))
         .http1_only()
         .connect_timeout(CONNECT_TIMEOUT)
@@ -104,10 +132,8 @@ fn upload_client(options: &ClientOptions) -> reqwest::Result<Client> {
         let excludes = value(ClientConfigKey::ProxyExcludes).and_then(|hosts| NoProxy::from_string(&hosts));
         builder = builder.proxy(Proxy::all(url)?.no_proxy(excludes));
     }
-    if let Some(pem) = value(ClientConfigKey::ProxyCaCertificate) {
-        builder = builder.tls_certs_merge([Certificate::from_pem(pem.as_bytes())?]);
-    }
-    builder.build()
+    // The size of an object is taken from its `Content-Length`.
+    Ok(builder.no_gzip().no_brotli().no_zstd().no_deflate())
 }
 
 #[derive(Debug)]
@@ -118,10 +144,12 @@ struct Clients {
 
 impl Clients {
     fn new(options: &ClientOptions) -> object_store::Result<Self> {
-        let others = ReqwestConnector::default().connect(options)?;
-        let uploads = upload_client(options)
-            .map_err(|error| object_store::Error::Generic { store: "HTTP client", source: error.into() })?;
-        Ok(Self { uploads, others })
+        let build = || -> Result<Self, BuildError> {
+            let tls = tls_config(options)?;
+            let others = builder(options, tls.clone())?.read_timeout(STALL_TIMEOUT).build()?;
+            Ok(Self { uploads: builder(options, tls)?.build()?, others: HttpClient::new(others) })
+        };
+        build().map_err(|source| object_store::Error::Generic { store: "HTTP client", source })
     }
 }
 

@@ -32,18 +32,8 @@ const GCS_ENDPOINT: &str = "https://storage.googleapis.com";
 /// The client of a store and, for S3, that of its versions.
 type Clients = (Arc<dyn ObjectStore>, Option<Arc<VersionLister>>);
 
-/// The environment's session token belongs to the environment's key, which may be the configured one. Without such a
-/// key it belongs to the configured one, unless that is a permanent key of AWS.
-fn session_token(key_id: &str, variable: impl Fn(&str) -> Option<String>) -> Option<String> {
-    let is_its_key = variable("ACCESS_KEY_ID").map_or(!key_id.starts_with("AKIA"), |other| other == key_id);
-    variable("SESSION_TOKEN").filter(|_| is_its_key)
-}
-
 /// Returns the clients. No request is sent, but a directory is looked for, which may block the thread.
 pub(crate) fn clients(config: &ObjectStoreConfig) -> object_store::Result<Clients> {
-    // The HTTP client is built without a crypto provider. One that the process has installed already stays.
-    #[expect(deprecated, reason = "ring has no post-quantum algorithms, but builds without cmake")]
-    let _ = rustls::crypto::ring::default_provider().install_default();
     let ObjectStoreConfig { bucket, endpoint, .. } = config;
     let provider = match config.backend {
         StoreKind::Gcs => "GOOGLE",
@@ -61,8 +51,8 @@ pub(crate) fn clients(config: &ObjectStoreConfig) -> object_store::Result<Client
             .with_http_connector(Connector)
             .with_retry(RETRIES);
         let Some((id, key)) = keys else { return builder };
-        let token = session_token(id, variable).filter(|_| config.backend == StoreKind::S3);
-        let credential = AwsCredential { key_id: id.to_owned(), secret_key: key.to_owned(), token };
+        // `AWS_SESSION_TOKEN` belongs to the environment's key, and may be for another provider than this store's.
+        let credential = AwsCredential { key_id: id.to_owned(), secret_key: key.to_owned(), token: None };
         builder.with_credentials(Arc::new(StaticCredentialProvider::new(credential)))
     };
     let store: Arc<dyn ObjectStore> = match config.backend {
@@ -221,16 +211,5 @@ mod tests {
         let error = builder.with_application_credentials(file.path().to_str().unwrap()).build().unwrap_err();
         let text = explain_google_credentials(error).to_string();
         assert!(text.contains("type external_account are not supported; set HMAC keys"), "{text}");
-    }
-
-    #[test]
-    fn a_session_token_is_not_sent_with_another_key_or_a_permanent_one() {
-        let is_sent = |(configured, key): (&str, Option<&str>)| {
-            let variable =
-                |name: &str| if name == "SESSION_TOKEN" { Some("token") } else { key }.map(str::to_owned);
-            session_token(configured, variable).is_some()
-        };
-        let cases = [("ASIA1", Some("ASIA1")), ("ASIA1", Some("ASIA2")), ("ASIA1", None), ("AKIA1", None)];
-        assert_eq!(cases.map(is_sent), [true, false, true, false]);
     }
 }

@@ -45,7 +45,7 @@ use clients::ClientVerifier;
 pub use nodes::{NodeStream, NodeTls, shown};
 pub use rejection::explain;
 use renewal::Renewed;
-pub use servers::{broker_config, https_config};
+pub use servers::{broker_config, https_config, system_certificates};
 use validity::Validity;
 use version1::Version1;
 

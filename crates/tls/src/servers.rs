@@ -20,7 +20,6 @@ use x509_cert::der::asn1::ObjectIdentifier;
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::ext::pkix::{NameConstraints, SubjectAltName};
 
-use crate::issuers::may_issue;
 use crate::pem::Pair;
 use crate::trust::{Rules, Trusted};
 use crate::version1::parsable;
@@ -53,21 +52,28 @@ pub fn https_config(
     Ok(config)
 }
 
+/// Returns the usable certificates of the system's store, or of `SSL_CERT_FILE` and `SSL_CERT_DIR`. Not all need be CAs.
+pub fn system_certificates() -> Vec<CertificateDer<'static>> {
+    let mut certificates = rustls_native_certs::load_native_certs().certs;
+    certificates.retain(|certificate| webpki::anchor_from_trusted_cert(certificate).is_ok());
+    certificates
+}
+
 fn client_config(
     trusted: Option<Vec<CertificateDer<'static>>>,
     identity: Option<Pair>,
     rules: Rules,
 ) -> Result<ClientConfig, String> {
     let provider = Arc::new(default_provider());
-    let verifier = if let Some(certificates) = trusted {
-        let trusted = Trusted::new(certificates, rules)
-            .map_err(|error| format!("the CA certificate is invalid: {error}"))?;
-        ServerVerifier::trusting(Arc::new(trusted))
+    let (certificates, rules) = if let Some(certificates) = trusted {
+        (certificates, rules)
     } else {
-        let system = rustls_platform_verifier::Verifier::new(provider.clone())
-            .map_err(|error| format!("the system's CA certificates: {error}"))?;
-        ServerVerifier::new(Anchors::System(Arc::new(system)))
+        let system = Some(system_certificates()).filter(|all| !all.is_empty());
+        (system.ok_or("the system has no CA certificates; install them, or name a CA file")?, Rules::Strict)
     };
+    let trusted = Trusted::new(certificates, rules)
+        .map_err(|error| format!("the CA certificate is invalid: {error}"))?;
+    let verifier = ServerVerifier::trusting(Arc::new(trusted));
     let builder = ClientConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?
@@ -81,24 +87,14 @@ fn client_config(
 }
 
 #[derive(Debug)]
-enum Anchors {
-    File(Arc<Trusted>),
-    System(Arc<dyn ServerCertVerifier>),
-}
-
-#[derive(Debug)]
 pub(crate) struct ServerVerifier {
-    anchors: Anchors,
+    trusted: Arc<Trusted>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl ServerVerifier {
     pub fn trusting(trusted: Arc<Trusted>) -> Self {
-        Self::new(Anchors::File(trusted))
-    }
-
-    fn new(anchors: Anchors) -> Self {
-        Self { anchors, algorithms: default_provider().signature_verification_algorithms }
+        Self { trusted, algorithms: default_provider().signature_verification_algorithms }
     }
 }
 
@@ -108,16 +104,10 @@ impl ServerCertVerifier for ServerVerifier {
         own: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         host: &ServerName<'_>,
-        ocsp_response: &[u8],
+        _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let trusted = match &self.anchors {
-            Anchors::File(trusted) => trusted,
-            Anchors::System(system) => {
-                let issuers: Vec<_> = intermediates.iter().filter(|it| may_issue(it)).cloned().collect();
-                return system.verify_server_cert(own, &issuers, host, ocsp_response, now);
-            }
-        };
+        let trusted = &self.trusted;
         trusted.verify(own, intermediates, KeyUsage::server_auth(), self.algorithms.all, now)?;
         let copy = parsable(own);
         let parsed = ParsedCertificate::try_from(&copy)?;
@@ -191,7 +181,6 @@ mod tests {
         BasicConstraints, CertificateParams, CertifiedIssuer, DnType, GeneralSubtree, IsCa, KeyPair,
         KeyUsagePurpose, date_time_ymd,
     };
-    use rustls::client::WebPkiServerVerifier;
 
     use super::*;
 
@@ -249,10 +238,6 @@ mod tests {
     fn only_a_ca_issues_certificates_whether_it_is_trusted_or_an_intermediate() {
         use KeyUsagePurpose::{DigitalSignature, KeyCertSign};
         let (root, ca) = (self_signed(params("root", &[], true)), IsCa::Ca(BasicConstraints::Constrained(0)));
-        let roots = Trusted::new(vec![root.der().clone()], Rules::Strict).unwrap().roots;
-        let system = WebPkiServerVerifier::builder_with_provider(roots, Arc::new(default_provider()));
-        let system: Arc<WebPkiServerVerifier> = system.build().unwrap();
-        let system = ServerVerifier::new(Anchors::System(system));
         for (is_ca, key_usages, as_anchor, as_intermediate) in [
             (ca, vec![], true, true),
             (ca, vec![DigitalSignature, KeyCertSign], true, true),
@@ -268,7 +253,6 @@ mod tests {
             let issuer = CertifiedIssuer::signed_by(issuer, KeyPair::generate().unwrap(), &root).unwrap();
             let own = params("own", &["kafka.test"], false).signed_by(&KeyPair::generate().unwrap(), &issuer);
             let chain = [own.unwrap().der().clone(), issuer.der().clone()];
-            assert_eq!(verify(&system, &chain).is_ok(), as_intermediate, "{case}");
             for rules in [Rules::Strict, Rules::Kafka] {
                 for (trusted, sent, expected) in [(&issuer, 1, as_anchor), (&root, 2, as_intermediate)] {
                     let error = verify(&trusting(trusted.der(), rules), &chain[..sent]).err();

@@ -1,4 +1,4 @@
-//! Validates the chains of clients, servers and other nodes against a file of trusted certificates.
+//! Validates the chains of clients, servers and other nodes against a file of trusted certificates, or the system's store.
 //!
 //! A certificate that is itself in the file is *pinned*.
 //!
