@@ -68,7 +68,11 @@ class GuardedNode(Node):
         files = {"cert_file": f"{own}.pem", "key_file": f"{own}.key"}
         people = {"client_ca_file": self.authority.file, "principal_mapping_rules": "RULE:^CN=(.*?),OU=people$/$1/, DEFAULT"}
         self.settings = {
-            "oauthbearer": {"jwks_endpoint_url": self.issuer.file.as_uri(), "expected_audience": [tokens.AUDIENCE]},
+            "oauthbearer": {
+                "jwks_endpoint_url": self.issuer.file.as_uri(),
+                "expected_issuer": tokens.ISSUER,
+                "expected_audience": [tokens.AUDIENCE],
+            },
             "listeners": [
                 {"name": SECURE, "bind": self.at(SECURE), "tls": files, "sasl": [*MECHANISMS, "OAUTHBEARER"]},
                 {"name": CERTIFIED, "bind": self.at(CERTIFIED), "tls": files | people},

@@ -50,6 +50,7 @@ def write_entry(source, here):
     def write(broker, entry):
         new = here.nodes[0].directory / "links.new"
         new.write_text("old = " + inline({"brokers": [broker], "ca": {"file": source.server.authority.file}} | entry))
+        new.chmod(0o600)
         new.rename(new.with_suffix(".toml"))
 
     return write

@@ -19,7 +19,7 @@ from waiting import until
 pytestmark = pytest.mark.timeout(600)
 
 AUDIENCE = "chronik-admin"
-OPERATOR = {"email": "ann@example.com", "groups": ["ops"]}
+OPERATOR = {"email": "ann@example.com", "email_verified": True, "groups": ["ops"]}
 GRANTS = [
     {"claim": "sub", "value": "ci", "role": "read"},
     {"claim": "groups", "value": "ops", "role": "operator"},

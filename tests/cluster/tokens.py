@@ -5,7 +5,7 @@ import json
 import subprocess
 import time
 
-AUDIENCE = "kafka"
+AUDIENCE, ISSUER = "kafka", "https://login.test"
 
 
 def encoded(part):
@@ -34,7 +34,7 @@ class Issuer:
 
     def token(self, user, seconds=600, audience=AUDIENCE):
         now = int(time.time())
-        claims = {"sub": user, "iat": now, "exp": now + seconds, "aud": audience, "scope": "kafka"}
+        claims = {"iss": ISSUER, "sub": user, "iat": now, "exp": now + seconds, "aud": audience, "scope": "kafka"}
         signed = f"{encoded({'alg': 'RS256'})}.{encoded(claims)}"
         signature = self.openssl("dgst", "-sha256", "-sign", self.key, say=signed.encode())
         return f"{signed}.{encoded(signature)}"

@@ -98,6 +98,7 @@ class Node(Server):
             "peers": [{"id": peer.id} | {service: peer.at(service) for service in PEER_SERVICES} for peer in peers],
             "bind": {"admin": self.at("admin")},
         }
+        self.config.touch(0o600)  # it may have the object store's secret
         self.config.write_text(toml(merged(common, self.settings)))
 
     def command(self):

@@ -17,9 +17,9 @@ pub struct LiveConfig {
     at_start: NodeConfig,
     metadata: MetadataLog,
     groups: Groups,
-    /// The values from which `current` was computed, and whether the cluster is older than automatic repair. The
-    /// lock orders concurrent refreshes.
-    applied: Mutex<(Arc<NodeSettings>, bool)>,
+    /// The values from which `current` was computed, whether the cluster is older than automatic repair, and whether
+    /// it has strict defaults. The lock orders concurrent refreshes.
+    applied: Mutex<(Arc<NodeSettings>, (bool, bool))>,
     current: watch::Sender<Arc<NodeConfig>>,
 }
 
@@ -46,20 +46,22 @@ impl LiveConfig {
     pub fn refresh(&self) {
         let mut applied = self.applied.lock();
         let image = self.metadata.image();
-        let predates_repair = !image.repairs_by_default();
+        let defaults @ (predates_repair, is_strict) =
+            (!image.repairs_by_default(), image.has_strict_defaults());
         let (stored, me) = (image.node_settings().clone(), Some(self.at_start.node_id));
         let (all, own) = (stored.of(None), stored.of(me));
-        if all == applied.0.of(None) && own == applied.0.of(me) && predates_repair == applied.1 {
+        if all == applied.0.of(None) && own == applied.0.of(me) && defaults == applied.1 {
             return;
         }
         let (config, skipped) = self.at_start.with_live_values(all, own);
         let config = if predates_repair { config.without_default_repair() } else { config };
+        let config = if is_strict { config.with_strict_defaults() } else { config };
         info!(all_nodes = ?all, this_node = ?own, "applying live settings");
         for error in skipped {
             warn!("ignoring a live setting that another version has set: {error}");
         }
         self.groups.set_catch_up_rate(config.upkeep.replica_move_rate.unwrap_or(0));
         self.current.send_replace(Arc::new(config));
-        *applied = (stored, predates_repair);
+        *applied = (stored, defaults);
     }
 }

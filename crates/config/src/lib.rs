@@ -38,6 +38,7 @@ mod principal_mapping;
 #[cfg(test)]
 mod reference;
 mod resolve;
+mod secrets;
 mod section;
 pub mod settings;
 mod shown;
@@ -164,7 +165,8 @@ pub struct NodeConfig {
     pub admin_tls: Option<TlsFiles>,
     /// How nodes use TLS to each other; `None`: they do not.
     pub node_tls: Option<NodeTlsConfig>,
-    /// Whether ports without TLS or authentication are intended, so that the node does not warn about them.
+    /// Whether ports without TLS or authentication are intended, so that the node does not warn about them, and
+    /// accepts passwords and tokens on them.
     pub insecure: bool,
     /// Not a setting, but for tests of upgrades: the node behaves like a build that knows no newer feature level of the
     /// metadata.
@@ -306,12 +308,14 @@ pub fn load(flags: &Flags, environment: &Environment) -> Result<NodeConfig, Conf
         None => layer::Layer::default(),
     };
     let in_file = below.data_dir.clone();
+    let exposed_secret = flags.config_file(environment).and_then(|path| secrets::exposed_in(&path, &below));
     let below = data_dir::with_defaults(below, environment);
     let layer = outside::from_flags(flags)?.over(outside::from_environment(environment)?).over(below);
     let warning =
         in_file.zip(layer.data_dir.as_ref()).and_then(|(named, used)| data_dir::warning(&named, used));
     let mut config = resolve::resolve(layer)?;
     config.origins.data_dir_warning = warning;
+    config.origins.exposed_secret = exposed_secret;
     let has_link_credentials = config.is_explicit(&settings::LINK_CREDENTIALS_FILE);
     config.origins.variable_warnings = ignored_variables::warnings(environment, has_link_credentials);
     Ok(config)

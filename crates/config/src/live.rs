@@ -9,7 +9,7 @@ use chronik_util::nearest;
 
 use super::declaration::{Declaration, DeclaredValues, Value};
 use super::layer::Located;
-use super::{ConfigError, Environment, NodeConfig, maintenance, settings};
+use super::{ConfigError, Environment, KafkaListener, Key, NodeConfig, TlsFiles, maintenance, settings};
 
 /// The longest name or value that an error message quotes, in characters.
 const MAX_QUOTED: usize = 100;
@@ -116,13 +116,32 @@ impl NodeConfig {
 
     /// Switches `auto_repair` off unless the operator has set it, as in a cluster that is older than the setting.
     #[must_use]
-    pub fn without_default_repair(mut self) -> Self {
-        let key = &settings::AUTO_REPAIR;
+    pub fn without_default_repair(self) -> Self {
+        self.off_by_default(&settings::AUTO_REPAIR, "default of an upgraded cluster")
+    }
+
+    /// Switches the automatic creation of topics off if all listeners require a login, unless the operator has set it. Clusters
+    /// that are older than this rule do not follow it.
+    #[must_use]
+    pub fn with_strict_defaults(self) -> Self {
+        let requires_login = |listener: &KafkaListener| {
+            let requires_certificate =
+                |tls: &TlsFiles| tls.client_ca_file.is_some() && !tls.client_cert_optional;
+            !listener.sasl.is_empty() || listener.tls.as_ref().is_some_and(requires_certificate)
+        };
+        if !self.kafka_listeners().iter().all(requires_login) {
+            return self;
+        }
+        let config = self.off_by_default(&settings::AUTO_CREATE_TOPICS, "default with a login");
+        Self { auto_create_topics: config.get(&settings::AUTO_CREATE_TOPICS), ..config }
+    }
+
+    fn off_by_default(mut self, key: &Key<bool>, origin: &str) -> Self {
         if self.origins.declared.origin(key).is_none()
             && let Ok(value) = read(&key.0, "false")
         {
             self.origins.declared.set(&key.0, value);
-            self.origins.live.insert(key.0.name, "default of an upgraded cluster".to_owned());
+            self.origins.live.insert(key.0.name, origin.to_owned());
         }
         self
     }
@@ -178,6 +197,19 @@ mod tests {
         assert!(repairs(load(Environment::default().or("CHRONIK_AUTO_REPAIR", "true"))));
         let set = [("auto_repair".to_owned(), "true".to_owned())].into();
         assert!(repairs(default.with_live_values(&set, &BTreeMap::new()).0));
+    }
+
+    #[test]
+    fn topics_are_created_automatically_only_for_anonymous_clients_or_on_request() {
+        let creates = |text: &str| {
+            started_with(&[("CHRONIK_CONFIG_TOML", text)]).with_strict_defaults().auto_create_topics
+        };
+        let login = "[[listeners]]\nname = 'default'\nsasl = ['SCRAM-SHA-512']\n";
+        let certificates = "[[listeners]]\nname = 'default'\n[listeners.tls]\ncert_file = 'a'\nkey_file = 'a'\nclient_ca_file = 'a'\n";
+        assert!(!creates(login) && !creates(certificates));
+        assert!(creates("threads = 1") && creates(&format!("{certificates}client_auth = 'requested'")));
+        assert!(creates(&format!("{login}[[listeners]]\nname = 'open'\nbind = 'localhost:1'")));
+        assert!(creates(&format!("{login}[broker]\nauto_create_topics_enable = true")));
     }
 
     #[test]

@@ -2,6 +2,7 @@
 //! those of Kafka's `sasl.oauthbearer.` settings.
 
 use chronik_sasl::oauthbearer::TokenRules;
+use chronik_util::is_local_host;
 use url::Url;
 
 use super::error::{ConfigError, ConfigErrorKind as Kind};
@@ -15,7 +16,7 @@ pub(super) const SUBJECT: &str = "sub";
 /// How OAUTHBEARER tokens are checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OAuthBearerConfig {
-    /// The address of the issuer's public keys, with the scheme `file`, `https` or `http`.
+    /// The address of the issuer's public keys, with the scheme `file` or `https`, or `http` on this machine.
     pub keys: Url,
     /// Which tokens are accepted.
     pub rules: TokenRules,
@@ -33,13 +34,21 @@ pub(super) struct OAuthBearerSettings {
 impl OAuthBearerSettings {
     /// Reads the `[oauthbearer]` table.
     pub(super) fn from_section(mut section: Section<'_>) -> Result<Self, ConfigError> {
+        let keys = keys_url(&mut section)?;
+        let origin = keys.origin.clone();
         let settings = Self {
-            jwks_endpoint_url: Some(keys_url(&mut section)?),
+            jwks_endpoint_url: Some(keys),
             expected_issuer: section.text("expected_issuer")?,
             expected_audience: section.texts("expected_audience")?,
             sub_claim_name: section.text("sub_claim_name")?,
         };
         section.finish()?;
+        if settings.expected_issuer.is_none() {
+            let problem =
+                "no issuer is set, and a provider may sign the tokens of all its tenants with these keys";
+            let remedy = "set oauthbearer.expected_issuer to the claim iss of your tokens";
+            return Err(ConfigError::new(Kind::Missing, &origin, problem, remedy));
+        }
         Ok(settings)
     }
 
@@ -85,6 +94,10 @@ pub(super) fn keys_url(section: &mut Section<'_>) -> Result<Located<Url>, Config
             "this URL contains a user name or password, and the setting is not kept secret".to_owned();
         return Err(ConfigError::new(Kind::BadValue, &keys.origin, problem, REMEDY));
     }
+    if keys.value.scheme() == "http" && !keys.value.host_str().is_some_and(is_local_host) {
+        let problem = "anyone on the network path could replace these keys, and forge tokens";
+        return Err(ConfigError::new(Kind::BadValue, &keys.origin, problem, "use https:// or file://"));
+    }
     Ok(keys)
 }
 
@@ -116,7 +129,9 @@ mod tests {
     #[test]
     fn tokens_are_checked_by_the_keys_of_a_file_or_of_an_address() {
         assert_eq!(configured(""), Ok(None));
-        let least = configured("[oauthbearer]\njwks_endpoint_url = \"file:///etc/chronik/jwks.json\"");
+        let least = configured(
+            "[oauthbearer]\njwks_endpoint_url = \"file:///etc/chronik/jwks.json\"\nexpected_issuer = \"us\"",
+        );
         let least = least.unwrap().unwrap();
         assert_eq!(least.keys.path(), "/etc/chronik/jwks.json");
         assert_eq!(least.rules.name_claim, "sub");
@@ -130,6 +145,17 @@ mod tests {
             name_claim: "azp".into(),
         };
         assert_eq!(all.unwrap().unwrap().rules, expected);
+    }
+
+    #[test]
+    fn tokens_need_an_issuer_and_keys_that_nobody_can_replace() {
+        let with = |url: &str, more: &str| {
+            configured(&format!("[oauthbearer]\njwks_endpoint_url = \"{url}\"\n{more}"))
+        };
+        let issuer = "expected_issuer = \"us\"";
+        assert!(with("https://login.test/keys", "").unwrap_err().contains("set oauthbearer.expected_issuer"));
+        assert!(with("http://login.test/keys", issuer).unwrap_err().contains("use https://"));
+        assert!(with("http://127.0.0.1:8000/keys", issuer).is_ok());
     }
 
     #[test]

@@ -196,6 +196,10 @@ impl ObjectStoreSettings {
         }
     }
 
+    pub(super) fn secret_origin(&self) -> Option<&Origin> {
+        at(&self.secret_key)
+    }
+
     /// Returns the source of each setting, by its name in the file.
     pub(super) fn origins(&self) -> [(&'static str, Option<&Origin>); 10] {
         [

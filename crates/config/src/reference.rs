@@ -120,7 +120,7 @@ const SETTINGS: [Setting; 49] = [
     by("none", setting("node_tls.key_file", Takes::Text, None, "\"/etc/chronik/node.key\"", "The private key of the certificate; PEM.")),
     by("true", setting("node_tls.required", Takes::Boolean, None, "false", "Reject nodes that connect without TLS; set to `false` while migrating a cluster to TLS.")),
     by("none", setting("oauthbearer.expected_audience", Takes::List, None, "[\"kafka\"]", "Accepted token audiences (`aud`); one must match. If unset, tokens that have an audience are rejected.")),
-    by("any", setting("oauthbearer.expected_issuer", Takes::Text, None, "\"https://login.example.com\"", "The required token issuer (`iss`).")),
+    by("none", setting("oauthbearer.expected_issuer", Takes::Text, None, "\"https://login.example.com\"", "The issuer (`iss`) that tokens must have. Required with `oauthbearer.jwks_endpoint_url`.")),
     by("none: no tokens", setting("oauthbearer.jwks_endpoint_url", Takes::Text, None, "\"https://login.example.com/keys\"", "The public keys that verify `OAUTHBEARER` tokens of Kafka clients: `https://…`, or `file:///…`, which is reloaded when it changes. See security.md.")),
     by("`sub`", setting("oauthbearer.sub_claim_name", Takes::Text, None, "\"azp\"", "The token claim that holds the user name.")),
     by("none", setting("object_store.access_key", Takes::Text, Some("S3_ACCESS_KEY"), "\"AKIA…\"", "Access key for the object store. If unset, the machine's role or the provider's own environment variables are used.")),
@@ -132,7 +132,7 @@ const SETTINGS: [Setting; 49] = [
     by("true with an `endpoint` or a dot in the bucket", setting("object_store.path_style", Takes::Boolean, Some("S3_PATH_STYLE"), "true", "Put the bucket in the URL path instead of the host name.")),
     by("none", setting("object_store.prefix", Takes::Text, Some("S3_PREFIX"), "\"chronik\"", "Prefix of all object names.")),
     by("`us-east-1`", setting("object_store.region", Takes::Text, Some("S3_REGION"), "\"us-west-2\"", "The region of the bucket. If unset, `AWS_REGION` or `AWS_DEFAULT_REGION` takes precedence over the default.")),
-    by("none", setting("object_store.secret_key", Takes::Text, Some("S3_SECRET_KEY"), "\"correct-horse\"", "The secret for `object_store.access_key`. It is never shown.")),
+    by("none", setting("object_store.secret_key", Takes::Text, Some("S3_SECRET_KEY"), "\"correct-horse\"", "The secret for `object_store.access_key`. It is never shown. A node does not start if it is in a configuration file that all users can read.")),
     by("none", setting("oidc.audience", Takes::Text, None, "\"chronik-admin\"", "The audience (`aud`) of tokens for the admin API. It must differ from those of `oauthbearer.expected_audience`.")),
     by("none: tokens grant nothing", setting("oidc.grants", Takes::List, None, "[{ claim = \"groups\", value = \"ops\", role = \"read\" }]", "Rules that map a claim to a role and a principal, one `[[oidc.grants]]` table each. The first that matches applies.")),
     by("none: no tokens", setting("oidc.issuer", Takes::Text, None, "\"https://login.example.com\"", "The OpenID Connect provider whose tokens the admin API accepts (`iss`). See single-sign-on.md.")),
@@ -182,12 +182,9 @@ fn in_file(name: &str, value: &str) -> String {
             let needed = needed.iter().filter(|needed| **needed != key);
             needed.fold(format!("[{table}]\n{key} = {value}\n"), |file, key| file + key + " = \"n.pem\"\n")
         }
-        Some((table @ "oauthbearer", key)) if key != "jwks_endpoint_url" => {
-            format!("[{table}]\njwks_endpoint_url = \"file:///jwks.json\"\n{key} = {value}\n")
-        }
-        Some((table @ "oidc", key)) => {
-            let needed =
-                ["issuer", "audience", "jwks_endpoint_url"].into_iter().filter(|needed| *needed != key);
+        Some((table @ ("oauthbearer" | "oidc"), key)) => {
+            let needed = if table == "oidc" { &["issuer", "audience"][..] } else { &["expected_issuer"] };
+            let needed = needed.iter().chain(&["jwks_endpoint_url"]).filter(|needed| **needed != key);
             needed
                 .fold(format!("[{table}]\n{key} = {value}\n"), |file, key| file + key + " = \"file:///a\"\n")
         }

@@ -102,7 +102,7 @@ declare! {
     THREADS: usize = ("threads", "CHRONIK_THREADS", integer(0, 1024, 0));
 
     /// Do not warn, in `chronikctl health` or the log, about ports that other hosts can reach without TLS or
-    /// authentication. Does not open or close any port.
+    /// authentication, and accept `PLAIN` and `OAUTHBEARER` on them. Does not open or close any port.
     INSECURE: bool = ("insecure", "CHRONIK_INSECURE", Values::Boolean(false));
 
     /// What the node logs: `error`, `warn`, `info` or `debug`, and optionally other levels for modules, as in
@@ -120,7 +120,8 @@ declare! {
     NUM_PARTITIONS: i32 = ("broker.num_partitions", "CHRONIK_NUM_PARTITIONS", integer(1, 10_000, 1), live);
 
     /// Create a topic when a client requests one that does not exist, unless it was deleted in the last ten
-    /// minutes.
+    /// minutes. The default is `false` if all listeners require a login, unless the cluster was created by version 2.6 or
+    /// earlier.
     AUTO_CREATE_TOPICS: bool = ("broker.auto_create_topics_enable", "CHRONIK_AUTO_CREATE_TOPICS_ENABLE", Values::Boolean(true), live);
 
     /// Create a share group's dead-letter topic if it does not exist, unless it was deleted in the last ten minutes.

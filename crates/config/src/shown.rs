@@ -28,6 +28,7 @@ pub struct Origins {
     /// By the name of the listener.
     pub(super) proxies: BTreeMap<String, TrustedProxies>,
     pub(super) oidc: Option<OidcConfig>,
+    pub(super) exposed_secret: Option<super::ConfigError>,
 }
 
 impl Origins {

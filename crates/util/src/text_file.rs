@@ -3,6 +3,7 @@
 //! Must never: put the contents of a file into an error, because they may be a secret.
 
 use std::io::{self, ErrorKind};
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 /// The byte order mark in UTF-8.
@@ -12,6 +13,27 @@ pub const BOM: &[u8] = "\u{feff}".as_bytes();
 pub fn read(path: impl AsRef<Path>) -> io::Result<String> {
     let bytes = std::fs::read(path)?;
     str::from_utf8(content(&bytes)?).map(str::to_owned).map_err(|_| wrong_encoding("not UTF-8 text"))
+}
+
+/// Whether all users of the machine can read a file. A Secret that Kubernetes mounts has the mode 0644 by default, but only
+/// its pod sees it.
+pub fn is_public(path: &Path) -> bool {
+    path.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o004 != 0)
+        && !is_secret_volume(path)
+}
+
+/// Whether a file is on a read-only tmpfs. A service's `/etc` may be read-only too, but is on a disk.
+#[cfg(target_os = "linux")]
+fn is_secret_volume(path: &Path) -> bool {
+    use rustix::fs::{FsWord, StatVfsMountFlags, statfs, statvfs};
+    const TMPFS_MAGIC: FsWord = 0x0102_1994;
+    statfs(path).is_ok_and(|it| it.f_type == TMPFS_MAGIC)
+        && statvfs(path).is_ok_and(|it| it.f_flag.contains(StatVfsMountFlags::RDONLY))
+}
+
+#[cfg(not(target_os = "linux"))]
+fn is_secret_volume(_: &Path) -> bool {
+    false
 }
 
 /// Returns the bytes of a file, or of its beginning, without the byte order mark.

@@ -88,6 +88,7 @@ backup:
 sasl:
   # Kafka clients must authenticate, on all listeners.
   enabled: false
+  # PLAIN and OAUTHBEARER need tls.secretName, or `insecure = true` in config.
   mechanisms: [SCRAM-SHA-512]
 
 acl:

@@ -56,7 +56,6 @@ use chronik_cluster::voters::VoterSelector;
 use chronik_kafka::Listener;
 use chronik_raft::transport::Positions;
 use chronik_raft::{Group, Runtimes};
-use chronik_sasl::Mechanism;
 use chronik_status::views::starting::Stage;
 use chronik_tls::Tls;
 use chronik_wal::{Threads, Wal};
@@ -296,14 +295,6 @@ async fn serve_clients(
     let server = chronik_kafka::Server::new(Arc::new(node.clone()), limits, node.ports.traffic.clone());
     let mut open = Vec::new();
     for (listener, tls) in listeners {
-        let is_legible =
-            |mechanism: &Mechanism| matches!(mechanism, Mechanism::Plain | Mechanism::OAuthBearer);
-        if tls.is_none() && listener.sasl.iter().any(is_legible) {
-            warn!(
-                "anyone on the network path can read the passwords and tokens that clients send to the listener {}: enable TLS on it, or disable PLAIN and OAUTHBEARER",
-                listener.name
-            );
-        }
         let socket = bind_on(serving, listener.bind.clone(), "Kafka clients").await?;
         let KafkaListener { name, principal_mapping, sasl, .. } = listener;
         let proxies = config.trusted_proxies(&name);

@@ -5,7 +5,6 @@ mod grants;
 mod tests;
 
 use chronik_sasl::oauthbearer::TokenRules;
-use chronik_util::is_local_host;
 
 pub use grants::{Denial, Person, check_bindable};
 
@@ -47,10 +46,6 @@ impl OidcSettings {
         let (issuer, audience) =
             (section.required("issuer", issuer)?, section.required("audience", audience)?);
         let keys = keys_url(&mut section)?;
-        if keys.value.scheme() == "http" && !keys.value.host_str().is_some_and(is_local_host) {
-            let problem = "anyone on the network path could replace these keys, and forge an admin's token";
-            return Err(ConfigError::new(Kind::BadValue, &keys.origin, problem, "use https:// or file://"));
-        }
         let name_claim = section.text("name_claim")?;
         let grants = match section.tables("grants")? {
             Some(Located { value, origin }) => Some(Located::new(

@@ -10,7 +10,7 @@ use crate::{file, resolve};
 
 const HEAD: &str = r#"
 acl = { enabled = true, super_users = ["User:root"] }
-oauthbearer = { jwks_endpoint_url = "file:///keys", expected_audience = ["kafka"] }
+oauthbearer = { jwks_endpoint_url = "file:///keys", expected_issuer = "us", expected_audience = ["kafka"] }
 [oidc]
 issuer = "https://login.test"
 audience = "admin"
@@ -41,7 +41,7 @@ fn person(claims: Value) -> Result<Person, Denial> {
 
 #[test]
 fn nothing_is_granted_by_default() {
-    let claims = json!({"groups": ["admin"], "role": "admin", "email": "a@b"});
+    let claims = json!({"groups": ["admin"], "role": "admin", "email": "a@b", "email_verified": true});
     assert_eq!(person_under("", claims.clone()), Err(Denial::NoGrant("a@b".into())));
     assert_eq!(person(claims), Err(Denial::NoGrant("a@b".into())));
 }
@@ -55,7 +55,10 @@ fn only_the_first_matching_rule_applies() {
         allow: [Right::ReadRecords].into(),
         principal: Some("User:team-a".into()),
     };
-    assert_eq!(person(json!({"groups": ["ops", "team-a"], "email": "a@b"})), Ok(expected));
+    assert_eq!(
+        person(json!({"groups": ["ops", "team-a"], "email": "a@b", "email_verified": true})),
+        Ok(expected)
+    );
     let operator = person(json!({"groups": "ops"})).unwrap();
     assert_eq!((operator.role, operator.principal, &*operator.name), (Role::Operator, None, "s1"));
 }

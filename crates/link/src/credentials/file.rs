@@ -6,12 +6,14 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use chronik_util::text_file;
 use toml::{Table, Value};
 
 use super::msk::AccessKey;
 use super::oauth::{OAuthClient, endpoint};
 
 const MAX_FILE_BYTES: u64 = 1 << 20;
+const SECRET_KEYS: [&str; 5] = ["key", "password", "client_secret", "secret_access_key", "session_token"];
 
 /// How to connect to a source. Certificates and the key are in PEM format.
 #[derive(PartialEq, Eq)]
@@ -54,7 +56,7 @@ fn is_broker_pattern(pattern: &str) -> bool {
 /// Reads the entry of this name. Blocks.
 pub(super) fn read(path: &Path, name: &str) -> Result<Entry, String> {
     let text = read_text(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-    parse(&text, name, path.parent().unwrap_or(path))
+    parse(&text, name, path.parent().unwrap_or(path), text_file::is_public(path))
 }
 
 fn read_text(path: &Path) -> std::io::Result<String> {
@@ -67,7 +69,8 @@ fn read_text(path: &Path) -> std::io::Result<String> {
     Ok(text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).to_owned())
 }
 
-fn parse(text: &str, name: &str, directory: &Path) -> Result<Entry, String> {
+/// `is_public`: whether all users can read the file.
+fn parse(text: &str, name: &str, directory: &Path, is_public: bool) -> Result<Entry, String> {
     let mut entries: Table = text.parse().map_err(|error: toml::de::Error| {
         let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
         format!("line {} of the file is not valid TOML", before.split('\n').count())
@@ -75,6 +78,12 @@ fn parse(text: &str, name: &str, directory: &Path) -> Result<Entry, String> {
     let Some(Value::Table(table)) = entries.remove(name) else {
         return Err(format!("the file has no table [{name}]"));
     };
+    if let Some(key) = SECRET_KEYS.iter().find(|key| is_public && table.get(**key).is_some_and(Value::is_str))
+    {
+        return Err(format!(
+            "all users of the node's machine can read {key}; run chmod o-r on the file, or use {{ file = \"PATH\" }}"
+        ));
+    }
     let mut fields = Fields { table, directory };
     let entry = Entry {
         brokers: fields.brokers()?,
@@ -181,7 +190,18 @@ mod tests {
     use super::*;
 
     fn entry(lines: &str) -> Result<Entry, String> {
-        parse(&format!("[old]\n{lines}"), "old", Path::new(env!("CARGO_MANIFEST_DIR")))
+        parse(&format!("[old]\n{lines}"), "old", Path::new(env!("CARGO_MANIFEST_DIR")), false)
+    }
+
+    #[test]
+    fn a_file_that_all_users_can_read_may_only_refer_to_secrets() {
+        let public = |password: &str| {
+            let text =
+                format!("[old]\nbrokers = ['a:1']\nmechanism = 'plain'\nuser = 'u'\npassword = {password}");
+            parse(&text, "old", Path::new(env!("CARGO_MANIFEST_DIR")), true).err()
+        };
+        assert!(public("'hunter2'").unwrap().contains("can read password; run chmod o-r"));
+        assert_eq!(public("{ file = 'Cargo.toml' }"), None);
     }
 
     #[test]

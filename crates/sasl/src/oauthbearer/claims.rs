@@ -27,11 +27,11 @@ impl Claims {
     }
 
     /// Finds a claim by its whole name, or else by a path such as `realm_access.roles`. An email address that the issuer
-    /// reports as unverified is absent, because the user may have chosen it.
+    /// does not report as verified is absent, because the user may have chosen it.
     fn get(&self, name: &str) -> Option<&Value> {
         // Some issuers write booleans as strings.
-        let is_false = |value: &Value| value == false || value == "false";
-        if name == "email" && self.0.get("email_verified").is_some_and(is_false) {
+        let is_true = |value: &Value| value == true || value == "true";
+        if name == "email" && !self.0.get("email_verified").is_some_and(is_true) {
             return None;
         }
         self.0.get(name).or_else(|| {
@@ -74,8 +74,14 @@ mod tests {
 
     #[test]
     fn an_unverified_address_is_absent() {
-        for (verified, expected) in [(json!(true), Some("a@b")), (json!(false), None), (json!("false"), None)]
-        {
+        assert_eq!(claims(json!({"email": "a@b"})).text("email"), None);
+        for (verified, expected) in [
+            (json!(true), Some("a@b")),
+            (json!("true"), Some("a@b")),
+            (json!(false), None),
+            (json!("false"), None),
+            (json!(null), None),
+        ] {
             assert_eq!(claims(json!({"email": "a@b", "email_verified": verified})).text("email"), expected);
         }
     }

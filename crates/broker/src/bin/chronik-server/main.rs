@@ -190,7 +190,7 @@ fn start(args: StartArgs, default_config: Option<PathBuf>) -> ExitCode {
     if let Some(path) = Environment::of_process().get("CHRONIK_ADVERTISE_FILE") {
         block_on(Some(NonZeroUsize::MIN), wait_for_address(path));
     }
-    match args.load(default_config) {
+    match args.load(default_config).and_then(|config| config.check_secrets().map(|()| config)) {
         Ok(config) => block_on(config.threads, serve(config)),
         Err(e) => fail(e.exit_code(), &e.to_string()),
     }

@@ -16,7 +16,7 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use tracing::{error, info, warn};
+use tracing::{error, info};
 
 use crate::base::tasks::{Task, Tasks};
 
@@ -49,12 +49,6 @@ pub(crate) struct Tokens {
 impl Tokens {
     /// Knows no keys until it [runs](Self::run).
     pub(crate) fn new(config: OAuthBearerConfig) -> Self {
-        if config.keys.scheme() == "http" {
-            warn!(
-                "anyone on the network path to {} can forge tokens for any user: fetch the keys over HTTPS",
-                config.keys
-            );
-        }
         Self {
             config,
             keys: Mutex::default(),
