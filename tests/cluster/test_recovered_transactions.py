@@ -1,8 +1,9 @@
 """Transactions whose markers a recovery has lost get the outcome that their coordinator has logged.
 
-Health reports those that have lost records."""
+Health reports those that have lost records, and no others."""
 
 import contextlib
+import json
 import shlex
 import shutil
 import subprocess
@@ -156,5 +157,41 @@ def test_health_names_the_transactions_that_a_rollback_splits_and_a_remedy():
         (producer,), (remedy,) = found["incomplete_transactions"], found["offsets_ahead_of_output"]
         assert producer.startswith("'copier' (begun from ") and "markers lost in output-0" in producer
         assert transactional.offsets(cluster, "copier", "input")[0] == 5
+        assert ctl(cluster, "health", codes=(10,))["verdict"] == "degraded"
+        with pytest.raises(KafkaException):
+            producer_of(cluster, **{"transactional.id": "copier"}).init_transactions(2)
+        begin_transaction(cluster, "idle")
         ctl(cluster, *shlex.split(remedy)[1:], "--yes")
+        assert ctl(cluster, "transaction", "acknowledge", "--yes")["released"] == ["copier"]
+        until(lambda: not findings(), "the finding has ended")
         assert copy("copier", range(transactional.offsets(cluster, "copier", "input")[0], 5)) == expected
+
+
+@pytest.mark.kills
+@pytest.mark.timeout(180)
+def test_a_rollback_without_a_loss_calls_no_transaction_incomplete():
+    def create():
+        ctl(cluster, "topic", "create", "scratch", "--partitions", 1)
+        cluster.wait_in_sync("scratch")
+
+    def checked():
+        done = node.ctl("transaction", "acknowledge", "--dry-run", "-o", "json")
+        return done.returncode == 0 and json.loads(done.stdout)
+
+    with clusters.Cluster(1, settings={"broker": {"offsets_topic_num_partitions": 1}}) as cluster:
+        (node,) = cluster.nodes
+        create()
+        producer = begin_transaction(cluster, "billing")
+        send(producer, "scratch", ["result"])
+        producer.commit_transaction(SECONDS)
+        # The next producer starts once the coordinator has written the marker.
+        begin_transaction(cluster, "billing")
+        ctl(cluster, "topic", "delete", "scratch", "--yes")
+        create()
+        node.stop()
+        command = [node.program, "mark-restored", "--accept-loss", "--config", node.config]
+        subprocess.run(command, check=True, timeout=120, env=node.environment())
+        cluster.start()
+
+        assert until(checked, "the transactions are checked", 60)["producers"] == []
+        until(lambda: node.ctl("health").returncode == 0, "the cluster is healthy")

@@ -224,7 +224,7 @@ NEED_AN_UNBOUND_KEY = """
     POST links/{link}/compare, POST links/{link}/pause, POST links/{link}/reattach, POST links/{link}/resume,
     GET nodes/{id}/can-stop, POST nodes/{id}/drain, GET nodes/{id}/replacement, POST nodes/{id}/replacement,
     POST nodes/{id}/undrain, POST operations/{id}/cancel, POST promote, POST recovery, POST restore, PATCH settings, GET storage,
-    POST topics/{topic}/verify-link, GET usage/keys, GET usage/users
+    POST topics/{topic}/verify-link, POST transactions/acknowledge, GET usage/keys, GET usage/users
 """
 DENIED = {
     route.strip(): code

@@ -25,7 +25,7 @@ def begin(by, topic):
     assert by.flush(SECONDS) == 0
 
 
-@session("transaction list", "transaction abort")
+@session("transaction list", "transaction abort", "transaction acknowledge")
 def test_the_transaction_that_was_shown_is_aborted_and_no_later_one(tmp_path):
     with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster, prompt(cluster, tmp_path, 100) as terminal:
         known, node = literals(cluster, tmp_path), cluster.nodes[0]
@@ -37,6 +37,7 @@ def test_the_transaction_that_was_shown_is_aborted_and_no_later_one(tmp_path):
             until(lambda: tuple(one["transactional_id"] for one in told("transaction", "list")["transactions"]) == names, f"{names} are listed")
 
         none = ask(terminal, "transaction list")
+        keep("transaction acknowledge", [terminal.run("chronikctl transaction acknowledge --dry-run")], known)
         for topic in ("orders", "payments"):
             assert node.ctl("topic", "create", topic, "--partitions", 2).returncode == 0
             cluster.wait_in_sync(topic)

@@ -56,6 +56,17 @@ impl TestNode {
         Self { running: start(config.clone(), host, LastLines::default()).await.unwrap(), config, dir }
     }
 
+    /// Stops a node that runs on this disk, marks the disk as restored, and starts the node again.
+    pub(super) async fn roll_back(self, disk: &chronik_wal::disk::MemoryDisk) -> Self {
+        let Self { running, config, dir } = self;
+        running.stop().await;
+        let (disk, purpose) = (disk.kill(), crate::SnapshotUse::Rollback);
+        let host = Host::simulated(disk.clone(), 2);
+        crate::mark_snapshot(&config, &host, purpose, &[], crate::MarkAction::Mark).unwrap();
+        let host = Host::simulated(disk.kill(), 3);
+        Self { running: start(config.clone(), host, LastLines::default()).await.unwrap(), config, dir }
+    }
+
     pub(super) async fn stop(self) {
         self.running.stop().await;
     }

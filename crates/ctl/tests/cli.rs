@@ -199,6 +199,7 @@ fn a_confirmation_without_a_terminal_exits_with_2_before_anything_is_sent() {
         &["group", "delete", "billing"],
         &["group", "reset-offsets", "billing", "--to-earliest"],
         &["transaction", "abort", "checkout-1"],
+        &["transaction", "acknowledge"],
         &["key", "revoke", "3f9a"],
     ] {
         let output = chronikctl(arguments, &key);

@@ -117,6 +117,7 @@ client list --node 2 --listener outside --host ::1 --principal alice --client-id
 transaction list --topic orders
 transaction abort ../a?b --yes --reason gone
 transaction abort t --dry-run
+transaction acknowledge --yes --reason compared
 recover --lost 2,3
 link create old --bootstrap a:1,b:2 --topics orders*,sales --rate 1MiB --no-acls
 link alter old --groups billing

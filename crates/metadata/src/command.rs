@@ -322,6 +322,18 @@ pub enum Command {
         /// The result.
         check: crate::TransactionCheck,
     },
+    /// Stores that the leader of a recovered partition aborts a transaction whose outcome is unknown.
+    RecordUnknownOutcome {
+        /// The partition.
+        group: GroupId,
+        /// The transaction.
+        outcome: crate::UnknownOutcome,
+    },
+    /// Ends the findings and the holds of transaction checks.
+    AcknowledgeTransactions {
+        /// The checks of later recoveries stay.
+        until_ms: i64,
+    },
     /// Changes the timelines of the archive.
     ChangeTimelines {
         /// The proposer's timeline. The command has no effect if the cluster has left it.

@@ -305,6 +305,9 @@ pub fn level_of(command: &Command) -> Level {
         Command::RenewBroker { id: _, directory_id: _, replaces: _, renewal: _ } => RENEWAL_LEVEL,
         Command::RemoveInitialVoter { id: _, directory_id: _ } => PLACEMENT_LEVEL,
         Command::SetArchiveId { id: _ } => ARCHIVE_ID_LEVEL,
+        Command::RecordTransactionCheck { check } if check.needs_acknowledgement => SAFEGUARD_LEVEL,
+        Command::RecordUnknownOutcome { group: _, outcome: _ }
+        | Command::AcknowledgeTransactions { until_ms: _ } => SAFEGUARD_LEVEL,
         Command::ChangeTimelines { current: _, change: _ }
         | Command::Promote { aborted: _ }
         | Command::RecordTransactionCheck { check: _ } => TIMELINE_LEVEL,

@@ -89,5 +89,5 @@ pub use topic_name::{
     CLUSTER_HISTORY, CONSUMER_OFFSETS, SHARE_GROUP_STATE, SHARE_GROUP_STATE_ID, TRANSACTION_STATE,
     is_internal,
 };
-pub use transaction_checks::{LOSS_REPORTED_MS, Rewind, TransactionCheck};
+pub use transaction_checks::{LOSS_REPORTED_MS, Rewind, TransactionCheck, UnknownOutcome};
 pub use user::{HidingKey, MAX_USERS};

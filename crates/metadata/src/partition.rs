@@ -126,6 +126,9 @@ pub struct Recovery {
     /// The transactions that the recovery aborts, whatever their coordinators have logged.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub aborted: Vec<AbortedAfter>,
+    /// The transactions that were open at the end of that log, and were aborted although their outcome is unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_outcomes: Vec<crate::UnknownOutcome>,
     /// When, in milliseconds since 1970.
     pub at_ms: i64,
     /// Whether the partition has all its other replicas again.

@@ -46,6 +46,11 @@ impl SnapshotRecovery {
     pub fn incarnation(&self, mark: &Uuid) -> Option<u32> {
         self.incarnations.get(mark).copied()
     }
+
+    /// Whether the replica's log is from a snapshot.
+    pub(super) fn includes(&self, replica: crate::Replica) -> bool {
+        replica.incarnation < self.first_incarnation
+    }
 }
 
 impl MetadataImage {
@@ -56,9 +61,8 @@ impl MetadataImage {
 
     /// Whether the partition's logs were restored from snapshots, and none of them has been chosen yet.
     pub fn awaits_snapshot_recovery(&self, partition: &Partition) -> bool {
-        self.snapshot_recovery().is_some_and(|recovery| {
-            partition.founders.iter().all(|founder| founder.incarnation < recovery.first_incarnation)
-        })
+        self.snapshot_recovery()
+            .is_some_and(|recovery| partition.founders.iter().all(|founder| recovery.includes(*founder)))
     }
 
     /// Like [`Self::following`], but `None` while the clone of a standby is paused. It resumes with its archiving.

@@ -1,4 +1,4 @@
-//! Transactions that have not ended.
+//! Transactions that have not ended, and those that a recovery may have split.
 
 use std::collections::BTreeMap;
 
@@ -23,9 +23,19 @@ pub const ABORT_TRANSACTION: Endpoint<AbortTransactionRequest, AbortedTransactio
     &[Resource::Transaction(Scope::Body("transactional_id")), Resource::Topic(Scope::Any)],
 )
 .acl(AclRule::Handler);
+/// Acknowledges the transactions that recoveries may have split.
+pub const ACKNOWLEDGE_TRANSACTIONS: Endpoint<AcknowledgeTransactionsRequest, AcknowledgedTransactions, 0> =
+    Endpoint::new(
+        HttpMethod::Post,
+        "/admin/v1/transactions/acknowledge",
+        Access::Operator,
+        &[Resource::Transaction(Scope::Any), Resource::Topic(Scope::Any), Resource::Group(Scope::Any)],
+    );
 
-pub(super) const ACTIONS: &[AuditAction] =
-    &[AuditAction::new("transaction.abort").phrase("aborted").hazard(Hazard::TransactionAbort)];
+pub(super) const ACTIONS: &[AuditAction] = &[
+    AuditAction::new("transaction.abort").phrase("aborted").hazard(Hazard::TransactionAbort),
+    AuditAction::new("transaction.acknowledge").phrase("had its incomplete transactions acknowledged"),
+];
 
 /// `GET /admin/v1/transactions`: the transactions that are open, or decided and still without some of their markers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -111,6 +121,36 @@ pub struct AbortTransactionRequest {
 pub struct AbortedTransaction {
     /// The transaction as it was before.
     pub transaction: TransactionView,
+    /// Whether this was a dry run.
+    pub dry_run: bool,
+}
+
+/// `POST /admin/v1/transactions/acknowledge`: ends the findings about incomplete transactions, and releases their ids.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AcknowledgeTransactionsRequest {
+    /// Only the findings about recoveries up to this time, in milliseconds since 1970. A dry run returns it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until_ms: Option<i64>,
+    /// Only report the findings.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// The response to an [`AcknowledgeTransactionsRequest`]. Apart from the ids, it has up to 20 entries per recovery.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AcknowledgedTransactions {
+    /// The time of the last recovery with findings, in milliseconds since 1970; 0 if there is none.
+    pub until_ms: i64,
+    /// Descriptions of the producers whose transactions may be incomplete, or could not be verified.
+    pub producers: Vec<String>,
+    /// The commands that set groups back to their offsets from before those transactions.
+    pub rewinds: Vec<String>,
+    /// The transactional ids that were held.
+    pub released: Vec<String>,
     /// Whether this was a dry run.
     pub dry_run: bool,
 }

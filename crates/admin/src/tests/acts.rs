@@ -10,6 +10,7 @@ use chronik_admin_types::v1::{
     TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TransactionList, TransferLeaderAnswer,
     TransferLeaderRequest, UndeleteTopicRequest, UndoResult,
 };
+use chronik_admin_types::v1::{AcknowledgeTransactionsRequest, AcknowledgedTransactions};
 use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
 use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffsets};
 use chronik_history::ExactChange;
@@ -207,6 +208,13 @@ impl TransactionAdmin for FakeNode {
         let known = request.transactional_id != "9";
         self.changes(request, known, AbortedTransaction::default())
     }
+
+    fn acknowledge_transactions(
+        &self,
+        request: AcknowledgeTransactionsRequest,
+    ) -> ResponseFuture<AcknowledgedTransactions> {
+        self.changes(request, true, AcknowledgedTransactions::default())
+    }
 }
 
 impl Served {
@@ -249,6 +257,7 @@ async fn each_change_returns_the_status_of_its_outcome() {
         ("DELETE", "/admin/v1/groups/billing", "", 200),
         ("GET", "/admin/v1/transactions", "", 200),
         ("POST", "/admin/v1/transactions/abort", r#"{"transactional_id": "../ ?\n", "serial": 7}"#, 200),
+        ("POST", "/admin/v1/transactions/acknowledge", r#"{"until_ms": 7}"#, 200),
     ] {
         let response = served.act(method, path, "", body).await;
         assert_eq!(response.status, status, "{method} {path} {body}: {}", response.body);

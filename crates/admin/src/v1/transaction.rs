@@ -1,4 +1,4 @@
-//! Transactions that have not ended.
+//! Transactions that have not ended, and those that a recovery may have split.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,8 @@ use axum::body::Body;
 use axum::extract::State;
 use chronik_acl::{Operation, ResourceType};
 use chronik_admin_types::v1::{
-    ABORT_TRANSACTION, AbortTransactionRequest, AbortedTransaction, LIST_TRANSACTIONS, TransactionList,
+    ABORT_TRANSACTION, ACKNOWLEDGE_TRANSACTIONS, AbortTransactionRequest, AbortedTransaction,
+    AcknowledgeTransactionsRequest, AcknowledgedTransactions, LIST_TRANSACTIONS, TransactionList,
 };
 
 use crate::ResponseFuture;
@@ -24,6 +25,15 @@ pub trait TransactionAdmin {
     /// Aborts the open transaction of a transactional id; safe to repeat only if the request has a serial. Problems:
     /// `unknown_transaction` (404), `transaction_decided` (409), `coordinator_unavailable` (503), `timed_out` (504).
     fn abort_transaction(&self, request: AbortTransactionRequest) -> ResponseFuture<AbortedTransaction>;
+    /// Ends the findings about incomplete transactions, and releases their ids. Problem: `transactions_unchecked` (409).
+    fn acknowledge_transactions(
+        &self,
+        request: AcknowledgeTransactionsRequest,
+    ) -> ResponseFuture<AcknowledgedTransactions>;
+}
+
+impl RequestBody for AcknowledgeTransactionsRequest {
+    const EXAMPLE: &str = r#"{"dry_run": true}"#;
 }
 
 impl RequestBody for AbortTransactionRequest {
@@ -38,6 +48,9 @@ pub(super) fn routes() -> Vec<Route> {
         Route::change("transactions", &ABORT_TRANSACTION)
             .summary("Abort the open transaction of a transactional id, in all its partitions.")
             .handler(abort),
+        Route::change("transactions", &ACKNOWLEDGE_TRANSACTIONS)
+            .summary("Acknowledge the transactions that a recovery may have split, and release their ids.")
+            .handler(acknowledge),
     ]
 }
 
@@ -65,4 +78,14 @@ async fn abort(State(backend): Backend, body: Body) -> Result<Json<AbortedTransa
     let mut aborted = audit.record(backend.abort_transaction(request)).await?;
     aborted.transaction.partitions.retain(|it| bound::sees_topic(&it.topic));
     Ok(Json(aborted))
+}
+
+async fn acknowledge(
+    State(backend): Backend,
+    body: Body,
+) -> Result<Json<AcknowledgedTransactions>, ApiError> {
+    let request: AcknowledgeTransactionsRequest = read(body).await?;
+    let object = "the cluster".to_owned();
+    let audit = Audit::new("transaction.acknowledge", object, request.dry_run, request.reason.as_ref());
+    Ok(Json(audit.record(backend.acknowledge_transactions(request)).await?))
 }

@@ -15,6 +15,7 @@ use chronik_admin_types::v1::{
     RestoreRequest, RestoreResult, TimelineRequest, TopicAnswer, TopicClients, TopicErasures, TrafficFilter,
     TransactionList, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UndoResult,
 };
+use chronik_admin_types::v1::{AcknowledgeTransactionsRequest, AcknowledgedTransactions};
 use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
 use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffsets};
 use chronik_common::admin::{
@@ -195,6 +196,13 @@ impl TransactionAdmin for Node {
 
     fn abort_transaction(&self, request: AbortTransactionRequest) -> ResponseFuture<AbortedTransaction> {
         respond(&self.transactions, async move |transactions| transactions.abort_transaction(request).await)
+    }
+
+    fn acknowledge_transactions(
+        &self,
+        request: AcknowledgeTransactionsRequest,
+    ) -> ResponseFuture<AcknowledgedTransactions> {
+        respond(&self.transactions, async move |transactions| transactions.acknowledge(request).await)
     }
 }
 

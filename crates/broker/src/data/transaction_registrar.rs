@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
+use super::recovered_producers::RecoveredProducers;
 use crate::base::context::Context;
 use crate::base::errors::from_code;
 use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
@@ -62,11 +63,12 @@ pub(crate) struct Registrar {
     context: Arc<Context>,
     /// The partitions whose call has not left yet.
     gathered: Mutex<HashMap<Writer, Vec<Waiting>>>,
+    pub(crate) recovered_producers: RecoveredProducers,
 }
 
 impl Registrar {
     pub(crate) fn new(context: Arc<Context>) -> Self {
-        Self { context, gathered: Mutex::default() }
+        Self { context, gathered: Mutex::default(), recovered_producers: RecoveredProducers::default() }
     }
 
     /// Returns the serial of the writer's transaction, once the partition may take its records. After `COORDINATOR_NOT_AVAILABLE` the
@@ -78,6 +80,7 @@ impl Registrar {
     ) -> impl Future<Output = Result<i64, ResponseError>> + Send + use<> {
         let (responder, response) = oneshot::channel();
         if !self.is_in_doubt(group, writer.producer.id) {
+            self.recovered_producers.record(&self.context, group);
             let mut gathered = self.gathered.lock();
             if !gathered.contains_key(&writer) {
                 tokio::spawn(self.clone().register_gathered(writer.clone()));

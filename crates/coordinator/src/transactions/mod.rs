@@ -31,6 +31,7 @@ use chronik_util::limits::{self, Usage};
 use chronik_util::now_ms;
 use kafka_protocol::ResponseError;
 use parking_lot::Mutex;
+use uuid::Uuid;
 
 use self::ledger::{LEADERSHIP_PROBE_ID, Ledger};
 pub use self::records::{State, decode_key};
@@ -50,6 +51,12 @@ pub trait Cluster: Send + Sync + 'static {
 
     /// Returns when each of the partitions that still exists has the marker on the disks of a quorum, however long that takes.
     fn write_markers(&self, marker: NewMarker, partitions: Partitions) -> impl Future<Output = ()> + Send;
+
+    /// The id of the topic that gets the markers for this name, if there is one.
+    fn topic_id(&self, name: &str) -> Option<Uuid>;
+
+    /// Whether the transactional id must begin no transaction, because a recovery may have split one of its earlier ones.
+    fn is_held(&self, id: &str) -> bool;
 }
 
 /// The transaction coordinator of this node. Errors are those that Kafka's clients expect. After one that they retry, and if a future is
@@ -98,6 +105,7 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
         if !(1..=self.max_timeout_ms).contains(&timeout_ms) {
             return Err(ResponseError::InvalidTransactionTimeout);
         }
+        self.check_hold(id)?;
         let init = |ledger: &mut Ledger, unused: Option<i64>| {
             if let Some(transaction) = ledger.get_mut(id) {
                 return transaction.init(known, timeout_ms, unused);
@@ -124,7 +132,13 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
     ) -> Result<i64, ResponseError> {
         let shard = self.shard_of(id)?;
         self.check_budget(1)?;
-        let add = |ledger: &mut Ledger, _| known(ledger, id)?.add(producer, partitions, now_ms());
+        let add = |ledger: &mut Ledger, _| {
+            let transaction = known(ledger, id)?;
+            if transaction.phase != Phase::Ongoing {
+                self.check_hold(id)?;
+            }
+            transaction.add(producer, partitions, now_ms())
+        };
         let serial = in_time(shard.change(id, add)).await?;
         in_time(shard.ended(id, serial)).await.map(|()| serial)
     }
@@ -206,6 +220,11 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
         };
         let (listed, ticket) = in_time(shard.until(list)).await?;
         in_time(shard.stored(ticket)).await.map(|()| listed)
+    }
+
+    /// Producers retry after this error, so they continue when the hold ends.
+    fn check_hold(&self, id: &str) -> Result<(), ResponseError> {
+        if self.cluster.is_held(id) { Err(ResponseError::CoordinatorNotAvailable) } else { Ok(()) }
     }
 
     fn check_budget(&self, bytes: usize) -> Result<(), ResponseError> {

@@ -4,8 +4,11 @@
 //!
 //! Must never panic on what it reads.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use chronik_log::{Outcome, ProducerEpoch};
+use uuid::Uuid;
 
 use super::transaction::{Ending, Partitions, Phase, Transaction};
 use crate::records::RecordError;
@@ -94,6 +97,14 @@ impl Transaction {
             own.i8((ending.outcome == Outcome::Commit).into());
             own.i64(ending.serial);
             write_partitions(&mut own, &ending.partitions)?;
+            // Earlier versions ignore the rest of the field.
+            if let Some(ids) = &ending.topic_ids {
+                own.count(ids.len(), "topic ids")?;
+                for (name, id) in ids {
+                    own.string(name, "topic")?;
+                    own.raw(id.as_bytes());
+                }
+            }
         }
         writer.tags(&[(OWN_TAG, &own.finish())]);
         Ok(writer.finish())
@@ -132,7 +143,13 @@ fn read_ending(reader: &mut Reader) -> Result<Ending, WireError> {
         outcome: if reader.i8("outcome")? == 0 { Outcome::Abort } else { Outcome::Commit },
         serial: reader.i64("serial")?,
         partitions: read_partitions(reader)?,
+        topic_ids: if reader.rest().is_empty() { None } else { Some(read_topic_ids(reader)?) },
     })
+}
+
+fn read_topic_ids(reader: &mut Reader) -> Result<BTreeMap<String, Uuid>, WireError> {
+    let count = reader.count("topic ids")?;
+    (0..count).map(|_| Ok((reader.string("topic")?.to_string(), reader.uuid("topic id")?))).collect()
 }
 
 fn write_producer(writer: &mut Writer, producer: ProducerEpoch) {

@@ -132,7 +132,12 @@ impl<C: Cluster> Shard<C> {
                 Err(Rejection::Error(error)) => {
                     Some(Some((Err(error), ledger.note_change(LEADERSHIP_PROBE_ID, now_ms()))))
                 }
-                Ok(value) => Some(Some((Ok(value), ledger.note_change(id, now_ms())))),
+                Ok(value) => {
+                    if let Some(ending) = ledger.get_mut(id).and_then(|it| it.ending.as_mut()) {
+                        ending.identify_topics(|name| self.cluster.topic_id(name));
+                    }
+                    Some(Some((Ok(value), ledger.note_change(id, now_ms()))))
+                }
             };
             if let Some((value, ticket)) = self.until(attempt).await? {
                 self.stored(ticket).await?;

@@ -3,12 +3,13 @@
 //! Must never: change state when it rejects a request, take back a decision, or forget one before all its
 //! markers are written.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
 use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
 use kafka_protocol::ResponseError::{self, InvalidProducerIdMapping, InvalidTxnState, ProducerFenced};
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 /// Partitions, by the name of their topic and their index.
 pub type Partitions = BTreeSet<(String, i32)>;
@@ -63,9 +64,19 @@ pub struct Ending {
     pub serial: i64,
     /// Where its markers go.
     pub partitions: Partitions,
+    /// The ids of those of their topics that existed at the decision. `None` in the records of version 2.6 and earlier.
+    pub topic_ids: Option<BTreeMap<String, Uuid>>,
 }
 
 impl Ending {
+    /// Records the ids of its topics, unless it has them. A later topic can have the same name.
+    pub fn identify_topics(&mut self, id_of: impl Fn(&str) -> Option<Uuid>) {
+        self.topic_ids.get_or_insert_with(|| {
+            let names: BTreeSet<_> = self.partitions.iter().map(|(topic, _)| topic).collect();
+            names.into_iter().filter_map(|name| Some((name.clone(), id_of(name)?))).collect()
+        });
+    }
+
     /// The marker that a coordinator in this leader epoch sends.
     pub fn marker(&self, coordinator_epoch: i32) -> NewMarker {
         let producer = ProducerEpoch { epoch: self.next_epoch, ..self.producer };
@@ -238,7 +249,8 @@ impl Transaction {
             }
             let (next_epoch, partitions) =
                 (producer.epoch.saturating_add(fences.into()), take(&mut self.partitions));
-            self.ending = Some(Ending { producer, next_epoch, outcome, serial: self.serial, partitions });
+            let serial = self.serial;
+            self.ending = Some(Ending { producer, next_epoch, outcome, serial, partitions, topic_ids: None });
         }
         (self.producer, self.previous, self.phase) =
             (next, fences.then_some(producer), Phase::Decided(outcome));

@@ -1,11 +1,14 @@
-//! `transaction`: the transactions that have not ended, and the abort of one.
+//! `transaction`: the transactions that have not ended, the abort of one, and those that a recovery may have split.
 //!
-//! Must never: abort another transaction than the one that the user was shown.
+//! Must never: abort or acknowledge other transactions than those that the user was shown.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
-use chronik_admin_types::v1::{AbortTransactionRequest, LIST_TRANSACTIONS, TransactionList, TransactionView};
+use chronik_admin_types::v1::{
+    ACKNOWLEDGE_TRANSACTIONS, AbortTransactionRequest, AcknowledgeTransactionsRequest,
+    AcknowledgedTransactions, LIST_TRANSACTIONS, TransactionList, TransactionView,
+};
 use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{count, duration, seconds_between};
@@ -32,6 +35,11 @@ pub enum TransactionCommand {
     /// Consumers with `read_committed` skip its records and continue. Its producer gets an error, as after a
     /// timeout. If the transaction ends during the confirmation prompt, nothing is aborted.
     Abort(AbortArgs),
+    /// Acknowledge the transactions that a recovery may have split, and release their ids
+    ///
+    /// Health warns of such transactions until then, and their producers cannot begin new ones. First compare
+    /// their output with their input, and set their groups back if output is missing.
+    Acknowledge(AcknowledgeArgs),
 }
 
 /// The arguments of `transaction list`.
@@ -83,11 +91,28 @@ pub struct AbortArgs {
     pub common: CommonArgs,
 }
 
+/// The arguments of `transaction acknowledge`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "transaction acknowledge --dry-run",
+    "transaction acknowledge --reason 'billing is set back'",
+]))]
+pub struct AcknowledgeArgs {
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
 impl TransactionCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
             Self::List(args) => args.run(call).await,
             Self::Abort(args) => args.run(call).await,
+            Self::Acknowledge(args) => args.run(call).await,
         }
     }
 }
@@ -173,6 +198,49 @@ impl AbortArgs {
         };
         render_response(&self.common, "TransactionAborted", &aborted, table, || vec![self.id.clone()])
     }
+}
+
+impl AcknowledgeArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let (client, reason) = (call.client(&self.common)?, self.change.intent.reason.clone());
+        let mut request = AcknowledgeTransactionsRequest { until_ms: None, dry_run: true, reason };
+        if call.decides(&self.change) {
+            let shown = client.send(&ACKNOWLEDGE_TRANSACTIONS, [], &request).await?;
+            request.until_ms = Some(shown.until_ms);
+            call.session.console.note(&findings(&shown));
+        }
+        let effect = "let the producers of incomplete transactions continue";
+        call.pass(&self.change, effect, Risk::Destructive)?;
+        request.dry_run = self.change.dry_run;
+        let acknowledged = client.send(&ACKNOWLEDGE_TRANSACTIONS, [], &request).await?;
+        let table = |_| {
+            if acknowledged.dry_run {
+                findings(&acknowledged) + "\nNothing was changed: this was a dry run.\n"
+            } else if acknowledged.producers.is_empty() {
+                findings(&acknowledged)
+            } else {
+                let released = count(acknowledged.released.len() as u64, "transactional id");
+                format!("Acknowledged the findings, and released {released}.\n")
+            }
+        };
+        let names = || acknowledged.released.clone();
+        render_response(&self.common, "TransactionsAcknowledged", &acknowledged, table, names)
+    }
+}
+
+/// Lists the findings that an acknowledgement ends.
+fn findings(found: &AcknowledgedTransactions) -> String {
+    let sections = [
+        ("Transactions that may be incomplete:", &found.producers),
+        ("If output is missing, run each of these commands once before you acknowledge:", &found.rewinds),
+        ("Held transactional ids:", &found.released),
+    ];
+    let section = |(title, lines): (&str, &Vec<String>)| {
+        lines.iter().fold(format!("{title}\n"), |text, line| text + "  " + &visible(line) + "\n")
+    };
+    let sections = sections.into_iter().filter(|(_, lines)| !lines.is_empty()).map(section);
+    let text = sections.reduce(|first, second| first + "\n" + &second);
+    text.unwrap_or_else(|| "No transaction needs an acknowledgement.\n".to_owned())
 }
 
 const COLUMNS: [Column; 7] = [

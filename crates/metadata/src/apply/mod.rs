@@ -133,6 +133,10 @@ impl MetadataImage {
             }
             Command::ChangeTimelines { current, change } => Ok(self.change_timelines(&current, change)),
             Command::RecordTransactionCheck { check } => Ok(self.record_transaction_check(check)),
+            Command::RecordUnknownOutcome { group, outcome } => {
+                Ok(self.record_unknown_outcome(group, outcome))
+            }
+            Command::AcknowledgeTransactions { until_ms } => Ok(self.acknowledge_transactions(until_ms)),
             Command::Promote { aborted } => Ok(self.promote_standby(aborted)),
             Command::Follow { cluster } => {
                 self.following = cluster;

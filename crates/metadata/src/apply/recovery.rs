@@ -120,6 +120,7 @@ impl MetadataImage {
             reused_from,
             earlier,
             aborted: restoring.iter().flat_map(|from| &from.aborted).copied().collect(),
+            unknown_outcomes: self.unchecked_outcomes(&partition, now_ms).to_vec(),
             at_ms: now_ms,
             is_over: founders == target,
         });

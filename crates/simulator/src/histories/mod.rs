@@ -127,7 +127,7 @@ impl Scenario {
         }
         self.world.add(Production, copy);
         self.world.start_faults(Production);
-        self.continue_pipeline(Production, ledger)?;
+        self.continue_pipeline(Production, ledger, method)?;
         self.checkpoint()?;
         self.world.call(Production, operator::wait_tiered)?;
         // A history that has archived nothing since the snapshots needs no timeline of its own.
@@ -167,7 +167,7 @@ impl Scenario {
         if !needs_heartbeat {
             self.world.start_faults(SiteId::Clone);
         }
-        self.continue_pipeline(SiteId::Clone, ledger)?;
+        self.continue_pipeline(SiteId::Clone, ledger, method)?;
         self.world.stop_faults();
         self.world.stop_pipeline(SiteId::Clone)?;
         self.checkpoint()?;
@@ -233,7 +233,7 @@ impl Scenario {
         }
         let mut ledger = world.site(Production).pipeline.ledger().fork(durable);
         if method == Method::Staggered {
-            ledger.allow_torn_transactions();
+            ledger.record_staggered_snapshots();
         }
         if world.random.random() {
             snapshots.add_leftovers(&first_pass)?;
@@ -245,10 +245,21 @@ impl Scenario {
         Ok((copy, ledger))
     }
 
-    /// Starts the application as soon as a copy serves, and lets it work for a while.
-    fn continue_pipeline(&mut self, id: SiteId, ledger: Ledger) -> Result<(), String> {
+    /// Starts the application as soon as a copy serves, and lets it work for a while. Transactions may be torn only
+    /// if the cluster reports that, and one disk has no torn ones.
+    fn continue_pipeline(&mut self, id: SiteId, ledger: Ledger, method: Method) -> Result<(), String> {
         self.world.attach(id, ledger)?;
         self.world.start_pipeline(id);
+        if method != Method::Unmarked {
+            let incomplete = self.world.call(id, operator::acknowledge_transactions)?;
+            if !incomplete.is_empty() {
+                if self.world.site(id).cluster.machines.len() == 1 {
+                    return Err(format!("{id:?} calls whole transactions incomplete: {incomplete:?}."));
+                }
+                self.stages.push("acknowledgement".into());
+                self.world.site(id).pipeline.allow_torn_transactions();
+            }
+        }
         self.world.pass(5..25)
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use chronik_admin_types::units::{count, duration};
 use chronik_admin_types::v1::Severity;
-use chronik_metadata::{LOSS_REPORTED_MS, Rewind, TransactionCheck};
+use chronik_metadata::{Rewind, TransactionCheck};
 use chronik_util::CommandLine;
 
 use super::health::Findings;
@@ -45,43 +45,51 @@ fn about_recoveries(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     });
     findings.add(
         "transactions_unchecked",
-        Severity::Info,
+        Severity::Warning,
         unchecked.collect(),
         |n| format!("{n} not yet checked for incomplete transactions: keep their applications stopped"),
         "partition list",
     );
-    let recent = image.transaction_checks().iter().filter(|it| now_ms - it.recovered_ms < LOSS_REPORTED_MS);
-    for check in recent {
+    for check in image.transaction_checks().iter().filter(|it| it.is_reported(now_ms)) {
         about_check(findings, check);
     }
 }
 
 fn about_check(findings: &mut Findings, check: &TransactionCheck) {
-    let (first, node) = (findings.0.len(), check.node);
+    let (first, node, next) = (findings.0.len(), check.node, "transaction acknowledge --dry-run");
+    let hold = match check.held.len() as u64 {
+        0 => String::new(),
+        held => format!("; the hold on {} lasts until you acknowledge this", count(held, "transactional id")),
+    };
     let incomplete = format!(
         "a recovery may have kept only parts of committed transactions of {}: their output can be missing or \
-         repeated, see transactions.md; node {node} has logged the full list",
+         repeated, see transactions.md{hold}; node {node} has logged the full list",
         count(check.producer_count, "producer")
     );
-    findings.add(
-        "incomplete_transactions",
-        Severity::Info,
-        check.producers.clone(),
-        |_| incomplete,
-        "group list",
-    );
+    findings.add("incomplete_transactions", Severity::Warning, check.producers.clone(), |_| incomplete, next);
     let ahead = format!(
         "{} may be ahead of the surviving output: to produce missing output again, with duplicates, stop the \
          applications and run each of these commands once; node {node} has logged the full list",
         count(check.rewind_count, "group offset")
     );
     let commands = check.rewinds.iter().map(rewind_command).collect();
-    findings.add("offsets_ahead_of_output", Severity::Info, commands, |_| ahead, "group list");
+    findings.add("offsets_ahead_of_output", Severity::Warning, commands, |_| ahead, "group list");
     // The metadata has only the first objects.
     for (finding, count) in findings.0.iter_mut().skip(first).zip([check.producer_count, check.rewind_count])
     {
         finding.count = count;
     }
+    let unverified = format!(
+        "it is unknown whether a recovery has kept the last transactions of some producers whole, because their \
+         markers are deleted: compare their output with their input; node {node} has logged the full list"
+    );
+    findings.add(
+        "transactions_unverified",
+        Severity::Warning,
+        check.unverified.clone(),
+        |_| unverified,
+        next,
+    );
 }
 
 /// The command that sets a group back.

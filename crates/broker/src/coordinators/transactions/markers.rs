@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use super::Transactions;
 use crate::base::context::Context;
@@ -17,7 +18,7 @@ use crate::data::topics::Topics;
 use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
 use chronik_coordinator::transactions::{Cluster, Partitions};
 use chronik_log::NewMarker;
-use chronik_metadata::{CONSUMER_OFFSETS, TRANSACTION_LEVEL};
+use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage, TRANSACTION_LEVEL};
 use chronik_partition::AppendError;
 use chronik_raft::GroupId;
 use chronik_util::retry::Backoff;
@@ -78,6 +79,20 @@ impl Cluster for Markers {
             backoff.pause().await;
         }
     }
+
+    fn topic_id(&self, name: &str) -> Option<Uuid> {
+        let image = self.context.metadata.image();
+        image.topic(name).map(|topic| topic.id).filter(|id| !rejects_transactions(&image, id))
+    }
+
+    fn is_held(&self, id: &str) -> bool {
+        self.context.metadata.image().holds_transactional_id(id)
+    }
+}
+
+/// A linked topic has rejected a transaction's records, and its offsets are the source's.
+fn rejects_transactions(image: &MetadataImage, topic: &Uuid) -> bool {
+    image.linked(topic).is_some_and(|linked| linked.unsealed.is_none())
 }
 
 impl Markers {
@@ -86,8 +101,7 @@ impl Markers {
         let image = self.context.metadata.image();
         let append = async {
             let (topic, index, assigned) = image.partition(group)?;
-            // A linked topic has rejected the transaction's records, and its offsets are the source's.
-            if image.linked(&topic.id).is_some_and(|linked| linked.unsealed.is_none()) {
+            if rejects_transactions(&image, &topic.id) {
                 return Some(());
             }
             // What comes from an archive has to keep its offsets.
@@ -115,6 +129,7 @@ impl Transactions {
                 // The coordinator can abort the transaction in doubt only after the markers of the previous one.
                 return service.context.partitions.get(group).is_some_and(|it| it.has_ended(marker));
             }
+            service.registrar.recovered_producers.record(&service.context, group);
             service.markers.append(group, marker).await
         };
         Ok(join_all(groups.into_iter().map(append)).await)

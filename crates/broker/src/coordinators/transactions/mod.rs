@@ -6,7 +6,7 @@
 //! - [`markers`]: the coordinator sends the outcome to the leaders;
 //! - [`unfinished`]: which transactions the coordinators know; [`abandoned`]: leaders end those that none knows;
 //! - [`recovered`]: leaders end those whose markers a recovery may have lost;
-//! - [`incomplete`]: the metadata leader reports those that a recovery may have split;
+//! - [`incomplete`]: the metadata leader reports those that a recovery may have split, and holds their ids;
 //! - [`admin`]: the requests of the admin API. Those of Kafka clients are in [`crate::api`].
 
 mod abandoned;

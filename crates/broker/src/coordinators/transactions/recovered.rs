@@ -4,7 +4,8 @@
 //! outcome. They are *in doubt*: the partition accepts no batch and no new marker of their producers until its
 //! leader has looked the outcome up in the coordinator's log.
 //!
-//! Must never: commit such a transaction unless that log proves that it was committed.
+//! Must never: commit such a transaction unless that log proves that it was committed, or abort one with an unknown
+//! outcome before the metadata names it.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use tracing::warn;
 
 use super::unfinished::{Inquiry, Unfinished};
 use super::{Transactions, producer_name};
-use crate::base::errors::listed;
+use crate::base::errors::{TIMEOUT, listed};
 use crate::base::tasks::Task;
 use crate::coordinators::state_topic::StateTopic;
 use crate::data::transaction_registrar::in_doubt;
@@ -25,8 +26,9 @@ use chronik_coordinator::transactions::lookup::{InDoubt, Lookup, Verdict};
 use chronik_coordinator::transactions::{PATIENCE, Partitions, Transaction};
 use chronik_coordinator::{Logged, StateLog};
 use chronik_log::{NewMarker, Outcome};
-use chronik_metadata::{TIMELINE_LEVEL, TRANSACTION_STATE};
+use chronik_metadata::{Command, SAFEGUARD_LEVEL, TIMELINE_LEVEL, TRANSACTION_STATE, UnknownOutcome};
 use chronik_partition::LivePartition;
+use chronik_raft::GroupId;
 
 /// How often a node looks for transactions in doubt.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -70,6 +72,7 @@ impl Transactions {
             let Some(recovery) = assigned.recovery.as_ref().filter(|_| assigned.restoring.is_none()) else {
                 continue;
             };
+            self.registrar.recovered_producers.record(&self.context, partition.id());
             for open in in_doubt(&image, partition) {
                 let aborted = recovery.aborted.iter().find(|it| it.producer_id == open.producer.id);
                 places.push((partition.id(), open, aborted.map_or(i64::MAX, |it| it.serial)));
@@ -98,6 +101,12 @@ impl Transactions {
                     Verdict::Committed(marker) => marker,
                     // It may have lost records here, so it must not commit in its other partitions.
                     Verdict::Open(serial) if self.abort_serial(id, serial).await.is_err() => return,
+                    Verdict::Unknown
+                        if last_kept == i64::MAX
+                            && !self.record_unknown(group, open.producer.id, id).await =>
+                    {
+                        return;
+                    }
                     Verdict::Open(_) | Verdict::Aborted | Verdict::Unknown => open.abandon(),
                 };
                 if self.markers.append(group, marker).await && verdict == Verdict::Unknown {
@@ -114,6 +123,14 @@ impl Transactions {
             });
         }
         join_all(endings).await;
+    }
+
+    /// Stores an unknown outcome for the check of the recovery. Returns whether the transaction may be aborted.
+    async fn record_unknown(&self, group: GroupId, producer_id: i64, id: &str) -> bool {
+        let outcome = UnknownOutcome { producer_id, transactional_id: id.to_owned() };
+        let metadata = &self.context.metadata;
+        metadata.image().level() < SAFEGUARD_LEVEL
+            || metadata.propose(Command::RecordUnknownOutcome { group, outcome }, TIMEOUT).await.is_ok()
     }
 
     /// Looks transactions up at all coordinators. Also returns whether all have responded.

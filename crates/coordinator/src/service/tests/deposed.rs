@@ -100,6 +100,14 @@ async fn it_does_not_deny_that_a_transactional_id_exists() {
         }
 
         async fn write_markers(&self, _: NewMarker, _: Partitions) {}
+
+        fn topic_id(&self, _: &str) -> Option<uuid::Uuid> {
+            None
+        }
+
+        fn is_held(&self, _: &str) -> bool {
+            false
+        }
     }
 
     let node = Node::leading(&Arc::default(), 1);

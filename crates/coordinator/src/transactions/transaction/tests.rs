@@ -100,3 +100,16 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_decision_keeps_the_ids_that_its_topics_had() {
+    let (mut state, id) = (Transaction::new(1, None, 1000), Uuid::from_u128(7));
+    state.add(state.producer, &[("a".to_owned(), 0), ("deleted".to_owned(), 0)].into(), 10).unwrap();
+    state.end(state.producer, Outcome::Commit, Protocol::Older, None).unwrap();
+    let stored = |state: &Transaction| Transaction::decode(state.encode().unwrap()).unwrap().ending.unwrap();
+    assert_eq!(stored(&state).topic_ids, None);
+    for id in [id, Uuid::from_u128(8)] {
+        state.ending.as_mut().unwrap().identify_topics(|name| (name == "a").then_some(id));
+    }
+    assert_eq!(stored(&state).topic_ids, Some([("a".to_owned(), id)].into()));
+}

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use chronik_admin::{BackupAdmin, Requester, TopicAdmin};
+use chronik_admin::{BackupAdmin, Requester, TopicAdmin, TransactionAdmin};
+use chronik_admin_types::v1::AcknowledgeTransactionsRequest;
 use chronik_admin_types::v1::{
     DeleteTopicRequest, EraseTopicRequest, PromoteRequest, RestoreRequest, TimelineRequest,
 };
@@ -79,6 +80,18 @@ pub async fn resume_archiving(mut session: Session) -> Result<(), String> {
     until!("archiving is resumed", session.call_any(resume).await?.ok());
     session.trace(format_args!("resumes archiving"));
     Ok(())
+}
+
+/// Waits until a recovery is checked for incomplete transactions, and acknowledges them. Returns their descriptions.
+pub async fn acknowledge_transactions(mut session: Session) -> Result<Vec<String>, String> {
+    let request = |until_ms: Option<i64>| {
+        let request = AcknowledgeTransactionsRequest { until_ms, dry_run: until_ms.is_none(), reason: None };
+        move |node: Node| node.acknowledge_transactions(request)
+    };
+    let shown = until!("the transactions are checked", session.call_any(request(None)).await?.ok());
+    until!("the transactions are acknowledged", session.call_any(request(Some(shown.until_ms))).await?.ok());
+    session.trace(format_args!("acknowledges {shown:?}"));
+    Ok(shown.producers)
 }
 
 /// Deletes all topics permanently, and requests a purge of the first, which the cluster may reject.

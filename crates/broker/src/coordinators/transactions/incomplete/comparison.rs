@@ -2,13 +2,15 @@
 //! if a recovered partition lacks its commit marker, a recovered coordinator lacks the decision for a marker, or the
 //! recovered metadata lacks one of its partitions.
 //!
-//! Must never: report a transaction that began after the recovery.
+//! Must never: report a transaction that began after the recovery, or take a deleted marker for a lost one.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use chronik_coordinator::transactions::{Partitions, Phase, Transaction};
+use chronik_coordinator::transactions::{Ending, Partitions, Phase, Transaction};
 use chronik_log::Outcome;
 use serde::{Deserialize, Serialize};
+
+use super::topics::Location;
 
 /// A marker of an unknown producer counts if it is at most this much older than the partition's last one.
 /// Coordinators forget the producers of older markers without any loss.
@@ -18,7 +20,7 @@ const UNKNOWN_PRODUCER_MAX_AGE_MS: i64 = 600_000;
 pub(super) type Serials = BTreeMap<i64, i64>;
 
 /// The last markers of a partition.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct LastMarkers {
     pub(super) partition: (String, i32),
     /// `None` if the partition has lost nothing.
@@ -26,6 +28,9 @@ pub(super) struct LastMarkers {
     pub(super) serials: Serials,
     /// The producers among them that have expired in the partition. A coordinator may have forgotten them too.
     pub(super) expired: BTreeSet<i64>,
+    /// The producers that may have had a later marker, which retention, compaction or tiering has removed.
+    #[serde(default)]
+    pub(super) uncertain: BTreeSet<i64>,
 }
 
 impl LastMarkers {
@@ -35,11 +40,14 @@ impl LastMarkers {
 }
 
 /// The input of a comparison.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Evidence {
     pub(super) partitions: Vec<LastMarkers>,
     /// The recovery has aborted the later transactions of these producers in all recovered partitions.
     pub(super) aborted_after: Serials,
+    /// Whether all logs are from one snapshot of one disk. That has the records of every decision that it has.
+    #[serde(default)]
+    pub(super) is_one_disk: bool,
 }
 
 impl Evidence {
@@ -76,26 +84,38 @@ pub(super) struct Suspect {
     pub(super) partitions: Partitions,
 }
 
+impl Suspect {
+    fn add_to(self, suspects: &mut BTreeMap<i64, Self>, producer: i64) {
+        let all = suspects.entry(producer).or_insert_with(|| self.clone());
+        (all.first, all.last) = (all.first.min(self.first), all.last.max(self.last));
+        all.partitions.extend(self.partitions);
+    }
+}
+
 /// The result of a comparison.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Discrepancies {
     /// By producer id.
     pub(super) suspects: BTreeMap<i64, Suspect>,
+    /// The producers whose commits can be neither confirmed nor refuted, because their markers are deleted.
+    #[serde(default)]
+    pub(super) unverified: BTreeMap<i64, Suspect>,
     /// The producers of the evidence that a coordinator's log has.
     known: BTreeSet<i64>,
 }
 
 impl Discrepancies {
     fn add(&mut self, producer: i64, new: Suspect) {
-        let all = self.suspects.entry(producer).or_insert_with(|| new.clone());
-        (all.first, all.last) = (all.first.min(new.first), all.last.max(new.last));
-        all.partitions.extend(new.partitions);
+        new.add_to(&mut self.suspects, producer);
     }
 
     pub(super) fn merge(&mut self, other: Self) {
         self.known.extend(other.known);
         for (producer, suspect) in other.suspects {
             self.add(producer, suspect);
+        }
+        for (producer, suspect) in other.unverified {
+            suspect.add_to(&mut self.unverified, producer);
         }
     }
 }
@@ -107,6 +127,10 @@ struct History {
     oldest: i64,
     /// The serial up to which the log had decisions when it was recovered.
     decided: i64,
+    /// The serial of the last commit that was compared. Several records can repeat a commit.
+    compared: i64,
+    /// That commit's discrepancies, while the log does not show that its markers were written.
+    unconfirmed: Discrepancies,
 }
 
 /// A pass over one coordinator's log.
@@ -125,16 +149,47 @@ impl<'e> Comparison<'e> {
     }
 
     /// Adds the next record, which `is_new` if it was written after the coordinator's recovery.
-    pub(super) fn add(&mut self, id: &str, state: &Transaction, is_new: bool) {
+    pub(super) fn add(
+        &mut self,
+        id: &str,
+        state: &Transaction,
+        is_new: bool,
+        locate: impl Fn(&Ending, &(String, i32)) -> Location,
+    ) {
         let producer = state.ending.as_ref().map_or(state.producer.id, |ending| ending.producer.id);
-        let new = || History { id: id.to_owned(), oldest: state.serial, decided: 0 };
-        let history = self.producers.entry(producer).or_insert_with(new);
+        let history = self.producers.entry(producer).or_insert_with(|| History {
+            id: id.to_owned(),
+            oldest: state.serial,
+            decided: 0,
+            compared: 0,
+            unconfirmed: Discrepancies::default(),
+        });
         if !is_new {
             history.decided = state.serial.saturating_sub((state.phase == Phase::Ongoing).into());
+            if state.ending.as_ref().is_none_or(|it| it.serial != history.compared) {
+                self.result.merge(std::mem::take(&mut history.unconfirmed));
+            }
         }
-        let Some(commit) = state.ending.as_ref().filter(|it| it.outcome == Outcome::Commit) else { return };
-        for &(markers, newest) in commit.partitions.iter().filter_map(|name| self.partitions.get(name)) {
-            let (last, surviving) = (commit.serial, markers.serials.get(&producer).copied());
+        let is_next = |it: &&Ending| it.outcome == Outcome::Commit && it.serial != history.compared;
+        let Some(commit) = state.ending.as_ref().filter(is_next) else { return };
+        let (last, oldest) = (commit.serial, history.oldest);
+        history.compared = last;
+        // A snapshot of the only disk may precede the markers of a commit, but not its records.
+        let result =
+            if self.evidence.is_one_disk && !is_new { &mut history.unconfirmed } else { &mut self.result };
+        let suspect =
+            |first, partition| Suspect { id: id.to_owned(), first, last, partitions: [partition].into() };
+        for named in &commit.partitions {
+            let partition = match locate(commit, named) {
+                Location::Topic(topic) => (topic, named.1),
+                Location::Deleted => continue,
+                Location::Lost => {
+                    result.add(producer, suspect(if oldest < last { last } else { 1 }, named.clone()));
+                    continue;
+                }
+            };
+            let Some(&(markers, newest)) = self.partitions.get(&partition) else { continue };
+            let surviving = markers.serials.get(&producer).copied();
             // A partition forgets idle producers. The marker of a later transaction shows that it has their records.
             let is_lacking = surviving.map_or(state.updated_ms >= newest, |serial| serial < last);
             if is_lacking
@@ -142,23 +197,12 @@ impl<'e> Comparison<'e> {
                 && !self.evidence.is_aborted(markers, producer, last)
             {
                 let whole = surviving.unwrap_or(0);
-                let first = if history.oldest <= whole { last } else { whole + 1 };
-                let partitions = [markers.partition.clone()].into();
-                self.result.add(producer, Suspect { id: id.to_owned(), first, last, partitions });
+                let is_uncertain = markers.uncertain.contains(&producer);
+                suspect(if oldest <= whole { last } else { whole + 1 }, partition).add_to(
+                    if is_uncertain { &mut result.unverified } else { &mut result.suspects },
+                    producer,
+                );
             }
-        }
-    }
-
-    /// Reports the record that was added last if it commits in partitions that were lost with the metadata.
-    pub(super) fn add_lost_partitions(&mut self, state: &Transaction, is_lost: impl Fn(&str, i32) -> bool) {
-        let Some(commit) = state.ending.as_ref().filter(|it| it.outcome == Outcome::Commit) else { return };
-        let partitions: Partitions =
-            commit.partitions.iter().filter(|(topic, index)| is_lost(topic, *index)).cloned().collect();
-        if let Some(History { id, oldest, .. }) = self.producers.get(&commit.producer.id)
-            && !partitions.is_empty()
-        {
-            let (first, last) = (if *oldest < commit.serial { commit.serial } else { 1 }, commit.serial);
-            self.result.add(commit.producer.id, Suspect { id: id.clone(), first, last, partitions });
         }
     }
 
@@ -190,27 +234,35 @@ mod tests {
     /// The suspect serials of a partition that is recovered at the time 45, after commits with these serials.
     fn suspects(commits: &[i64], last_marker: i64, aborted_after: Option<i64>) -> Option<(i64, i64)> {
         let aborted_after = aborted_after.into_iter().map(|serial| (1, serial)).collect();
-        compare(commits, 0, &Evidence { partitions: vec![markers(last_marker)], aborted_after })
+        compare(commits, 0, &Evidence { aborted_after, ..evidence(markers(last_marker)) })
+    }
+
+    fn evidence(markers: LastMarkers) -> Evidence {
+        Evidence { partitions: vec![markers], ..Evidence::default() }
     }
 
     fn markers(last: i64) -> LastMarkers {
         let (partition, serials) = (("a".to_owned(), 0), [(1, last)].into());
-        LastMarkers { partition, recovered_ms: Some(45), serials, expired: BTreeSet::new() }
+        LastMarkers { partition, recovered_ms: Some(45), serials, ..LastMarkers::default() }
+    }
+
+    fn compare(commits: &[i64], start: i64, evidence: &Evidence) -> Option<(i64, i64)> {
+        discrepancies(commits, start, evidence).suspects.get(&1).map(|suspect| (suspect.first, suspect.last))
     }
 
     /// The coordinator's log begins at `start`, and ended at the offset 5 when it was recovered.
-    fn compare(commits: &[i64], start: i64, evidence: &Evidence) -> Option<(i64, i64)> {
+    fn discrepancies(commits: &[i64], start: i64, evidence: &Evidence) -> Discrepancies {
         let partitions = Partitions::from([evidence.partitions[0].partition.clone()]);
         let (mut comparison, mut state) = (Comparison::new(evidence), Transaction::new(1, None, 1000));
         for &serial in commits {
             state.add(state.producer, &partitions, serial).unwrap();
             state.end(state.producer, Outcome::Commit, Protocol::Older, None).unwrap();
-            comparison.add("id", &state, serial > 45);
+            comparison.add("id", &state, serial > 45, |_, (topic, _)| Location::Topic(topic.clone()));
             state.ending = None;
         }
         let mut result = comparison.finish(start, Some(5));
         evidence.add_unknown(&mut result);
-        result.suspects.get(&1).map(|suspect| (suspect.first, suspect.last))
+        result
     }
 
     #[test]
@@ -229,14 +281,38 @@ mod tests {
     }
 
     #[test]
+    fn a_marker_that_may_be_deleted_is_not_called_lost() {
+        let uncertain = evidence(LastMarkers { uncertain: [1].into(), ..markers(10) });
+        let result = discrepancies(&[10, 20], 0, &uncertain);
+        assert!(result.suspects.is_empty() && result.unverified[&1].last == 20);
+        assert!(discrepancies(&[10], 0, &uncertain).unverified.is_empty());
+    }
+
+    #[test]
+    fn the_only_disk_has_the_records_of_a_commit_whose_markers_were_being_written() {
+        let one_disk = Evidence { is_one_disk: true, ..evidence(markers(10)) };
+        assert_eq!(compare(&[10, 20, 50], 0, &one_disk), None);
+        assert_eq!(
+            compare(&[10, 20, 30], 0, &one_disk),
+            Some((20, 20)),
+            "the next commit follows its markers"
+        );
+        assert_eq!(suspects(&[10, 20], 10, None), Some((20, 20)), "another disk may be older");
+    }
+
+    #[test]
     fn commits_in_a_partition_that_the_metadata_lacks_are_reported() {
-        let evidence = Evidence { partitions: Vec::new(), aborted_after: Serials::new() };
+        let evidence = Evidence::default();
         let (mut comparison, mut state) = (Comparison::new(&evidence), Transaction::new(1, None, 1000));
         for (serial, index) in [(10, 0), (20, 1), (30, 1), (40, 0)] {
             state.add(state.producer, &[("a".to_owned(), index)].into(), serial).unwrap();
             state.end(state.producer, Outcome::Commit, Protocol::Older, None).unwrap();
-            comparison.add("id", &state, false);
-            comparison.add_lost_partitions(&state, |_, index| index > 0);
+            comparison.add(
+                "id",
+                &state,
+                false,
+                |_, at| if at.1 > 0 { Location::Lost } else { Location::Deleted },
+            );
             state.ending = None;
         }
         let suspect = Suspect { id: "id".into(), first: 20, last: 30, partitions: [("a".into(), 1)].into() };
@@ -245,7 +321,6 @@ mod tests {
 
     #[test]
     fn neither_an_expired_producer_nor_a_later_rewrite_is_a_loss() {
-        let evidence = |markers| Evidence { partitions: vec![markers], aborted_after: Serials::new() };
         let expired = evidence(LastMarkers { expired: [1].into(), ..markers(20) });
         assert_eq!(compare(&[10, 20], 0, &expired), None);
         assert_eq!(compare(&[], 0, &expired), None, "the coordinator has forgotten it too");

@@ -8,7 +8,7 @@ use chronik_cluster::calls::{JsonCall, LeaderCall, Method};
 use chronik_cluster::now_ms;
 use chronik_coordinator::Logged;
 use chronik_coordinator::transactions::{Transaction, decode_key};
-use chronik_log::{BatchHeader, Marker, batches};
+use chronik_log::{BatchHeader, Marker, Participant, batches};
 use chronik_metadata::Rewind;
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::comparison::{Comparison, Discrepancies, Evidence, Serials};
 use super::rewinds::{Periods, RewindSearch};
+use super::topics::Topics;
 use crate::coordinators::state_topic::visit_batch;
 use crate::coordinators::transactions::Transactions;
 use crate::data::transaction_registrar::in_doubt;
@@ -24,14 +25,22 @@ const READ_BYTES: usize = 1 << 20;
 /// The search for a partition's last markers ends after it has read this much.
 const SEARCH_BYTES: usize = 16 << 20;
 
-/// Requests the last markers of the transactions that began up to a time, and the ids of the expired producers.
+/// Requests the last markers of the transactions that began up to a time.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct MarkersRequest(pub(super) Vec<GroupId>, pub(super) i64);
 
 impl JsonCall for MarkersRequest {
     const METHOD: Method = Method::SurvivingMarkers;
-    type Reply = BTreeMap<GroupId, (Serials, BTreeSet<i64>)>;
+    type Reply = BTreeMap<GroupId, PartitionMarkers>;
 }
+
+/// The serials, the expired producers and the uncertain ones, as in [`LastMarkers`](super::comparison::LastMarkers).
+#[derive(Serialize, Deserialize)]
+pub(crate) struct PartitionMarkers(
+    pub(super) Serials,
+    pub(super) BTreeSet<i64>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")] pub(super) BTreeSet<i64>,
+);
 
 impl LeaderCall for MarkersRequest {}
 
@@ -62,12 +71,16 @@ impl Transactions {
     pub(crate) async fn report_markers(
         self: Arc<Self>,
         MarkersRequest(groups, until_ms): MarkersRequest,
-    ) -> Result<BTreeMap<GroupId, (Serials, BTreeSet<i64>)>, String> {
-        let mut reply = BTreeMap::new();
-        for (partition, recovered_end) in self.ready(&groups).await? {
-            let expired = partition.participants().into_iter().filter(|(_, known)| known.last_batch < 0);
-            let expired = expired.map(|(producer, _)| producer).collect();
-            reply.insert(partition.id(), (last_serials(&partition, recovered_end, until_ms).await, expired));
+    ) -> Result<BTreeMap<GroupId, PartitionMarkers>, String> {
+        let (mut reply, ready) = (BTreeMap::new(), self.ready(&groups).await?);
+        let image = self.context.metadata.image();
+        // A transaction in doubt may still end with an unknown outcome.
+        for (partition, recovered_end) in ready.iter().filter(|(it, _)| in_doubt(&image, it).is_empty()) {
+            let participants = self.registrar.recovered_producers.earliest(&image, partition);
+            reply.insert(
+                partition.id(),
+                last_markers(partition, &participants, *recovered_end, until_ms).await,
+            );
         }
         Ok(reply)
     }
@@ -79,14 +92,7 @@ impl Transactions {
     ) -> Result<BTreeMap<GroupId, Discrepancies>, String> {
         let (mut reply, ready) = (BTreeMap::new(), self.ready(&groups).await?);
         let image = self.context.metadata.image();
-        let metadata_recovered_ms = image.recovered_from().map_or(i64::MIN, |(_, at_ms)| at_ms);
-        let deleted = image.deleted_topics().values().map(|deleted| &deleted.topic.name);
-        let deleted: BTreeSet<&str> =
-            deleted.chain(image.tombstones().iter().map(|topic| &topic.name)).map(String::as_str).collect();
-        let is_lost = |topic: &str, index: i32| {
-            !deleted.contains(topic)
-                && image.topic(topic).is_none_or(|it| index as usize >= it.partitions.len())
-        };
+        let topics = Topics::new(&image);
         for (partition, recovered_end) in ready {
             let (mut comparison, (start, end)) = (Comparison::new(&evidence), partition.bounds());
             let mut visit = |header: &BatchHeader, batch: &[u8]| {
@@ -95,10 +101,7 @@ impl Transactions {
                     if let Logged::Record((key, Some(value))) = logged
                         && let (Ok(id), Ok(state)) = (decode_key(key), Transaction::decode(value))
                     {
-                        comparison.add(&id, &state, is_new);
-                        if state.serial <= metadata_recovered_ms {
-                            comparison.add_lost_partitions(&state, is_lost);
-                        }
+                        comparison.add(&id, &state, is_new, |commit, at| topics.locate(commit, at));
                     }
                 });
             };
@@ -138,40 +141,60 @@ impl Transactions {
     }
 }
 
-/// The serial of each producer's last marker before the recovery. The partition's state has it unless the producer
-/// has written since; then the log is searched backwards.
-async fn last_serials(partition: &Arc<LivePartition>, recovered_end: Option<i64>, until_ms: i64) -> Serials {
+/// Finds each producer's last marker before the recovery. The `participants` have it unless the producer had written
+/// again; then the log is searched backwards.
+async fn last_markers(
+    partition: &Arc<LivePartition>,
+    participants: &[(i64, Participant)],
+    recovered_end: Option<i64>,
+    until_ms: i64,
+) -> PartitionMarkers {
     let (mut serials, mut wanted) = (Serials::new(), BTreeSet::new());
-    for (producer, known) in partition.participants().into_iter().filter(|(_, known)| known.ended > 0) {
+    for &(producer, known) in participants.iter().filter(|(_, known)| known.ended > 0) {
         if known.ended > until_ms || recovered_end.is_some_and(|end| known.last_batch >= end) {
             wanted.insert(producer);
         } else {
             serials.insert(producer, known.ended);
         }
     }
+    let mut uncertain = wanted.clone();
     let (start, end) = partition.bounds();
     let start = start.max(partition.local_log_start_offset());
     let (mut end, mut span, mut bytes) = (recovered_end.unwrap_or(end).min(end), 16_i64, 0);
+    // The last batch from which compaction has removed something. It may have been a marker.
+    let mut last_gap = None;
     while start < end && !wanted.is_empty() && bytes < SEARCH_BYTES {
-        let from = start.max(end - span);
+        let (from, mut found) = (start.max(end - span), BTreeMap::new());
         let mut visit = |header: &BatchHeader, batch: &[u8]| {
             bytes += batch.len();
-            if header.is_control()
+            if header.count <= header.last_offset_delta {
+                last_gap = last_gap.max(Some(header.base_offset));
+            } else if header.is_control()
                 && wanted.contains(&header.producer_id)
                 && let Some(marker) = Marker::decode(batch).filter(|it| (1..=until_ms).contains(&it.serial))
             {
-                serials.insert(header.producer_id, marker.serial);
+                found.insert(header.producer_id, (marker.serial, header.base_offset));
             }
         };
-        // A damaged log must not prevent the check. Without a marker, more transactions are reported.
+        // A damaged log must not prevent the check.
         if let Err(error) = read_batches(partition, from..end, &mut visit).await {
             tracing::warn!(group = partition.id(), "cannot read the markers before a recovery: {error}");
             break;
         }
-        wanted.retain(|producer| !serials.contains_key(producer));
+        for (producer, (serial, offset)) in found {
+            serials.insert(producer, serial);
+            wanted.remove(&producer);
+            if last_gap < Some(offset) {
+                uncertain.remove(&producer);
+            }
+        }
         (end, span) = (from, span.saturating_mul(2));
     }
-    serials
+    if end == 0 && last_gap.is_none() {
+        uncertain.clear();
+    }
+    let expired = participants.iter().filter(|(_, known)| known.last_batch < 0);
+    PartitionMarkers(serials, expired.map(|(producer, _)| *producer).collect(), uncertain)
 }
 
 async fn read_batches(

@@ -2,13 +2,16 @@
 //!
 //! Recovered logs can end at different times, so one may have commits whose records another has lost. The metadata
 //! leader collects each partition's last markers from the [`leaders`], has the coordinators make a [`comparison`],
-//! looks up the [`rewinds`] that produce the lost output again, and stores the result for health.
+//! looks up the [`rewinds`] that produce the lost output again, and stores the result for health. The transactional ids
+//! in it are held until an operator's [`acknowledgement`].
 //!
 //! Must never: change a log or an offset, or store a result without all coordinators and recovered partitions.
 
+mod acknowledgement;
 mod comparison;
 mod leaders;
 mod rewinds;
+mod topics;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,7 +21,7 @@ use chronik_cluster::calls::{LeaderCall, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_coordinator::transactions::Partitions;
 use chronik_metadata::{
-    CONSUMER_OFFSETS, Command, MetadataImage, Rewind, TRANSACTION_STATE, TransactionCheck,
+    CONSUMER_OFFSETS, Command, MetadataImage, Rewind, SAFEGUARD_LEVEL, TRANSACTION_STATE, TransactionCheck,
 };
 use chronik_raft::GroupId;
 use chronik_status::views::rewind_command;
@@ -29,7 +32,7 @@ use super::{Transactions, producer_name};
 use crate::base::errors::{TIMEOUT, listed};
 use crate::base::tasks::Task;
 use comparison::{Discrepancies, Evidence, LastMarkers, Serials, Suspect};
-use leaders::{ComparisonRequest, MarkersRequest, RewindsRequest};
+use leaders::{ComparisonRequest, MarkersRequest, PartitionMarkers, RewindsRequest};
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 const TIMEOUTS: Timeouts = Timeouts::once(Duration::from_mins(1));
@@ -37,12 +40,15 @@ const TIMEOUTS: Timeouts = Timeouts::once(Duration::from_mins(1));
 const AT_ONCE: usize = 128;
 /// How many producers and offsets the metadata keeps: as many as a health finding lists.
 const MAX_STORED: usize = 20;
+/// How many bytes of transactional ids one check holds at most, so that its result fits into the metadata log.
+const MAX_HELD_BYTES: usize = 256 << 10;
 
 pub(super) async fn run(service: Arc<Transactions>, task: Task) {
     let metadata = &service.context.metadata;
     let mut changes = metadata.changes();
     loop {
         changes.mark_unchanged();
+        service.registrar.recovered_producers.forget_checked(&service.context);
         let (image, now_ms) = (metadata.image(), now_ms());
         let partitions = image.topics().flat_map(|topic| &topic.partitions);
         let due = partitions.filter_map(|it| image.unchecked_recovery(it, now_ms)).map(|it| it.at_ms).max();
@@ -61,26 +67,53 @@ pub(super) async fn run(service: Arc<Transactions>, task: Task) {
 impl Transactions {
     /// Checks the recoveries up to `recovered_ms`.
     async fn check(&self, image: &MetadataImage, recovered_ms: i64) -> Result<(), String> {
-        let suspects = self.suspects(image, recovered_ms).await?;
+        let Discrepancies { suspects, mut unverified, .. } = self.discrepancies(image, recovered_ms).await?;
         let mut rewinds = self.rewinds(image, &suspects).await?;
-        let mut producers: Vec<_> = suspects.iter().map(|(id, suspect)| describe(*id, suspect)).collect();
-        producers.sort();
+        // The leaders have stored their unknown outcomes before they responded.
+        let image = self.context.current_image().await.map_err(|error| error.message)?;
+        let mut unknown = unknown_outcomes(&image);
+        unknown.retain(|producer, _| !suspects.contains_key(producer));
+        unverified.retain(|producer, _| !suspects.contains_key(producer) && !unknown.contains_key(producer));
+        let mut producers = describe(&suspects, "markers lost");
+        producers.extend(describe(&unknown, "outcome unknown, aborted"));
+        let mut unverified = describe(&unverified, "markers deleted");
         for producer in &producers {
             warn!("incomplete_transactions: {producer}");
         }
         for rewind in &rewinds {
             warn!("offsets_ahead_of_output: {}", visible(&rewind_command(rewind)));
         }
+        for producer in &unverified {
+            warn!("transactions_unverified: {producer}");
+        }
+        let can_hold = image.level() >= SAFEGUARD_LEVEL;
+        if !can_hold {
+            producers.append(&mut unverified);
+        }
         let (producer_count, rewind_count) = (producers.len() as u64, rewinds.len() as u64);
         producers.truncate(MAX_STORED);
         rewinds.truncate(MAX_STORED);
-        let node = self.context.id();
-        let check = TransactionCheck { recovered_ms, node, producer_count, producers, rewind_count, rewinds };
+        unverified.truncate(MAX_STORED);
+        let check = TransactionCheck {
+            recovered_ms,
+            node: self.context.id(),
+            producer_count,
+            producers,
+            rewind_count,
+            rewinds,
+            needs_acknowledgement: can_hold && (producer_count > 0 || !unverified.is_empty()),
+            held: if can_hold {
+                held_ids(suspects.values().chain(unknown.values()))
+            } else {
+                BTreeSet::new()
+            },
+            unverified,
+        };
         let stored = self.context.metadata.propose(Command::RecordTransactionCheck { check }, TIMEOUT).await;
         stored.map(drop).map_err(|error| error.to_string())
     }
 
-    async fn suspects(&self, image: &MetadataImage, until_ms: i64) -> Result<BTreeMap<i64, Suspect>, String> {
+    async fn discrepancies(&self, image: &MetadataImage, until_ms: i64) -> Result<Discrepancies, String> {
         let now_ms = now_ms();
         let recovery = |group: GroupId| image.unchecked_recovery(image.partition(group)?.2, now_ms);
         // Any partition may have markers whose decisions a coordinator has lost.
@@ -97,22 +130,24 @@ impl Transactions {
         }
         let aborted = groups.iter().filter_map(|group| recovery(*group)).flat_map(|it| &it.aborted);
         let aborted_after: Serials = aborted.map(|it| (it.producer_id, it.serial)).collect();
+        let is_one_disk = groups.iter().all(|it| recovery(*it).is_some_and(|it| image.is_from_only_disk(it)));
         let mut result = Discrepancies::default();
         for groups in groups.chunks(AT_ONCE) {
             let serials = self.call_all(groups, TIMEOUTS, |led| MarkersRequest(led, until_ms)).await?;
-            let markers = |(group, (serials, expired))| {
+            let markers = |(group, PartitionMarkers(serials, expired, uncertain))| {
                 let (topic, index, _) = image.partition(group)?;
                 let recovered_ms = recovery(group).map(|it| it.at_ms);
-                Some(LastMarkers { partition: (topic.name.clone(), index), recovered_ms, serials, expired })
+                let partition = (topic.name.clone(), index);
+                Some(LastMarkers { partition, recovered_ms, serials, expired, uncertain })
             };
             let partitions = serials.into_iter().filter_map(markers).collect();
-            let evidence = Evidence { partitions, aborted_after: aborted_after.clone() };
+            let evidence = Evidence { partitions, aborted_after: aborted_after.clone(), is_one_disk };
             self.compare(&evidence, TIMEOUTS, &mut result).await?;
             if needs_all {
                 evidence.add_unknown(&mut result);
             }
         }
-        Ok(result.suspects)
+        Ok(result)
     }
 
     async fn compare(
@@ -149,15 +184,11 @@ impl Transactions {
         partitions: &Partitions,
         timeouts: Timeouts,
     ) -> Result<Vec<String>, String> {
-        let empty = |partition| LastMarkers {
-            partition,
-            recovered_ms: Some(i64::MAX),
-            serials: Serials::new(),
-            expired: BTreeSet::new(),
-        };
+        let empty =
+            |partition| LastMarkers { partition, recovered_ms: Some(i64::MAX), ..LastMarkers::default() };
         let partitions = partitions.iter().cloned().map(empty).collect();
         let mut result = Discrepancies::default();
-        self.compare(&Evidence { partitions, aborted_after: Serials::new() }, timeouts, &mut result).await?;
+        self.compare(&Evidence { partitions, ..Evidence::default() }, timeouts, &mut result).await?;
         Ok(result.suspects.iter().map(|(id, suspect)| producer_name(*id, Some(&suspect.id))).collect())
     }
 
@@ -184,13 +215,44 @@ fn groups_of(image: &MetadataImage, topic: &str) -> Vec<GroupId> {
     image.topic(topic).into_iter().flat_map(|topic| &topic.partitions).map(|it| it.group).collect()
 }
 
-fn describe(producer: i64, Suspect { id, first, last, partitions }: &Suspect) -> String {
+/// The transactions that recovered partitions have aborted without knowing their outcome, by producer id.
+fn unknown_outcomes(image: &MetadataImage) -> BTreeMap<i64, Suspect> {
+    let (mut all, now_ms) = (BTreeMap::<_, Suspect>::new(), now_ms());
+    for topic in image.topics() {
+        for (index, partition) in (0..).zip(&topic.partitions) {
+            for outcome in image.unchecked_outcomes(partition, now_ms) {
+                let suspect = all.entry(outcome.producer_id).or_default();
+                suspect.id.clone_from(&outcome.transactional_id);
+                suspect.partitions.insert((topic.name.clone(), index));
+            }
+        }
+    }
+    all
+}
+
+fn held_ids<'s>(suspects: impl Iterator<Item = &'s Suspect>) -> BTreeSet<String> {
+    let mut bytes = 0;
+    let fits = |id: &String| {
+        bytes += id.len();
+        bytes <= MAX_HELD_BYTES
+    };
+    suspects.map(|it| it.id.clone()).filter(|id| !id.is_empty()).take_while(fits).collect()
+}
+
+/// Describes each producer, in order. `damage` is the state of its partitions.
+fn describe(suspects: &BTreeMap<i64, Suspect>, damage: &str) -> Vec<String> {
     let time =
         |ms: i64| jiff::Timestamp::from_millisecond(ms).map_or_else(|_| ms.to_string(), |it| it.to_string());
-    let from = if *first > 1 { format!("from {} ", time(*first)) } else { String::new() };
-    let loss = match listed(partitions.iter().map(|(topic, index)| format!("{topic}-{index}"))) {
-        Some(names) => format!("markers lost in {names}"),
-        None => "decisions lost".to_owned(),
+    let one = |(producer, Suspect { id, first, last, partitions }): (&i64, &Suspect)| {
+        let from = if *first > 1 { format!("from {} ", time(*first)) } else { String::new() };
+        let period = if *last > 0 { format!("begun {from}until {}; ", time(*last)) } else { String::new() };
+        let loss = match listed(partitions.iter().map(|(topic, index)| format!("{topic}-{index}"))) {
+            Some(names) => format!("{damage} in {names}"),
+            None => "decisions lost".to_owned(),
+        };
+        format!("{} ({period}{loss})", producer_name(*producer, Some(id)))
     };
-    format!("{} (begun {from}until {}; {loss})", producer_name(producer, Some(id)), time(*last))
+    let mut all: Vec<_> = suspects.iter().map(one).collect();
+    all.sort();
+    all
 }

@@ -1,5 +1,6 @@
 //! What a node does with transactions that do not end by their producer. The simulator has all that takes several nodes.
 
+mod incomplete;
 mod operators;
 
 use std::time::Duration;
@@ -22,7 +23,11 @@ use chronik_wal::disk::MemoryDisk;
 
 /// A node with the topics "a" and "b", and the producer of the transactional id "tx", whose timeout is ten minutes.
 async fn start() -> (TestNode, ProducerIdentity) {
-    let alone = TestNode::start_in(Host::simulated(MemoryDisk::default(), 1), |_| {}).await;
+    start_on(MemoryDisk::default()).await
+}
+
+async fn start_on(disk: MemoryDisk) -> (TestNode, ProducerIdentity) {
+    let alone = TestNode::start_in(Host::simulated(disk, 1), |_| {}).await;
     alone.topic("a", "-1").await;
     alone.topic("b", "-1").await;
     alone.node().topics.ensure_state_topic(TRANSACTION_STATE).await.unwrap();

@@ -24,19 +24,26 @@ pub struct Ledger {
     pub durable: Progress,
     /// The inputs whose outputs are not checked.
     exempt: BTreeSet<u64>,
+    /// The inputs that were in progress between the snapshots from which this history continues.
+    in_progress: Vec<u64>,
 }
 
 impl Ledger {
     /// The ledger of a copy of the cluster that may lack anything after `durable`.
     pub fn fork(&self, durable: Progress) -> Self {
-        Self { durable, ..self.clone() }
+        Self { durable, in_progress: Vec::new(), ..self.clone() }
     }
 
-    /// Allows torn transactions after the durable offsets: staggered snapshots can have each partition
-    /// from another moment.
-    pub fn allow_torn_transactions(&mut self) {
+    /// Records that the transactions after the durable offsets may be torn: staggered snapshots can have each
+    /// partition from another moment.
+    pub fn record_staggered_snapshots(&mut self) {
         let first = self.durable.offsets.into_iter().min().unwrap_or_default();
-        self.exempt.extend(&self.inputs[first..]);
+        self.in_progress = self.inputs[first..].to_vec();
+    }
+
+    /// Exempts those transactions, after health has warned of incomplete ones.
+    pub fn allow_torn_transactions(&mut self) {
+        self.exempt.extend(&self.in_progress);
     }
 
     /// Continues with the inputs that the cluster has. A lost input may keep its output, because it was
@@ -108,9 +115,11 @@ mod tests {
     fn a_fork_loses_no_durable_input_and_tears_no_earlier_or_later_transaction() {
         let mut ledger = ledger();
         assert!(ledger.continue_at(1).is_err() && ledger.continue_at(5).is_err());
-        ledger.allow_torn_transactions();
+        ledger.record_staggered_snapshots();
         ledger.continue_at(3).unwrap();
         ledger.inputs.push(23);
+        assert!(ledger.check_output(0, 4, &[10, 12, 12, 13, 23]).is_err(), "health has not warned");
+        ledger.allow_torn_transactions();
         assert!(ledger.check_input(2..4, &[12, 23]).is_ok() && ledger.check_input(2..4, &[12, 13]).is_err());
         assert!(ledger.check_output(0, 4, &[10, 12, 12, 13, 23]).is_ok());
         assert!(ledger.check_output(0, 4, &[11, 12, 23]).is_err());

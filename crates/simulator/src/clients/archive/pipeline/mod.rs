@@ -49,6 +49,11 @@ impl Pipeline {
         self.ledger.lock().clone()
     }
 
+    /// See [`Ledger::allow_torn_transactions`].
+    pub fn allow_torn_transactions(&self) {
+        self.ledger.lock().allow_torn_transactions();
+    }
+
     /// Creates the topics in a new cluster.
     pub async fn create_topics(mut session: Session) -> Result<(), String> {
         for name in TOPICS {
