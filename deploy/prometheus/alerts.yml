@@ -228,12 +228,12 @@ groups:
           next: "chronikctl health"
 
       - alert: ChronikTaskFailing
-        expr: max by (code) (chronik_health_finding{code=~"task_failing|node_panicked|invariant_violated"}) > 0
+        expr: max by (code) (chronik_health_finding{code=~"task_failing|task_hung|node_panicked|invariant_violated"}) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "Background work of a node keeps failing, or a node has met a bug: {{ $labels.code }}"
+          summary: "Background work of a node keeps failing or hangs, or a node has met a bug: {{ $labels.code }}"
           next: "chronikctl health"
 
       - alert: ChronikNodeOverloaded

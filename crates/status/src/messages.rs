@@ -183,6 +183,9 @@ pub struct NodeReport {
     /// The background tasks that keep failing, each as its name and its last error.
     #[prost(string, repeated, tag = "53")]
     pub failing_tasks: Vec<String>,
+    /// The background tasks that hang, each as its name and the duration.
+    #[prost(string, repeated, tag = "214")]
+    pub hung_tasks: Vec<String>,
     /// The place in the source code at which the node has panicked, if that was within the last hour.
     #[prost(string, optional, tag = "54")]
     pub recent_panic: Option<String>,

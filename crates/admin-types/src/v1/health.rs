@@ -73,7 +73,7 @@ pub struct Finding {
     /// `share_window_blocked`, `dead_letters_failing`, `dead_letters_uncovered`, `share_records_discarded`,
     /// `dead_letter_topic_unusable`, `clocks_behind`, `node_not_serving`,
     /// `certificate_unusable`, `stuck_groups`, `inactive_groups`, `node_starting`, `node_not_reporting`,
-    /// `task_failing`, `node_panicked`, `rack_tolerance_reduced`, `no_fault_tolerance`, `too_few_racks`,
+    /// `task_failing`, `task_hung`, `node_panicked`, `rack_tolerance_reduced`, `no_fault_tolerance`, `too_few_racks`,
     /// `voter_unregistered`, `sorting_lags`, `invariant_violated`.
     pub code: String,
     /// The severity.

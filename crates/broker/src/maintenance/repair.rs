@@ -52,7 +52,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) fn start_tasks(maintenance: &Arc<Maintenance>) {
     let tasks = &maintenance.context.tasks;
     tasks.every("corrupt leader transfer", LOOK_AT_LED, maintenance, Maintenance::hand_over_corrupt);
-    tasks.every("corrupt replica repair", CHECK_INTERVAL, maintenance, Maintenance::renew_corrupt);
+    tasks.every_long("corrupt replica repair", CHECK_INTERVAL, maintenance, Maintenance::renew_corrupt);
     tasks.every("lost log release", CHECK_INTERVAL, maintenance, Maintenance::release_lost_logs);
 }
 

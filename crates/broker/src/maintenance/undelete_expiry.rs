@@ -25,7 +25,9 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let due = worklist.due(|partition| partition.deleted().is_some());
-        task.record(for_each(due, AT_ONCE, |partition| maintenance.forget_if_over(partition)).await);
+        task.record(
+            task.pass(for_each(due, AT_ONCE, |partition| maintenance.forget_if_over(partition))).await,
+        );
     }
 }
 

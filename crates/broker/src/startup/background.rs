@@ -97,7 +97,7 @@ async fn run_controller(node: Node, task: Task) {
         node.context.voter_selector.clone(),
     );
     loop {
-        task.record(controller.tick().await);
+        task.record(task.pass(controller.tick()).await);
         sleep(controller::TICK_INTERVAL).await;
     }
 }
@@ -107,7 +107,7 @@ async fn transfer_leaderships(context: Arc<Context>, task: Task) {
     let mut leaders = Leaders::new(metadata.clone(), groups.clone(), liveness.clone(), live_config.clone());
     loop {
         let began = Instant::now();
-        let interval = leaders.tick().await;
+        let interval = task.pass(leaders.tick()).await;
         task.succeed();
         sleep_until(began + interval).await;
     }

@@ -75,7 +75,7 @@ pub(super) async fn judge(status: Arc<StatusService>, task: Task) {
         if polls_peers || judged != Some(known) || status.past.elections.lock().is_pending() {
             judged = Some(known);
             polled_at = if polls_peers { Some(Instant::now()) } else { polled_at };
-            pause = CHECK_INTERVAL.max(status.judge_now(polls_peers).await * SHARE);
+            pause = CHECK_INTERVAL.max(task.pass(status.judge_now(polls_peers)).await * SHARE);
         }
         task.succeed();
     }

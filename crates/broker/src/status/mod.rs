@@ -351,6 +351,7 @@ impl StatusService {
             clocks_behind: *self.context.clocks_behind.lock(),
             notices: self.notices(),
             failing_tasks: self.failing_tasks(),
+            hung_tasks: self.hung_tasks(),
             is_optimised: Some(crate::base::resources::IS_OPTIMISED),
             configuration_warnings: warnings.map(str::to_owned).collect(),
             recent_panic: tasks::recent_panic(),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin::TaskMetrics;
+use chronik_admin_types::units::duration;
 use chronik_util::{invariants, panics};
 
 use super::{StatusService, finding_events, health_history, load_history, write_rates};
@@ -26,6 +27,13 @@ impl StatusService {
     pub(super) fn failing_tasks(&self) -> Vec<String> {
         let failing = self.context.tasks.statuses().into_iter().filter(|task| task.keeps_failing);
         failing.map(|task| format!("{}: {}", task.name, task.last_error.unwrap_or_default())).collect()
+    }
+
+    /// The name of each task that hangs, and for how long it has.
+    pub(super) fn hung_tasks(&self) -> Vec<String> {
+        let hung =
+            |task: TaskStatus| Some(format!("{} for {}", task.name, duration(task.hangs_for()?.as_secs())));
+        self.context.tasks.statuses().into_iter().filter_map(hung).collect()
     }
 
     pub(super) fn task_metrics(&self) -> Vec<TaskMetrics> {

@@ -133,6 +133,7 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "token_keys_missing",
         "token_keys_stale",
         "task_failing",
+        "task_hung",
         "node_panicked",
         "invariant_violated",
         "node_starting",

@@ -18,6 +18,14 @@ pub(super) fn about_tasks(findings: &mut Findings, snapshot: &ClusterSnapshot) {
         |n| format!("{n} with a background task that has been failing for more than a minute"),
         "node list",
     );
+    let hung = reports().filter(|(_, report)| !report.hung_tasks.is_empty());
+    findings.add(
+        "task_hung",
+        Severity::Warning,
+        hung.map(|(node, report)| format!("node {node}: {}", report.hung_tasks.join("; "))).collect(),
+        |n| format!("{n} with a background task that hangs: collect a debug bundle, and restart the node"),
+        "debug bundle",
+    );
     let lagging = reports().filter(|(_, report)| report.sorting_overdue_ms >= SORTING_LAG_MINUTES * 60_000);
     findings.add(
         "sorting_lags",

@@ -400,6 +400,13 @@ fn unreadable_token_keys_are_critical_unless_earlier_ones_are_known() {
 }
 
 #[test]
+fn a_hung_task_degrades_the_cluster() {
+    let mut snapshot = cluster_snapshot();
+    change_node_report(&mut snapshot, 2, |report| report.hung_tasks = vec!["retention for 15 min".into()]);
+    assert_eq!(outline(&snapshot), "Degraded; task_hung node 2: retention for 15 min");
+}
+
+#[test]
 fn a_failing_task_and_a_panic_degrade_the_cluster() {
     let mut snapshot = cluster_snapshot();
     change_node_report(&mut snapshot, 2, |report| report.failing_tasks = vec!["retention: no space".into()]);

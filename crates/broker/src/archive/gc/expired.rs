@@ -36,7 +36,10 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
             task.succeed();
             continue;
         }
-        let result = clean().await.map(|objects| info!(objects, "deleted expired objects from the archive"));
+        let result = task
+            .long_pass(clean())
+            .await
+            .map(|objects| info!(objects, "deleted expired objects from the archive"));
         pause = if task.record(result) { archive.schedule.daily } else { archive.schedule.sweeps };
     }
 }

@@ -14,7 +14,7 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     loop {
         tokio::time::sleep(pause).await;
         let leads = archive.leads_metadata() && archive.fork().is_none();
-        let result = if leads { archive.sweep(expiry_ms()).await } else { Ok(0) };
+        let result = if leads { task.long_pass(archive.sweep(expiry_ms())).await } else { Ok(0) };
         let result = result.map(|tails| debug!(tails, "deleted shared objects (tail/) from the archive"));
         // A new leader, and one that has failed, does not wait for a whole interval.
         pause = archive.schedule.sweeps / if task.record(result) && leads { 1 } else { 4 };

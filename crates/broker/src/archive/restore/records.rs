@@ -117,11 +117,11 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let wanted = archive.led_from_archive(|from, end, follows| !follows || end < from.end);
-        let is_done = task.record(archive.restore_all_records(wanted, &mut silent).await);
+        let is_done = task.record(task.long_pass(archive.restore_all_records(wanted, &mut silent)).await);
         if !is_done && silent.is_none() {
             backoff.pause().await;
         }
-        archive.follow_records(&mut followed).await;
+        task.long_pass(archive.follow_records(&mut followed)).await;
     }
 }
 

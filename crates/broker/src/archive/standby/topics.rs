@@ -57,7 +57,7 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
             }
             Ok::<_, StoreError>((known != seen || seen.is_none()).then_some(obstacles))
         };
-        let error = match follow.await {
+        let error = match task.long_pass(follow).await {
             // What was in the way is still there if nothing was compared.
             Ok(None) => continue,
             Ok(Some(obstacles)) => obstacles.join("; "),

@@ -44,7 +44,7 @@ pub(super) async fn run(archive: Arc<Archive>, task: Task) {
     loop {
         let result = match archive.fork() {
             Some(fork) => archive.leave_timeline(fork).await,
-            None => archive.inherit_segments().await,
+            None => task.long_pass(archive.inherit_segments()).await,
         };
         let pause = if result.is_ok() { MOMENT } else { UPLOAD_INTERVAL };
         archive.record_upload(&task, TIMELINES, result.map_err(Into::into));

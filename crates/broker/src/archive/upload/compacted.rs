@@ -18,7 +18,7 @@ use chronik_metadata::{COMPACTED_COPY_LEVEL, compaction};
 pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     loop {
         tokio::time::sleep(archive.context.partitions.pace(UPLOAD_INTERVAL)).await;
-        archive.record_upload(&task, "compacted copies", archive.copy_due().await);
+        archive.record_upload(&task, "compacted copies", task.long_pass(archive.copy_due()).await);
     }
 }
 

@@ -74,7 +74,7 @@ pub(super) async fn run(archive: Arc<Archive>, task: Task) {
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tick.tick().await;
-        archive.record_upload(&task, "tails", archive.round(&mut settings).await);
+        archive.record_upload(&task, "tails", task.long_pass(archive.round(&mut settings)).await);
     }
 }
 

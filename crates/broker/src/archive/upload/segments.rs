@@ -25,7 +25,7 @@ const SMALL_AT_ONCE: usize = 8;
 pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     loop {
         let began = Instant::now();
-        let result = archive.write_due_segments().await;
+        let result = task.long_pass(archive.write_due_segments()).await;
         let usual = archive.context.partitions.pace(MOMENT).min(UPLOAD_INTERVAL);
         let pause = if result.is_ok() { usual } else { UPLOAD_INTERVAL };
         archive.record_upload(&task, "segments", result);

@@ -1,7 +1,8 @@
 //! Runs the background tasks of a node, and records how each of them fares.
 //!
 //! A task that panics is started again after a pause, with fresh local state. If a task cannot be restarted, it is
-//! [essential](Tasks::essential), and its panic ends the process. A task that keeps failing is a health finding.
+//! [essential](Tasks::essential), and its panic ends the process. A task that keeps failing is a health finding, and so
+//! is one whose [pass](Task::pass) hangs. The waits between passes have no limit.
 //!
 //! Must never: let a task disappear unnoticed, or restart one without a pause.
 
@@ -11,7 +12,9 @@ mod tests;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::fmt::Display;
+use std::future::poll_fn;
 use std::panic::AssertUnwindSafe;
+use std::pin::Pin;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -31,6 +34,10 @@ const MAX_RESTART_BACKOFF: Duration = Duration::from_mins(1);
 /// A task keeps failing once so many passes in a row have failed, over at least this time. An election takes less.
 const FAILING_PASSES: u64 = 3;
 const FAILING_DURATION: Duration = Duration::from_mins(1);
+/// A pass hangs if nothing has woken it for this long. Each of its steps, such as a write or a request, takes less.
+const MAX_STEP_DURATION: Duration = Duration::from_mins(15);
+/// A pass whose work does not grow with the amount of data also hangs if it takes this long.
+const MAX_PASS_DURATION: Duration = Duration::from_hours(1);
 /// The longest pause before a periodic task repeats a pass that has failed.
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -54,6 +61,33 @@ pub(crate) struct TaskStatus {
     streak: Option<(Instant, u64)>,
     /// Whether the failures since the last success are a health finding.
     pub(crate) keeps_failing: bool,
+    pass: Option<Pass>,
+}
+
+/// A pass that is running.
+#[derive(Debug, Clone, Copy)]
+struct Pass {
+    began: Instant,
+    max_duration: Duration,
+    last_polled: Instant,
+}
+
+impl TaskStatus {
+    /// For how long the running pass has hung, if it does.
+    pub(crate) fn hangs_for(&self) -> Option<Duration> {
+        let Pass { began, max_duration, last_polled } = self.pass?;
+        let overdue = Some(began.elapsed()).filter(|it| *it >= max_duration);
+        overdue.or(Some(last_polled.elapsed()).filter(|it| *it >= MAX_STEP_DURATION))
+    }
+}
+
+/// Records the end of a pass, also after a panic or a cancellation.
+struct RunningPass<'t>(&'t Task);
+
+impl Drop for RunningPass<'_> {
+    fn drop(&mut self) {
+        self.0.0.lock().pass = None;
+    }
 }
 
 /// The handle through which a task records the outcome of each pass.
@@ -88,7 +122,7 @@ impl Tasks {
         self.supervise(name, Box::new(move |task| run(service.clone(), task).boxed()));
     }
 
-    /// Runs `pass` again and again, with a pause of `interval` before each.
+    /// Runs a [pass](Task::pass) again and again, with a pause of `interval` before each.
     pub(crate) fn every<S, F>(
         &self,
         name: &str,
@@ -99,11 +133,40 @@ impl Tasks {
         S: Clone + Send + 'static,
         F: Future<Output: Outcome> + Send + 'static,
     {
+        self.repeat(name, interval, MAX_PASS_DURATION, service, pass);
+    }
+
+    /// Like [`Self::every`], for a [long pass](Task::long_pass).
+    pub(crate) fn every_long<S, F>(
+        &self,
+        name: &str,
+        interval: Duration,
+        service: &S,
+        pass: impl Fn(S) -> F + Copy + Send + Sync + 'static,
+    ) where
+        S: Clone + Send + 'static,
+        F: Future<Output: Outcome> + Send + 'static,
+    {
+        self.repeat(name, interval, Duration::MAX, service, pass);
+    }
+
+    fn repeat<S, F>(
+        &self,
+        name: &str,
+        interval: Duration,
+        max_duration: Duration,
+        service: &S,
+        pass: impl Fn(S) -> F + Copy + Send + Sync + 'static,
+    ) where
+        S: Clone + Send + 'static,
+        F: Future<Output: Outcome> + Send + 'static,
+    {
         self.spawn(name, service, move |service, task| async move {
             let mut pause = interval;
             loop {
                 sleep(pause).await;
-                let has_succeeded = task.record(pass(service.clone()).await.into_result());
+                let has_succeeded = task
+                    .record(task.watch(max_duration, Box::pin(pass(service.clone()))).await.into_result());
                 pause = if has_succeeded { interval } else { interval.min(RETRY_INTERVAL) };
             }
         });
@@ -181,6 +244,25 @@ impl Tasks {
 }
 
 impl Task {
+    /// Runs a pass, which must neither wait for long nor retry without end. A task runs one at a time.
+    pub(crate) fn pass<F: Future>(&self, work: F) -> impl Future<Output = F::Output> {
+        self.watch(MAX_PASS_DURATION, Box::pin(work))
+    }
+
+    /// Like [`Self::pass`], for work that may take any time while its steps complete.
+    pub(crate) fn long_pass<F: Future>(&self, work: F) -> impl Future<Output = F::Output> {
+        self.watch(Duration::MAX, Box::pin(work))
+    }
+
+    async fn watch<F: Future>(&self, max_duration: Duration, mut work: Pin<Box<F>>) -> F::Output {
+        let (began, _running) = (Instant::now(), RunningPass(self));
+        poll_fn(|context| {
+            self.0.lock().pass = Some(Pass { began, max_duration, last_polled: Instant::now() });
+            work.as_mut().poll(context)
+        })
+        .await
+    }
+
     /// Records a pass that has succeeded.
     pub(crate) fn succeed(&self) {
         let mut status = self.0.lock();

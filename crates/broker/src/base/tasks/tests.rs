@@ -71,3 +71,34 @@ async fn a_part_stops_alone_and_an_essential_task_finishes_its_work() {
     tasks.stop().await;
     assert_eq!((passes.load(Ordering::Relaxed), tasks.statuses().len()), (1, 0));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_pass_hangs_if_a_step_never_ends_or_it_retries_without_end() {
+    async fn steps() {
+        loop {
+            sleep(MAX_STEP_DURATION.saturating_sub(SECOND)).await;
+        }
+    }
+    let tasks = Tasks::default();
+    tasks.every_long("blocked", SECOND, &(), |()| std::future::pending::<()>());
+    tasks.every("retrying", SECOND, &(), |()| steps());
+    tasks.every_long("working", SECOND, &(), |()| steps());
+    tasks.every("daily", Duration::from_hours(24), &(), async |()| {});
+    tasks.spawn("waiting", &(), |(), task| async move {
+        drop(tokio::time::timeout(SECOND, task.pass(steps())).await);
+        std::future::pending::<()>().await;
+    });
+    let (began, hung) = (Instant::now(), || {
+        Vec::from_iter(tasks.statuses().into_iter().filter(|it| it.hangs_for().is_some()).map(|it| it.name))
+    });
+    for (time, expected) in [
+        (MAX_STEP_DURATION, &[][..]),
+        (MAX_STEP_DURATION + 2 * SECOND, &["blocked"]),
+        (MAX_PASS_DURATION, &["blocked"]),
+        (MAX_PASS_DURATION + 2 * SECOND, &["blocked", "retrying"]),
+        (Duration::from_hours(47), &["blocked", "retrying"]),
+    ] {
+        tokio::time::sleep_until(began + time).await;
+        assert_eq!(hung(), expected, "after {time:?}");
+    }
+}

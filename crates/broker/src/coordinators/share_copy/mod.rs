@@ -103,7 +103,7 @@ impl ShareCopy {
             }
             let (pending, mut error): (Vec<_>, _) = (self.pending.lock().keys().copied().collect(), None);
             for ids in pending.chunks(AT_ONCE) {
-                error = self.copy(ids, &mut copies).await.err().or(error);
+                error = task.pass(self.copy(ids, &mut copies)).await.err().or(error);
             }
             let pause = error.as_ref().map_or(PAUSE, |error| {
                 debug!("cannot copy the state of share groups yet: {error}");

@@ -65,7 +65,7 @@ async fn watch(service: Arc<Transactions>, task: Task) {
         let mut open: Vec<Open> =
             partitions.iter().filter_map(|it| service.open_in(it.id())).flatten().collect();
         service.keep_those_seen_before(&mut open);
-        service.abort_abandoned(open).await;
+        task.pass(service.abort_abandoned(open)).await;
         task.succeed();
     }
 }

@@ -58,7 +58,7 @@ pub(super) async fn run(service: Arc<Transactions>, task: Task) {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let due =
             worklist.due(|partition| !in_doubt(&service.context.metadata.image(), partition).is_empty());
-        service.resolve(due).await;
+        task.pass(service.resolve(due)).await;
         task.succeed();
     }
 }

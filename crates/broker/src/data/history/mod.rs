@@ -119,7 +119,7 @@ async fn record(history: Arc<History>, task: Task) {
         }
         history.recorder.news().await;
         let describe = |failure: Failure| failure.message.unwrap_or_else(|| failure.error.to_string());
-        let result = history.write_history().await.map_err(describe);
+        let result = task.pass(history.write_history()).await.map_err(describe);
         if !task.record(result.map_err(|error| format!("cannot write the cluster history: {error}"))) {
             backoff.pause().await;
         }

@@ -37,7 +37,7 @@ pub(crate) async fn refill(topics: Arc<Topics>, task: Task) {
     loop {
         // A missing quorum has its own finding.
         if topics.context.metadata.leader().is_some() {
-            task.record(topics.reserve_producer_ids().await);
+            task.record(task.pass(topics.reserve_producer_ids()).await);
         }
         sleep(REFILL_INTERVAL).await;
     }

@@ -80,7 +80,7 @@ impl Usage {
             if with_lasting {
                 lasting_at = Instant::now();
             }
-            let pass = blocking::compute(move || usage.save(with_lasting, false)).await;
+            let pass = task.pass(blocking::compute(move || usage.save(with_lasting, false))).await;
             let (result, cpu_time) =
                 pass.unwrap_or_else(|| (Err("the pass did not finish".into()), Duration::ZERO));
             task.record(result);

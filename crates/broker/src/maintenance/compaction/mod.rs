@@ -73,7 +73,7 @@ pub(super) fn start_tasks(maintenance: &Arc<Maintenance>) {
     let interval = maintenance.context.config.upkeep.retention_check_interval.min(CHECK_INTERVAL);
     let tasks = &maintenance.context.tasks;
     tasks.every("compaction requests", interval, maintenance, async |it| it.request_compactions().await);
-    tasks.every("compaction", interval.min(SOON), maintenance, async |it| it.clean_all().await);
+    tasks.every_long("compaction", interval.min(SOON), maintenance, async |it| it.clean_all().await);
 }
 
 /// Whether it is worth while to clean now.

@@ -43,7 +43,7 @@ struct Shortage {
 pub(super) async fn run(context: Arc<Context>, task: Task) {
     let mut progress = Progress::new();
     loop {
-        task.record(free_space(&context, &mut progress).await);
+        task.record(task.pass(free_space(&context, &mut progress)).await);
         sleep(CHECK_INTERVAL).await;
     }
 }

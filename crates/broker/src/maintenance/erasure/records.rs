@@ -43,7 +43,7 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
         if last_ms.is_none_or(|ms| now_ms().abs_diff(ms) >= millis(interval).unsigned_abs()) {
             last_ms = Some(now_ms());
             maintenance.end_file().await;
-            task.record(maintenance.purge_deleted().await);
+            task.record(task.long_pass(maintenance.purge_deleted()).await);
             erasure = Some(maintenance.due_erasure(interval));
         }
     }

@@ -61,7 +61,7 @@ async fn run(maintenance: Arc<Maintenance>, task: Task) {
     let mut pause = interval.min(FIRST);
     loop {
         tokio::time::sleep(pause).await;
-        let has_succeeded = task.record(maintenance.enforce_retention().await);
+        let has_succeeded = task.record(task.pass(maintenance.enforce_retention()).await);
         pause = if has_succeeded { interval } else { interval.min(RETRY_INTERVAL) };
     }
 }
@@ -76,7 +76,7 @@ async fn follow_changes(maintenance: Arc<Maintenance>, task: Task) {
     let storing = async {
         loop {
             changed.notified().await;
-            maintenance.store_changed_baselines().await;
+            task.pass(maintenance.store_changed_baselines()).await;
             task.succeed();
         }
     };

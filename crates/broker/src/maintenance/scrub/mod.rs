@@ -152,7 +152,7 @@ impl Maintenance {
             })
             .await;
             for (group, end) in round {
-                self.scrub(&group, end).await;
+                self.scrub(&group, end, task).await;
             }
             self.scrub_states.retain(|group| self.context.groups.get(group).is_some());
             self.save_scrub_states().await;
@@ -168,7 +168,7 @@ impl Maintenance {
     }
 
     /// Compares all entries before `end`, and notes what that has shown.
-    async fn scrub(&self, group: &Group, end: u64) {
+    async fn scrub(&self, group: &Group, end: u64, task: &Task) {
         let first = || group.log().state().first_index();
         let (mut next, mut of_all, mut found) = (first(), true, None);
         while next < end {
@@ -178,13 +178,13 @@ impl Maintenance {
             let (rate, began) = (self.context.live_config.get().get(&settings::SCRUB_RATE), Instant::now());
             let upto =
                 if group.log().is_sorted(next) { end } else { end.min(next.saturating_add(rate / PAGE)) };
-            let piece = headers(group.log(), next..upto).await.unwrap_or_default();
+            let piece = task.pass(headers(group.log(), next..upto)).await.unwrap_or_default();
             let Some(last) = piece.last() else {
                 of_all = false;
                 break;
             };
             let entries = next..last.id.index + 1;
-            match self.compare(group, entries.clone()).await {
+            match task.pass(self.compare(group, entries.clone())).await {
                 Verdict::Same { of_all: here } => (next, of_all) = (entries.end, of_all && here),
                 Verdict::Purged { first } => next = first,
                 Verdict::Differ(_) => {

@@ -34,7 +34,7 @@ impl Placement {
             let (waiting, mut result) = (waiting(&image), Ok(()));
             if metadata.leader() == Some(self.context.id()) {
                 for groups in waiting.chunks(AT_ONCE) {
-                    result = result.and(self.recover_from_snapshots(&image, groups).await);
+                    result = result.and(task.long_pass(self.recover_from_snapshots(&image, groups)).await);
                 }
             }
             drop(image);

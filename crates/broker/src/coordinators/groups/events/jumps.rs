@@ -44,7 +44,7 @@ impl GroupWatcher {
             task.succeed();
             let resets = self.clients.resets().next().await;
             followed.retain(|_, stranded| stranded.since.elapsed() < MAX_AGE);
-            self.examine(resets, &mut followed).await;
+            task.pass(self.examine(resets, &mut followed)).await;
             sleep(LOOKUP_INTERVAL).await;
         }
     }

@@ -53,7 +53,9 @@ pub(super) async fn run(service: Arc<Transactions>, task: Task) {
         let partitions = image.topics().flat_map(|topic| &topic.partitions);
         let due = partitions.filter_map(|it| image.unchecked_recovery(it, now_ms)).map(|it| it.at_ms).max();
         match due.filter(|_| metadata.leader() == Some(service.context.id())) {
-            Some(recovered_ms) => task.record_reported(service.check(&image, recovered_ms).await),
+            Some(recovered_ms) => {
+                task.record_reported(task.long_pass(service.check(&image, recovered_ms)).await);
+            }
             None => task.succeed(),
         }
         drop(image);
