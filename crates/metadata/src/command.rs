@@ -329,6 +329,11 @@ pub enum Command {
         /// The transaction.
         outcome: crate::UnknownOutcome,
     },
+    /// Stores the evictions of consumers for the next coordinator of their groups.
+    RecordEvictions {
+        /// By group; `None` forgets its eviction.
+        changes: BTreeMap<String, Option<crate::ConsumerEviction>>,
+    },
     /// Ends the findings and the holds of transaction checks.
     AcknowledgeTransactions {
         /// The checks of later recoveries stay.
@@ -577,6 +582,8 @@ pub enum Outcome {
     RepairPhaseSet,
     /// The cluster has an archive id.
     ArchiveIdSet,
+    /// The evictions of consumers are stored.
+    EvictionsRecorded,
     /// The node may upload to the timeline.
     ArchiveClaimed {
         /// The number of its claim.

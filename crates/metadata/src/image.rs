@@ -127,6 +127,7 @@ pub struct MetadataImage {
     pub(super) next_producer_id: i64,
     pub(super) snapshot_recovery: Option<Arc<SnapshotRecovery>>,
     pub(super) transaction_checks: Arc<Vec<TransactionCheck>>,
+    pub(super) evictions: Arc<BTreeMap<String, crate::ConsumerEviction>>,
     pub(super) recovered_from: Option<(BrokerId, i64)>,
     pub(super) archive_id: Option<String>,
     pub(super) timelines: Timelines,
@@ -574,6 +575,7 @@ impl PartialEq for MetadataImage {
             && self.next_producer_id == other.next_producer_id
             && self.snapshot_recovery == other.snapshot_recovery
             && self.transaction_checks == other.transaction_checks
+            && self.evictions == other.evictions
             && self.recovered_from == other.recovered_from
             && self.links == other.links
             && self.timelines == other.timelines

@@ -307,6 +307,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::SetArchiveId { id: _ } => ARCHIVE_ID_LEVEL,
         Command::RecordTransactionCheck { check } if check.needs_acknowledgement => SAFEGUARD_LEVEL,
         Command::RecordUnknownOutcome { group: _, outcome: _ }
+        | Command::RecordEvictions { changes: _ }
         | Command::AcknowledgeTransactions { until_ms: _ } => SAFEGUARD_LEVEL,
         Command::ChangeTimelines { current: _, change: _ }
         | Command::Promote { aborted: _ }

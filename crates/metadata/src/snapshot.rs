@@ -66,6 +66,8 @@ struct SerializeView<'a> {
     snapshot_recovery: Option<&'a SnapshotRecovery>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     transaction_checks: &'a [TransactionCheck],
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    evictions: &'a BTreeMap<String, crate::ConsumerEviction>,
     #[serde(skip_serializing_if = "Option::is_none")]
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -130,6 +132,8 @@ struct Read {
     snapshot_recovery: Option<SnapshotRecovery>,
     #[serde(default)]
     transaction_checks: Vec<TransactionCheck>,
+    #[serde(default)]
+    evictions: BTreeMap<String, crate::ConsumerEviction>,
     #[serde(default)]
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(default)]
@@ -198,6 +202,7 @@ impl Serialize for MetadataImage {
             operations: self.operations().collect(),
             snapshot_recovery: self.snapshot_recovery(),
             transaction_checks: self.transaction_checks(),
+            evictions: self.evictions(),
             recovered_from: self.recovered_from,
             archive_id: self.archive_id(),
             following: self.following(),
@@ -243,6 +248,7 @@ impl TryFrom<Read> for MetadataImage {
         image.next_producer_id = read.next_producer_id;
         image.snapshot_recovery = read.snapshot_recovery.map(Arc::new);
         image.transaction_checks = Arc::new(read.transaction_checks);
+        image.evictions = Arc::new(read.evictions);
         image.recovered_from = read.recovered_from;
         image.archive_id = read.archive_id;
         image.following = read.following;

@@ -136,6 +136,7 @@ impl MetadataImage {
             Command::RecordUnknownOutcome { group, outcome } => {
                 Ok(self.record_unknown_outcome(group, outcome))
             }
+            Command::RecordEvictions { changes } => Ok(self.record_evictions(changes)),
             Command::AcknowledgeTransactions { until_ms } => Ok(self.acknowledge_transactions(until_ms)),
             Command::Promote { aborted } => Ok(self.promote_standby(aborted)),
             Command::Follow { cluster } => {

@@ -14,9 +14,13 @@ use crate::advice::{
 pub(super) enum Condition {
     /// It keeps fetching.
     Uncommitted { since_ms: i64 },
+    /// It keeps fetching, and should have committed long ago.
+    CommitsStopped { since_ms: i64 },
+    /// It has not fetched the partition for long, and keeps sending heartbeats.
+    Paused { since_ms: i64 },
     /// It does not fetch, and its deadline has not passed.
     Pausing { since_ms: i64, interval_ms: i64 },
-    /// It does not fetch. That is not known if a node has not reported.
+    /// It neither fetches nor sends heartbeats. The former is not known if a node has not reported.
     Hung { since_ms: i64, is_known: bool },
     /// It has closed its connections without leaving.
     Disconnected { since_ms: i64 },
@@ -49,7 +53,8 @@ impl Condition {
     fn code(self) -> &'static str {
         match self {
             Self::Uncommitted { .. } => "commit_pending",
-            Self::Pausing { .. } => "consumer_pausing",
+            Self::CommitsStopped { .. } => "commits_stopped",
+            Self::Pausing { .. } | Self::Paused { .. } => "consumer_pausing",
             Self::Hung { .. } | Self::Disconnected { .. } | Self::Rebalancing { .. } => "consumer_stuck",
             Self::Evicted { .. } | Self::Silent { .. } | Self::Overdue { .. } => "consumer_evicted",
             Self::Retrying { .. } => "consumer_retrying",
@@ -63,6 +68,7 @@ impl Condition {
     pub(super) fn gravity(self, now_ms: i64) -> Gravity {
         match self {
             Self::Hung { since_ms, .. }
+            | Self::CommitsStopped { since_ms }
             | Self::Disconnected { since_ms }
             | Self::Rebalancing { since_ms }
             | Self::Evicted { since_ms, .. }
@@ -78,6 +84,7 @@ impl Condition {
             Self::Slow { .. } => Gravity::Problem,
             Self::Uncommitted { .. }
             | Self::Pausing { .. }
+            | Self::Paused { .. }
             | Self::Retrying { .. }
             | Self::Rereading { .. }
             | Self::NeverCommitted { .. }
@@ -94,13 +101,21 @@ impl Condition {
                 "{}, but its consumer keeps fetching. Either it commits rarely, as sinks do, or the application hangs while its library fetches ahead.",
                 waits(since_ms)
             ),
+            Self::CommitsStopped { since_ms } => format!(
+                "{}. Its consumer keeps reading, but has stopped committing. A restart would repeat all records since then.",
+                waits(since_ms)
+            ),
+            Self::Paused { since_ms } => format!(
+                "{}. Its consumer does not fetch that partition, but still sends heartbeats. Either it has paused the partition, or it hangs and its library does not enforce {MAX_POLL_INTERVAL}.",
+                waits(since_ms)
+            ),
             Self::Pausing { since_ms, interval_ms } => format!(
                 "{}, and its consumer does not fetch. Either it pauses or works on a long batch, or it hangs. If it hangs, it leaves the group after {}.",
                 waits(since_ms),
                 limit(interval_ms)
             ),
             Self::Hung { since_ms, is_known: true } => format!(
-                "{}, and its consumer has stopped fetching that partition. The application hangs, or has paused the partition for longer than {MAX_POLL_INTERVAL}.",
+                "{}, and its consumer has stopped fetching that partition and sending heartbeats. The application hangs, or is unreachable.",
                 waits(since_ms)
             ),
             Self::Hung { since_ms, .. } => {
@@ -170,7 +185,8 @@ impl Condition {
             format!("raise {MAX_POLL_INTERVAL}, or {SESSION_TIMEOUT} in a library without that setting");
         let longer = format!("raise {MAX_POLL_INTERVAL} or lower {MAX_POLL_RECORDS}");
         match self {
-            Self::Uncommitted { .. } | Self::Pausing { .. } => {
+            Self::CommitsStopped { .. } => "Look for failed commits in the application's log, and check that it still stores or commits its offsets.".to_owned(),
+            Self::Uncommitted { .. } | Self::Pausing { .. } | Self::Paused { .. } => {
                 "If the application should have committed by now, take a thread dump to see where it waits.".to_owned()
             }
             Self::Hung { .. } | Self::Evicted { .. } => {

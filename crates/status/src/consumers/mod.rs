@@ -6,6 +6,7 @@
 //!
 //! Must never: report a problem if a healthy application would send the same requests.
 
+mod commits;
 mod condition;
 mod stalls;
 #[cfg(test)]
@@ -15,7 +16,7 @@ mod trends;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chronik_admin_types::v1::{Diagnosis, GroupPartition};
-use chronik_metadata::MetadataImage;
+use chronik_metadata::{ConsumerEviction, MetadataImage};
 use chronik_vitals::{
     ClientKey, ConsumerConnection, ConsumerSelection, MAX_TEXT, Membership, PartitionId, prefix, stem,
 };
@@ -132,15 +133,22 @@ struct Subject<'a> {
     stalls: Vec<Stall<'a>>,
     /// Some present and former partitions of a group without committed offsets, with their members.
     uncommitted: BTreeMap<PartitionId, Option<Member<'a>>>,
+    /// The eviction that an earlier coordinator has stored, unless a consumer has used the group since.
+    inherited: Option<&'a ConsumerEviction>,
 }
 
 impl<'a> Subject<'a> {
     fn new(
         group: &'a Group<'a>,
         participants: Vec<Participant<'a>>,
-        image: &MetadataImage,
+        image: &'a MetadataImage,
         now_ms: i64,
     ) -> Self {
+        let inherited = image.evictions().get(prefix(group.name, MAX_TEXT)).filter(|stored| {
+            stored.is_recent(now_ms)
+                && group.members.is_empty()
+                && participants.iter().all(|it| it.membership.last_request_ms < stored.last_request_ms)
+        });
         let mut oldest = BTreeMap::<Option<&str>, (&GroupPartition, i64)>::new();
         for &partition in &group.partitions {
             if let Some(since_ms) = waiting_since_ms(partition).filter(|since| now_ms - since >= STALLED_MS) {
@@ -167,7 +175,7 @@ impl<'a> Subject<'a> {
                 uncommitted.entry((topic.id, *index)).or_insert(member);
             }
         }
-        Self { group, participants, stalls: stalls.collect(), uncommitted }
+        Self { group, participants, stalls: stalls.collect(), uncommitted, inherited }
     }
 
     fn needs_readers(&self) -> bool {
@@ -236,10 +244,22 @@ impl<'a> Examination<'a> {
         }
         let subjects = groups.iter().filter_map(|group| {
             let participants = by_group.remove(prefix(group.name, MAX_TEXT)).unwrap_or_default();
-            let is_used = !participants.is_empty() || !group.members.is_empty();
+            let is_used = !participants.is_empty()
+                || !group.members.is_empty()
+                || image.evictions().contains_key(prefix(group.name, MAX_TEXT));
             is_used.then(|| Subject::new(group, participants, image, now_ms))
         });
         Self { subjects: subjects.collect(), image, now_ms }
+    }
+
+    /// The changes that bring the stored evictions of these groups up to date.
+    pub fn eviction_changes(&self) -> impl Iterator<Item = (String, Option<ConsumerEviction>)> {
+        self.subjects.iter().filter(|it| it.inherited.is_none()).filter_map(|subject| {
+            let (group, found) =
+                (prefix(subject.group.name, MAX_TEXT), stalls::lasting_eviction(subject, self.now_ms));
+            let stored = self.image.evictions().get(group).map(|it| it.last_request_ms);
+            (stored != found.as_ref().map(|it| it.last_request_ms)).then(|| (group.to_owned(), found))
+        })
     }
 
     /// The connections whose positions are needed; `None` if there are none.
@@ -265,9 +285,10 @@ impl<'a> Examination<'a> {
         }
         let (readers, now_ms) = (Readers { by_stem, is_complete }, self.now_ms);
         trends.update(self.subjects.iter().map(|it| it.group));
+        trends.habits.update(self.subjects.iter().map(|it| it.group), now_ms);
         let mut all = Vec::new();
         for subject in &self.subjects {
-            let mut findings = stalls::explain(subject, &readers, now_ms);
+            let mut findings = stalls::explain(subject, &readers, &trends.habits, now_ms);
             if !subject.group.has_offsets {
                 findings.extend(stalls::never_committed(subject, &readers, self.image, now_ms));
             }

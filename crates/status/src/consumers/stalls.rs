@@ -5,11 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_metadata::MetadataImage;
+use chronik_metadata::{ConsumerEviction, MetadataImage};
 use chronik_vitals::{
-    ConsumerConnection, Departure, LeaveReason, PartitionId, Read, is_streams_thread, stem,
+    ClientKey, ConsumerConnection, Departure, LeaveReason, PartitionId, Read, is_streams_thread, stem,
 };
 
+use super::commits::Habits;
 use super::{Condition, Finding, Member, Participant, Readers, STUCK_MS, Stall, Subject};
 
 /// Kafka's default of `max.poll.interval.ms`.
@@ -28,22 +29,34 @@ const UNCOMMITTED_MIN_AGE_MS: i64 = 45_000;
 /// The most stalled members of one group that are explained. Each takes time in proportion to the group's connections.
 const MAX_EXPLAINED: usize = 64;
 
-pub(super) fn explain<'a>(subject: &Subject<'a>, readers: &Readers<'_>, now_ms: i64) -> Vec<Finding<'a>> {
+pub(super) fn explain<'a>(
+    subject: &Subject<'a>,
+    readers: &Readers<'_>,
+    habits: &Habits,
+    now_ms: i64,
+) -> Vec<Finding<'a>> {
     let all = readers.of(subject);
     let explain_one = |stall: &Stall<'a>| {
+        let partition = Some((&*stall.partition.topic, stall.partition.partition));
+        if let Some(stored) = subject.inherited.filter(|it| stall.wait().committed_ms <= it.recorded_ms) {
+            let (since_ms, last_request_ms) = (stall.since_ms, stored.last_request_ms);
+            let condition = match stored.poll_interval_ms {
+                Some(interval_ms) => Condition::Evicted { since_ms, at_ms: last_request_ms, interval_ms },
+                None => Condition::Silent { since_ms, last_request_ms },
+            };
+            let client =
+                ClientKey { client_id: stored.client_id.clone(), principal: stored.principal.clone() };
+            return Some(Finding { condition, partition, clients: [client].into() });
+        }
         let (condition, client) = eviction(subject, stall.wait(), now_ms)
-            .map(|(condition, client)| (condition, Some(client)))
+            .map(|(condition, client)| (condition, Some(&*client.client_id)))
             .or_else(|| Some((crash_loop(subject, stall, &all, now_ms)?, None)))
             .or_else(|| {
-                let condition = pause(subject, stall, &all, readers.is_complete, now_ms)?;
+                let condition = pause(subject, stall, &all, readers.is_complete, habits, now_ms)?;
                 Some((condition, stall.member.map(|it| it.name())))
             })?;
         let clients = subject.clients(|id| client.is_none_or(|client| id == client));
-        Some(Finding {
-            condition,
-            partition: Some((&stall.partition.topic, stall.partition.partition)),
-            clients,
-        })
+        Some(Finding { condition, partition, clients })
     };
     let mut stalls = Vec::from_iter(&subject.stalls);
     stalls.sort_by_key(|stall| stall.partition.first_unread_ms);
@@ -101,7 +114,7 @@ impl Participant<'_> {
 }
 
 /// Finds a running consumer that has lost the partition, or keeps losing it, for missing a deadline.
-fn eviction<'a>(subject: &Subject<'a>, wait: Wait<'_>, now_ms: i64) -> Option<(Condition, &'a str)> {
+fn eviction<'a>(subject: &Subject<'a>, wait: Wait<'_>, now_ms: i64) -> Option<(Condition, &'a ClientKey)> {
     let (since_ms, group) = (wait.since_ms, subject.group);
     let last_joined_ms = subject.participants.iter().map(|it| it.membership.joined_ms).max()?;
     subject.participants.iter().rev().find_map(|it| {
@@ -129,7 +142,27 @@ fn eviction<'a>(subject: &Subject<'a>, wait: Wait<'_>, now_ms: i64) -> Option<(C
             }
             _ => return None,
         };
-        Some((condition, client))
+        Some((condition, &it.connection.key))
+    })
+}
+
+/// The consumer whose eviction has left the group without members, as its connection shows it.
+pub(super) fn lasting_eviction(subject: &Subject<'_>, now_ms: i64) -> Option<ConsumerEviction> {
+    subject.stalls.iter().take_while(|_| subject.group.members.is_empty()).find_map(|stall| {
+        let (condition, client) = eviction(subject, stall.wait(), now_ms)?;
+        let (last_request_ms, poll_interval_ms) = match condition {
+            Condition::Evicted { at_ms, interval_ms, .. } => (at_ms, Some(interval_ms)),
+            Condition::Silent { last_request_ms, .. } => (last_request_ms, None),
+            _ => return None,
+        };
+        let ClientKey { client_id, principal } = client.clone();
+        Some(ConsumerEviction {
+            client_id,
+            principal,
+            last_request_ms,
+            poll_interval_ms,
+            recorded_ms: now_ms,
+        })
     })
 }
 
@@ -231,6 +264,7 @@ fn pause(
     stall: &Stall<'_>,
     all: &[&ConsumerConnection],
     is_complete: bool,
+    habits: &Habits,
     now_ms: i64,
 ) -> Option<Condition> {
     let Stall { partition, id, since_ms, member } = *stall;
@@ -247,7 +281,18 @@ fn pause(
             })
     };
     if readers.iter().any(advances) {
-        return Some(Condition::Uncommitted { since_ms });
+        // A position before the committed offset is left over at an earlier leader. Beside an idle reader, the one that
+        // advances may belong to another group.
+        let offset = |it: &ConsumerConnection| it.state.position(id).map(|position| position.offset);
+        let current = || readers.iter().filter(|it| offset(it) >= Some(partition.committed));
+        let position = current().filter_map(|it| offset(it)).min().filter(|_| current().all(advances));
+        let is_overdue =
+            |position| habits.is_overdue(subject.group.name, partition, now_ms - since_ms, position);
+        return Some(if member.is_some() && is_complete && position.is_some_and(is_overdue) {
+            Condition::CommitsStopped { since_ms }
+        } else {
+            Condition::Uncommitted { since_ms }
+        });
     }
     let Some(member) = member else { return Some(Condition::Rebalancing { since_ms }) };
     let own = || {
@@ -260,14 +305,18 @@ fn pause(
     let interval_ms = own().map(Participant::poll_interval_ms).max().unwrap_or(DEFAULT_POLL_INTERVAL_MS);
     let changes = readers.iter().filter_map(|it| it.state.position(id)).map(|position| position.changed_ms);
     let active_ms = changes.max().or_else(|| own().map(|it| it.membership.joined_ms).max());
+    // A consumer that misses its deadline stops sending heartbeats.
+    let is_polling = own().any(|it| it.membership.is_member && is_recent(it.membership.last_request_ms));
     // The consumer may be fetching this partition from the node that has not responded.
-    if !is_complete && readers.iter().all(|it| it.state.position(id).is_none()) {
+    if !is_polling && !is_complete && readers.iter().all(|it| it.state.position(id).is_none()) {
         return Some(Condition::Hung { since_ms, is_known: false });
     }
     // Until its deadline, a consumer that sleeps or works on a long batch sends the same requests as one that hangs.
     let pause_ms = now_ms - active_ms.unwrap_or(since_ms).max(since_ms);
     Some(if pause_ms < interval_ms.clamp(STUCK_MS, MAX_EXCUSED_PAUSE_MS) {
         Condition::Pausing { since_ms, interval_ms }
+    } else if is_polling {
+        Condition::Paused { since_ms }
     } else {
         Condition::Hung { since_ms, is_known: true }
     })
@@ -308,7 +357,7 @@ pub(super) fn never_committed<'a>(
         let evicted = eviction(subject, Wait { since_ms, committed_ms: since_ms, member: *member }, now_ms);
         let is_notable = member.is_some() && now_ms - since_ms >= UNCOMMITTED_MIN_AGE_MS;
         match evicted {
-            Some((condition, client)) => Some((*id, Some(client), condition)),
+            Some((condition, client)) => Some((*id, Some(&*client.client_id), condition)),
             None => {
                 is_notable.then(|| (*id, member.map(|it| it.name()), Condition::NeverCommitted { since_ms }))
             }

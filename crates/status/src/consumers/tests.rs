@@ -1,3 +1,4 @@
+use chronik_metadata::{Command, LEVELS};
 use chronik_vitals::{ConsumerState, Consumption, LeaveReason};
 use uuid::Uuid;
 
@@ -19,6 +20,8 @@ struct Script {
     lacks_a_node: bool,
     /// Another node reports the connection, although a node is missing.
     is_reported_elsewhere: bool,
+    /// The metadata, with the evictions that the assessments have stored.
+    image: std::cell::RefCell<Option<MetadataImage>>,
 }
 
 impl Script {
@@ -51,6 +54,12 @@ impl Script {
         self
     }
 
+    /// Another node becomes the coordinator. It has none of the connections.
+    fn change_coordinator(&mut self) -> &mut Self {
+        (self.open, self.closed) = Default::default();
+        self
+    }
+
     fn connections(&self, selection: &ConsumerSelection) -> Vec<ConsumerConnection> {
         let key = ClientKey { client_id: "app".into(), principal: None };
         let connection = |state| ConsumerConnection { key: key.clone(), host: [10, 0, 0, 1].into(), state };
@@ -67,7 +76,7 @@ impl Script {
     }
 
     fn assess(&self, position: &GroupPartition, second: i64, trends: &mut Trends) -> String {
-        let (assignment, image) = ([("orders".to_owned(), 0)], image());
+        let (assignment, mut image) = ([("orders".to_owned(), 0)], self.image.take().unwrap_or_else(image));
         let member = Member { id: "member", client_id: "app", host: "/10.0.0.1", assignment: &assignment };
         let groups = [Group {
             name: "billing",
@@ -80,7 +89,12 @@ impl Script {
         let examination = Examination::new(&groups, &members, &image, second * 1000);
         let selection = examination.readers().filter(|_| !self.lacks_a_node || self.is_reported_elsewhere);
         let readers = selection.map(|it| self.connections(&it)).unwrap_or_default();
+        let changes = examination.eviction_changes().collect();
         let found = examination.finish(&readers, !self.lacks_a_node, trends);
+        for command in [Command::RaiseLevel { level: LEVELS.newest }, Command::RecordEvictions { changes }] {
+            image.apply(command).unwrap();
+        }
+        self.image.replace(Some(image));
         for it in &found {
             assert_eq!(it.clients.len(), 1);
             assert!(it.gravity != Gravity::Observation || !it.diagnosis.remedy.contains("skip"));
@@ -209,4 +223,64 @@ fn a_consumer_is_slow_only_if_its_lag_and_its_delay_grow() {
         "",
         "its delay is constant"
     );
+}
+
+#[test]
+fn a_consumer_that_sends_heartbeats_may_pause_for_any_time() {
+    let mut script = Script::default();
+    script.join(0).fetch(1, 5).fetch(2, 7);
+    assert_eq!(script.join(9_999).at(10_000), "Observation consumer_pausing");
+    script.lacks_a_node = true;
+    assert_eq!(script.at(10_000), "Observation consumer_pausing");
+    assert_eq!(script.at(10_060), "Stuck consumer_stuck", "its heartbeats have ended");
+}
+
+#[test]
+fn a_consumer_has_stopped_committing_if_it_far_exceeds_its_usual_wait_and_step() {
+    const HOUR: i64 = 3600;
+    // It commits 100 records after each period, and then reads `records` more within `seconds`.
+    let after = |commits: i64, period: i64, seconds: i64, records: i64| {
+        let (mut script, mut trends) = (Script::default(), Trends::default());
+        let mut assess = |number: i64, seconds: i64, records: i64| {
+            let (since, offset) = (number * period, number * 100);
+            script.join(since + seconds).fetch(since + seconds, offset + records);
+            script.assess(&position(offset, since, since, offset + records), since + seconds, &mut trends)
+        };
+        for number in 0..commits {
+            assess(number, period, 100);
+        }
+        assess(commits, seconds, records)
+    };
+    let (pending, stopped) = ("Observation commit_pending", "Stuck commits_stopped");
+    assert_eq!([after(3, 5, 1799, 401), after(3, 5, 1800, 401)], [pending, stopped]);
+    assert_eq!(after(3, 5, 99 * HOUR, 400), pending, "a sink waits until its file is full");
+    assert_eq!([after(3, HOUR, 4 * HOUR - 1, 999), after(3, HOUR, 4 * HOUR, 999)], [pending, stopped]);
+    assert_eq!([after(2, 5, 25 * HOUR - 1, 999), after(2, 5, 25 * HOUR, 999)], [pending, stopped]);
+    assert_eq!(after(0, 5, 99 * HOUR, 1), pending, "it commits the offset of the last record");
+}
+
+#[test]
+fn an_eviction_survives_a_change_of_coordinator_until_a_consumer_returns() {
+    let evicted = || {
+        let mut script = Script::default();
+        assert_eq!(
+            script.join(0).fetch(1, 5).leave(301, LeaveReason::PollTimeout).at(320),
+            "Stuck consumer_evicted"
+        );
+        script
+    };
+    let mut script = evicted();
+    let unknown_lag =
+        GroupPartition { first_unread_ms: None, member_id: None, ..position(COMMITTED, 0, 0, 9) };
+    assert_eq!(script.change_coordinator().assess(&unknown_lag, 330, &mut Trends::default()), "");
+    assert_eq!(script.at(340), "Stuck consumer_evicted");
+    let reset = GroupPartition { member_id: None, ..position(COMMITTED, 350, 0, 9) };
+    assert_eq!(script.assess(&reset, 500, &mut Trends::default()), "");
+    assert_eq!(script.join(600).leave(601, LeaveReason::Deliberate).close(602).at(610), "");
+    assert_eq!(script.change_coordinator().at(620), "");
+
+    assert_eq!(evicted().change_coordinator().at(320 + 24 * 3600), "");
+    let mut stopped = evicted();
+    assert_eq!(stopped.close(330).at(340), "");
+    assert_eq!(stopped.change_coordinator().at(350), "", "its process had ended");
 }

@@ -7,6 +7,7 @@ use std::collections::{HashMap, VecDeque};
 
 use chronik_admin_types::v1::GroupPartition;
 
+use super::commits::Habits;
 use super::{Group, STALLED_MS, STUCK_MS};
 
 const SAMPLES: usize = 3;
@@ -14,7 +15,10 @@ const SAMPLES: usize = 3;
 const SAMPLE_INTERVAL_MS: i64 = 15_000;
 /// The least growth of the delay between two samples.
 const MIN_GROWTH_MS: i64 = 1_000;
-const MAX_PARTITIONS: usize = 10_000;
+pub(super) const MAX_PARTITIONS: usize = 10_000;
+
+/// A group, a topic and the index of a partition.
+pub(super) type Key = (String, String, i32);
 
 #[derive(Debug, Clone, Copy)]
 struct Sample {
@@ -24,9 +28,13 @@ struct Sample {
     lag: i64,
 }
 
-/// The latest samples of the partitions that lag, by group, topic and index.
+/// The results of a coordinator's earlier assessments.
 #[derive(Debug, Default)]
-pub struct Trends(HashMap<(String, String, i32), VecDeque<Sample>>);
+pub struct Trends {
+    /// The latest samples of the partitions that lag.
+    lagging: HashMap<Key, VecDeque<Sample>>,
+    pub(super) habits: Habits,
+}
 
 fn sample(partition: &GroupPartition) -> Option<Sample> {
     partition.member_id.as_ref()?;
@@ -35,14 +43,14 @@ fn sample(partition: &GroupPartition) -> Option<Sample> {
     Some(Sample { committed_ms, delay_ms, lag: partition.lag? }).filter(|_| delay_ms >= STALLED_MS)
 }
 
-fn key(group: &str, partition: &GroupPartition) -> (String, String, i32) {
+pub(super) fn key(group: &str, partition: &GroupPartition) -> Key {
     (group.to_owned(), partition.topic.clone(), partition.partition)
 }
 
 impl Trends {
     /// Samples the partitions that lag, and forgets the others.
     pub(super) fn update<'a>(&mut self, groups: impl Iterator<Item = &'a Group<'a>>) {
-        let mut before = std::mem::take(&mut self.0);
+        let mut before = std::mem::take(&mut self.lagging);
         let all = groups.flat_map(|group| group.partitions.iter().map(|it| (group.name, *it)));
         let lagging = all.filter_map(|(group, it)| sample(it).map(|new| (key(group, it), new)));
         for (key, new) in lagging.take(MAX_PARTITIONS) {
@@ -53,7 +61,7 @@ impl Trends {
             if samples.len() > SAMPLES {
                 samples.pop_front();
             }
-            self.0.insert(key, samples);
+            self.lagging.insert(key, samples);
         }
     }
 
@@ -65,7 +73,7 @@ impl Trends {
         };
         sample(partition).is_some_and(is_behind)
             && self
-                .0
+                .lagging
                 .get(&key(group, partition))
                 .is_some_and(|all| all.len() == SAMPLES && all.iter().zip(all.iter().skip(1)).all(grows))
     }

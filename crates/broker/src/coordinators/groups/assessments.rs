@@ -10,7 +10,7 @@ use chronik_admin_types::v1::{GroupPartition, partition_named};
 use chronik_cluster::calls::CALL_TIMEOUT;
 use chronik_cluster::now_ms;
 use chronik_coordinator::{GroupReport, MemberReport};
-use chronik_metadata::BrokerId;
+use chronik_metadata::{BrokerId, Command, ConsumerEviction, SAFEGUARD_LEVEL};
 use chronik_status::StuckGroupReport;
 use chronik_status::consumers::{Assessment, Examination, Gravity, Group, Member, Trends};
 use chronik_vitals::{ConsumerConnection, ConsumerSelection};
@@ -20,11 +20,14 @@ use super::ConsumerGroups;
 use super::offsets::stuck_on;
 use super::queries::{GroupQuery, GroupReply};
 use super::steering::is_paused;
+use crate::base::errors::TIMEOUT;
 
 /// How long a coordinator waits for new assessments, before it responds with the previous ones.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(1);
 /// The most assessments in a response, apart from those of stuck groups.
 const MAX_REPORTED: usize = 1_000;
+/// The most evictions that one assessment stores.
+const MAX_STORED: usize = 100;
 
 impl ConsumerGroups {
     /// Assesses the groups that this node coordinates.
@@ -38,6 +41,9 @@ impl ConsumerGroups {
         let (members, image) =
             (self.traffic.consumers(&ConsumerSelection::Members), self.context.metadata.image());
         let examination = Examination::new(&groups, &members, &image, now_ms());
+        if image.level() >= SAFEGUARD_LEVEL {
+            self.store_evictions(examination.eviction_changes().take(MAX_STORED).collect());
+        }
         let (readers, is_complete) = match examination.readers() {
             Some(selection) => self.fetch_positions(selection).await,
             None => (Vec::new(), true),
@@ -47,6 +53,19 @@ impl ConsumerGroups {
             by_group.entry(assessment.group.clone()).or_default().push(assessment);
         }
         by_group
+    }
+
+    /// No assessment waits for the metadata. After a failure, the next one finds the same changes.
+    fn store_evictions(&self, changes: BTreeMap<String, Option<ConsumerEviction>>) {
+        if changes.is_empty() {
+            return;
+        }
+        let metadata = self.context.metadata.clone();
+        tokio::spawn(async move {
+            if let Err(error) = metadata.propose(Command::RecordEvictions { changes }, TIMEOUT).await {
+                tracing::debug!("cannot store the evictions of consumers yet: {error}");
+            }
+        });
     }
 
     /// The selected connections of all nodes, and whether every live node has responded.
