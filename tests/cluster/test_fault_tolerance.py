@@ -2,12 +2,16 @@
 
 import contextlib
 import json
+import socket
 
 import checker
 import cluster as clusters
 import pytest
 import wire
 from cluster import Failed, until
+from confluent_kafka.admin import AdminClient, NewTopic
+from slow_line import Direction
+from test_corrupt_messages import ProxiedNode
 
 SECONDS = 90
 UNSAFE = 10  # an exit code
@@ -94,6 +98,33 @@ def test_the_tools_show_the_tolerance_and_its_cause():
 
         assert "stops if either fails" in run(node, "topic create pair --replication-factor 2")
         wait_for_output(node, "status", "0 nodes, limited by topic pair")
+
+
+class RemoteNode(ProxiedNode):
+    """Node 3 receives its entries over a slow line."""
+
+    def carry(self, origin, destination):
+        (Direction().carry if self.id == 3 else super().carry)(origin, destination)
+
+
+def test_the_metrics_and_dry_runs_count_no_replica_that_lags(topic):
+    def tolerates_nothing():
+        preview, metrics = node.ctl("rebalance", "--dry-run").stdout, node.admin("/metrics", timeout=30)
+        return "fault tolerance: 0 nodes now" in preview and "\nchronik_fault_tolerance_nodes 0\n" in metrics
+
+    settings = clusters.UNHURRIED | {"broker": {"replica_lag_time_max_ms": 300_000}}
+    with clusters.Cluster(3, RemoteNode, settings) as cluster, contextlib.ExitStack() as proxies:
+        for node in cluster.nodes:
+            proxies.enter_context(node.proxy)
+            proxies.callback(node.proxy.shutdown, socket.SHUT_RDWR)
+        admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
+        admin.create_topics([NewTopic(topic, 1, replica_assignment=[[1, 2, 3]])])[topic].result(SECONDS)
+        node = cluster.node(2)
+        wait_for_output(node, "rebalance --dry-run", "fault tolerance: 1 node now")
+        with wire.Connection(cluster.leader(topic).address) as connection:
+            for _ in range(200):
+                assert connection.produce(topic, 0, wire.record_batch([bytes(100_000)])).error == 0
+        until(tolerates_nothing, "node 3 does not count", SECONDS)
 
 
 def test_a_new_idempotent_producer_writes_without_the_metadata(fresh_cluster, topic):

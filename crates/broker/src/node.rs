@@ -128,7 +128,7 @@ impl Node {
             records.clone(),
             dependants.clone(),
         ));
-        Self {
+        let node = Self {
             record_access: Arc::new(RecordAccess::new(
                 context.clone(),
                 records.clone(),
@@ -178,7 +178,9 @@ impl Node {
             ports,
             clients,
             last_lines,
-        }
+        };
+        node.status.share_snapshots();
+        node
     }
 
     /// This node's broker id.

@@ -76,6 +76,23 @@ impl ClusterSnapshot {
     /// Snapshots share their reports while these are younger than this. The leaderships are always current.
     pub const MAX_REPORT_AGE: Duration = Duration::from_millis(900);
 
+    /// Takes a snapshot that shows which followers lag. Only the report of a new leader does, so this may take a second one
+    /// after a `pause`.
+    ///
+    /// # Errors
+    /// The error of `take`.
+    pub async fn with_lags<E, T: Future<Output = Result<Arc<Self>, E>>, P: Future<Output = ()>>(
+        take: impl Fn() -> T,
+        pause: impl FnOnce(Duration) -> P,
+    ) -> Result<Arc<Self>, E> {
+        let snapshot = take().await?;
+        if snapshot.leader.is_none() || !snapshot.has_outdated_reports() {
+            return Ok(snapshot);
+        }
+        pause(Self::MAX_REPORT_AGE).await;
+        take().await
+    }
+
     /// Whether a leader's report predates its election, or the first response of a follower in its ISR.
     pub fn has_outdated_reports(&self) -> bool {
         let mut reporting = self.leaderships.iter().filter(|(_, it)| self.reports.contains_key(&it.leader));

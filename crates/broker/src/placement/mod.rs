@@ -22,8 +22,10 @@ pub(crate) mod samples;
 mod tests;
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use chronik_status::ClusterSnapshot;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
 use crate::archive::Archive;
@@ -34,6 +36,9 @@ use chronik_cluster::loads::Loads;
 use chronik_cluster::reports::{self, Report, ReportRequest, Reports};
 use chronik_metadata::MetadataImage;
 
+/// Takes a snapshot that shows which replicas lag; `None` once the node has stopped.
+type SnapshotSource = Box<dyn Fn() -> Option<BoxFuture<'static, Arc<ClusterSnapshot>>> + Send + Sync>;
+
 /// The service that moves replicas and leaderships.
 pub(crate) struct Placement {
     context: Arc<Context>,
@@ -43,11 +48,13 @@ pub(crate) struct Placement {
     archive: Arc<Archive>,
     /// The progress of operations that this node has reported, by their ids.
     progress: Mutex<HashMap<u64, operations::HighestProgress>>,
+    /// Set by the status service, which is a higher layer.
+    pub(crate) snapshots: OnceLock<SnapshotSource>,
 }
 
 impl Placement {
     pub(crate) fn new(context: Arc<Context>, audit: Audit, loads: Loads, archive: Arc<Archive>) -> Self {
-        Self { context, audit, loads, archive, progress: Mutex::default() }
+        Self { context, audit, loads, archive, progress: Mutex::default(), snapshots: OnceLock::new() }
     }
 
     /// Collects from all nodes how large and how busy their groups are, and how far the moving ones have come.

@@ -30,24 +30,30 @@ use chronik_wal::{Activity, Cost};
 const SHOWN: usize = 2000;
 /// How long to wait for the coordinator's report on its groups.
 const GROUPS_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long to wait for the reports of all nodes. That is enough for two polls while one node does not respond.
+const REPORTS_TIMEOUT: Duration = Duration::from_secs(4);
 
 impl StatusService {
     /// Everything that is measured.
     pub(crate) async fn metrics(self: &Arc<Self>) -> MetricsSnapshot {
-        let ((consumer_groups, consumer_groups_omitted), lags) =
-            tokio::join!(self.group_metrics(), self.consumer_groups.topic_lags(GROUPS_TIMEOUT));
+        let polled = tokio::time::timeout(REPORTS_TIMEOUT, tokio::spawn(self.clone().snapshot_with_lags()));
+        let ((consumer_groups, consumer_groups_omitted), lags, polled) =
+            tokio::join!(self.group_metrics(), self.consumer_groups.topic_lags(GROUPS_TIMEOUT), polled);
+        let polled = polled.ok().and_then(Result::ok);
         let shown: HashSet<&str> = consumer_groups.iter().map(|shown| shown.group.as_str()).collect();
         let is_shown = |lag: &&TopicLag| shown.contains(lag.group.as_str());
         let group_lags = lags.iter().flat_map(|lags| lags.iter()).filter(is_shown);
         let group_lags = group_lags.map(|lag| lag.measured(now_ms())).collect();
         let status = self.clone();
         // This reads the state of the disk and visits every partition: it must not block a thread of the runtime.
-        let measured = blocking::run(move || status.measure_itself()).await.unwrap_or_default();
+        let measured =
+            blocking::run(move || status.measure_itself(polled.as_deref())).await.unwrap_or_default();
         MetricsSnapshot { consumer_groups, consumer_groups_omitted, group_lags, ..measured }
     }
 
     /// All metrics except those of consumer groups. Blocks, because it reads `/proc` and asks the file system.
-    fn measure_itself(&self) -> MetricsSnapshot {
+    /// Without a `polled` snapshot, the fault tolerance is unknown.
+    fn measure_itself(&self, polled: Option<&ClusterSnapshot>) -> MetricsSnapshot {
         let image = self.context.metadata.image();
         let groups = self.context.groups.all();
         let led: Vec<GroupId> = groups.iter().filter(|g| g.leads().is_some()).map(|g| g.id()).collect();
@@ -57,7 +63,7 @@ impl StatusService {
         let (partitions, omitted) = self.partition_metrics(&image);
         let cluster = self.local_cluster_snapshot();
         let client_totals = self.ports.traffic.update_vitals().totals().clone();
-        let tolerance = views::fault_tolerance(&cluster);
+        let tolerance = polled.map(views::fault_tolerance).unwrap_or_default();
         MetricsSnapshot {
             tolerated_nodes: tolerance.nodes.map(|loss| loss.count),
             tolerated_racks: tolerance.racks.map(|loss| loss.count),

@@ -169,6 +169,21 @@ impl StatusService {
         self.with_reports(|collected| Arc::new(self.compose(collected))).await
     }
 
+    /// Like [`Self::cluster_snapshot`], for the fault tolerance: see [`ClusterSnapshot::with_lags`].
+    pub(crate) async fn snapshot_with_lags(self: Arc<Self>) -> Arc<ClusterSnapshot> {
+        let take = || async { Ok::<_, std::convert::Infallible>(self.cluster_snapshot().await) };
+        let Ok(snapshot) = ClusterSnapshot::with_lags(take, tokio::time::sleep).await;
+        snapshot
+    }
+
+    /// Lets the dry runs of replica moves take such snapshots.
+    pub(crate) fn share_snapshots(self: &Arc<Self>) {
+        let status = Arc::downgrade(self);
+        self.placement.snapshots.get_or_init(|| {
+            Box::new(move || Some(futures::FutureExt::boxed(status.upgrade()?.snapshot_with_lags())))
+        });
+    }
+
     /// Calls `read` with reports that are at most a second old.
     async fn with_reports<T>(self: &Arc<Self>, read: impl FnOnce(&CollectedReports) -> T) -> T {
         let mut last = self.last_look.last.lock().await;

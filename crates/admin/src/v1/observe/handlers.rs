@@ -220,12 +220,7 @@ async fn can_stop_nodes(backend: Backend, uri: Uri) -> Result<Json<CanStopNodes>
 async fn fault_tolerance(backend: Backend, uri: Uri) -> Result<Json<FaultTolerance>, ApiError> {
     // Without a quorum the figures are unknown, so there is always a response.
     Query::of(&uri, &[CONSISTENCY])?.is_stale()?;
-    let mut snapshot = backend.cluster_snapshot().await?;
-    // Only the report of a new leader shows which of its followers lag.
-    if snapshot.leader.is_some() && snapshot.has_outdated_reports() {
-        tokio::time::sleep(ClusterSnapshot::MAX_REPORT_AGE).await;
-        snapshot = backend.cluster_snapshot().await?;
-    }
+    let snapshot = ClusterSnapshot::with_lags(|| backend.cluster_snapshot(), tokio::time::sleep).await?;
     let mut tolerance = views::fault_tolerance(&snapshot);
     let losses = [&mut tolerance.nodes, &mut tolerance.racks].into_iter().flatten();
     for topic in losses.flat_map(|loss| &mut loss.limiting_topics).filter(|it| !bound::sees_topic(it)) {

@@ -203,7 +203,7 @@ impl Placement {
         destructive::report(reduction.as_ref().map(|_| Hazard::FewerReplicas));
         if dry_run {
             let mut view = Self::dry_view(image, &simulated, &plan, reports);
-            view.message += &self.describe_tolerance(image, &kind, &plan)?;
+            view.message += &self.describe_tolerance(image, &kind, &plan).await?;
             view.message.extend(reduction.map(|reduction| format!("; {}", reduction.describe())));
             return Ok(view);
         }
@@ -226,7 +226,7 @@ impl Placement {
     }
 
     /// Compares the fault tolerance before and after a plan.
-    fn describe_tolerance(
+    async fn describe_tolerance(
         &self,
         image: &MetadataImage,
         kind: &OperationKind,
@@ -235,7 +235,10 @@ impl Placement {
         let (context, (after, _)) = (&self.context, Self::simulate(image, kind, true)?);
         let voters = context.voter_selector.select(&after, &context.liveness, &context.metadata_voters());
         let voters: Vec<BrokerId> = voters.iter().map(|voter| voter.broker()).collect();
-        let snapshot = context.cluster_snapshot();
+        let Some(snapshot) = self.snapshots.get().and_then(|take| take()) else {
+            return Ok("; fault tolerance: unknown".to_owned());
+        };
+        let snapshot = snapshot.await;
         let then = projected_tolerance(&snapshot, &after, &voters, &plan.moves);
         Ok(format!(
             "; fault tolerance: {} now, {} afterwards",
