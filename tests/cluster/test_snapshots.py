@@ -218,6 +218,7 @@ def test_a_clone_runs_beside_its_original_and_never_contacts_it(topic):
         for node in clone.nodes:
             copy(original.node(node.id).directory / "snapshot", node.data)
         first = clone.node(1)
+        (first.data / "admin.key").write_text("the original's")
         first.write_config([first, original.node(2)])
         assert "an address of the original" in mark(first, "mark-cloned", "--accept-loss", status=1)
         first.write_config(clone.nodes)
@@ -242,6 +243,7 @@ def test_a_clone_runs_beside_its_original_and_never_contacts_it(topic):
         assert words(original, topic) == [*expected, "before3", "real"]
         (clone_id,) = {node.identity()["cluster_id"] for node in clone.nodes}
         assert clone_id != original.node(1).identity()["cluster_id"]
+        assert not (first.data / "admin.key").exists()
 
 
 @pytest.mark.slow

@@ -11,6 +11,7 @@ use chronik_util::VersionRange;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::link::Link;
 use crate::timelines::Fork;
 use crate::{BrokerId, Command, Endpoints, MetadataError, MetadataImage, Partition, Renewal, TIMELINE_LEVEL};
 
@@ -122,8 +123,12 @@ impl MetadataImage {
         }
         // Nodes connect to the invited ones, which are the original's.
         self.invited = Arc::default();
+        // The nodes draw a new first key when they register.
+        (self.admin_key, self.keys) = (None, Arc::default());
         for link in Arc::make_mut(&mut self.links).by_id.values_mut() {
-            Arc::make_mut(link).is_paused = true;
+            let Link { is_paused, connection, .. } = Arc::make_mut(link);
+            *is_paused = true;
+            (connection.identity, connection.login, connection.credentials) = (None, None, None);
         }
     }
 }

@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 use tracing::error;
 
 use super::progress::Progress;
-use super::registration::{joining_node, register};
+use super::registration::{joining_node, register, remove_admin_key};
 use super::storage::Storage;
 use super::watchers::follow_members;
 use super::{Host, StartError, bind_on, positions};
@@ -26,6 +26,7 @@ use chronik_cluster::identity::{DataDir, Identity};
 use chronik_cluster::joining::{self, Entry, JoiningNode};
 use chronik_cluster::metadata_state::MetadataState;
 use chronik_cluster::retirement::retirement;
+use chronik_cluster::snapshots::SnapshotUse;
 use chronik_cluster::view::raft_id;
 use chronik_metadata::LEVELS;
 use chronik_raft::liveness::Liveness;
@@ -93,7 +94,7 @@ impl Member {
             Some(ref identity @ Identity { snapshot_mark: Some(ref mark), .. }) => {
                 let addresses = configured_peers(config).into_values().map(|it| it.raft).collect();
                 let inbox = admission.snapshot_reports();
-                storage
+                let entry = storage
                     .continue_from_snapshot(
                         (&node, identity),
                         mark,
@@ -101,7 +102,11 @@ impl Member {
                         (inbox, &announced),
                         progress,
                     )
-                    .await?
+                    .await?;
+                if mark.purpose == SnapshotUse::Clone {
+                    remove_admin_key(&*host.wal.disk, config)?;
+                }
+                entry
             }
             Some(identity) => match storage.needed_renewal(&identity) {
                 None => Entry { identity, members: configured_peers(config) },

@@ -204,18 +204,24 @@ pub(super) fn stored_admin_key(disk: &dyn Disk, config: &NodeConfig) -> Option<A
     Some(AdminKey::new(key.simple().to_string()))
 }
 
+/// Removes the file of a key that is not valid in this cluster, if there is one.
+pub(super) fn remove_admin_key(disk: &dyn Disk, config: &NodeConfig) -> Result<(), StartError> {
+    let path = config.data_dir.join(ADMIN_KEY_FILE);
+    match disk.remove_file(&path) {
+        Err(source) if source.kind() != std::io::ErrorKind::NotFound => {
+            Err(StartError::DataDir { path, source })
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Keeps the admin API key in a file that only its owner may read, and logs the key once, when it first comes to this node. The
 /// file of a revoked key is removed, because it would only mislead people.
 fn keep_admin_key(disk: &dyn Disk, config: &NodeConfig, key: &AdminKey) -> Result<(), StartError> {
-    let path = config.data_dir.join(ADMIN_KEY_FILE);
     if key.is_revoked() {
-        return match disk.remove_file(&path) {
-            Err(source) if source.kind() != std::io::ErrorKind::NotFound => {
-                Err(StartError::DataDir { path, source })
-            }
-            _ => Ok(()),
-        };
+        return remove_admin_key(disk, config);
     }
+    let path = config.data_dir.join(ADMIN_KEY_FILE);
     let known = disk.read_file(&path).ok().flatten().unwrap_or_default();
     if known.trim_ascii() == key.reveal().as_bytes() {
         return Ok(());

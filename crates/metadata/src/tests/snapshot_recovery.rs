@@ -1,7 +1,7 @@
 //! Rollbacks and clones: all brokers are renewed, and every partition awaits its recovery.
 
 use super::*;
-use crate::link::{Link, LinkChange};
+use crate::link::{Connection, Link, LinkChange};
 use crate::timelines::Fork;
 
 /// Four brokers, and a partition on the first three.
@@ -80,6 +80,27 @@ fn a_partition_without_a_log_begins_empty_after_each_rollback() {
         let recovered = recover(&mut image, Replica::without_log(1), Vec::new());
         assert_eq!(recovered.predecessor(recovered.founders[0]), None);
     }
+}
+
+#[test]
+fn a_clone_has_no_key_and_no_link_credentials_of_its_original() {
+    let mut image = original();
+    image.apply(Command::SetAdminKey { key: crate::AdminKey::new("first") }).unwrap();
+    let key = serde_json::json!({
+        "id": "k", "name": "", "role": "admin", "hash": "0".repeat(64), "created_at_ms": 1, "created_by": "",
+    });
+    image.apply(Command::CreateKey { key: serde_json::from_value(key).unwrap() }).unwrap();
+    let public = Connection { tls: true, ca: Some("ca".into()), ..Connection::default() };
+    let (identity, login) =
+        (Some(Default::default()), Some(("PLAIN".into(), "user".into(), "secret".into())));
+    let connection = Connection { identity, login, ..public.clone() };
+    image
+        .apply(LinkChange::Create(Link { name: "old".into(), connection, ..Link::default() }).into())
+        .unwrap();
+    let (rollback, clone) = (restored(&image, &[1], 0, None), restored(&image, &[1], 0, Some("clone")));
+    assert!(rollback.admin_key().is_some() && rollback.keys.len() == 1 && rollback.links().eq(image.links()));
+    assert!(clone.admin_key().is_none() && clone.keys.is_empty());
+    assert!(clone.links().map(|link| &link.connection).eq([&public]));
 }
 
 #[test]

@@ -20,7 +20,7 @@ use crate::startup::storage::{damage_warning, read_wal};
 const ROLLBACK_EFFECT: &str =
     "The cluster loses all records, offsets and changes that none of the snapshots has.\n";
 const CLONE_EFFECT: &str = "The clone gets a new cluster id. Its links, its archiving and its following as a standby are paused.\n\
-     It accepts the keys and passwords that the original had.\n";
+     It gets a new admin key, and has no other API keys or credentials of links. Users keep their passwords.\n";
 const SPLIT: &str = "Warning: snapshots of different times can split committed transactions, above all with more nodes than\n\
      replicas. Output is then missing or repeated. Before transactional applications start, run chronikctl health:\n\
      it names the transactional ids, and the offsets from which to repeat. `chronikctl restore --all --at TIME`\n\
