@@ -47,6 +47,11 @@ class Store:
         keys = {"access_key": ACCESS_KEY, "secret_key": SECRET_KEY}
         return {"object_store": {"backend": "s3", "bucket": BUCKET, "endpoint": endpoint, "prefix": "a/b"} | keys}
 
+    def age_claims(self):
+        """Lets the clusters look as if they had been silent for an hour, so that a promotion need not wait."""
+        with self.lock:
+            self.objects.update({name: (body, at - 3600) for name, (body, at) in self.objects.items() if "/claims/" in name})
+
     @contextlib.contextmanager
     def failing(self, **how):
         """Fails within as the attributes say."""

@@ -295,6 +295,7 @@ def test_the_protocol_waits_for_the_upgrade_and_a_standby_continues_at_the_group
                 assert other.ctl("restore", "--all", "--follow", "--yes").returncode == 0
                 until(lambda: copied() == [len(feed.written)], lambda: f"the standby has the offset: {copied()}", SECONDS)
                 node.kill()
+                store.age_claims()
                 until(lambda: other.ctl("promote", "--yes").returncode == 0, "the standby is promoted", SECONDS)
                 assert copied() == [len(feed.written)]
                 primary.start()

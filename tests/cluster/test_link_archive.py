@@ -170,5 +170,5 @@ def test_a_standby_follows_the_promotion_of_a_linked_topic(source, store, topic)
         assert standby.nodes[0].ctl("link", "promote", topic, "--force", "--yes").returncode != 0
         link.promote()
         until(lambda: not ctl(standby, "link", "list").get("unlinked_topics"), "the standby has an ordinary topic", SECONDS, 0.5)
-        ctl(standby, "promote", "--yes")
+        assert ctl(standby, "promote", "--force", "--yes", codes=[10])["primary_was_active"]
         assert append(standby.bootstrap, topic, wire.record_batch([b"new"])) == 5

@@ -54,4 +54,5 @@ def test_a_lost_commit_is_reported(topic, damage):
             check(restored, preview)
         with clusters.Cluster(1, settings=settings) as standby:
             ctl(standby, *restore, "--follow")
-            check(standby, ctl(standby, "promote", "--yes").get("obstacles", []))
+            store.age_claims()
+            check(standby, ctl(standby, "promote", "--yes", codes=[0 if damage == "none" else 10]).get("obstacles", []))

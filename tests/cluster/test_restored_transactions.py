@@ -5,6 +5,7 @@ One node archives all its partitions together, so the tests edit the footers of 
 import contextlib
 import datetime
 import json
+import os
 import shutil
 import struct
 import subprocess
@@ -165,7 +166,9 @@ def test_a_standby_commits_only_what_its_promotion_keeps(lost, tmp_path):
         ctl(standby, "restore", "--all", "--follow", "--yes")
         wait_served(standby, "output")
         until(lambda: transactional.ends(standby, "output", 2) == [5, 2], "the standby waits before the marker of output 4", 90)
-        check(standby, ctl(standby, "promote", "--yes")["obstacles"], 3)
+        for claim in finished(tmp_path, "claims"):
+            os.utime(claim, (1, 1))  # The promotion need not wait for the primary.
+        check(standby, ctl(standby, "promote", "--yes", codes=[10])["obstacles"], 3)
 
 
 @pytest.mark.slow

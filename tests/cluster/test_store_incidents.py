@@ -227,6 +227,7 @@ def test_a_producer_that_has_reconnected_does_not_block_the_restore(topic, follo
             until(lambda: producer.list_topics(topic, 30).topics[topic].partitions, "the topic is created")
             restore(found, "--all", *(["--follow", "--yes"] if follows else []))
             if follows:
+                store.age_claims()
                 assert found.nodes[0].ctl("promote", "--yes").returncode == 0
                 until(lambda: not finding(found, "restoring"), "the promotion ends")
             load.cluster = found
@@ -257,7 +258,7 @@ def test_a_running_java_consumer_keeps_its_position_in_the_replacement(topic, fo
                 found.start()
                 restore(found, "--all", *(["--follow", "--yes"] if follows else []))
                 if follows:
-                    ctl(found, "promote", "--yes")
+                    assert ctl(found, "promote", "--force", "--yes", codes=[10])["obstacles"] == []
                 send(producer_of(found), topic, range(5))
                 lost.nodes[0].kill()
                 read_to(15)
@@ -297,7 +298,8 @@ def test_a_group_with_members_is_named_with_the_offsets_that_it_does_not_get(top
             until(lambda: any(group["members"] for group in ctl(found, "group", "list")["groups"]), "the consumer joins")
             if follows:
                 restore(found, "--all", "--follow", "--yes")
-                assert ctl(found, "promote", "--yes")["obstacles"] == [warning]
+                store.age_claims()
+                assert ctl(found, "promote", "--yes", codes=[10])["obstacles"] == [warning]
             else:
                 assert warning in " ".join(found.nodes[0].ctl("restore", "--all", "--dry-run").stdout.split())
                 assert restore(found, "--all")["warnings"] == [warning]

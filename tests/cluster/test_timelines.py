@@ -8,6 +8,8 @@ import shutil
 import checker
 import cluster as clusters
 import pytest
+import test_snapshots
+import wire
 from linking import ctl, findings, producer_of, send, values
 from sessions import keep, literals, prompt, session
 from waiting import until
@@ -15,6 +17,7 @@ from waiting import until
 pytestmark = [pytest.mark.kills, pytest.mark.timeout(400)]
 
 SECONDS = 90
+POLICY_VIOLATION = 44
 TOPICS = {
     "plain": {"segment.ms": "1000"},
     "tiered": {"segment.ms": "1000", "remote.storage.enable": "true", "local.retention.ms": "1"},
@@ -36,10 +39,21 @@ def store(tmp_path):
     return tmp_path / "store"
 
 
+class NodeWithoutFences(clusters.Node):
+    """Stays at the last feature level whose metadata records no fences."""
+
+    def environment(self):
+        return super().environment() | {"CHRONIK_NEWEST_FEATURE_LEVEL": "19"}
+
+
 def single_node(store, node_class=clusters.Node):
+    return archived_in(store, 1, node_class)
+
+
+def archived_in(store, size, node_class=clusters.Node):
     archive = {"backend": "local", "bucket": str(store)}
     settings = {"retention_check_interval_ms": 500, "feature_level_after_ms": 1000, "object_store": archive}
-    return clusters.Cluster(1, node_class, clusters.merged(clusters.SMALL_FILES, settings))
+    return clusters.Cluster(size, node_class, clusters.merged(clusters.SMALL_FILES, settings))
 
 
 def write(cluster, kind):
@@ -161,7 +175,8 @@ def test_a_clone_serves_without_touching_the_archive_until_it_gets_its_own_timel
         assert kinds(clone, "tiered") == restored(clone, "copy") == {"shared": 20, "test": 20}
         assert kinds(original, "tiered") == restored(original, "copy") == {"shared": 20, "original": 40}
         assert timeline(original) == first
-        assert "has written to timeline" in clone.nodes[0].ctl("backup", "abandon", first, "--yes").stderr
+        for cluster, other in (clone, first), (original, timeline(clone)):
+            assert "belongs to another cluster" in cluster.nodes[0].ctl("backup", "abandon", other, "--yes").stderr
 
         # An earlier version would have put the clone's segments into the original's folder.
         shutil.copytree(store / timeline(clone) / "log", tmp_path / "foreign")
@@ -171,6 +186,94 @@ def test_a_clone_serves_without_touching_the_archive_until_it_gets_its_own_timel
                 segment.rename(target.with_name(target.name[:-2] + "99"))
         [verified] = ctl(original, "backup", "verify", "plain", codes=[10])["topics"]
         assert verified["differing"] and verified["compared"] == 20
+
+
+@pytest.mark.parametrize("mark", [None, pytest.param("mark-restored", marks=pytest.mark.slow)])
+def test_a_copy_of_a_stopped_node_erases_nothing_of_its_original(store, mark):
+    with single_node(store) as original, contextlib.closing(single_node(store)) as clone:
+        for topic, config in TOPICS.items():
+            checker.create(original, topic, 1, 1, config=config)
+        write(original, "shared")
+        wait_archived(original, 20)
+        first = timeline(original)
+        original.nodes[0].stop()
+        before, node = objects(store / first), clone.nodes[0]
+        shutil.copytree(original.nodes[0].data, node.data, dirs_exist_ok=True)
+        if mark:
+            node.write_config(clone.nodes)
+            test_snapshots.mark(node, mark, "--accept-loss")
+        clone.start()
+        until(lambda: "--moved" in findings(clone).get("archive_paused", {}).get("message", ""), "the copy pauses", SECONDS)
+        ctl(clone, "topic", "delete", "tiered", "--yes")
+        for command in (["topic", "purge", "tiered", "--yes", "--timeout", 1], ["backup", "resume"]):
+            assert node.ctl(*command).returncode != 0
+        assert ctl(clone, "backup", "resume", "--clone")["timeline"] != first
+        assert "belongs to another cluster" in node.ctl("backup", "abandon", first, "--yes").stderr
+        [erasure] = ctl(clone, "topic", "purge", "tiered", "--yes", codes=[10])["topics"]
+        assert "purge the topic in that cluster too" in erasure["unverified"][0]
+        assert objects(store / first) == before
+        original.start()
+        assert kinds(original, "tiered") == {"shared": 20}
+
+
+def move(cluster, node):
+    """Moves the data directory of a stopped node."""
+    node.data = node.data.rename(node.data.with_name(node.data.name + "-moved"))
+    node.write_config(cluster.nodes)
+
+
+def test_nodes_move_one_at_a_time_without_the_operator_and_all_at_once_with_one_command(store):
+    def wait_for_claims(nodes):
+        """Each process makes a claim before its first upload."""
+
+        def claims():
+            return {tuple(path.name.split("-")[1:]) for path in store.glob("*/claims/*") if "#" not in path.name}
+
+        until(lambda: {int(node) for node, _ in claims() - earlier} >= {node.id for node in nodes}, "they archive", SECONDS)
+        earlier.update(claims())
+
+    earlier = set()
+    with archived_in(store, 3) as cluster:
+        wait_for_claims(cluster.nodes)
+        for node in cluster.nodes:
+            node.stop()
+            move(cluster, node)
+            cluster.start()
+            wait_for_claims([node])
+        for node in cluster.nodes:
+            node.kill()
+            move(cluster, node)
+        before = objects(store)
+        cluster.start()
+        until(lambda: len(findings(cluster).get("archive_paused", {}).get("objects", [])) == 3, "all nodes pause", SECONDS)
+        assert objects(store) == before
+        assert ctl(cluster, "backup", "resume", "--moved", "--yes")["timeline"] == cluster.status()["cluster_id"]
+        wait_for_claims(cluster.nodes)
+        until(lambda: "archive_paused" not in findings(cluster), "health reports no pause", SECONDS)
+
+
+@pytest.mark.parametrize("node_class", [clusters.Node, pytest.param(NodeWithoutFences, marks=pytest.mark.slow)])
+def test_a_running_primary_prevents_a_promotion_or_is_fenced_by_it(store, node_class):
+    def error():
+        with wire.Connection(primary.bootstrap) as connection:
+            return connection.produce("plain", 0, wire.record_batch([b"late"])).error
+
+    with single_node(store, node_class) as primary, single_node(store) as standby:
+        checker.create(primary, "plain", 1, 1)
+        node = standby.nodes[0]
+        until(lambda: node.ctl("restore", "--all", "--follow", "--yes").returncode == 0, "the standby follows", SECONDS, 0.5)
+        refused = node.ctl("promote", "--yes")
+        assert refused.returncode == 1 and "--force" in refused.stderr and error() == 0
+        promoted = ctl(standby, "promote", "--force", "--yes", codes=[10])
+        assert promoted["fenced"] and promoted["primary_was_active"]
+        until(lambda: error() == POLICY_VIOLATION, "the primary reads the fence", SECONDS, 0.2)
+
+        primary.nodes[0].kill()
+        primary.start()
+        assert error() == POLICY_VIOLATION
+        assert until(lambda: findings(primary).get("fenced"), "health reports the fence", SECONDS)["severity"] == "critical"
+        assert [ctl(primary, "backup", "unfence", "--yes")["changed"] for _ in range(2)] == [True, False]
+        until(lambda: error() == 0 and "fenced" not in findings(primary), "the primary accepts records", SECONDS)
 
 
 @pytest.mark.slow
@@ -185,7 +288,7 @@ def test_a_rollback_of_a_cluster_without_claims_is_found_by_its_logs(store, tmp_
         cluster.start()
 
         def has_resumed():
-            cluster.nodes[0].ctl("backup", "resume")
+            cluster.nodes[0].ctl("backup", "resume", "--moved", "--yes")
             return "archive_forked" in findings(cluster)
 
         # The log now has as many records as the archive, in the same leader epoch.

@@ -22,6 +22,7 @@
 //! - [`transactions`]: which transactions the store has whole;
 //! - [`remote_read`]: reads tiered records through a cache; [`shared_task`]: one fetch for many readers;
 //! - [`access`], [`standby`]: the commands that make a cluster match archived settings;
+//! - [`fences`]: how a promoted standby stops its primary;
 //! - [`gc`]: deletes expired objects and superseded tails.
 //!
 //! Records are archived only once they are committed, and objects never change. Writing the same records
@@ -32,6 +33,7 @@
 pub mod access;
 pub mod compare;
 pub mod coverage;
+pub mod fences;
 pub mod gc;
 pub mod group_settings;
 pub mod history;

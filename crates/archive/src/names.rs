@@ -9,7 +9,8 @@
 //! | `CLUSTER/settings/ORDER` or `ORDER-TIME` | topics, users, access control lists and quotas. ORDER is the time, unless an earlier name has a later one |
 //! | `CLUSTER/store/RANDOM` | nothing: the [marker](crate::identity) of the store |
 //! | `CLUSTER/nodes/NODE` | nothing: this node has reached the store |
-//! | `CLUSTER/claims/NUMBER-NODE-PROCESS` | nothing: a [claim](chronik_metadata::timelines) |
+//! | `CLUSTER/claims/NUMBER-NODE-PROCESS` | a [claim](chronik_metadata::timelines): the name of the store in which its node reads fences. Empty before version 2.7 |
+//! | `CLUSTER/claims/fence-STANDBY-RANDOM` | nothing: a [fence](crate::fences). It sorts after the claims, so every listing of them has it |
 //! | `CLUSTER/clock/RANDOM` | nothing: it is written and deleted to read the store's clock |
 //! | `CLUSTER/starts/TIME-NODE` | log start offsets in the first archive format; no longer written |
 //!
@@ -18,7 +19,7 @@
 //!
 //! Must never: change the form of a name, or fail on names that another program has written.
 
-use chronik_metadata::timelines::Claim;
+use chronik_metadata::timelines::{Claim, Fence};
 use uuid::Uuid;
 
 use crate::coverage::Part;
@@ -135,6 +136,17 @@ pub fn read_claim(name: &str) -> Option<Claim> {
     let mut fields = name.rsplit('/').next()?.splitn(3, '-');
     let (number, node) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
     Some(Claim { number, node, process: u64::from_str_radix(fields.next()?, 16).ok()? })
+}
+
+/// The name of a fence.
+pub fn fence(timeline: &str, Fence { standby, id }: &Fence) -> String {
+    format!("{}/fence-{standby}-{id:08x}", claim_folder(timeline))
+}
+
+/// Reads the name of a fence.
+pub fn read_fence(name: &str) -> Option<Fence> {
+    let (standby, id) = name.rsplit('/').next()?.strip_prefix("fence-")?.rsplit_once('-')?;
+    Some(Fence { standby: standby.to_owned(), id: u32::from_str_radix(id, 16).ok()? })
 }
 
 /// The folder of the objects by which the store's clock is read.

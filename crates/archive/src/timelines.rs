@@ -1,9 +1,10 @@
 //! The [timelines](chronik_metadata::timelines) in a store: their claims, which of them are related, and which are in use.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_metadata::MetadataImage;
-use chronik_metadata::timelines::{Claim, EarlierTimeline, cluster_id_of};
+use chronik_metadata::timelines::{Claim, EarlierTimeline, Fence, owner_of};
 
 use crate::{Object, Store, StoreError, identity, names, settings};
 
@@ -12,16 +13,27 @@ pub const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
 /// For how long after its last object a timeline counts as in use, in milliseconds.
 pub const IN_USE_MS: i64 = 3 * HEARTBEAT_INTERVAL.as_millis() as i64;
 
-/// Lists the claims of a timeline from the number `first` on, in their order.
-pub async fn claims(store: &Store, timeline: &str, first: u64) -> Result<Vec<Claim>, StoreError> {
+/// Lists the claims of a timeline from the number `first` on, in their order, and all its fences.
+pub async fn claims(
+    store: &Store,
+    timeline: &str,
+    first: u64,
+) -> Result<(Vec<Claim>, BTreeSet<Fence>), StoreError> {
     let listed =
         store.list_after(&names::claim_folder(timeline), &names::before_claim(timeline, first)).await?;
-    Ok(listed.iter().filter_map(|object| names::read_claim(&object.name)).collect())
+    let all = || listed.iter().map(|object| object.name.as_str());
+    Ok((all().filter_map(names::read_claim).collect(), all().filter_map(names::read_fence).collect()))
+}
+
+/// The object of the claim that was written last.
+pub(crate) async fn newest_claim(store: &Store, timeline: &str) -> Result<Option<Object>, StoreError> {
+    let listed = store.list(&names::claim_folder(timeline)).await?.into_iter();
+    Ok(listed.filter(|it| names::read_claim(&it.name).is_some()).max_by_key(|it| it.written_ms))
 }
 
 /// Deletes the claims before the number `kept`. A copy that lacks one of them also lacks all later ones.
 pub async fn delete_claims(store: &Store, timeline: &str, kept: u64) -> Result<(), StoreError> {
-    let old = claims(store, timeline, 0).await?.into_iter().filter(|claim| claim.number < kept);
+    let old = claims(store, timeline, 0).await?.0.into_iter().filter(|claim| claim.number < kept);
     store.delete(old.map(|claim| names::claim(timeline, claim)).collect()).await
 }
 
@@ -54,7 +66,7 @@ pub async fn last_write_ms(store: &Store, timeline: &str) -> Result<i64, StoreEr
     let newest = async |folder: String, time: fn(&Object) -> i64| {
         Ok::<_, StoreError>(store.list(&folder).await?.iter().map(time).max().unwrap_or(0))
     };
-    let claim = newest(names::claim_folder(timeline), |object| object.written_ms).await?;
+    let claim = newest_claim(store, timeline).await?.map_or(0, |claim| claim.written_ms);
     let settings = newest(names::settings_folder(timeline), |object| object.written_ms).await?;
     // An erasure rewrites tails under their names.
     let first_written = |tail: &Object| names::read_time(&tail.name).unwrap_or(0).min(tail.written_ms);
@@ -79,7 +91,7 @@ pub async fn delete(store: &Store, timeline: &str) -> Result<(), StoreError> {
     for folder in folders {
         store.delete(store.list(&folder).await?.into_iter().map(|object| object.name).collect()).await?;
     }
-    let last = claims(store, timeline, 0).await?.last().map_or(0, |claim| claim.number);
+    let last = claims(store, timeline, 0).await?.0.last().map_or(0, |claim| claim.number);
     delete_claims(store, timeline, last).await
 }
 
@@ -87,7 +99,7 @@ pub async fn delete(store: &Store, timeline: &str) -> Result<(), StoreError> {
 pub async fn successor_warning(store: &Store, timeline: &str) -> Result<Option<String>, StoreError> {
     let mut newest = None;
     for name in store.folders("").await? {
-        if name != timeline && cluster_id_of(&name) == cluster_id_of(timeline) {
+        if name != timeline && owner_of(&name) == owner_of(timeline) {
             newest = newest.max(Some((last_write_ms(store, &name).await?, name)));
         }
     }
@@ -112,7 +124,7 @@ mod tests {
         for name in made.map(|claim| names::claim("c", claim)).into_iter().chain(others) {
             store.write(&name, Vec::new()).await.unwrap();
         }
-        assert_eq!(claims(&store, "c", 10).await.unwrap(), made[1..]);
+        assert_eq!(claims(&store, "c", 10).await.unwrap().0, made[1..]);
 
         earlier.name = "c".into();
         let last = last_write_ms(&store, "c").await.unwrap();

@@ -37,6 +37,7 @@ mod status;
 mod test_node;
 
 pub use base::context::NewId;
+pub use base::host_name::HostName;
 pub use base::last_lines;
 pub use base::partitions::Partitions;
 pub use base::resources::{IS_OPTIMISED, Resources};

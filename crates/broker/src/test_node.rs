@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use crate::base::last_lines::LastLines;
 use crate::data::topics::NewTopic;
-use crate::{Host, Node, Running, start};
+use crate::{Host, HostName, Node, Running, start};
 use chronik_log::{BatchBuilder, Limits, validate_produce};
 use chronik_partition::{LivePartition, NewBatch};
 
@@ -48,11 +48,16 @@ impl TestNode {
 
     /// Stops the node, and starts it again on the same data.
     pub(super) async fn restart(self) -> Self {
+        self.restart_on(HostName::of_this_host()).await
+    }
+
+    /// Like `restart`, on a host of this name.
+    pub(super) async fn restart_on(self, name: HostName) -> Self {
         let Self { running, config, dir } = self;
         running.stop().await;
         // Tasks of the stopped node may still hold its closed WAL, and so the lock.
         std::fs::remove_file(config.wal_dir.join("LOCK")).unwrap();
-        let host = Host::real(NonZeroUsize::MIN).unwrap();
+        let host = Host { name, ..Host::real(NonZeroUsize::MIN).unwrap() };
         Self { running: start(config.clone(), host, LastLines::default()).await.unwrap(), config, dir }
     }
 

@@ -11,6 +11,7 @@ use chronik_util::VersionRange;
 
 use super::command::Command;
 use super::link::LinkChange;
+use super::timelines::TimelineChange;
 use super::topic_config::{
     CLEANUP_POLICY, COMPRESSION_TYPE, CREATE_TIME, LEADER_RACKS, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS,
     MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES_LIMIT, MAX_TIMESTAMP_AHEAD, PRODUCER, READ_REPLICA_RACKS,
@@ -308,6 +309,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::RecordTransactionCheck { check } if check.needs_acknowledgement => SAFEGUARD_LEVEL,
         Command::RecordUnknownOutcome { group: _, outcome: _ }
         | Command::RecordEvictions { changes: _ }
+        | Command::ChangeTimelines { change: TimelineChange::Fence(_) | TimelineChange::Lift(_), .. }
         | Command::AcknowledgeTransactions { until_ms: _ } => SAFEGUARD_LEVEL,
         Command::ChangeTimelines { current: _, change: _ }
         | Command::Promote { aborted: _ }

@@ -4,6 +4,8 @@
 //! cluster's disks lacks the claims that were made after it was taken, and so recognises the timeline as another
 //! history's. It then begins a timeline of its own, in which each partition *inherits* its segments from before the fork.
 //!
+//! A standby that is promoted leaves a *fence* in its primary's timeline. Once the primary has read it, it rejects records.
+//!
 //! Must never: take another history's claim for its own, or let a copy delete a timeline that its original abandoned.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +18,8 @@ use crate::{BrokerId, MetadataImage, Outcome, Topic};
 
 /// How many processes of a node are remembered.
 const MAX_PROCESSES: usize = 16;
+/// Begins the suffix of the timelines of a clone that has kept its original's cluster id.
+pub const CLONE_PREFIX: &str = "clone-";
 
 /// The current timeline, and those that the cluster has left.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +32,20 @@ pub struct Timelines {
     last_claim: u64,
     writers: Arc<BTreeMap<BrokerId, Writer>>,
     earlier: Arc<Vec<EarlierTimeline>>,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    fences: BTreeSet<Fence>,
+    /// They may still be in the store, or in a listing of it.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    lifted_fences: BTreeSet<Fence>,
+}
+
+/// The evidence that a standby of the cluster was promoted.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Fence {
+    /// The cluster id of the standby.
+    pub standby: String,
+    /// A random number, so that lifting one fence does not lift a later one of the same standby.
+    pub id: u32,
 }
 
 /// Why the cluster must leave its timeline.
@@ -96,7 +114,7 @@ pub enum TimelineChange {
         node: BrokerId,
         /// See [`Claim::process`].
         process: u64,
-        /// A hash of the node's host name, address and data directory.
+        /// Hashes of the node's host name, address and data directory.
         location: String,
     },
     /// Records that another history has written to the timeline.
@@ -123,6 +141,10 @@ pub enum TimelineChange {
     },
     /// Forgets a timeline that is deleted.
     Forget(String),
+    /// Records fences that a node has read, unless they were lifted.
+    Fence(BTreeSet<Fence>),
+    /// Lifts fences.
+    Lift(BTreeSet<Fence>),
 }
 
 impl Timelines {
@@ -153,6 +175,16 @@ impl Timelines {
         self.writers.get(&node).map(|writer| writer.location.as_str())
     }
 
+    /// The fences in force. The cluster rejects records while there is one.
+    pub fn fences(&self) -> &BTreeSet<Fence> {
+        &self.fences
+    }
+
+    /// Whether the fence is in force or was lifted.
+    pub fn has_recorded(&self, fence: &Fence) -> bool {
+        self.fences.contains(fence) || self.lifted_fences.contains(fence)
+    }
+
     /// The timelines that were left or abandoned.
     pub fn earlier(&self) -> &[EarlierTimeline] {
         &self.earlier
@@ -178,15 +210,18 @@ impl Timelines {
         self.is_metadata_recovered = true;
     }
 
-    /// Records that the disks were restored from snapshots. A clone stays paused.
+    /// Records that the disks were restored from snapshots. A cluster that may be a clone stays paused, because the
+    /// rollback would abandon its original's timeline.
     pub fn note_rollback(&mut self) {
-        self.fork = self.fork.filter(|fork| *fork == Fork::Clone).or(Some(Fork::Rollback));
+        self.fork = self.fork.filter(|fork| fork.awaits_operator()).or(Some(Fork::Rollback));
+        self.is_metadata_recovered = false;
     }
 
     /// Records that this is a clone of the cluster `original`.
     pub fn note_clone(&mut self, original: impl Into<String>) {
         self.current.get_or_insert_with(|| original.into());
         self.diverge(Fork::Clone);
+        self.fences.clear();
     }
 
     fn diverge(&mut self, fork: Fork) {
@@ -239,6 +274,17 @@ pub fn cluster_id_of(timeline: &str) -> &str {
     timeline.split_once('.').map_or(timeline, |(id, _)| id)
 }
 
+/// The part of a timeline's name that all timelines of one cluster share: `ID`, or `ID.clone-SUFFIX` for a clone that was
+/// not marked, and so has its original's id.
+pub fn owner_of(timeline: &str) -> &str {
+    let mut parts = timeline.split('.');
+    let id = parts.next().unwrap_or(timeline);
+    match parts.next().filter(|suffix| suffix.starts_with(CLONE_PREFIX)) {
+        Some(suffix) => &timeline[..id.len() + 1 + suffix.len()],
+        None => id,
+    }
+}
+
 impl MetadataImage {
     /// The timelines of the archive.
     pub fn timelines(&self) -> &Timelines {
@@ -250,9 +296,24 @@ impl MetadataImage {
         self.timelines.current.as_deref().or(self.cluster_id())
     }
 
-    /// Whether a timeline has this cluster's id. Those of a clone's original do not.
+    /// Whether a timeline has this cluster's id. Those of a marked clone's original do not.
     pub fn shares_id_with(&self, timeline: &str) -> bool {
         Some(cluster_id_of(timeline)) == self.cluster_id()
+    }
+
+    /// The [`owner_of`] this cluster's timelines.
+    pub fn timeline_owner(&self) -> Option<&str> {
+        self.timeline().filter(|current| self.shares_id_with(current)).map(owner_of).or(self.cluster_id())
+    }
+
+    /// Whether a timeline is this cluster's, and not that of its original or of one of its clones.
+    pub fn owns_timeline(&self, timeline: &str) -> bool {
+        Some(owner_of(timeline)) == self.timeline_owner()
+    }
+
+    /// The earlier timelines that this cluster may delete from once they are unused.
+    pub fn abandoned_timelines(&self) -> impl Iterator<Item = &EarlierTimeline> {
+        self.timelines.earlier.iter().filter(|one| one.ended_ms.is_some() && self.owns_timeline(&one.name))
     }
 
     /// Whether a topic that exists or can be undeleted has yet to inherit from the timeline.
@@ -263,6 +324,15 @@ impl MetadataImage {
     pub(super) fn change_timelines(&mut self, current: &str, change: TimelineChange) -> Outcome {
         let (is_current, must_leave) = (self.timeline() == Some(current), self.timelines.fork.is_some());
         match change {
+            TimelineChange::Lift(fences) => {
+                self.timelines.fences.retain(|fence| !fences.contains(fence));
+                self.timelines.lifted_fences.extend(fences);
+            }
+            TimelineChange::Fence(fences) => {
+                if is_current {
+                    self.timelines.fences.extend(&fences - &self.timelines.lifted_fences);
+                }
+            }
             _ if !is_current || must_leave != matches!(change, TimelineChange::Begin { .. }) => {}
             TimelineChange::Claim { node, process, location } => {
                 return Outcome::ArchiveClaimed { number: self.timelines.claim(node, process, location) };
@@ -304,8 +374,14 @@ impl MetadataImage {
                 partitions: self.topics().map(|topic| &**topic).chain(deleted).filter_map(waiting).collect(),
             });
         }
-        self.timelines =
-            Timelines { current: Some(name), earlier: Arc::new(earlier), ..Timelines::default() };
+        self.timelines = Timelines {
+            // No standby has taken the place of a clone.
+            fences: if owner_of(&name) == owner_of(left) { before.fences.clone() } else { BTreeSet::new() },
+            lifted_fences: before.lifted_fences.clone(),
+            current: Some(name),
+            earlier: Arc::new(earlier),
+            ..Timelines::default()
+        };
     }
 }
 
@@ -379,5 +455,49 @@ mod tests {
         begin(&mut image, "c.1", "d");
         let earlier: Vec<_> = image.timelines.earlier.iter().map(|one| (&*one.name, one.ended_ms)).collect();
         assert_eq!(earlier, [("c.1", None)]);
+    }
+
+    #[test]
+    fn a_rollback_of_a_suspected_clone_abandons_nothing() {
+        let mut image = cluster();
+        image.timelines.diverge(Fork::SuspectedClone);
+        image.timelines.note_rollback();
+        assert_eq!(image.timelines.fork(), Some(Fork::SuspectedClone));
+        begin(&mut image, "c", "c.1");
+        assert_eq!(image.abandoned_timelines().count(), 0);
+    }
+
+    #[test]
+    fn an_unmarked_clone_does_not_own_the_timelines_that_its_disks_list_as_abandoned() {
+        let mut image = cluster();
+        image.timelines.note_rollback();
+        begin(&mut image, "c", "c.1");
+        assert!(image.abandoned_timelines().map(|one| &one.name).eq(["c"]));
+        assert!(!image.owns_timeline("c.clone-2"));
+        image.timelines.note_rollback();
+        begin(&mut image, "c.1", "c.clone-2");
+        assert_eq!(image.abandoned_timelines().count(), 0);
+        let owned = ["c", "c.1", "c.clone-2.3", "c.clone-23"].map(|name| image.owns_timeline(name));
+        assert_eq!(owned, [false, false, true, false]);
+    }
+
+    #[test]
+    fn a_fence_outlasts_a_rollback_but_not_a_clone_and_is_lifted_for_good() {
+        let fence = |id| BTreeSet::from([Fence { standby: "s".into(), id }]);
+        let mut image = cluster();
+        image.change_timelines("c", TimelineChange::Fence(fence(1)));
+        image.timelines.note_rollback();
+        let mut clone = image.clone();
+        begin(&mut clone, "c", "c.clone-1");
+        clone.change_timelines("c", TimelineChange::Fence(fence(1)));
+        assert!(clone.timelines.fences().is_empty());
+
+        begin(&mut image, "c", "c.1");
+        assert_eq!(*image.timelines.fences(), fence(1));
+        image.change_timelines("c.1", TimelineChange::Lift(fence(1)));
+        for id in [1, 2] {
+            image.change_timelines("c.1", TimelineChange::Fence(fence(id)));
+        }
+        assert_eq!(*image.timelines.fences(), fence(2));
     }
 }

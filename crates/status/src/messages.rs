@@ -345,6 +345,7 @@ pub struct LinkReadiness {
 
 /// The archive as a node sees it.
 #[derive(Clone, PartialEq, Eq, Message)]
+#[allow(clippy::struct_excessive_bools, reason = "they are independent fields of a message")]
 pub struct ArchiveReport {
     /// The object store, such as `s3 backups`.
     #[prost(string, tag = "1")]
@@ -373,9 +374,15 @@ pub struct ArchiveReport {
     /// Whether the bucket keeps deleted objects as noncurrent versions.
     #[prost(bool, tag = "9")]
     pub is_versioned: bool,
-    /// Whether the node waits for a new timeline. `trouble` then has the cause.
+    /// Whether the node waits for a new timeline or for the operator. `trouble` then has the cause.
     #[prost(bool, tag = "10")]
     pub is_paused: bool,
+    /// Whether the node lacks evidence that its cluster is the one that has written the archive.
+    #[prost(bool, tag = "20")]
+    pub is_location_unconfirmed: bool,
+    /// The promoted standbys whose fences make the node reject records.
+    #[prost(string, repeated, tag = "21")]
+    pub fenced_by: Vec<String>,
 }
 
 /// Records of a topic that a consumer group has not read and that retention will delete soon, reported by the group's

@@ -18,7 +18,7 @@ pub const VERIFY_BACKUP: Endpoint<(), LogVerification, 3> = Endpoint::new(
 /// Reads back the cluster's archived settings and indexes, and the footers of its shared objects, for a few seconds.
 pub const VERIFY_BACKUP_METADATA: Endpoint<(), MetadataVerification, 0> =
     Endpoint::new(HttpMethod::Get, "/admin/v1/backup/verify-metadata", Access::Read, &[Resource::Archive]);
-/// Resumes paused archiving in a new timeline.
+/// Resumes paused archiving.
 pub const RESUME_ARCHIVING: Endpoint<TimelineRequest, ChangedTimeline, 0> =
     Endpoint::new(HttpMethod::Post, "/admin/v1/backup/resume", Access::Operator, &[Resource::Archive]).slow();
 /// Lets retention and purges delete from a timeline that no cluster uses.
@@ -29,6 +29,10 @@ pub const ABANDON_TIMELINE: Endpoint<TimelineRequest, ChangedTimeline> = Endpoin
     &[Resource::Archive],
 )
 .slow();
+/// Lifts the fences that promoted standbys have left, so that the cluster accepts records again.
+pub const LIFT_FENCE: Endpoint<TimelineRequest, ChangedTimeline, 0> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/backup/unfence", Access::Operator, &[Resource::Everything])
+        .slow();
 /// Restores topics from the archive.
 pub const RESTORE: Endpoint<RestoreRequest, RestoreResult, 0> =
     Endpoint::new(HttpMethod::Post, "/admin/v1/restore", Access::Operator, &[Resource::Everything]).slow();
@@ -46,6 +50,7 @@ pub const BACKUP_STATUS: Endpoint<(), BackupStatus, 0> = Endpoint::new(
 pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("backup.resume").phrase("resumed"),
     AuditAction::new("backup.abandon").phrase("abandoned"),
+    AuditAction::new("backup.unfence").phrase("lifted"),
 ];
 
 /// `GET /admin/v1/backup`: the cluster's backup status.
@@ -169,11 +174,24 @@ pub struct MetadataVerification {
     pub last: Option<String>,
 }
 
-/// The request to resume archiving, or to abandon a timeline.
+/// What a cluster is that runs on other hosts or directories than before, or has found another history in its archive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum CopyRole {
+    /// It has taken the place of the original, which never starts again.
+    Moved,
+    /// It is a second cluster, and the archive so far stays with the original.
+    Clone,
+}
+
+/// The request to resume archiving, to abandon a timeline, or to lift its fences.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct TimelineRequest {
+    /// Only for resuming: what the cluster is. Required if it runs on other hosts or directories than before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<CopyRole>,
     /// Only report what would be done.
     #[serde(default)]
     pub dry_run: bool,
@@ -272,6 +290,9 @@ pub struct PromoteRequest {
     /// Skip the final read of the archive; use when the object store is also lost.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_archive: bool,
+    /// Promote at once, even if the primary has written to the archive in the last 45 s.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub force: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -288,4 +309,13 @@ pub struct Promoted {
     pub waiting: u64,
     /// What could not catch up completely, and why.
     pub obstacles: Vec<String>,
+    /// Whether a fence is in the store that the primary reads. The primary rejects records once it has read it.
+    #[serde(default)]
+    pub fenced: bool,
+    /// Why no fence may reach the primary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fence_error: Option<String>,
+    /// Whether the primary may have been running. It may then have acknowledged records that this cluster lacks.
+    #[serde(default)]
+    pub primary_was_active: bool,
 }

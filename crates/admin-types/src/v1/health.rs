@@ -61,7 +61,7 @@ pub struct Finding {
     /// `disk_low`, `clock_skew`, `certificate_expired`, `certificate_expiring`, `version_mismatch`, `operation_blocked`,
     /// `wrong_answer`, `records_refused`, `archive_behind`, `restoring`, `standby`, `open_ports`, `unread_records_expire`,
     /// `replicas_differ`, `long_transactions`, `unsupported_requests`, `archive_incomplete`, `archive_split`, `archive_versioned`,
-    /// `archive_paused`, `archive_forked`, `transactions_unchecked`, `incomplete_transactions`, `offsets_ahead_of_output`,
+    /// `archive_paused`, `archive_forked`, `fenced`, `transactions_unchecked`, `incomplete_transactions`, `offsets_ahead_of_output`,
     /// `transactions_unverified`,
     /// `offset_memory_full`, `limit_near`, `limit_reached`, `leader_racks_unmet`, `commits_slow`,
     /// `read_replicas_behind`, `read_rack_empty`, `link`, `link_failing`, `link_stopped`,

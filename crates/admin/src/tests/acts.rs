@@ -120,6 +120,10 @@ impl BackupAdmin for FakeNode {
         self.changes(request, true, ChangedTimeline::default())
     }
 
+    fn lift_fence(&self, request: TimelineRequest) -> ResponseFuture<ChangedTimeline> {
+        self.changes(request, true, ChangedTimeline::default())
+    }
+
     fn abandon_timeline(&self, name: String, request: TimelineRequest) -> ResponseFuture<ChangedTimeline> {
         self.changes((name, request), true, ChangedTimeline::default())
     }

@@ -6,7 +6,7 @@ use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
-    ABANDON_TIMELINE, ARCHIVED_CLUSTERS, ArchivedClusters, ChangedTimeline, LogVerification,
+    ABANDON_TIMELINE, ARCHIVED_CLUSTERS, ArchivedClusters, ChangedTimeline, LIFT_FENCE, LogVerification,
     MetadataVerification, PROMOTE, PromoteRequest, Promoted, RESTORE, RESUME_ARCHIVING, RestoreRequest,
     RestoreResult, Role, TimelineRequest, VERIFY_BACKUP, VERIFY_BACKUP_METADATA,
 };
@@ -36,11 +36,13 @@ pub trait BackupAdmin {
     /// Users and ACLs are restored only for an admin. If either cluster has ACLs, the topics of another timeline need
     /// the right to read records: `forbidden` (403).
     fn restore(&self, request: RestoreRequest, by: Requester) -> ResponseFuture<RestoreResult>;
-    /// Begins a new timeline if archiving is paused.
+    /// Resumes paused archiving. Problems: `role_required`, `timeline_in_use` (409).
     fn resume_archiving(&self, request: TimelineRequest) -> ResponseFuture<ChangedTimeline>;
     /// Abandons a timeline. Problems: `unknown_cluster` (404), `timeline_in_use` (409).
     fn abandon_timeline(&self, name: String, request: TimelineRequest) -> ResponseFuture<ChangedTimeline>;
-    /// Promotes a standby. Problem: `not_a_standby` (409).
+    /// Lifts the fences of promoted standbys.
+    fn lift_fence(&self, request: TimelineRequest) -> ResponseFuture<ChangedTimeline>;
+    /// Promotes a standby. Problems: `not_a_standby`, `primary_active` (409).
     fn promote(&self, request: PromoteRequest) -> ResponseFuture<Promoted>;
 }
 
@@ -62,11 +64,14 @@ pub(super) fn routes() -> Vec<Route> {
             .query(&[("after", "the field last of the previous response")])
             .handler(verify_metadata),
         Route::change("partitions", &RESUME_ARCHIVING)
-            .summary("Resume paused archiving in a new timeline.")
+            .summary("Resume paused archiving, after a move or in a clone.")
             .handler(resume),
         Route::change("partitions", &ABANDON_TIMELINE)
             .summary("Let retention and purges delete from a timeline that no cluster uses.")
             .handler(abandon),
+        Route::change("partitions", &LIFT_FENCE)
+            .summary("Lift the fence that a promoted standby has left, so that the cluster accepts records again.")
+            .handler(unfence),
         Route::change("partitions", &RESTORE)
             .summary("Restore topics from the archive. Users and ACLs are restored only with the role admin, which follow requires.").handler(restore),
         Route::change("partitions", &PROMOTE)
@@ -126,6 +131,13 @@ async fn abandon(
     let audit =
         Audit::new("backup.abandon", format!("timeline {name}"), request.dry_run, request.reason.as_ref());
     audit.record(backend.abandon_timeline(name, request)).await.map(Json)
+}
+
+async fn unfence(State(backend): Backend, body: Body) -> Result<Json<ChangedTimeline>, ApiError> {
+    let request: TimelineRequest = read(body).await?;
+    let audit =
+        Audit::new("backup.unfence", "the fence".to_owned(), request.dry_run, request.reason.as_ref());
+    audit.record(backend.lift_fence(request)).await.map(Json)
 }
 
 async fn clusters(State(backend): Backend) -> Result<Json<ArchivedClusters>, ApiError> {

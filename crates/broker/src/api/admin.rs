@@ -116,6 +116,10 @@ impl BackupAdmin for Node {
         respond(&self.archive, async move |archive| archive.resume(request).await)
     }
 
+    fn lift_fence(&self, request: TimelineRequest) -> ResponseFuture<ChangedTimeline> {
+        respond(&self.archive, async move |archive| archive.lift_fences(request).await)
+    }
+
     fn abandon_timeline(&self, name: String, request: TimelineRequest) -> ResponseFuture<ChangedTimeline> {
         let status = self.status.clone();
         respond(&self.archive, async move |archive| {

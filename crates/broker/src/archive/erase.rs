@@ -46,7 +46,7 @@ impl Archive {
             // This upload shows whether the store has the marker now, and whether it is versioned.
             let now_ms = store_time_ms(&store, current, (self.context.new_id)()).await?;
             own.push(current);
-            for earlier in image.timelines().earlier() {
+            for earlier in image.abandoned_timelines() {
                 if timelines::is_deletable(&store, earlier, now_ms).await? {
                     own.push(&earlier.name);
                 }
@@ -64,7 +64,7 @@ impl Archive {
         }
         for other in timelines::related(&store, image).await? {
             if !own.contains(&other.as_str()) && has_records(&store, &other, &topics).await? {
-                let remedy = if image.shares_id_with(&other) && !own.is_empty() {
+                let remedy = if image.owns_timeline(&other) && !own.is_empty() {
                     format!(
                         "if it belongs to no other cluster, not even a stopped original of this one, run chronikctl backup \
                          abandon {other} and repeat the purge"

@@ -56,9 +56,11 @@ impl Archive {
     pub(crate) fn report(&self) -> Option<ArchiveReport> {
         let config = self.context.config.object_store.as_ref()?;
         let identity = self.identity.state.lock().clone();
-        let paused = self.check_not_paused().err().map(|cause| cause.to_string());
+        let paused = self.pause_cause().map(|cause| cause.to_string());
         Some(ArchiveReport {
             is_paused: paused.is_some(),
+            is_location_unconfirmed: self.is_location_confirmed() != Some(true),
+            fenced_by: self.fences().into_iter().map(|fence| fence.standby).collect(),
             store: format!("{} {}", config.backend, config.bucket),
             behind_since_ms: self.behind_since_ms(),
             trouble: paused

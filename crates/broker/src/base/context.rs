@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use chronik_common::config::NodeConfig;
@@ -13,6 +14,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::base::errors::{ServiceError, unavailable};
+use crate::base::host_name::HostName;
 use crate::base::partitions::Partitions;
 use crate::base::resources::Resources;
 use crate::base::tasks::Tasks;
@@ -61,6 +63,9 @@ pub(crate) struct Context {
     pub(crate) initial_voters: Vec<InitialVoter>,
     pub(crate) tasks: Tasks,
     pub(crate) new_id: NewId,
+    pub(crate) host_name: HostName,
+    /// Whether this node has read a fence in the archive that the metadata lacks.
+    pub(crate) has_unrecorded_fence: AtomicBool,
     /// The memory and file descriptors that the node may use.
     pub(crate) resources: Resources,
 }
@@ -69,6 +74,13 @@ impl Context {
     /// This node's broker id.
     pub(crate) fn id(&self) -> BrokerId {
         self.caller.me()
+    }
+
+    /// Whether this node rejects the records of clients, because a standby of the cluster was promoted.
+    pub(crate) fn is_fenced(&self) -> bool {
+        // The flag is cleared after the metadata has recorded the fence, so it is read first.
+        self.has_unrecorded_fence.load(Ordering::Acquire)
+            || !self.metadata.image().timelines().fences().is_empty()
     }
 
     /// The voters of the metadata group.

@@ -29,8 +29,8 @@ use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info, warn};
 
 use crate::base::context::Context;
+use crate::base::report_call::reported_clock_ms;
 use crate::base::tasks::{RETRY_INTERVAL, Task};
-use crate::status::reported_clock_ms;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);

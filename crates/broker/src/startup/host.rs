@@ -15,6 +15,7 @@ use uuid::{Builder, Uuid};
 
 use super::StartError;
 use crate::base::context::NewId;
+use crate::base::host_name::HostName;
 use crate::base::resources::Resources;
 use chronik_archive::Store;
 use chronik_cluster::discovery::{Resolver, system_resolver};
@@ -34,6 +35,8 @@ const REST: Duration = Duration::from_millis(10);
 
 /// The disk, network, threads, time and random numbers of a node.
 pub struct Host {
+    /// Its name, by which a copy of the node's disk recognises that it runs elsewhere.
+    pub name: HostName,
     /// The disk, threads, clock and salts of the node's WAL. The size of its files is in the node's configuration.
     pub wal: Options,
     /// How long a WAL without threads of its own rests after its work. New writes wait meanwhile.
@@ -73,6 +76,7 @@ impl Host {
         // The buffers in use vary by the requests that producers have in flight.
         chronik_util::buffers::limit_idle(2 * resources.wal_cache() as usize);
         Ok(Self {
+            name: HostName::of_this_host(),
             wal: Options {
                 queue_bytes: resources.wal_queue(),
                 cache_bytes: resources.wal_cache(),
@@ -115,6 +119,7 @@ impl Host {
         let new_id = Arc::new(move || Builder::from_random_bytes(draw()).into_uuid());
         let rest = Arc::new(|| REST);
         Self {
+            name: HostName::Machine(String::new()),
             wal,
             rest,
             is_disk_ready: Arc::new(|_| true),

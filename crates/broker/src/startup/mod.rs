@@ -199,7 +199,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         groups.limit_address_space(bytes / 2);
     }
     handlers.serve_relayed(&caller, host.runtimes.serving());
-    let Host { runtimes, new_id, keeps_state_files, store, dialer, resources, .. } = host;
+    let Host { name: host_name, runtimes, new_id, keeps_state_files, store, dialer, resources, .. } = host;
     let live_config = LiveConfig::new(config.clone(), metadata.clone(), groups.clone());
     let read_index = ReadIndex::new(metadata.clone(), groups.clone(), caller.clone());
     let context = Context {
@@ -218,6 +218,8 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         initial_voters: identity.founders.clone(),
         tasks: tasks.clone(),
         new_id,
+        host_name,
+        has_unrecorded_fence: false.into(),
         resources,
     };
     let node = Node::new(context, ports, last_lines, keeps_state_files, store, dialer);
@@ -232,6 +234,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         // Clients that log in with a token before the keys are known would be rejected.
         tokens.start(&tasks).await;
     }
+    node.archive.read_fences_at_start().await;
     if has_ports {
         serve_clients(&node, tls.listeners, runtimes.serving()).await?;
     }

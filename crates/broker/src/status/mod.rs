@@ -9,7 +9,6 @@
 //! Must never: inspect idle groups unless there is a request; groups that change mark themselves dirty all the
 //! same (`raft/storage/dirty`).
 
-mod call;
 mod clients;
 mod finding_events;
 mod health_history;
@@ -41,6 +40,7 @@ use crate::base::context::Context;
 use crate::base::errors::{ServiceError, unavailable};
 use crate::base::machine;
 use crate::base::ports::Ports;
+use crate::base::report_call::NodeReportCall;
 use crate::coordinators::groups::{
     ConsumerGroups, TopicLags, USABLE, expiring, share_findings, stuck_groups,
 };
@@ -70,8 +70,6 @@ const LAGS_TIMEOUT: Duration = Duration::from_millis(300);
 const MAX_CONFIGURATION_WARNINGS: usize = 50;
 /// How long to wait for another node's report.
 const TIMEOUT: Duration = Duration::from_secs(1);
-
-pub(crate) use call::{NodeReportCall, reported_clock_ms};
 
 /// What this node last saw of its own groups and of the cluster.
 struct LastLook {

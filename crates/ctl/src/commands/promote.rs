@@ -1,5 +1,8 @@
 //! `promote`: promotes a standby cluster.
 
+use std::pin::pin;
+use std::time::Duration;
+
 use chronik_admin_types::v1::{PromoteRequest, Promoted};
 use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
@@ -11,6 +14,12 @@ use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::validate;
 
+/// The exit code if the cluster is promoted, but may lack records or offsets, or does not accept all writes yet.
+const INCOMPLETE: u8 = 10;
+/// How long the command may take before it explains why.
+const NOTE_DELAY: Duration = Duration::from_secs(5);
+const WAITING: &str = "The promotion waits until the primary has been silent for 45 s.";
+
 /// The arguments of `promote`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["promote --yes --reason 'the other region is lost'"]))]
@@ -18,6 +27,10 @@ pub struct PromoteArgs {
     /// Promote without the other cluster's last archived data; use when the object store is also lost
     #[arg(long)]
     pub without_archive: bool,
+
+    /// Promote at once, even if the primary is running. It is fenced, and its newest records are not taken over
+    #[arg(long)]
+    pub force: bool,
 
     /// Dry-run and confirmation options.
     #[command(flatten)]
@@ -33,19 +46,38 @@ impl PromoteArgs {
         let client = call.client(&self.common)?;
         let effect = "promote the standby";
         call.pass(&self.change, effect, Risk::Destructive)?;
-        let request =
-            PromoteRequest { without_archive: self.without_archive, reason: self.change.intent.reason };
+        let request = PromoteRequest {
+            without_archive: self.without_archive,
+            force: self.force,
+            reason: self.change.intent.reason,
+        };
         if self.change.dry_run {
             return validate(&client, &self.common, effect, Proposal::Promote(&request)).await;
         }
-        let promoted = client.promote(&request).await?;
+        let mut promotion = pin!(client.promote(&request));
+        let promoted = if let Ok(result) = tokio::time::timeout(NOTE_DELAY, &mut promotion).await {
+            result?
+        } else {
+            if !self.force {
+                call.session.console.note(WAITING);
+            }
+            promotion.await?
+        };
         let shown = |width| render_promoted(&promoted, width);
-        render_response(&self.common, "Promoted", &promoted, shown, || vec![promoted.cluster.clone()])
+        let report =
+            render_response(&self.common, "Promoted", &promoted, shown, || vec![promoted.cluster.clone()])?;
+        Ok(Report { exit_code: exit_code(&promoted, self.without_archive), ..report })
     }
 }
 
+/// `--without-archive` accepts the loss of what only the archive has.
+fn exit_code(promoted: &Promoted, without_archive: bool) -> u8 {
+    let lacks_data = promoted.primary_was_active || !promoted.obstacles.is_empty() && !without_archive;
+    if lacks_data || promoted.waiting > 0 { INCOMPLETE } else { 0 }
+}
+
 fn render_promoted(
-    Promoted { cluster, groups, waiting, obstacles }: &Promoted,
+    Promoted { cluster, groups, waiting, obstacles, fenced, fence_error, primary_was_active }: &Promoted,
     width: Option<u16>,
 ) -> String {
     let mut out = String::new();
@@ -64,5 +96,41 @@ fn render_promoted(
     for obstacle in obstacles {
         hanging(&mut out, "Not taken over: ", obstacle, width);
     }
+    if *primary_was_active {
+        let text =
+            "the records that the primary acknowledges until it stops, because it may still be running";
+        hanging(&mut out, "Not taken over: ", text, width);
+    }
+    if *fenced {
+        hanging(
+            &mut out,
+            "",
+            "The primary is fenced: it rejects records as soon as it reads the store.",
+            width,
+        );
+    } else {
+        let cause = fence_error.as_deref().unwrap_or("the responding node leaves none");
+        let text = format!("{cause}. Make sure that the primary stays stopped.");
+        hanging(&mut out, "No fence may reach the primary: ", &text, width);
+    }
     out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_complete_promotion_exits_with_zero() {
+        let unfenced = Promoted { fence_error: Some("the store is lost".into()), ..Promoted::default() };
+        assert!(
+            render_promoted(&unfenced, None).contains("No fence may reach the primary: the store is lost")
+        );
+        let lacking = Promoted { obstacles: vec!["offsets".into()], ..Promoted::default() };
+        let forced = Promoted { primary_was_active: true, ..Promoted::default() };
+        let waiting = Promoted { waiting: 1, ..Promoted::default() };
+        let codes =
+            [unfenced, lacking, forced, waiting].map(|it| [false, true].map(|flag| exit_code(&it, flag)));
+        assert_eq!(codes, [[0, 0], [INCOMPLETE, 0], [INCOMPLETE; 2], [INCOMPLETE; 2]]);
+    }
 }

@@ -1,5 +1,7 @@
 //! How far the cluster is archived, and what to do if it is not.
 
+use std::collections::BTreeSet;
+
 use chronik_admin_types::units::duration;
 use chronik_admin_types::v1::{BackupStatus, Following, NodeBackup, RestoreProgress, Severity};
 
@@ -69,6 +71,7 @@ fn restoring(snapshot: &ClusterSnapshot) -> Option<RestoreProgress> {
 pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     about_losses(findings, snapshot);
     about_timelines(findings, snapshot);
+    about_fences(findings, snapshot);
     let versioned =
         snapshot.reports.values().filter_map(|known| known.node.archive.as_ref()).find(|it| it.is_versioned);
     findings.add(
@@ -149,7 +152,7 @@ fn about_timelines(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     );
     let left = timelines.earlier().iter().rfind(|earlier| {
         earlier.ended_ms.is_none()
-            && snapshot.image.shares_id_with(&earlier.name)
+            && snapshot.image.owns_timeline(&earlier.name)
             && snapshot.taken_at_ms < earlier.at_ms + FORK_NOTICE_MS
     });
     findings.add(
@@ -161,6 +164,24 @@ fn about_timelines(findings: &mut Findings, snapshot: &ClusterSnapshot) {
                 "the archive continues in a new timeline, and the earlier one is kept: if no cluster needs it, \
                  run chronikctl backup abandon {name}"
             )
+        },
+        "backup list",
+    );
+}
+
+/// Adds the promoted standbys because of which the cluster rejects records.
+fn about_fences(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let recorded = snapshot.image.timelines().fences().iter().map(|fence| &fence.standby);
+    let archives = snapshot.reports.values().filter_map(|known| known.node.archive.as_ref());
+    let standbys: BTreeSet<_> = recorded.chain(archives.flat_map(|archive| &archive.fenced_by)).collect();
+    findings.add(
+        "fenced",
+        Severity::Critical,
+        standbys.into_iter().map(|standby| format!("cluster {standby}")).collect(),
+        |_| {
+            "this cluster rejects records, because its standby was promoted: send the clients there, or run \
+             chronikctl backup unfence if this cluster is to continue"
+                .to_owned()
         },
         "backup list",
     );

@@ -101,6 +101,7 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "archive_paused",
         "archive_split",
         "archive_versioned",
+        "fenced",
         "disk_full",
         "disk_low",
         "clock_skew",

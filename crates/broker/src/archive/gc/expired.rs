@@ -32,7 +32,7 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     let mut pause = archive.schedule.sweeps;
     loop {
         tokio::time::sleep(pause).await;
-        if archive.fork().is_some() {
+        if archive.pause_cause().is_some() {
             task.succeed();
             continue;
         }

@@ -2,13 +2,15 @@
 //! operator promotes this cluster.
 //!
 //! - [`topics`]: the leader of the metadata keeps topics, their settings, users, access control lists and quotas as they are there;
-//! - [`records`]: the leader of each partition appends what is new, and moves the [`log_start`].
+//! - [`records`]: the leader of each partition appends what is new, and moves the [`log_start`];
+//! - [`primary`]: a promotion checks that the other cluster has stopped, and fences it.
 //!
 //! Offsets that groups have committed there are taken over every few minutes, and when the cluster is promoted.
 //!
 //! Must never: continue following once the cluster is promoted, or store an offset beyond the records that it will have.
 
 pub(super) mod log_start;
+mod primary;
 pub(super) mod records;
 #[cfg(test)]
 mod tests;
@@ -52,14 +54,14 @@ impl Archive {
         self.promoting.run(request.clone(), || archive.carry_out_promotion(request)).await
     }
 
-    /// Checks that this cluster is a standby and, if the promotion needs the archive, that it can be read.
+    /// Checks that this cluster is a standby, that the archive can be read if it is needed, and that the primary is silent.
     pub(crate) async fn check_promotion(&self, request: &PromoteRequest) -> Result<(), ServiceError> {
         let cluster = self.followed_cluster()?;
         if !request.without_archive {
             let read = async { settings::read(&self.store().await?, &cluster, None).await };
             read.await.map_err(|e| archive_lost(&e))?;
         }
-        Ok(())
+        self.check_primary(&cluster, request, true).await.map(drop)
     }
 
     fn followed_cluster(&self) -> Result<String, ServiceError> {
@@ -71,6 +73,7 @@ impl Archive {
 
     async fn carry_out_promotion(self: Arc<Self>, request: PromoteRequest) -> Result<Promoted, ServiceError> {
         let cluster = self.followed_cluster()?;
+        let primary = self.check_primary(&cluster, &request, false).await?;
         let (mut groups, mut plan, mut obstacles) = (0, Plan::default(), Vec::new());
         if request.without_archive {
             obstacles.push(UNCHECKED_TRANSACTIONS.to_owned());
@@ -81,6 +84,8 @@ impl Archive {
             obstacles.extend(self.successor_warning(&cluster).await.map_err(lost)?);
             groups += self.count_share_groups(&cluster, &mut obstacles).await.map_err(lost)?;
         }
+        // After the promotion, a repeated request could not make up for a fence that a crash has prevented.
+        let fencing = self.fence_primary(&cluster, primary).await;
         let end = promotion(&self.context.metadata.image(), &plan);
         self.context.metadata.propose(end, METADATA_TIMEOUT).await?;
         info!(cluster, "this cluster was promoted and is no longer a standby");
@@ -90,7 +95,15 @@ impl Archive {
         while waiting > 0 && backoff.pause_before(deadline).await {
             waiting = still_restored(&self.context.metadata.image());
         }
-        Ok(Promoted { cluster, groups, waiting, obstacles })
+        Ok(Promoted {
+            cluster,
+            groups,
+            waiting,
+            obstacles,
+            fenced: fencing.error.is_none(),
+            fence_error: fencing.error,
+            primary_was_active: fencing.was_active,
+        })
     }
 
     /// Gives the groups here the offsets that they have committed there, as far as the records will be here.

@@ -157,7 +157,9 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
         appended.map(|appended| appended.base_offset).map_err(|failure| failure.error)
     };
     assert_eq!(produce().await, Err(ResponseError::PolicyViolation));
-    let promoted = standby.node().archive.clone().promote(PromoteRequest::default()).await.unwrap();
+    let forced = PromoteRequest { force: true, ..PromoteRequest::default() };
+    let promoted = standby.node().archive.clone().promote(forced).await.unwrap();
+    assert!(!promoted.fenced && promoted.fence_error.unwrap().contains("is replicated from it"));
     assert_eq!((promoted.groups, promoted.waiting), (1, 0));
     assert_eq!(produce().await, Ok(4));
     assert_epoch_ends(&standby, copied, epoch, 4);

@@ -13,13 +13,13 @@
 //!
 //! Must never: write to a timeline before checking it, or stop a node's uploads because the metadata has no quorum.
 
-use std::collections::HashSet;
-use std::time::Duration;
+use std::collections::{BTreeSet, HashSet};
 
+use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
-use twox_hash::XxHash3_64;
 
+use super::location::{Location, RELOCATED};
 use crate::archive::Archive;
 use crate::archive::live_log::LeaderLog;
 use crate::base::context::Context;
@@ -29,12 +29,10 @@ use chronik_archive::search::Search;
 use chronik_archive::timelines::{HEARTBEAT_INTERVAL, claims};
 use chronik_archive::{RemoteSegment, Store, StoreError, names};
 use chronik_log::epochs::leader_epoch;
-use chronik_metadata::timelines::{Claim, Fork, TimelineChange};
+use chronik_metadata::timelines::{Claim, Fence, Fork, TimelineChange};
 use chronik_metadata::{Outcome, TIMELINE_LEVEL};
 use chronik_partition::LivePartition;
 
-/// How long a node at a new location waits for a heartbeat of the cluster from which it may have been copied.
-const ORIGINAL_TIMEOUT: Duration = HEARTBEAT_INTERVAL.saturating_add(Duration::from_secs(7));
 /// How many bytes of a timeline without claims a process compares with its logs.
 const SAMPLE_BYTES: u64 = 128 << 20;
 /// The least that a segment counts towards them.
@@ -43,7 +41,7 @@ const MIN_SAMPLE_BYTES: u64 = 1 << 20;
 /// This process as a writer of timelines.
 pub(in crate::archive) struct Writer {
     pub(super) process: u64,
-    location: String,
+    pub(super) location: Location,
     /// Held by the task that makes a claim.
     claiming: tokio::sync::Mutex<()>,
     state: Mutex<WriterState>,
@@ -51,8 +49,10 @@ pub(in crate::archive) struct Writer {
 
 /// What this process knows about one timeline.
 #[derive(Default)]
-struct WriterState {
-    timeline: String,
+pub(super) struct WriterState {
+    pub(super) timeline: String,
+    /// Its fences at the last listing.
+    pub(super) fences: BTreeSet<Fence>,
     /// Whether it had only this history's claims when the process began to use it.
     is_accepted: bool,
     /// The number and the time of this process's last claim.
@@ -68,12 +68,11 @@ struct WriterState {
 }
 
 impl Writer {
-    pub(in crate::archive) fn new(Context { config, new_id, .. }: &Context) -> Self {
-        let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
-        let location = format!("{host} {} {}", config.advertise.raft, config.data_dir.display());
+    pub(in crate::archive) fn new(context: &Context) -> Self {
+        let Context { config, new_id, .. } = context;
         Self {
             process: config.object_store.as_ref().map_or(0, |_| new_id().as_u64_pair().1),
-            location: format!("{:016x}", XxHash3_64::oneshot(location.as_bytes())),
+            location: Location::of(context),
             claiming: tokio::sync::Mutex::default(),
             state: Mutex::default(),
         }
@@ -82,7 +81,7 @@ impl Writer {
 
 impl Archive {
     /// The state of the current timeline.
-    fn writer_state(&self) -> MutexGuard<'_, WriterState> {
+    pub(super) fn writer_state(&self) -> MutexGuard<'_, WriterState> {
         let mut state = self.writer.state.lock();
         let image = self.context.metadata.image();
         if let Some(timeline) = image.timeline().filter(|timeline| *timeline != state.timeline) {
@@ -110,10 +109,12 @@ impl Archive {
         !state.is_accepted || state.last.is_none() && self.context.metadata.image().level() >= TIMELINE_LEVEL
     }
 
-    /// Whether this node must make a claim to show that the timeline is in use.
+    /// Whether this node must make a claim to show that the timeline is in use, or to learn that a fence was deleted.
     pub(in crate::archive) fn is_heartbeat_due(&self) -> bool {
-        self.leads_metadata()
-            && self.writer_state().last.is_some_and(|(_, at)| at.elapsed() >= HEARTBEAT_INTERVAL)
+        let has_unrecorded_fence = !self.refresh_fences().1.is_empty();
+        has_unrecorded_fence
+            || self.leads_metadata()
+                && self.writer_state().last.is_some_and(|(_, at)| at.elapsed() >= HEARTBEAT_INTERVAL)
     }
 
     /// Allows the upload of everything that was committed before the call, and confirms that all objects that were listed
@@ -128,10 +129,11 @@ impl Archive {
             return Ok(0);
         }
         let (node, process, location) =
-            (self.context.id(), self.writer.process, self.writer.location.clone());
+            (self.context.id(), self.writer.process, self.writer.location.encode());
         match self.change_timelines(timeline, TimelineChange::Claim { node, process, location }).await {
             Ok(Outcome::ArchiveClaimed { number }) => {
-                store.write(&names::claim(timeline, Claim { number, node, process }), Vec::new()).await?;
+                let name = names::claim(timeline, Claim { number, node, process });
+                store.write(&name, vec![Bytes::from(store.name().to_owned())]).await?;
                 self.writable(timeline)?.last = Some((number, Instant::now()));
             }
             Ok(_) => return Err(StoreError::Paused(format!("the cluster is leaving timeline {timeline}"))),
@@ -148,16 +150,12 @@ impl Archive {
         if self.writable(timeline)?.is_accepted {
             return Ok(());
         }
-        let metadata = &self.context.metadata;
-        let last_claim = metadata.image().timelines().last_claim();
-        if last_claim == 0 {
+        if !self.check_location().await? {
+            return Err(StoreError::Paused(RELOCATED.to_owned()));
+        }
+        if self.context.metadata.image().timelines().last_claim() == 0 {
             let search = Search::begin(store.clone(), timeline, &HashSet::new(), None).await?;
             self.writable(timeline)?.unclaimed = Some(search);
-        } else if self.has_moved() == Some(true) {
-            // A claim of another node shows that the rest of the cluster is where it was.
-            let deadline = Instant::now() + ORIGINAL_TIMEOUT;
-            metadata.wait_for(deadline, |image| image.timelines().last_claim() != last_claim).await;
-            self.check_claims(store, timeline).await?;
         }
         self.writable(timeline)?.is_accepted = true;
         Ok(())
@@ -165,7 +163,8 @@ impl Archive {
 
     /// Whether this node runs elsewhere than at its last claim; `None` if it has made none.
     fn has_moved(&self) -> Option<bool> {
-        Some(self.context.metadata.image().timelines().location(self.context.id())? != self.writer.location)
+        let image = self.context.metadata.image();
+        Some(!self.writer.location.matches(image.timelines().location(self.context.id())?))
     }
 
     /// Checks that this history has made all claims in the timeline, and returns the number of the last. Writes nothing.
@@ -175,7 +174,8 @@ impl Archive {
         timeline: &str,
     ) -> Result<u64, StoreError> {
         let first = self.writable(timeline)?.listed;
-        let claims = claims(store, timeline, first).await?;
+        let (claims, fences) = claims(store, timeline, first).await?;
+        self.set_listed_fences(timeline, fences);
         let are_own = || {
             let (image, last) =
                 (self.context.metadata.image(), self.writer_state().last.map_or(0, |last| last.0));

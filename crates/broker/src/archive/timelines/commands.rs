@@ -1,29 +1,65 @@
 //! The operator's decisions about timelines.
 
-use chronik_admin_types::v1::{ChangedTimeline, TimelineRequest};
+use chronik_admin_types::v1::{ChangedTimeline, CopyRole, TimelineRequest};
 use chronik_common::nearest;
 
 use crate::archive::Archive;
 use crate::archive::restore::lost;
 use crate::base::errors::{ServiceError, TIMEOUT, conflict, listed, shortened, unknown};
+use chronik_archive::Store;
 use chronik_archive::gc::expired::store_time_ms;
 use chronik_archive::timelines::{self, IN_USE_MS};
 use chronik_cluster::now_ms;
 use chronik_metadata::Command;
-use chronik_metadata::timelines::TimelineChange;
+use chronik_metadata::timelines::{Fork, TimelineChange};
 
 impl Archive {
-    /// Begins a new timeline if archiving is paused.
+    /// Resumes paused archiving: in the same timeline if the cluster has only moved, and otherwise in a new one.
     pub(crate) async fn resume(&self, request: TimelineRequest) -> Result<ChangedTimeline, ServiceError> {
         let (store, image) = (self.store_for_operators().await?, self.context.current_image().await?);
         let current = image.timeline().unwrap_or_default();
         // The command may arrive before this node's first round.
         let checked = self.check_claims(&store, current).await;
-        let Some(fork) = self.fork() else {
-            return checked.map(|_| ChangedTimeline::new(current, false)).map_err(|e| lost(&e));
+        let (is_confirmed, fork) = (self.check_location().await.map_err(|e| lost(&e))?, self.fork());
+        if fork.is_none() {
+            checked.map_err(|e| lost(&e))?;
+        }
+        let role = match (fork, request.role) {
+            (None, _) if is_confirmed => return Ok(ChangedTimeline::new(current, false)),
+            (Some(Fork::Clone), Some(CopyRole::Moved)) => {
+                return Err(conflict(
+                    "invalid_request",
+                    "this cluster was marked as a clone",
+                    "leave out --moved",
+                ));
+            }
+            (_, Some(role)) => role,
+            (Some(Fork::Clone | Fork::SuspectedClone), None) => CopyRole::Clone,
+            (Some(_), None) if is_confirmed => CopyRole::Moved,
+            (_, None) => {
+                let detail = "this cluster runs on other hosts or directories than the one that has written the archive";
+                let hint = "add --moved if it has replaced that cluster, or --clone if it is a copy";
+                return Err(conflict("role_required", detail, hint));
+            }
         };
-        self.decide(current, TimelineChange::Diverge(fork), request.dry_run).await?;
-        let planned = self.begin_timeline(current, request.dry_run).await.map_err(|e| lost(&e))?;
+        match (fork, role) {
+            (None, CopyRole::Moved) => {
+                if !request.dry_run {
+                    self.writer.location.confirm();
+                    // The first claim records the location, and the other nodes take over the decision from this one.
+                    self.own_store().await.map_err(|e| lost(&e))?;
+                }
+                return Ok(ChangedTimeline::new(current, true));
+            }
+            (Some(Fork::SuspectedClone), CopyRole::Moved) => {
+                self.check_unused(&store, current, current).await?;
+            }
+            _ => {}
+        }
+        let diverge = TimelineChange::Diverge(fork.unwrap_or(Fork::SuspectedClone));
+        self.decide(current, diverge, request.dry_run).await?;
+        let begun = self.begin_timeline(current, role == CopyRole::Clone, request.dry_run);
+        let planned = begun.await.map_err(|e| lost(&e))?;
         let after = self.context.current_image().await?;
         Ok(ChangedTimeline::new(after.timeline().filter(|_| !request.dry_run).unwrap_or(&planned), true))
     }
@@ -43,11 +79,12 @@ impl Archive {
             let detail = format!("timeline '{}' is not in the archive", shortened(name));
             return Err(unknown("unknown_cluster", detail, nearest(name, &all), "chronikctl backup list"));
         }
-        let Some(current) = image.timeline().filter(|current| *current != name && image.shares_id_with(name))
+        let Some(current) = image.timeline().filter(|current| *current != name && image.owns_timeline(name))
         else {
-            let detail = format!("{name} is this cluster's current timeline, or belongs to another cluster");
-            let hint =
-                "choose another timeline that begins with this cluster's id: see chronikctl backup list";
+            let detail = format!(
+                "{name} is this cluster's current timeline, or belongs to another cluster, such as its original or a clone"
+            );
+            let hint = "choose an earlier timeline of this cluster: see chronikctl backup list";
             return Err(conflict("invalid_request", detail, hint));
         };
         if let Some(partitions) = listed(incomplete) {
@@ -58,17 +95,7 @@ impl Archive {
             return Err(conflict("archive_incomplete", detail, hint));
         }
         let store = self.own_store().await.map_err(|e| lost(&e))?;
-        let store_ms = store_time_ms(&store, current, (self.context.new_id)()).await.map_err(|e| lost(&e))?;
-        let last_write_ms = timelines::last_write_ms(&store, name).await.map_err(|e| lost(&e))?;
-        if store_ms < last_write_ms + IN_USE_MS {
-            let detail =
-                format!("a cluster has written to timeline {name} in the last {} s", IN_USE_MS / 1000);
-            return Err(conflict(
-                "timeline_in_use",
-                detail,
-                "if that cluster is gone, try again in a minute",
-            ));
-        }
+        let last_write_ms = self.check_unused(&store, current, name).await?;
         let earlier = image.timelines().earlier().iter().find(|one| one.name == name);
         let is_new = earlier.and_then(|one| one.ended_ms) < Some(last_write_ms);
         if is_new {
@@ -78,7 +105,28 @@ impl Archive {
         Ok(ChangedTimeline::new(name, is_new))
     }
 
-    async fn decide(&self, current: &str, change: TimelineChange, dry_run: bool) -> Result<(), ServiceError> {
+    /// Fails if a cluster has recently written to the timeline `name`. Returns the time of its last write.
+    async fn check_unused(&self, store: &Store, current: &str, name: &str) -> Result<i64, ServiceError> {
+        let store_ms = store_time_ms(store, current, (self.context.new_id)()).await.map_err(|e| lost(&e))?;
+        let last_write_ms = timelines::last_write_ms(store, name).await.map_err(|e| lost(&e))?;
+        if store_ms < last_write_ms + IN_USE_MS {
+            let detail =
+                format!("a cluster has written to timeline {name} in the last {} s", IN_USE_MS / 1000);
+            return Err(conflict(
+                "timeline_in_use",
+                detail,
+                "if that cluster is gone, try again in a minute",
+            ));
+        }
+        Ok(last_write_ms)
+    }
+
+    pub(super) async fn decide(
+        &self,
+        current: &str,
+        change: TimelineChange,
+        dry_run: bool,
+    ) -> Result<(), ServiceError> {
         let command = Command::ChangeTimelines { current: current.to_owned(), change };
         self.context.metadata.image().check_level(&command)?;
         if !dry_run {

@@ -1,6 +1,8 @@
 //! Keeps the histories of copied clusters apart, each in its [timeline](chronik_metadata::timelines).
 //!
 //! - [`claims`]: whether the timeline is still this history's;
+//! - [`location`]: whether the cluster runs where it ran before;
+//! - [`fence`]: whether a standby has taken its place;
 //! - this module: beginning the next one, and what its partitions [inherit](chronik_archive::inherit);
 //! - [`commands`]: `backup resume` and `backup abandon`.
 //!
@@ -8,6 +10,10 @@
 
 pub(super) mod claims;
 mod commands;
+mod fence;
+mod location;
+#[cfg(test)]
+mod tests;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,9 +29,9 @@ use super::remote_read::read_scope;
 use super::upload::{MOMENT, UPLOAD_INTERVAL};
 use crate::base::tasks::Task;
 use chronik_archive::inherit::SharedSegments;
-use chronik_archive::{PartitionKey, Store, StoreError, names, timelines};
+use chronik_archive::{PartitionKey, Store, StoreError, fences, names, timelines};
 use chronik_cluster::now_ms;
-use chronik_metadata::timelines::{EarlierTimeline, Fork, TimelineChange};
+use chronik_metadata::timelines::{CLONE_PREFIX, EarlierTimeline, Fork, TimelineChange, owner_of};
 use chronik_metadata::{Command, Outcome, TIMELINE_LEVEL};
 use chronik_partition::LivePartition;
 
@@ -42,10 +48,12 @@ pub(super) const TIMELINES: &str = "timelines";
 pub(super) async fn run(archive: Arc<Archive>, task: Task) {
     let mut checked = Instant::now();
     loop {
+        let recorded = archive.record_fences().await;
         let result = match archive.fork() {
             Some(fork) => archive.leave_timeline(fork).await,
             None => task.long_pass(archive.inherit_segments()).await,
         };
+        let result = result.and(recorded);
         let pause = if result.is_ok() { MOMENT } else { UPLOAD_INTERVAL };
         archive.record_upload(&task, TIMELINES, result.map_err(Into::into));
         if checked.elapsed() >= SUCCESSOR_CHECK_INTERVAL {
@@ -57,6 +65,14 @@ pub(super) async fn run(archive: Arc<Archive>, task: Task) {
 }
 
 impl Archive {
+    /// Why this node changes nothing in the store, with the remedy; `None` if it archives.
+    pub(super) fn pause_cause(&self) -> Option<StoreError> {
+        let is_relocated = self.is_location_confirmed() == Some(false);
+        self.check_not_paused()
+            .err()
+            .or_else(|| is_relocated.then(|| StoreError::Paused(location::RELOCATED.to_owned())))
+    }
+
     /// Fails with the cause and the remedy if the cluster must leave its timeline.
     pub(super) fn check_not_paused(&self) -> Result<(), StoreError> {
         let Some(fork) = self.fork() else { return Ok(()) };
@@ -68,10 +84,14 @@ impl Archive {
                 "the archive has another history of this cluster, as after a rollback or in a clone"
             }
         };
-        let remedy = if fork.awaits_operator() {
-            "to archive to a new timeline, run chronikctl backup resume"
-        } else {
-            "a new timeline begins automatically"
+        let remedy = match fork {
+            Fork::Clone => "to archive to a new timeline, run chronikctl backup resume",
+            Fork::SuspectedClone => {
+                "to archive to a new timeline, run chronikctl backup resume --clone, or --moved if this cluster has \
+                 replaced the original"
+            }
+            _ if self.is_location_confirmed() == Some(false) => location::RELOCATED,
+            Fork::Rollback | Fork::Divergence => "a new timeline begins automatically",
         };
         let condition = if image.level() < TIMELINE_LEVEL {
             format!(" once the cluster has feature level {TIMELINE_LEVEL}")
@@ -101,14 +121,19 @@ impl Archive {
         };
         if image.timelines().fork().is_none() && self.fork().is_some() {
             self.change_timelines(current, TimelineChange::Diverge(fork)).await?;
-        } else if !fork.awaits_operator() && self.leads_metadata() {
-            self.begin_timeline(current, false).await?;
+        } else if !fork.awaits_operator() && self.check_location().await? && self.leads_metadata() {
+            self.begin_timeline(current, false, false).await?;
         }
         Ok(())
     }
 
-    /// Begins the timeline after `current`, and returns its name.
-    async fn begin_timeline(&self, current: &str, dry_run: bool) -> Result<String, StoreError> {
+    /// Begins the timeline after `current`, and returns its name. The name of a clone's shows that it has another owner.
+    async fn begin_timeline(
+        &self,
+        current: &str,
+        is_clone: bool,
+        dry_run: bool,
+    ) -> Result<String, StoreError> {
         let (store, image) = (self.store().await?, self.context.metadata.image());
         store.check_declared_mounts().await?;
         store.check_marker().await?;
@@ -117,11 +142,23 @@ impl Archive {
             && store.folders(cluster).await?.is_empty();
         // A retry chooses the same name.
         let suffix = twox_hash::XxHash3_64::oneshot_with_seed(self.writer.process, current.as_bytes()) as u32;
-        let name = if is_first { cluster.to_owned() } else { format!("{cluster}.{suffix:08x}") };
+        let name = if is_first {
+            cluster.to_owned()
+        } else if is_clone && image.shares_id_with(current) {
+            format!("{cluster}.{CLONE_PREFIX}{suffix:08x}")
+        } else {
+            format!("{}.{suffix:08x}", image.timeline_owner().unwrap_or(cluster))
+        };
         if !dry_run {
             let last_write_ms = timelines::last_write_ms(&store, current).await?;
             if let Some(id) = image.archive_id() {
                 store.write(&names::marker(&name, id), Vec::new()).await?;
+            }
+            // The disks of a rollback may be older than the promotion of a standby.
+            if owner_of(&name) == owner_of(current) {
+                for fence in fences::list(&store, current).await? {
+                    store.write(&names::fence(&name, &fence), Vec::new()).await?;
+                }
             }
             let begin = TimelineChange::Begin { name: name.clone(), now_ms: now_ms(), last_write_ms };
             self.change_timelines(current, begin).await?;
@@ -196,7 +233,7 @@ impl Archive {
     ) -> Result<(), StoreError> {
         let image = self.context.metadata.image();
         let restored_from = |group| Some(&image.partition(group)?.2.restoring.as_ref()?.cluster);
-        for earlier in image.timelines().earlier() {
+        for earlier in image.abandoned_timelines() {
             let is_needed = earlier.at_ms > until_ms
                 || image.inherits_from(earlier)
                 || image.restores().any(|group| restored_from(group) == Some(&earlier.name));

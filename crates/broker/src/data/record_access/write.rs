@@ -103,6 +103,11 @@ impl RecordAccess {
             return Err(conflict("internal_topic", message, "choose another topic"));
         }
         let topic = same_topic(image, name, id)?;
+        if self.context.is_fenced() {
+            let message = format!("topic '{name}' is read-only because this cluster's standby was promoted");
+            let hint = "write to that cluster, or see chronikctl backup unfence --help";
+            return Err(conflict("topic_read_only", message, hint));
+        }
         if image.linked(&topic.id).is_some() {
             let message = format!("topic '{name}' is read-only because it is a linked copy");
             return Err(conflict(

@@ -249,6 +249,10 @@ impl Records {
         let found = image.partition_of_group(group).and_then(|p| image.topic_by_id(&p.topic));
         let topic =
             found.ok_or_else(|| failed(ResponseError::UnknownTopicOrPartition, "the topic was deleted"))?;
+        if !topic.internal && self.context.is_fenced() {
+            let what = "this cluster is fenced, because its standby was promoted: write to that cluster";
+            return Err(failed(ResponseError::PolicyViolation, what));
+        }
         if let Some(linked) = image.linked(&topic.id) {
             return Err(if linked.unsealed.is_some() {
                 failed(

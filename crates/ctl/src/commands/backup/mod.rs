@@ -26,14 +26,18 @@ pub enum BackupCommand {
     ///
     /// This reads all records that a restore without --at would use, which takes time and may incur charges from the storage provider.
     Verify(verify::VerifyArgs),
-    /// Resume archiving in a new timeline, after it was paused in a clone or a restored cluster
+    /// Resume archiving after it was paused in a clone, or in a cluster that has moved
     ///
-    /// The store copies the segments from before the fork, so the new timeline takes as much space as they do.
+    /// A clone begins a new timeline. The store copies the segments from before the fork, so that timeline takes as much space as they do.
     Resume(timeline::ResumeArgs),
     /// Let retention and purges delete an earlier timeline of this cluster
     ///
     /// The timeline stays restorable for as long as deleted topics do, a week by default.
     Abandon(timeline::AbandonArgs),
+    /// Accept records again after the promotion of a standby has fenced this cluster
+    ///
+    /// The promoted cluster keeps accepting records too. Stop it first, or give the two clusters separate clients.
+    Unfence(timeline::UnfenceArgs),
 }
 
 impl BackupCommand {
@@ -44,6 +48,7 @@ impl BackupCommand {
             Self::Verify(args) => args.run(call).await,
             Self::Resume(args) => args.run(call).await,
             Self::Abandon(args) => args.run(call).await,
+            Self::Unfence(args) => args.run(call).await,
         }
     }
 }

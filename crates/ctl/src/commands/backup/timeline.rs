@@ -1,6 +1,8 @@
-//! `backup resume` and `backup abandon`: the operator's decisions about the timelines of the archive.
+//! `backup resume`, `backup abandon` and `backup unfence`: the operator's decisions about the timelines of the archive.
 
-use chronik_admin_types::v1::{ABANDON_TIMELINE, ChangedTimeline, RESUME_ARCHIVING, TimelineRequest};
+use chronik_admin_types::v1::{
+    ABANDON_TIMELINE, ChangedTimeline, CopyRole, LIFT_FENCE, RESUME_ARCHIVING, TimelineRequest,
+};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::screen::hanging;
 use clap::Args;
@@ -8,13 +10,20 @@ use clap::Args;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 
-const ABANDON_WARNING: &str = "Warning: purges erase topics in an abandoned timeline at once.\n\
-                               If this cluster is a clone, the timeline may be its original's.";
+const ABANDON_WARNING: &str = "Warning: purges erase topics in an abandoned timeline at once.";
 
 /// The arguments of `backup resume`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["backup resume --dry-run", "backup resume"]))]
+#[command(after_help = help_end(&["backup resume --clone", "backup resume --moved --yes"]))]
 pub struct ResumeArgs {
+    /// This cluster has replaced the one that wrote the archive, which never starts again
+    #[arg(long, conflicts_with = "clone")]
+    pub moved: bool,
+
+    /// This cluster is a copy, and the archive so far stays with its original
+    #[arg(long)]
+    pub clone: bool,
+
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
@@ -40,14 +49,37 @@ pub struct AbandonArgs {
     pub common: CommonArgs,
 }
 
+/// The arguments of `backup unfence`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["backup unfence --yes --reason 'the promotion was a drill'"]))]
+pub struct UnfenceArgs {
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
 impl ResumeArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        call.pass(&self.change, "resume archiving", Risk::Harmless)?;
-        let response = client.send(&RESUME_ARCHIVING, [], &request(&self.change)).await?;
+        let mut request = request(&self.change);
+        if self.moved {
+            call.pass(&self.change, "take over the archive, and delete from it", Risk::Destructive)?;
+            request.role = Some(CopyRole::Moved);
+        } else {
+            call.pass(&self.change, "resume archiving", Risk::Harmless)?;
+            request.role = self.clone.then_some(CopyRole::Clone);
+        }
+        let response = client.send(&RESUME_ARCHIVING, [], &request).await?;
         let name = &response.timeline;
         let text = match (response.changed, self.change.dry_run) {
             (false, _) => format!("Archiving is not paused. The timeline is {name}."),
+            (true, true) if self.moved => {
+                format!("Archiving would resume in timeline {name}. Nothing was changed.")
+            }
             (true, true) => "Archiving would resume in a new timeline. Nothing was changed.".to_owned(),
             (true, false) => format!("Archiving resumes in timeline {name}: see chronikctl backup status."),
         };
@@ -69,6 +101,20 @@ impl AbandonArgs {
             ),
         };
         report(&self.common, &response, &text)
+    }
+}
+
+impl UnfenceArgs {
+    pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        call.pass(&self.change, "accept records beside the promoted standby", Risk::Destructive)?;
+        let response = client.send(&LIFT_FENCE, [], &request(&self.change)).await?;
+        let text = match (response.changed, self.change.dry_run) {
+            (false, _) => "This cluster is not fenced.",
+            (true, true) => "The fence would be lifted. Nothing was changed.",
+            (true, false) => "The fence is lifted: this cluster accepts records again.",
+        };
+        report(&self.common, &response, text)
     }
 }
 

@@ -8,7 +8,7 @@ use chronik_metadata::BrokerId;
 use chronik_status::{NodeReport, NodeReportRequest};
 
 /// Asks a node for its report. Request and reply are protobuf, because a report of thousands of groups is asked for every second.
-pub(crate) struct NodeReportCall(pub(super) NodeReportRequest);
+pub(crate) struct NodeReportCall(pub(crate) NodeReportRequest);
 
 impl Call for NodeReportCall {
     const METHOD: Method = Method::Survey;
@@ -34,9 +34,14 @@ impl Call for NodeReportCall {
     }
 }
 
-/// Returns the clock of the node's machine from its report, in ms since the epoch.
-pub(crate) async fn reported_clock_ms(caller: &Caller, node: BrokerId) -> Option<i64> {
+/// Returns the node's report without its groups; `None` if it does not respond.
+pub(crate) async fn brief_report(caller: &Caller, node: BrokerId) -> Option<NodeReport> {
     let request = NodeReportRequest { without_groups: true, ..NodeReportRequest::default() };
     let report = caller.call(node, NodeReportCall(request)).await.ok()?;
-    Some(NodeReport::decode(report).ok()?.now_ms)
+    NodeReport::decode(report).ok()
+}
+
+/// Returns the clock of the node's machine from its report, in ms since the epoch.
+pub(crate) async fn reported_clock_ms(caller: &Caller, node: BrokerId) -> Option<i64> {
+    Some(brief_report(caller, node).await?.now_ms)
 }
