@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use chronik_broker::last_lines::LastLines;
-use chronik_broker::{Host, Node, StartError, start};
+use chronik_broker::{Host, HostName, Node, StartError, start};
 use chronik_cluster::identity::IdentityError;
 use chronik_config::{Advertised, Formation, NodeConfig, Peer, settings};
 use chronik_kafka::{Limits, Server};
@@ -72,6 +72,8 @@ pub struct Machine {
     pub is_retired: bool,
     /// The object store, if the node has one.
     pub store: Option<SharedStore>,
+    /// The name of its host. Without one it is a pod, for which a new address is no move.
+    pub host_name: Option<String>,
     /// Where its links connect.
     pub uplink: Uplink,
 }
@@ -189,6 +191,7 @@ impl Machine {
             checkpoint_state_bytes: None,
             is_retired: false,
             store: None,
+            host_name: None,
             uplink: Uplink::default(),
         }
     }
@@ -295,8 +298,10 @@ impl Machine {
         // Simulated states are too small to exceed the default.
         let state_bytes =
             self.checkpoint_state_bytes.or([Some(0), Some(500), None, None, None][(seed % 5) as usize]);
+        let pod = HostName::Pod(self.config.advertise.raft.host.clone());
+        let name = self.host_name.clone().map_or(pod, HostName::Machine);
         let ran_until = runtime.block_on(async move {
-            let mut host = Host::simulated(disk.clone(), seed);
+            let mut host = Host { name, ..Host::simulated(disk.clone(), seed) };
             if has_small_buffers {
                 (host.wal.index_bytes, host.wal.relocation_bytes, host.wal.open_segments) =
                     (4 << 10, 64 << 10, 2);

@@ -1,12 +1,13 @@
 //! A run that rolls back and clones whole clusters, which share an object store and run an
-//! [exactly-once application](crate::clients::archive::pipeline). In the end, production is lost at a random
-//! instant, and the application continues on a restore and on a promoted standby. The README has the rules.
+//! [exactly-once application](crate::clients::archive::pipeline). In the end, production is lost or fenced at a
+//! random instant, and the application continues on a restore and on a promoted standby. The README has the rules.
 
 mod owners;
 mod world;
 
 use std::time::Duration;
 
+use chronik_admin_types::v1::CopyRole;
 use chronik_broker::SnapshotUse;
 use rand::{Rng, RngExt};
 
@@ -101,6 +102,9 @@ impl Scenario {
                 self.clone_production(method)?;
             }
             if is_last {
+                if self.world.random.random_ratio(1, 3) {
+                    self.move_production()?;
+                }
                 return self.lose_production(nodes);
             }
             method = CASES[self.world.random.random_range(0..if nodes == 1 { 2 } else { CASES.len() })].1;
@@ -110,7 +114,7 @@ impl Scenario {
 
     fn roll_back(&mut self, method: Method, is_last: bool) -> Result<(), String> {
         self.stages.push(format!("rollback ({method:?})"));
-        let (mut copy, ledger) = self.copy_production(method)?;
+        let (mut copy, ledger) = self.copy_production(method, false)?;
         let has_diverged = self.world.random.random();
         if has_diverged {
             self.checkpoint()?;
@@ -142,20 +146,21 @@ impl Scenario {
     }
 
     fn clone_production(&mut self, method: Method) -> Result<(), String> {
-        self.stages.push(format!("clone ({method:?})"));
-        let (mut copy, ledger) = self.copy_production(method)?;
-        let has_moved = self.world.random.random_ratio(2, 3);
-        if has_moved {
-            copy.machines.keys().for_each(|id| copy.network.dns().rename(*id));
-            copy.update_addresses();
-        }
+        let has_moved = self.world.random.random_ratio(3, 4);
         let pauses = has_moved || method != Method::Unmarked;
-        // An unmarked clone looks like the original itself until that writes to the store again. At new
-        // addresses it waits for a heartbeat, which no fault may delay.
-        let needs_heartbeat = method == Method::Unmarked && has_moved && self.world.random.random();
-        if needs_heartbeat {
-            self.world.stop_faults();
-        } else if method == Method::Unmarked {
+        let is_original_off = pauses && self.world.random.random();
+        self.stages
+            .push(format!("clone ({method:?}{})", if is_original_off { ", original off" } else { "" }));
+        let (mut copy, ledger) = self.copy_production(method, is_original_off)?;
+        if has_moved {
+            copy.machines.values_mut().for_each(|machine| machine.host_name = Some("clone".into()));
+            if self.world.random.random() {
+                copy.machines.keys().for_each(|id| copy.network.dns().rename(*id));
+                copy.update_addresses();
+            }
+        }
+        // With production's host names, addresses and directories, only a later claim tells a clone from a restart.
+        if !pauses {
             self.checkpoint()?;
             self.world.start_pipeline(Production);
         }
@@ -164,18 +169,19 @@ impl Scenario {
             snapshots::mark(&mut copy, SnapshotUse::Clone)?;
         }
         self.world.add(SiteId::Clone, copy);
-        if !needs_heartbeat {
-            self.world.start_faults(SiteId::Clone);
-        }
+        self.world.start_faults(SiteId::Clone);
         self.continue_pipeline(SiteId::Clone, ledger, method)?;
         self.world.stop_faults();
         self.world.stop_pipeline(SiteId::Clone)?;
-        self.checkpoint()?;
+        if !is_original_off {
+            self.checkpoint()?;
+        }
         self.world.audit(SiteId::Clone)?;
         if self.world.random.random_ratio(2, 3) {
             self.stages.push("restore of the clone".into());
             if pauses {
-                self.world.call(SiteId::Clone, operator::resume_archiving)?;
+                self.world
+                    .call(SiteId::Clone, |session| operator::resume_archiving(session, CopyRole::Clone))?;
             }
             let timeline = self.world.call(SiteId::Clone, operator::wait_archived)?;
             self.world.call(SiteId::Clone, operator::wait_tiered)?;
@@ -183,17 +189,51 @@ impl Scenario {
             let ledger = self.world.site(SiteId::Clone).pipeline.ledger();
             self.check_restore(timeline, Extent::Latest, ledger)?;
         }
+        self.world
+            .call(SiteId::Clone, |session| operator::abandon_original(session, self.timeline.clone()))?;
         self.world.call(SiteId::Clone, operator::delete_topics)?;
         self.world.pass(10..20)?;
         if self.world.random.random_ratio(1, 3) {
             self.wait_for_garbage_collection()?;
         }
         self.world.destroy(SiteId::Clone);
+        if is_original_off {
+            self.world.power_on(Production);
+            self.checkpoint()?;
+        }
         self.world.call(Production, operator::wait_tiered)?;
         self.world.audit(Production)
     }
 
-    /// Destroys production in the middle of its work. A standby and a restore must continue that work.
+    /// Gives production new hosts. That needs the operator only if no node stays where it was.
+    fn move_production(&mut self) -> Result<(), String> {
+        let all = self.world.site(Production).cluster.members();
+        let at_once = if self.world.random.random() { all.len() } else { 1 };
+        self.stages.push(format!("move of {at_once} at a time"));
+        let timeline = self.timeline.clone();
+        for moved in all.chunks(at_once) {
+            for (id, machine) in &mut self.world.site(Production).cluster.machines {
+                if moved.contains(id) {
+                    machine.cut_power();
+                    machine.host_name = Some("new".into());
+                }
+            }
+            self.world.power_on(Production);
+            if at_once == all.len() {
+                self.world
+                    .call(Production, |session| operator::resume_archiving(session, CopyRole::Moved))?;
+            }
+            self.world.start_pipeline(Production);
+            self.world.pass(1..3)?;
+            self.checkpoint()?;
+        }
+        if self.timeline != timeline {
+            return Err(format!("Production has left timeline {timeline}, although it has only moved."));
+        }
+        Ok(())
+    }
+
+    /// Destroys or fences production in the middle of its work. A standby and a restore must continue that work.
     fn lose_production(&mut self, nodes: MachineId) -> Result<(), String> {
         self.stages.push("promotion".into());
         let standby_nodes = if self.world.random.random_ratio(1, 3) { nodes } else { 1 };
@@ -202,24 +242,39 @@ impl Scenario {
             operator::restore(session, self.timeline.clone(), Extent::Follow)
         })?;
         self.world.start_pipeline(Production);
+        self.world.call(SiteId::Standby, operator::promote_too_early)?;
         self.world.start_faults(Production);
         self.world.start_faults(SiteId::Standby);
         self.world.pass(3..10)?;
         let at_ms = date_ms();
         self.world.pass(3..10)?;
-        let ledger = self.world.destroy(Production).fork(self.archived);
-        self.world.stop_faults();
-        let warnings = self.world.call(SiteId::Standby, operator::promote)?;
-        self.check_successor(SiteId::Standby, ledger.clone(), &warnings)?;
+        let (ledger, promoted) = if self.world.random.random_ratio(1, 3) {
+            self.stages.push("fence".into());
+            self.world.stop_faults();
+            let pipeline = self.world.release_pipeline(Production);
+            let promoted = self.world.call(SiteId::Standby, |session| operator::promote(session, true))?;
+            self.world.call(Production, operator::wait_fenced)?;
+            pipeline.iter().for_each(tokio::task::JoinHandle::abort);
+            self.world.power_off(Production);
+            self.world.power_on(Production);
+            self.world.call(Production, operator::check_fenced)?;
+            (self.world.destroy(Production), promoted)
+        } else {
+            let ledger = self.world.destroy(Production);
+            self.world.stop_faults();
+            (ledger, self.world.call(SiteId::Standby, |session| operator::promote(session, false))?)
+        };
+        let ledger = ledger.fork(self.archived);
+        self.check_successor(SiteId::Standby, ledger.clone(), &promoted.obstacles)?;
         self.stages.push("restore".into());
         self.check_restore(self.timeline.clone(), Extent::Latest, ledger.clone())?;
         self.stages.push("restore to a time".into());
         self.check_restore(self.timeline.clone(), Extent::Until(at_ms), ledger)
     }
 
-    /// Takes snapshots while production works under faults, and lets it continue. Returns a cluster with
-    /// these disks, which is off, and its ledger.
-    fn copy_production(&mut self, method: Method) -> Result<(Cluster, Ledger), String> {
+    /// Takes snapshots while production works under faults, and lets it continue unless it `stops`. Returns a
+    /// cluster with these disks, which is off, and its ledger.
+    fn copy_production(&mut self, method: Method, stops: bool) -> Result<(Cluster, Ledger), String> {
         let world = &mut self.world;
         let first_pass = snapshots::first_pass(&world.site(Production).cluster);
         world.start_pipeline(Production);
@@ -230,6 +285,9 @@ impl Scenario {
         let mut snapshots = Snapshots::schedule(&mut world.site(Production).cluster, spread);
         while !snapshots.take_due(&mut world.site(Production).cluster) {
             world.step()?;
+        }
+        if stops {
+            world.power_off(Production);
         }
         let mut ledger = world.site(Production).pipeline.ledger().fork(durable);
         if method == Method::Staggered {

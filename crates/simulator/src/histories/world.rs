@@ -86,12 +86,28 @@ impl World {
     /// Starts the machines of a cluster within a second.
     pub fn add(&mut self, id: SiteId, mut cluster: Cluster) {
         cluster.now = self.now();
-        for machine in cluster.machines.values_mut() {
-            machine.start_at(cluster.now + Duration::from_millis(self.random.random_range(0..1000)));
-        }
-        self.trace.line(cluster.now, format_args!("{id:?} starts"));
         let pipeline = Pipeline::new(0, Ledger::default());
         self.sites.insert(id, Site { cluster, pipeline, task: None, nemesis: None });
+        self.power_on(id);
+    }
+
+    /// Starts the machines of a cluster that are off, within a second.
+    pub fn power_on(&mut self, id: SiteId) {
+        let (now, site) = (self.now(), self.sites.get_mut(&id).expect("the cluster was added"));
+        for machine in site.cluster.machines.values_mut().filter(|machine| !machine.is_up()) {
+            machine.start_at(now + Duration::from_millis(self.random.random_range(0..1000)));
+        }
+        self.trace.line(now, format_args!("{id:?} starts"));
+    }
+
+    /// Ends all faults, and keeps the machines of a cluster off until [`Self::power_on`].
+    pub fn power_off(&mut self, id: SiteId) {
+        self.stop_faults();
+        self.trace.line(self.now(), format_args!("{id:?} is switched off"));
+        for machine in self.site(id).cluster.machines.values_mut() {
+            machine.cut_power();
+            machine.start_at(Duration::MAX);
+        }
     }
 
     /// Begins a new history of the application in a cluster that is a copy of another.
@@ -134,6 +150,11 @@ impl World {
     pub fn start_pipeline(&mut self, id: SiteId) {
         let pipeline = self.site(id).pipeline.clone();
         self.site(id).task = Some(self.spawn(id, |session| pipeline.run(session)));
+    }
+
+    /// Lets the application run on unchecked, because its cluster is about to reject it.
+    pub fn release_pipeline(&mut self, id: SiteId) -> Option<JoinHandle<Result<(), String>>> {
+        self.site(id).task.take()
     }
 
     /// Waits until the application has processed all its input.

@@ -2,19 +2,22 @@
 
 use std::time::Duration;
 
-use chronik_admin::{BackupAdmin, Requester, TopicAdmin, TransactionAdmin};
+use chronik_admin::{BackupAdmin, Observe, Requester, TopicAdmin, TransactionAdmin};
 use chronik_admin_types::v1::AcknowledgeTransactionsRequest;
 use chronik_admin_types::v1::{
-    DeleteTopicRequest, EraseTopicRequest, PromoteRequest, RestoreRequest, TimelineRequest,
+    CopyRole, DeleteTopicRequest, EraseTopicRequest, PromoteRequest, Promoted, RestoreRequest,
+    TimelineRequest,
 };
 use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
+use kafka_protocol::error::ResponseError;
 use tokio::time::sleep;
 
 use super::checks::STEADILY;
+use super::model::Record;
 use super::pipeline::{TIERED_TOPICS, TOPICS};
-use super::requests::until;
+use super::requests::{batch, until};
 use crate::clients::session::Connection;
 use crate::clients::{Session, patient};
 
@@ -71,12 +74,16 @@ async fn offset(session: &mut Session, name: &str, spec: OffsetSpec) -> Option<i
 }
 
 /// Waits until health reports that archiving is paused, and resumes it.
-pub async fn resume_archiving(mut session: Session) -> Result<(), String> {
+pub async fn resume_archiving(mut session: Session, role: CopyRole) -> Result<(), String> {
     until!("health reports that archiving is paused", {
         let report = session.call_any(patient::health).await??;
         report.findings.into_iter().find(|finding| finding.code == "archive_paused")
     });
-    let resume = async |node: Node| node.resume_archiving(TimelineRequest::default()).await;
+    let resume = async move |node: Node| {
+        let mut request = TimelineRequest::default();
+        request.role = Some(role);
+        node.resume_archiving(request).await
+    };
     until!("archiving is resumed", session.call_any(resume).await?.ok());
     session.trace(format_args!("resumes archiving"));
     Ok(())
@@ -92,6 +99,17 @@ pub async fn acknowledge_transactions(mut session: Session) -> Result<Vec<String
     until!("the transactions are acknowledged", session.call_any(request(Some(shown.until_ms))).await?.ok());
     session.trace(format_args!("acknowledges {shown:?}"));
     Ok(shown.producers)
+}
+
+/// Requests in a clone that its original's timeline be abandoned, which must fail.
+pub async fn abandon_original(mut session: Session, timeline: String) -> Result<(), String> {
+    let abandon = async move |node: Node| node.abandon_timeline(timeline, TimelineRequest::default()).await;
+    match session.call_any(abandon).await {
+        Some(Ok(abandoned)) => {
+            Err(format!("It has abandoned {}, which is its original's.", abandoned.timeline))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Deletes all topics permanently, and requests a purge of the first, which the cluster may reject.
@@ -149,13 +167,52 @@ pub async fn restore(mut session: Session, timeline: String, extent: Extent) -> 
     Ok(report.warnings)
 }
 
-/// Promotes a standby. Returns the warnings.
-pub async fn promote(mut session: Session) -> Result<Vec<String>, String> {
+/// Requests a promotion while the primary runs and archives, which must fail.
+pub async fn promote_too_early(mut session: Session) -> Result<(), String> {
+    let response = until!("the promotion is rejected", {
+        let response = session.call_any(async |node| node.promote(PromoteRequest::default()).await).await?;
+        Some(response).filter(|it| it.as_ref().err().is_none_or(|problem| problem.code == "primary_active"))
+    });
+    response.map_or(Ok(()), |report| Err(format!("It was promoted beside its running primary: {report:?}.")))
+}
+
+/// Promotes a standby, by force if its primary runs. Only the promotion of one whose primary is gone is complete.
+pub async fn promote(mut session: Session, primary_runs: bool) -> Result<Promoted, String> {
     let mut problem = None;
     let report = until!(format!("the standby is promoted: {problem:?}"), {
-        let response = session.call_any(async |node| node.promote(PromoteRequest::default()).await).await?;
+        let request = PromoteRequest { force: primary_runs, ..PromoteRequest::default() };
+        let response = session.call_any(async move |node| node.promote(request).await).await?;
         response.map_err(|error| problem = Some(error)).ok()
     });
     session.trace(format_args!("is promoted: {report:?}"));
-    Ok(report.obstacles)
+    if !report.fenced || report.primary_was_active != primary_runs {
+        return Err(format!("The promotion has left no fence, or has misjudged its primary: {report:?}."));
+    }
+    Ok(report)
+}
+
+/// Waits until the cluster has recorded a fence, and health reports it.
+pub async fn wait_fenced(mut session: Session) -> Result<(), String> {
+    until!("the primary is fenced", {
+        let snapshot = session.call_any(async |node| node.cluster_snapshot().await).await?.ok()?;
+        snapshot.image.timelines().fences().first()?;
+        let report = session.call_any(patient::health).await??;
+        report.findings.into_iter().find(|finding| finding.code == "fenced")
+    });
+    Ok(())
+}
+
+/// Checks that a fenced cluster rejects a record.
+pub async fn check_fenced(mut session: Session) -> Result<(), String> {
+    let response = until!("the fenced cluster responds to a producer", {
+        let id = session.topic(TOPICS[0]).await?.id;
+        let producer = session.call_any(async |node| node.init_producer_id().await).await?.ok()?;
+        session
+            .append(TOPICS[0], id, batch(&[Record { key: 0, value: Some(0) }], producer, 0, false), None)
+            .await
+    });
+    if response != Err(ResponseError::PolicyViolation) {
+        return Err(format!("It is fenced, but its response to a producer is {response:?}."));
+    }
+    Ok(())
 }
