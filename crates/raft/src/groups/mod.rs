@@ -352,6 +352,13 @@ impl Groups {
         restored::committed_index(&self.inner.wal.existing_group(id)?, &self.known_checkpoint(id).ok()??)
     }
 
+    /// Applies the whole log of a group that does not run to `app`, with its uncommitted entries. Reads the disk.
+    pub fn replay(&self, id: GroupId, app: Arc<dyn StateMachine>) -> io::Result<()> {
+        let log = self.inner.wal.existing_group(id).ok_or(io::ErrorKind::NotFound)?;
+        let checkpoint = self.inner.checkpoints.lock().get(&id).cloned();
+        restored::replay(&log, checkpoint.as_ref(), app).map(drop)
+    }
+
     /// Gives the committed entries of an `earlier` replica of this node to `me`, which has not started yet. The caller
     /// must know that the group's leader has these entries. Does nothing unless the log belongs to `earlier`.
     pub async fn reuse_log(&self, id: GroupId, me: RaftNodeId, earlier: RaftNodeId) -> io::Result<()> {

@@ -118,6 +118,8 @@ impl Maintenance {
         let mut result = Ok(());
         let (image, defaults) = (self.context.metadata.image(), self.context.topic_defaults());
         for partition in self.cleaning_worklist.due(|partition| partition.cleaning().is_some()) {
+            // A scrub needs this even if the topic is no longer compacted.
+            partition.note_clean(&self.progress(&partition).unwrap_or_default());
             let topic = partition.cleaning().and(image.topic_by_id(&partition.topic()));
             let Some(compaction) = topic.and_then(|topic| compaction(topic, &defaults)) else { continue };
             // A follower may still be catching up after a snapshot.
@@ -192,6 +194,10 @@ impl Maintenance {
     /// Whether all replicas, those that are being added among them, have cleaned their logs up to this offset.
     async fn is_clean_everywhere(&self, partition: &LivePartition, below: i64) -> bool {
         let Some(group) = partition.group() else { return false };
+        // After a recovery, replicas join the group with their old logs, which may have records that the tombstones delete.
+        if self.context.metadata.image().partition(group.id()).is_none_or(|(.., it)| it.is_recovering()) {
+            return false;
+        }
         let members = group.members();
         let all = members.voters().into_iter().chain(members.learners);
         let others: Vec<_> = all.filter(|replica| *replica != group.me()).collect();

@@ -1,7 +1,7 @@
 //! Recovers the partitions of a cluster that was restored from snapshots. The operator has accepted the loss when
 //! marking the data directories, so the metadata leader does this by itself, also for a topic that is undeleted later.
 //!
-//! Each partition continues with its newest log. The other replicas keep their logs if these are prefixes of that one.
+//! Each partition continues with its newest log. The other replicas keep their logs if these can catch up from that one.
 //!
 //! Must never: choose before every node has reported its logs, or take records from the archive, which has the
 //! history that the operator has abandoned.
@@ -83,7 +83,7 @@ impl Placement {
         result
     }
 
-    /// Leaves in `reused` the logs whose committed entries the chosen log has too.
+    /// Leaves in `reused` the logs that [can follow](crate::placement::fingerprints) the chosen log.
     async fn drop_divergent(&self, requests: &mut [RecoverRequest]) -> Result<(), String> {
         let followers: Vec<_> = requests
             .iter()
@@ -99,7 +99,8 @@ impl Placement {
         for RecoverRequest { group, copy, reused, .. } in requests {
             reused.retain(|log| {
                 let own = own.get(&(log.broker, (*group, None)));
-                own.is_some_and(|own| chosen.get(&(copy.broker, (*group, Some(own.index)))) == Some(own))
+                let source = own.and_then(|own| chosen.get(&(copy.broker, (*group, Some(own.index)))));
+                own.zip(source).is_some_and(|(own, source)| own.can_follow(source))
             });
         }
         Ok(())
