@@ -180,12 +180,21 @@ fn digest(key: &[u8]) -> Key {
     digest.iter().take(size_of::<Key>()).fold(0, |key, byte| key << 8 | Key::from(*byte))
 }
 
-/// Calls `visit` with the offset of each record that a cleaning could drop from an entry that begins at `base`. Replicas
-/// that have completed the same cleaning have the same offsets, although their batches may differ.
-pub fn visit_offsets(body: &[u8], mut base: i64, mut visit: impl FnMut(i64)) {
+/// Calls `visit` with the offset, the timestamp and the bytes of each record in batches that begin at `base`, except the
+/// tombstones before the offset `tombstones`. A batch that cannot be cleaned counts as one record. Replicas that have
+/// completed the same cleaning have the same records, although their batches may differ.
+pub fn visit_cleaned(body: &[u8], mut base: i64, tombstones: i64, mut visit: impl FnMut(i64, i64, &[u8])) {
     for (header, range) in batches(body).flatten() {
-        for record in readable(&header, &body[range]).iter().flat_map(RecordSet::iter).flatten() {
-            visit(base + i64::from(record.offset_delta));
+        let batch = &body[range];
+        if let Some(records) = readable(&header, batch) {
+            for (record, bytes) in records.with_bytes().flatten() {
+                let offset = base + i64::from(record.offset_delta);
+                if record.value.is_some() || offset >= tombstones {
+                    visit(offset, record.timestamp, bytes);
+                }
+            }
+        } else {
+            visit(base, header.max_timestamp, &batch[HEADER_LEN..]);
         }
         base += header.offsets().map_or(0, i64::from);
     }

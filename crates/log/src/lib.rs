@@ -66,7 +66,7 @@ mod zstd_frames;
 pub use author::Author;
 pub use batch::{BatchHeader, batches, patched_prefix};
 pub use builder::{BatchBuilder, gap};
-pub use cleaning::{AbortedRecords, Cleaned, Cleaning, LastOffsets, RecordFilter, visit_offsets};
+pub use cleaning::{AbortedRecords, Cleaned, Cleaning, LastOffsets, RecordFilter, visit_cleaned};
 pub use compressing::Compression;
 pub use compression::Codec;
 pub use control::{Control, ControlError};

@@ -49,10 +49,14 @@ impl CleanedLog {
 }
 
 /// A part of a log in which all replicas that have completed a cleaning have the same records.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CleanRange {
-    /// Its first offset. The records before it are deleted, or replaced by the prefix.
-    pub from: i64,
+    /// Its first offset. The records before it are deleted, or only in the archive.
+    pub first: i64,
+    /// The records before this offset are read from the `chunks`.
+    pub prefix_end: i64,
+    /// The Raft indexes of the chunks of the prefix, in order.
+    pub chunks: Vec<u64>,
     /// See [`Cleaning::below`].
     pub below: i64,
     /// See [`Cleaning::tombstones`].
@@ -183,16 +187,20 @@ impl LivePartition {
         *self.cleaned.lock()
     }
 
-    /// Returns the range that this replica has cleaned; `None` while it is cleaning, or if records are only in the archive.
+    /// Returns the range that this replica has cleaned; `None` while it is cleaning.
     pub fn clean_range(&self) -> Option<CleanRange> {
         let (cleaned, state) = (self.cleaned(), self.state.lock());
         let Cleaning { below, tombstones, .. } = state.cleaning().filter(|order| cleaned.fulfils(order))?;
-        let (first, prefix_end) = (state.first_kept(), state.prefix().end());
-        (state.local_log_start_offset() <= first).then_some(CleanRange {
-            from: first.max(prefix_end),
-            below,
-            tombstones,
-        })
+        let first = state.first_kept().max(state.local_log_start_offset());
+        let (prefix_end, chunks) = (state.prefix().end(), state.prefix().indexes().collect());
+        Some(CleanRange { first, prefix_end, chunks, below, tombstones })
+    }
+
+    /// Whether these entries, which begin at the offset `base`, have records that each replica cleans in its own time.
+    pub fn has_cleaned_records(&self, entries: &Range<u64>, base: i64) -> bool {
+        let state = self.state.lock();
+        state.cleaning().is_some_and(|order| base.max(state.first_kept()) < order.below)
+            || state.prefix().indexes().any(|index| entries.contains(&index))
     }
 
     /// The size in bytes of the records that this replica has not cleaned yet, whether or not cleaning was

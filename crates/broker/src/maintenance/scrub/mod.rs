@@ -4,20 +4,21 @@
 //! have diverged, and a disk may have put an intact block in the wrong place. Old records are seldom read, so either would go
 //! unnoticed until the good copies are gone. The same entry has the same bytes on all replicas, so they can be compared.
 //!
-//! 1. Each leader takes its groups in turn, the one that has waited longest first, each of them once per interval. It goes through
-//!    the entries that were committed when the turn began, a [`PIECE`] at a time, and pauses after each: see `scrub_rate`.
+//! 1. Each leader takes its groups in turn, the one that has waited longest first, each of them once per interval, and at once
+//!    after a recovery. It goes through the entries that were committed when the turn began, a [`PIECE`] at a time, and
+//!    pauses after each: see `scrub_rate`.
 //!    Each replica delays its response for the bytes that its disk has read, which are many more for unsorted records.
 //! 2. It asks the nodes of all replicas for one checksum of these entries, read from the disk ([`reading`]). What one of them has
 //!    purged is left out. A node that does not answer, is older than this call, or may still have uncommitted entries of an
 //!    earlier term there, is not compared, and the group is scrubbed again soon. Compacted entries differ in their bytes, so
-//!    replicas that have completed the same cleaning compare the offsets of the records in them.
+//!    replicas that have completed the same cleaning compare the records in them, and the leader waits a while for that.
 //! 3. [`verdict`] decides. If an entry fails its own checksum, [`repair`](super::repair) replaces the
 //!    replica, as it always does. If intact copies differ, the leader finds the first entry that does, and
 //!    notifies all nodes of the group.
 //! 4. A copy that a majority of all voters disagrees with counts as corrupt from then on: its node hands
 //!    over what it leads there, and has the replica replaced, by the same steps and under the same conditions
 //!    as any corrupt one. Without such a majority all copies are kept, and health asks the operator to
-//!    choose.
+//!    choose. The same holds if the majority has compacted records that another replica has removed.
 //! 5. The leader compares that entry again and again, until the difference is gone. Then it scrubs the whole group once more.
 //!
 //! [`state`] keeps what is known of each group. The metadata group is scrubbed, too; but its log is not
@@ -52,6 +53,7 @@ use chronik_common::config::settings;
 use chronik_metadata::{Replica, brokers_of};
 use chronik_partition::CleanRange;
 use chronik_raft::{Group, GroupId};
+use chronik_util::retry::Backoff;
 use chronik_wal::{Activity, EntryHeader, GroupLog, WalError};
 
 pub(crate) use state::ScrubStates;
@@ -74,6 +76,9 @@ const ROUND: usize = 100;
 const ROUNDS: usize = 20;
 /// How often entries that differ are compared again, unless the interval is shorter.
 const AGAIN: Duration = Duration::from_mins(1);
+/// How long a piece waits for the replicas to finish a cleaning, unless the interval is shorter.
+const CLEANING_TIMEOUT: Duration = Duration::from_secs(90);
+const CLEANING_BACKOFF: Backoff = Backoff::fixed(Duration::from_secs(3));
 /// How long a node may take to read a piece.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -90,8 +95,9 @@ pub(crate) struct ChecksumRequest {
     /// The records before this offset are being cleaned, by each replica when it has time: their bytes are not compared.
     #[serde(default)]
     cleaned_below: i64,
-    /// The cleaning that the leader has completed, if it is not cleaning now.
-    #[serde(default)]
+    /// The cleaning that the leader has completed, if it is not cleaning now. Version 2.6 computes another checksum for
+    /// a field named `clean`.
+    #[serde(default, rename = "clean_range")]
     clean: Option<CleanRange>,
 }
 
@@ -137,6 +143,10 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
 impl Maintenance {
     async fn scrub_in_turn(&self, interval: Duration, task: &Task) {
         loop {
+            let image = self.context.metadata.image();
+            let recovered_at_ms = |id| Some(image.partition(id)?.2.recovery.as_ref()?.at_ms);
+            self.scrub_states.forget_recovered(recovered_at_ms, now_ms());
+            drop(image);
             let due = self.scrub_states.due(self.scrubbable(), now_ms(), interval);
             let with_end = |id| {
                 let group = self.context.groups.get(id)?;
@@ -152,7 +162,7 @@ impl Maintenance {
             })
             .await;
             for (group, end) in round {
-                self.scrub(&group, end, task).await;
+                self.scrub(&group, end, interval.min(CLEANING_TIMEOUT), task).await;
             }
             self.scrub_states.retain(|group| self.context.groups.get(group).is_some());
             self.save_scrub_states().await;
@@ -168,7 +178,7 @@ impl Maintenance {
     }
 
     /// Compares all entries before `end`, and notes what that has shown.
-    async fn scrub(&self, group: &Group, end: u64, task: &Task) {
+    async fn scrub(&self, group: &Group, end: u64, cleaning_timeout: Duration, task: &Task) {
         let first = || group.log().state().first_index();
         let (mut next, mut of_all, mut found) = (first(), true, None);
         while next < end {
@@ -184,7 +194,16 @@ impl Maintenance {
                 break;
             };
             let entries = next..last.id.index + 1;
-            match task.pass(self.compare(group, entries.clone())).await {
+            let mut verdict = task.pass(self.compare(group, entries.clone())).await;
+            let mut backoff = CLEANING_BACKOFF;
+            while verdict == Verdict::Cleaning
+                && of_all
+                && backoff.pause_before(began + cleaning_timeout).await
+            {
+                verdict = task.pass(self.compare(group, entries.clone())).await;
+            }
+            match verdict {
+                Verdict::Cleaning => (next, of_all) = (entries.end, false),
                 Verdict::Same { of_all: here } => (next, of_all) = (entries.end, of_all && here),
                 Verdict::Purged { first } => next = first,
                 Verdict::Differ(_) => {
@@ -218,12 +237,21 @@ impl Maintenance {
                     entries: entries.clone(),
                     last_term,
                     cleaned_below,
-                    clean,
+                    clean: clean.clone(),
                 };
                 let response = self.context.caller.call_node(member.broker(), question, TIMEOUT);
                 async move { (member.broker(), response.await.unwrap_or(ChecksumResponse::Missing)) }
             });
-        judge(&join_all(responses).await.into_iter().collect(), &brokers_of(&readers))
+        let responses = join_all(responses).await.into_iter().collect();
+        let has_cleaned = cleaned_below > 0 && self.has_cleaned_records(group, &entries).await;
+        judge(&responses, &brokers_of(&readers), has_cleaned)
+    }
+
+    /// Whether the replicas clean some of these entries, or that is unknown.
+    async fn has_cleaned_records(&self, group: &Group, entries: &Range<u64>) -> bool {
+        let first = headers(group.log(), entries.start..entries.start + 1).await;
+        let known = first.ok().and_then(|mut first| first.pop()).zip(self.context.partitions.get(group.id()));
+        known.is_none_or(|(first, partition)| partition.has_cleaned_records(entries, first.base as i64))
     }
 
     /// The group's read replicas, without one on the broker of a voter that is leaving.
@@ -268,7 +296,7 @@ impl Maintenance {
                 let Some(group) = self.context.groups.get(id) else { continue };
                 let before = self.scrub_states.of(id);
                 let state = match self.compare(&group, found.entry..found.entry + 1).await {
-                    Verdict::Same { of_all: false } => continue,
+                    Verdict::Same { of_all: false } | Verdict::Cleaning => continue,
                     Verdict::Differ(Copies { nodes: copies, is_decided }) => {
                         let difference = Difference { copies, is_decided, ..found.difference };
                         ScrubState { found: Some(Divergence { difference, ..found }), ..before }
@@ -322,9 +350,9 @@ impl Maintenance {
         if !reading::is_committed(&log, &entries, last_term, group.applied().map(|(_, index)| index)) {
             return Some(ChecksumResponse::Missing);
         }
-        let clean = clean.filter(|clean| self.clean_range(group.id()) == Some(*clean));
-        let clean_from = clean.map(|clean| clean.from as u64);
-        let read = move |log: &GroupLog| reading::read(log, entries, cleaned_below as u64, clean_from);
+        let clean = clean.filter(|clean| self.clean_range(group.id()).as_ref() == Some(clean));
+        let range = clean.clone();
+        let read = move |log: &GroupLog| reading::read(log, entries, cleaned_below as u64, range.as_ref());
         let ((response, bytes), cost) = blocking::run(move || log.metered(Activity::Scrub, read)).await?;
         self.scrub_states.count_read(bytes);
         let response = match response {

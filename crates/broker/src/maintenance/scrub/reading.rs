@@ -13,7 +13,8 @@ use twox_hash::XxHash3_64;
 
 use super::PIECE;
 use super::verdict::ChecksumResponse;
-use chronik_log::{Chunk, visit_offsets};
+use chronik_log::{Chunk, visit_cleaned};
+use chronik_partition::CleanRange;
 use chronik_wal::{Entry, EntryHeader, GroupLog, LogId, WalError};
 
 /// The term of the last of these entries; `None` if the log lacks it.
@@ -34,16 +35,16 @@ pub(super) fn is_committed(
 }
 
 /// Reads these entries, and returns this replica's response about them, and how many bytes of bodies it has read.
-/// Those before the offset `cleaned_below` must be intact, and their bytes do not count. If the replica is clean from the
-/// offset `clean_from` on, the offsets of their records are summed up separately.
+/// Those before the offset `cleaned_below` must be intact, and their bytes do not count. Their records in the `clean`
+/// range are summed up separately.
 pub(super) fn read(
     log: &GroupLog,
     entries: Range<u64>,
     cleaned_below: u64,
-    clean_from: Option<u64>,
+    clean: Option<&CleanRange>,
 ) -> (ChecksumResponse, u64) {
-    let (mut sum, mut offsets, mut next, mut bytes) =
-        (XxHash3_64::new(), XxHash3_64::new(), entries.start, 0);
+    let (mut sum, mut records, mut count, mut next, mut bytes) =
+        (XxHash3_64::new(), XxHash3_64::new(), 0, entries.start, 0);
     while next < entries.end {
         match log.examine(next..entries.end, PIECE) {
             Ok(piece) if piece.is_empty() => return (ChecksumResponse::Missing, bytes),
@@ -51,10 +52,8 @@ pub(super) fn read(
                 for entry in &piece {
                     if entry.base >= cleaned_below && !(cleaned_below > 0 && is_chunk(entry)) {
                         add(&mut sum, entry);
-                    } else if entry.count > 0 && clean_from.is_some_and(|from| entry.base >= from) {
-                        visit_offsets(&entry.body.to_bytes(), entry.base as i64, |offset| {
-                            offsets.write(&offset.to_le_bytes());
-                        });
+                    } else if let Some(clean) = clean {
+                        count += add_records(&mut records, entry, clean);
                     }
                     bytes += entry.body.len() as u64;
                 }
@@ -65,8 +64,29 @@ pub(super) fn read(
             Err(_) => return (ChecksumResponse::Missing, bytes),
         }
     }
-    let (sum, offsets) = (sum.finish(), offsets.finish());
-    (clean_from.map_or(ChecksumResponse::Sum(sum), |_| ChecksumResponse::Cleaned { sum, offsets }), bytes)
+    let (sum, records) = (sum.finish(), records.finish());
+    (clean.map_or(ChecksumResponse::Sum(sum), |_| ChecksumResponse::Cleaned { sum, records, count }), bytes)
+}
+
+/// Adds the records that consumers read from a cleaned entry or a chunk, and returns their number.
+fn add_records(sum: &mut XxHash3_64, entry: &Entry, clean: &CleanRange) -> u64 {
+    let body = entry.body.to_bytes();
+    let (batches, base, offsets) = if entry.count > 0 {
+        (&body[..], entry.base as i64, clean.first.max(clean.prefix_end)..i64::MAX)
+    } else if let Some(chunk) = Chunk::decode(&body).filter(|_| clean.chunks.contains(&entry.id.index)) {
+        (&body[Chunk::HEADER_LEN..], chunk.first, clean.first..chunk.end)
+    } else {
+        return 0;
+    };
+    let mut count = 0;
+    visit_cleaned(batches, base, clean.tombstones, |offset, timestamp, bytes| {
+        if offsets.contains(&offset) {
+            sum.write([offset, timestamp].map(i64::to_le_bytes).as_flattened());
+            sum.write(bytes);
+            count += 1;
+        }
+    });
+    count
 }
 
 /// Whether the entry has a part of a compacted prefix, which each replica cleans in its own time.
@@ -150,18 +170,54 @@ mod tests {
         assert_ne!(of_entry_3(|entry| entry.count = 3), sound, "all offsets behind it are others");
     }
 
+    fn batch(values: &[Option<&str>]) -> Bytes {
+        let mut batch = chronik_log::BatchBuilder::new();
+        for value in values {
+            batch.push(0, Some(b"key"), value.map(str::as_bytes));
+        }
+        batch.finish().unwrap()
+    }
+
     #[test]
-    fn a_cleaned_range_is_compared_by_the_offsets_of_its_records() {
-        let response = |records: usize, value: &[u8], clean_from| {
-            let mut batch = chronik_log::BatchBuilder::new();
-            (0..records).for_each(|_| batch.push(0, Some(b"key"), Some(value)));
-            let (dir, body) = (tempfile::tempdir().unwrap(), batch.finish().unwrap());
+    fn a_cleaned_range_is_compared_by_its_records() {
+        let response = |values: &[Option<&str>], clean: Option<&CleanRange>| {
+            let (dir, body) = (tempfile::tempdir().unwrap(), batch(values));
             let (_wal, log) = log(dir.path(), |entry| entry.body = Body::One(body.clone()));
-            read(&log, 0..9, 18, clean_from).0
+            read(&log, 0..9, 18, clean).0
         };
-        assert_eq!(response(1, b"a", Some(0)), response(1, b"b", Some(0)), "the bytes may differ");
-        assert_ne!(response(1, b"a", Some(0)), response(2, b"a", Some(0)), "a removed record is back");
-        assert_eq!(response(1, b"a", None), response(2, b"a", None), "one replica is still cleaning");
+        let range = CleanRange { first: 0, prefix_end: 0, chunks: Vec::new(), below: 18, tombstones: 18 };
+        let (a, b, clean) = (Some("a"), Some("b"), Some(&range));
+        assert_ne!(response(&[a], clean), response(&[b], clean), "the values differ");
+        assert_ne!(response(&[a], clean), response(&[a, a], clean), "a removed record is back");
+        assert_eq!(
+            response(&[a], clean),
+            response(&[a, None], clean),
+            "an expired tombstone deletes nothing"
+        );
+        assert_eq!(response(&[a], None), response(&[a, a], None), "one replica is still cleaning");
+    }
+
+    #[test]
+    fn the_chunks_of_the_prefix_are_compared_by_their_records() {
+        let response = |value, chunks| {
+            let header = chronik_log::Control::Chunk(Chunk { first: 0, end: 2, below: 2 }).encode();
+            let (dir, body) =
+                (tempfile::tempdir().unwrap(), Bytes::from([header, batch(&[Some(value)])].concat()));
+            let (_wal, log) = log(dir.path(), |entry| {
+                if entry.id.index == 8 {
+                    (entry.count, entry.body) = (0, Body::One(body.clone()));
+                }
+            });
+            read(
+                &log,
+                8..9,
+                2,
+                Some(&CleanRange { first: 0, prefix_end: 2, chunks, below: 2, tombstones: 0 }),
+            )
+            .0
+        };
+        assert_ne!(response("a", vec![8]), response("b", vec![8]));
+        assert_eq!(response("a", vec![9]), response("b", vec![9]), "a later prefix has replaced it");
     }
 
     #[test]

@@ -5,6 +5,7 @@
 //!
 //! Must never: read a clock.
 
+use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -104,6 +105,17 @@ impl ScrubStates {
         self.inner.kept.retain(is_here);
     }
 
+    /// Forgets the scrubs that precede a recovery, which may have combined logs of different times.
+    pub(super) fn forget_recovered(&self, recovered_at_ms: impl Fn(GroupId) -> Option<i64>, now_ms: i64) {
+        let is_outdated = |(group, state): (&GroupId, &ScrubState)| {
+            recovered_at_ms(*group)
+                .filter(|at_ms| state.tried_at_ms < *at_ms && *at_ms <= now_ms)
+                .map(|_| *group)
+        };
+        let outdated: HashSet<GroupId> = self.inner.kept.all().iter().filter_map(is_outdated).collect();
+        self.retain(|group| !outdated.contains(&group));
+    }
+
     /// Returns those of `groups` that are due and whose replicas are not known to differ, the one that has waited longest first.
     pub(super) fn due(&self, groups: Vec<GroupId>, now_ms: i64, interval: Duration) -> Vec<GroupId> {
         let by_group = self.inner.kept.all();
@@ -173,6 +185,17 @@ mod tests {
         assert_eq!(due(5 * HOUR_MS), [5, 3], "a replica could not be read");
         assert_eq!(due(30 * HOUR_MS), [5, 3, 2, 1]);
         assert_eq!(scrub_states.differing(vec![1, 4]), [(4, differing(1).found.unwrap())]);
+    }
+
+    #[test]
+    fn a_group_is_due_at_once_after_a_recovery() {
+        let dir = tempfile::tempdir().unwrap();
+        let scrub_states = open(dir.path());
+        for (group, state) in (1..).zip([scrubbed(5, 5), differing(5), scrubbed(6, 6), scrubbed(5, 5)]) {
+            scrub_states.note(group, state);
+        }
+        scrub_states.forget_recovered(|group| (group < 4).then_some(6), 7);
+        assert_eq!(scrub_states.due(vec![1, 2, 3, 4], 7, DAY), [1, 2]);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! What follows from what the replicas of a group answer about the same entries. Pure.
 //!
-//! Must never: outvote a copy without a majority of all voters, including those that do not respond. Read replicas are
-//! compared, but decide nothing.
+//! Must never: outvote a copy without a majority of all voters, including those that do not respond, or for lacking
+//! compacted records, which the majority may have failed to remove. Read replicas are compared, but decide nothing.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -19,8 +19,10 @@ pub(crate) enum ChecksumResponse {
     Cleaned {
         /// The checksum of the entries that are not cleaned.
         sum: u64,
-        /// The checksum of the offsets of the records that are left in the others.
-        offsets: u64,
+        /// The checksum of the records that are left in the others.
+        records: u64,
+        /// The number of these records.
+        count: u64,
     },
     /// The log begins with this entry. Earlier ones are purged.
     Purged(u64),
@@ -35,6 +37,8 @@ pub(crate) enum ChecksumResponse {
 pub(super) enum Verdict {
     /// All copies that could be read are the same. `of_all`: they are those of all replicas.
     Same { of_all: bool },
+    /// All replicas have the same entries, as far as that can be seen before all have finished cleaning them.
+    Cleaning,
     /// Some replica has purged some of the entries. Comparing can continue with this one.
     Purged { first: u64 },
     /// There are different copies.
@@ -46,18 +50,34 @@ pub(super) enum Verdict {
 pub(super) struct Copies {
     /// The nodes, those with the same copy together. The copy that most voters have comes first.
     pub(super) nodes: Vec<Vec<BrokerId>>,
-    /// Whether a majority of all voters has the first copy.
+    /// Whether the first copy outvotes the others.
     pub(super) is_decided: bool,
 }
 
-/// Compares the entries, and then the cleaned records of the replicas that have finished cleaning.
-pub(super) fn judge(responses: &BTreeMap<BrokerId, ChecksumResponse>, read_replicas: &[BrokerId]) -> Verdict {
-    let of_cleaned = responses.iter().map(|(node, response)| match response {
-        ChecksumResponse::Cleaned { offsets, .. } => (*node, ChecksumResponse::Sum(*offsets)),
-        _ => (*node, ChecksumResponse::Missing),
+/// Compares the entries, and then the cleaned records of the replicas that have finished cleaning. `has_cleaned` says
+/// whether the entries have such records.
+pub(super) fn judge(
+    responses: &BTreeMap<BrokerId, ChecksumResponse>,
+    read_replicas: &[BrokerId],
+    has_cleaned: bool,
+) -> Verdict {
+    let cleaned = |node: &BrokerId| match responses.get(node) {
+        Some(&ChecksumResponse::Cleaned { records, count, .. }) => Some((records, count)),
+        _ => None,
+    };
+    let of_cleaned = responses.keys().map(|node| {
+        (
+            *node,
+            cleaned(node).map_or(ChecksumResponse::Missing, |(records, _)| ChecksumResponse::Sum(records)),
+        )
     });
     match (compare(responses, read_replicas), compare(&of_cleaned.collect(), read_replicas)) {
-        (Verdict::Same { .. }, cleaned @ Verdict::Differ(_)) => cleaned,
+        (Verdict::Same { .. }, Verdict::Differ(Copies { nodes, is_decided })) => {
+            let counts = || nodes.iter().flatten().filter_map(cleaned).map(|(_, count)| count);
+            let is_decided = is_decided && counts().next() == counts().min();
+            Verdict::Differ(Copies { nodes, is_decided })
+        }
+        (Verdict::Same { of_all: true }, Verdict::Same { of_all: false }) if has_cleaned => Verdict::Cleaning,
         (entries, _) => entries,
     }
 }
@@ -96,7 +116,7 @@ mod tests {
 
     /// Judges the responses of nodes 1, 2, 3 …
     fn judged(responses: &[ChecksumResponse]) -> Verdict {
-        judge(&(1..).zip(responses.iter().copied()).collect(), &[])
+        judge(&(1..).zip(responses.iter().copied()).collect(), &[], false)
     }
 
     fn differ(nodes: &[&[BrokerId]], is_decided: bool) -> Verdict {
@@ -139,17 +159,27 @@ mod tests {
 
     #[test]
     fn read_replicas_are_outvoted_and_never_outvote() {
-        let judged = |sums: [u64; 4], readers| judge(&(1..).zip(sums.map(Sum)).collect(), readers);
+        let judged = |sums: [u64; 4], readers| judge(&(1..).zip(sums.map(Sum)).collect(), readers, false);
         assert_eq!(judged([8, 8, 8, 7], &[1, 2, 3]), differ(&[&[4], &[1, 2, 3]], true));
         assert_eq!(judged([7, 8, 8, 8], &[3, 4]), differ(&[&[1], &[2, 3, 4]], false));
     }
 
     #[test]
     fn cleaned_records_are_compared_among_the_replicas_that_have_finished_cleaning() {
-        let cleaned = |offsets| ChecksumResponse::Cleaned { sum: 7, offsets };
-        assert_eq!(judged(&[cleaned(1), Sum(7), cleaned(1)]), Verdict::Same { of_all: true });
-        assert_eq!(judged(&[cleaned(1), cleaned(2), cleaned(1)]), differ(&[&[1, 3], &[2]], true));
-        assert_eq!(judged(&[cleaned(1), cleaned(2), Sum(7)]), differ(&[&[1], &[2]], false));
+        let cleaned = |records| ChecksumResponse::Cleaned { sum: 7, records, count: 1 };
+        let judged = |responses: [ChecksumResponse; 3]| judge(&(1..).zip(responses).collect(), &[], true);
+        assert_eq!(judged([cleaned(1); 3]), Verdict::Same { of_all: true });
+        assert_eq!(judged([cleaned(1), Sum(7), cleaned(1)]), Verdict::Cleaning);
+        assert_eq!(judged([Sum(7); 3]), Verdict::Cleaning);
+        assert_eq!(judged([cleaned(1), cleaned(2), cleaned(1)]), differ(&[&[1, 3], &[2]], true));
+        assert_eq!(judged([cleaned(1), cleaned(2), Sum(7)]), differ(&[&[1], &[2]], false));
+    }
+
+    #[test]
+    fn a_majority_with_more_compacted_records_outvotes_no_replica() {
+        let with = |count| ChecksumResponse::Cleaned { sum: 7, records: count, count };
+        assert_eq!(judged(&[with(1), with(2), with(2)]), differ(&[&[2, 3], &[1]], false));
+        assert_eq!(judged(&[with(2), with(1), with(1)]), differ(&[&[2, 3], &[1]], true));
     }
 
     #[test]
