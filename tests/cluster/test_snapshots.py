@@ -18,6 +18,7 @@ from cluster import until
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from marks import restores_old_disks
+from test_starting import wait_for_advice
 
 pytestmark = [restores_old_disks, pytest.mark.kills, pytest.mark.timeout(400)]
 
@@ -131,6 +132,44 @@ def test_a_rollback_reuses_the_logs_after_a_failed_start_and_can_be_repeated(top
             assert words(cluster, topic) == expected
         assert one.identity()["cluster_id"] == cluster_id
         assert not any("move step timed out" in node.log_text() for node in cluster.nodes), "a new voter was throttled"
+
+
+def test_the_advice_of_recover_metadata_works_after_older_snapshots_have_served_without_marks(topic):
+    def metadata_term(node):
+        return int(re.search(r"of term (\d+)", mark(node, "mark-restored"))[1])
+
+    with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster:
+        one, two, three = cluster.nodes
+        checker.create(cluster, topic)
+        append(cluster, topic, "early")
+        checker.wait_for_equal_bounds(cluster, topic, 0)
+        for node in one, two:
+            node.kill()
+        for node in one, two:
+            copy(node.data, node.directory / "snapshot")
+        cluster.start()
+        checker.filled(cluster, checker.create(cluster, "abandoned"), 1, 8 << 20)
+        for node in reversed(cluster.nodes):
+            node.stop()
+        for node in one, two:
+            copy(node.directory / "snapshot", node.data)
+        while metadata_term(one) <= metadata_term(three):
+            for node in one, two:
+                node.start()
+            append(cluster, topic, "unmarked")
+            for node in one, two:
+                node.kill()
+        for node in cluster.nodes:
+            node.start()
+        wait_for_advice(three, "lost on nodes 1, 2,")
+        three.stop()
+
+        advice = mark(three, "recover-metadata", "--accept-loss", status=1)
+        assert "`chronik-server mark-restored --accept-loss` on each" in advice and "voters is left" not in advice
+        mark_and_start(cluster, "mark-restored")
+        append(cluster, topic, "new")
+        cluster.wait_settled()
+        assert words(cluster, topic) == ["early", "unmarked", "new"]
 
 
 @pytest.mark.slow

@@ -12,6 +12,7 @@
 //! Must never: continue while a majority of the voters is left, without a node that still answers, or from an older copy than
 //! another node has; or change a file in a preview, because the operator may still complete the directory.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::os::unix::fs::MetadataExt;
@@ -221,7 +222,8 @@ impl Copy<'_> {
     }
 
     /// Queries the state of all other nodes. The lost nodes must not respond. All others must, and none may have a newer
-    /// copy, because its log would contradict the recovered metadata. Adds those that await a renewal to `outdated`.
+    /// copy, because its log would contradict the recovered metadata. Adds all that await a renewal to `outdated`, even
+    /// if it fails.
     async fn check_peers(
         &self,
         image: &MetadataImage,
@@ -229,7 +231,8 @@ impl Copy<'_> {
         outdated: &mut Vec<BrokerId>,
     ) -> Result<(), String> {
         let me = InitialVoter { id: self.identity.node_id, directory_id: self.identity.directory_id };
-        let (own, configured) = (self.end.last, configured_peers(self.config));
+        let configured = configured_peers(self.config);
+        let (mut obstacle, mut newest) = (None, None);
         // The commit index is stored lazily, so the image may lack a node that has just registered.
         for (id, peer) in configured.iter().filter(|(id, _)| lost.contains(id) && !image.registered(**id)) {
             let response = hello::query(self.peers.dialer(), &peer.raft, me)
@@ -240,7 +243,7 @@ impl Copy<'_> {
                 .and_then(|response| response.cluster)
                 .is_some_and(|cluster| cluster.id == self.identity.cluster_id)
             {
-                return Err(not_lost(*id, &peer.raft));
+                obstacle.get_or_insert_with(|| not_lost(*id, &peer.raft));
             }
         }
         for broker in image.brokers().values().filter(|broker| broker.id != me.id) {
@@ -262,26 +265,27 @@ impl Copy<'_> {
                 && self.config.node_tls.is_some()
                 && lost.contains(&id)
             {
-                return Err(format!("something answers at {address}, so node {id} may not be lost: {what}"));
+                obstacle.get_or_insert_with(|| {
+                    format!("something answers at {address}, so node {id} may not be lost: {what}")
+                });
             }
             let response = response.ok().filter(|response| response.directory_id == broker.directory_id);
             outdated.extend(response.as_ref().filter(|response| response.awaits_renewal).map(|_| id));
-            match response {
-                Some(_) if lost.contains(&id) => return Err(not_lost(id, &address)),
-                None if !lost.contains(&id) => {
-                    return Err(format!(
+            match (response, lost.contains(&id)) {
+                (Some(_), true) => obstacle = obstacle.or(Some(not_lost(id, &address))),
+                (None, false) => {
+                    obstacle = obstacle.or(Some(format!(
                         "node {id} does not answer at {address}, and may have a newer copy: start it, or declare it lost as well"
-                    ));
+                    )));
                 }
-                Some(response) if response.metadata > own => {
-                    return Err(format!(
-                        "node {id} has a newer copy. If it is serving, start this node. Otherwise start this node, stop node {id}, and run this there"
-                    ));
+                (Some(response), false) if response.metadata > self.end.last => {
+                    newest = newest.max(Some((response.metadata, !response.awaits_renewal, Reverse(id))));
                 }
                 _ => {}
             }
         }
-        Ok(())
+        let newer = newest.map(|(_, is_intact, Reverse(id))| newer_copy(id, is_intact));
+        obstacle.or(newer).map_or(Ok(()), Err)
     }
 
     /// Bootstraps the metadata group again, and removes the lost nodes from the cluster.
@@ -316,6 +320,18 @@ impl Copy<'_> {
 
 fn not_lost(id: BrokerId, address: &str) -> String {
     format!("node {id} answers at {address}, so it is not lost: start the other nodes")
+}
+
+/// The advice if another node has the newest copy.
+fn newer_copy(id: BrokerId, is_intact: bool) -> String {
+    let there = format!("start this node, stop node {id}, and run this there");
+    if is_intact {
+        return format!("node {id} has a newer copy. If it is serving, start this node. Otherwise {there}");
+    }
+    format!(
+        "node {id} has a newer copy, although it has lost writes. If nodes were restored from snapshots, stop all \
+         nodes, run `chronik-server mark-restored --accept-loss` on each, and start them. Otherwise {there}"
+    )
 }
 
 /// Checks whether the metadata may continue without the lost nodes and the votes of the outdated ones. `without` is the
