@@ -23,6 +23,7 @@
 //! - [`remote_read`]: reads tiered records through a cache; [`shared_task`]: one fetch for many readers;
 //! - [`access`], [`standby`]: the commands that make a cluster match archived settings;
 //! - [`fences`]: how a promoted standby stops its primary;
+//! - [`revocations`]: the revocations and erasures that a rollback repeats;
 //! - [`gc`]: deletes expired objects and superseded tails.
 //!
 //! Records are archived only once they are committed, and objects never change. Writing the same records
@@ -51,6 +52,7 @@ pub mod progress;
 pub mod providers;
 pub mod remote_read;
 pub mod remote_segments;
+pub mod revocations;
 pub mod schedule;
 pub mod search;
 pub mod settings;

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::group_settings::GroupSettings;
+use crate::revocations::Revocations;
 use crate::{Object, Store, StoreError, names};
 use chronik_acl::Binding;
 use chronik_metadata::link::Origin;
@@ -35,6 +36,9 @@ pub struct Settings {
     /// The settings of groups; `None` if the cluster's version did not archive them.
     #[serde(default)]
     pub groups: Option<GroupSettings>,
+    /// What a rollback needs beyond the users and ACLs; `None` if the cluster's version did not archive it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revocations: Option<Revocations>,
 }
 
 /// The settings of a topic.
@@ -79,6 +83,7 @@ impl Settings {
             acls: image.acls().iter().cloned().collect(),
             quotas: Quotas::clone(image.quotas()),
             groups: Some(image.group_configs().clone()),
+            revocations: None,
         }
     }
 

@@ -105,6 +105,11 @@ impl MetadataLog {
         self.state.image()
     }
 
+    /// Returns the newest image, with the term and index of the last entry that this node has applied.
+    pub fn image_with_position(&self) -> (Arc<MetadataImage>, (u64, u64)) {
+        self.state.image_with_position()
+    }
+
     /// To be called once the node has read its log at the start: forgets the deletions in that log, which may be old.
     pub fn has_started(&self) {
         self.state.forget_deletions();

@@ -32,8 +32,8 @@ pub struct MetadataState {
     image: ArcSwap<MetadataImage>,
     /// The names of topics that were deleted a short while ago.
     deleted: RecentlyDeleted,
-    /// Held while a new image is made: images are made one at a time.
-    applying: Mutex<()>,
+    /// The term and index of the last applied entry. Held while a new image is made: images are made one at a time.
+    applying: Mutex<(u64, u64)>,
     version: watch::Sender<u64>,
     /// The feature levels that this node knows.
     levels: VersionRange,
@@ -49,7 +49,7 @@ impl MetadataState {
         Self {
             image: ArcSwap::from_pointee(MetadataImage::new()),
             deleted: RecentlyDeleted::default(),
-            applying: Mutex::new(()),
+            applying: Mutex::default(),
             version: watch::Sender::new(0),
             levels,
             term: AtomicU64::new(0),
@@ -60,6 +60,12 @@ impl MetadataState {
     /// Returns the newest image.
     pub fn image(&self) -> Arc<MetadataImage> {
         self.image.load_full()
+    }
+
+    /// Returns the newest image, with the term and index of the last entry that was applied.
+    pub(super) fn image_with_position(&self) -> (Arc<MetadataImage>, (u64, u64)) {
+        let applied = self.applying.lock();
+        (self.image(), *applied)
     }
 
     /// Forgets which topics were deleted recently.
@@ -151,7 +157,7 @@ impl MetadataState {
 
 impl StateMachine for MetadataState {
     fn apply(&self, entry: &Applied<'_>) -> Option<Reply> {
-        let _one_at_a_time = self.applying.lock();
+        let mut applied = self.applying.lock();
         if self.lost.borrow().is_some() {
             return None;
         }
@@ -166,6 +172,7 @@ impl StateMachine for MetadataState {
                 }
             },
         };
+        *applied = (entry.term, entry.index);
         self.term.store(entry.term, Ordering::Release);
         Some(reply)
     }

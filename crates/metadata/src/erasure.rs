@@ -1,6 +1,7 @@
 //! Permanently deleted topics, and the erasure of their bytes from the brokers' disks and the archive.
 //!
-//! The progress is in the metadata, so a broker that is down erases its disk when it returns.
+//! The progress is in the metadata, so a broker that is down erases its disk when it returns. A disk can go back
+//! in time, so a finished erasure is repeated when a broker is renewed, and when an operator requests it again.
 //!
 //! Must never: erase a topic that exists, or forget an erasure that is not finished.
 
@@ -14,7 +15,7 @@ use super::broker::BrokerId;
 use super::command::Outcome;
 use super::error::MetadataError;
 use super::image::MetadataImage;
-use super::level::EXPIRY_LEVEL;
+use super::level::{EXPIRY_LEVEL, SAFEGUARD_LEVEL};
 
 /// How many permanently deleted topics are remembered, and how many erasures can be unfinished.
 pub(super) const MAX_TOMBSTONES: usize = 1_000;
@@ -85,12 +86,10 @@ impl MetadataImage {
     ) -> Result<Outcome, MetadataError> {
         topics.keys().try_for_each(|id| self.check_erasable(*id))?;
         for topic in self.tombstones.iter() {
-            // An erasure that has left something is repeated.
-            if topic
-                .erasure
-                .as_ref()
-                .is_some_and(|erasure| !erasure.is_finished || erasure.unverified.is_empty())
-            {
+            let is_ignored = |erasure: &Erasure| {
+                !erasure.is_finished || (self.level < SAFEGUARD_LEVEL && erasure.unverified.is_empty())
+            };
+            if topic.erasure.as_ref().is_some_and(is_ignored) {
                 topics.remove(&topic.id);
             }
         }
@@ -106,6 +105,14 @@ impl MetadataImage {
             self.add_tombstone(id, name, Some(erasure));
         }
         Ok(Outcome::ErasureChanged)
+    }
+
+    /// Discards the confirmations of a broker whose disk may have returned to a time before them.
+    pub(super) fn reopen_erasures(&mut self, broker: BrokerId) {
+        for erasure in Arc::make_mut(&mut self.tombstones).iter_mut().filter_map(|it| it.erasure.as_mut()) {
+            erasure.brokers.insert(broker);
+            erasure.is_finished = false;
+        }
     }
 
     fn check_erasable(&self, id: Uuid) -> Result<(), MetadataError> {

@@ -13,7 +13,9 @@ use uuid::Uuid;
 
 use crate::link::Link;
 use crate::timelines::Fork;
-use crate::{BrokerId, Command, Endpoints, MetadataError, MetadataImage, Partition, Renewal, TIMELINE_LEVEL};
+use crate::{
+    BrokerId, Command, Endpoints, MetadataError, MetadataImage, Partition, Renewal, Replica, TIMELINE_LEVEL,
+};
 
 /// The most producer ids that are skipped at random, so that two rollbacks to the same snapshots use different ones.
 const MAX_RANDOM_SKIP: u64 = 1 << 42;
@@ -31,6 +33,9 @@ pub struct RestoredBroker {
     pub endpoints: Endpoints,
     /// The feature levels that its present software knows.
     pub levels: VersionRange,
+    /// Whether its mark declines the revocations and erasures that the archive records.
+    #[serde(default)]
+    pub ignores_archive: bool,
 }
 
 /// The latest recovery from snapshots.
@@ -62,8 +67,18 @@ impl MetadataImage {
 
     /// Whether the partition's logs were restored from snapshots, and none of them has been chosen yet.
     pub fn awaits_snapshot_recovery(&self, partition: &Partition) -> bool {
-        self.snapshot_recovery()
-            .is_some_and(|recovery| partition.founders.iter().all(|founder| recovery.includes(*founder)))
+        self.snapshot_recovery().is_some() && partition.founders.iter().all(|it| self.is_from_snapshot(it))
+    }
+
+    /// Whether the partition awaits its recovery from snapshots, or its other replicas after that.
+    pub fn is_recovering_from_snapshots(&self, partition: &Partition) -> bool {
+        let recovery = partition.recovery.as_ref().filter(|recovery| !recovery.is_over);
+        self.awaits_snapshot_recovery(partition) || recovery.is_some_and(|it| self.is_from_snapshot(&it.copy))
+    }
+
+    /// Whether the replica is from before the latest recovery from snapshots.
+    pub fn is_from_snapshot(&self, replica: &Replica) -> bool {
+        self.snapshot_recovery().is_some_and(|recovery| recovery.includes(*replica))
     }
 
     /// Like [`Self::following`], but `None` while the clone of a standby is paused. It resumes with its archiving.
@@ -111,6 +126,8 @@ impl MetadataImage {
         for &RestoredBroker { id, directory_id, mark, .. } in restored {
             let replaces = image.broker(id).map_or(0, |broker| broker.metadata_replica().incarnation);
             image.apply(Command::RenewBroker { id, directory_id, replaces, renewal: Renewal::All })?;
+            // The renewal does this only from a later feature level on.
+            image.reopen_erasures(id);
             incarnations.extend(image.broker(id).map(|broker| (mark, broker.incarnation)));
         }
         image.snapshot_recovery = Some(Arc::new(SnapshotRecovery { first_incarnation, incarnations }));

@@ -29,17 +29,27 @@ impl Snapshots {
         Self { pending: members.map(schedule).collect(), machines: Vec::new() }
     }
 
-    /// Takes the snapshots that are due, and returns whether all are taken. Like a power failure, a
-    /// snapshot keeps any part of the unsynced writes.
+    /// Takes the snapshots that are due, and returns whether all are taken.
     pub fn take_due(&mut self, cluster: &mut Cluster) -> bool {
-        let now = cluster.now;
-        for (id, _) in self.pending.extract_if(.., |_, at| *at <= now) {
-            let (disk, odds) = (cluster.machines[&id].disk(), cluster.draw(3));
-            let disk = disk.crash(|| cluster.draw(2) < odds);
-            self.machines.push((cluster.machines[&id].config().clone(), disk));
-            cluster.trace.line(now, format_args!("a snapshot of node {id} is taken"));
+        while self.pending.values().any(|at| *at <= cluster.now) {
+            self.take_next(cluster);
         }
         self.pending.is_empty()
+    }
+
+    /// Takes the earliest pending snapshot now. Like a power failure, it keeps any part of the unsynced writes.
+    pub fn take_next(&mut self, cluster: &mut Cluster) {
+        let Some((&id, _)) = self.pending.iter().min_by_key(|(_, at)| **at) else { return };
+        self.pending.remove(&id);
+        let (disk, odds) = (cluster.machines[&id].disk(), cluster.draw(3));
+        let disk = disk.crash(|| cluster.draw(2) < odds);
+        self.machines.push((cluster.machines[&id].config().clone(), disk));
+        cluster.trace.line(cluster.now, format_args!("a snapshot of node {id} is taken"));
+    }
+
+    /// Delays the pending snapshots.
+    pub fn postpone(&mut self, delay: Duration) {
+        self.pending.values_mut().for_each(|at| *at += delay);
     }
 
     /// Adds the files that the nodes have deleted since the [`first_pass`] of a copy.
@@ -74,8 +84,15 @@ pub fn mark(cluster: &mut Cluster, purpose: SnapshotUse) -> Result<(), String> {
         let seed = cluster.draw(usize::MAX) as u64;
         let Some(machine) = cluster.machines.get_mut(&id) else { continue };
         let disk = machine.disk();
-        mark_snapshot(machine.config(), &Host::simulated(disk.clone(), seed), purpose, &[], MarkAction::Mark)
-            .map_err(|error| format!("The snapshot of node {id} cannot be marked: {error}."))?;
+        mark_snapshot(
+            machine.config(),
+            &Host::simulated(disk.clone(), seed),
+            purpose,
+            &[],
+            false,
+            MarkAction::Mark,
+        )
+        .map_err(|error| format!("The snapshot of node {id} cannot be marked: {error}."))?;
         machine.insert_disk(disk.kill());
     }
     Ok(())

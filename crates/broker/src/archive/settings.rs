@@ -7,9 +7,11 @@ use bytes::Bytes;
 use tokio::time::Instant;
 
 use super::Archive;
+use chronik_archive::revocations::Revocations;
 use chronik_archive::settings::{Settings, newest};
 use chronik_archive::{Store, StoreError, names};
 use chronik_cluster::now_ms;
+use chronik_metadata::MetadataImage;
 
 /// How often the leader checks that its settings are the newest in the store. A deposed leader may have written after it, and the
 /// object may be lost or truncated.
@@ -21,6 +23,8 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) struct ArchivedSettings {
     name: String,
     json: Vec<u8>,
+    /// The size of the object in bytes.
+    size: u64,
     checked: Instant,
 }
 
@@ -36,12 +40,13 @@ impl Archive {
             *last = None;
             return Ok(());
         }
-        let current = || {
-            Settings::of(&self.context.metadata.image())
-                .encode()
-                .map_err(|e| StoreError::Refused(e.to_string()))
+        // The position changes with every entry, so the settings are compared without it.
+        let encode = |image: &MetadataImage, position| {
+            let settings =
+                Settings { revocations: Some(Revocations::of(image, position)), ..Settings::of(image) };
+            settings.encode().map_err(|e| StoreError::Refused(e.to_string()))
         };
-        let json = current()?;
+        let json = encode(&self.context.metadata.image(), (0, 0))?;
         let same = last
             .as_mut()
             .filter(|last| last.json == json && last.name.starts_with(&names::settings_folder(cluster)));
@@ -51,15 +56,17 @@ impl Archive {
         let newest = newest(store, cluster, None).await?;
         let (newest, size) = newest.map(|object| (object.name, object.size)).unzip();
         let is_newest = |same: &ArchivedSettings| newest.as_ref() == Some(&same.name);
-        if let Some(same) = same.filter(|same| is_newest(same) && size == Some(json.len() as u64)) {
+        if let Some(same) = same.filter(|same| is_newest(same) && size == Some(same.size)) {
             same.checked = Instant::now();
         } else if self.context.metadata.catch_up(TIMEOUT).await.is_ok() {
-            let (json, name) = (current()?, names::settings(cluster, now_ms(), newest.as_deref()));
+            let (image, position) = self.context.metadata.image_with_position();
+            let (json, object) = (encode(&image, (0, 0))?, encode(&image, position)?);
+            let (name, size) = (names::settings(cluster, now_ms(), newest.as_deref()), object.len() as u64);
             self.claim(store, cluster).await?;
             // If the upload fails, the object may be there all the same.
             *last = None;
-            store.write(&name, vec![Bytes::from(json.clone())]).await?;
-            *last = Some(ArchivedSettings { name, json, checked: Instant::now() });
+            store.write(&name, vec![Bytes::from(object)]).await?;
+            *last = Some(ArchivedSettings { name, json, size, checked: Instant::now() });
         }
         Ok(())
     }

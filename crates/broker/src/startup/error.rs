@@ -80,6 +80,11 @@ pub enum StartError {
     /// Another process is running as this node.
     #[error("{0}")]
     Duplicate(String),
+    /// A rollback cannot repeat a change that the archive records.
+    #[error(
+        "a revocation or erasure from the archive cannot be repeated: {0}; to continue without them, repeat `chronik-server mark-restored` with --ignore-archive"
+    )]
+    Revocation(MetadataError),
     /// The cluster rejects this node.
     #[error("the cluster rejected this node: {0}")]
     Refused(MetadataError),

@@ -92,13 +92,12 @@ impl Member {
         let Entry { identity, members } = match known {
             None => joining::enter(&storage.data_dir, &node, &config.formation, &announced).await?,
             Some(ref identity @ Identity { snapshot_mark: Some(ref mark), .. }) => {
-                let addresses = configured_peers(config).into_values().map(|it| it.raft).collect();
                 let inbox = admission.snapshot_reports();
                 let entry = storage
                     .continue_from_snapshot(
                         (&node, identity),
                         mark,
-                        &addresses,
+                        (config, host),
                         (inbox, &announced),
                         progress,
                     )

@@ -29,7 +29,8 @@ impl JoiningNode {
     /// Describes this node to the recovered metadata.
     pub fn as_restored(&self, mark: &SnapshotMark) -> RestoredBroker {
         let Self { id, directory_id, levels, .. } = *self;
-        RestoredBroker { id, directory_id, mark: mark.id, endpoints: self.endpoints.clone(), levels }
+        let SnapshotMark { id: mark, ignores_archive, .. } = *mark;
+        RestoredBroker { id, directory_id, mark, endpoints: self.endpoints.clone(), levels, ignores_archive }
     }
 
     /// Waits for the other nodes as long as it takes. `configured` are the Raft addresses in the configuration.

@@ -50,6 +50,9 @@ pub struct SnapshotMark {
     pub purpose: SnapshotUse,
     /// The nodes that have no snapshot.
     pub lost: BTreeSet<BrokerId>,
+    /// Whether a rollback leaves out the revocations and erasures that the archive records.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ignores_archive: bool,
 }
 
 /// A node's copy of the metadata, with its uncommitted entries.

@@ -8,7 +8,14 @@ fn report(id: BrokerId, index: u64, peers: &[BrokerId]) -> Report {
     let [kafka, wal, raft, admin] = [1, 2, 3, 4].map(|port| HostPort::new(format!("host{id}"), port));
     let (endpoints, directory_id) = (Endpoints { kafka, wal, raft, admin }, Uuid::from_u128(id as u128));
     Report {
-        broker: RestoredBroker { id, directory_id, mark: directory_id, endpoints, levels: LEVELS },
+        broker: RestoredBroker {
+            id,
+            directory_id,
+            mark: directory_id,
+            endpoints,
+            levels: LEVELS,
+            ignores_archive: false,
+        },
         purpose: SnapshotUse::Rollback,
         lost: BTreeSet::new(),
         cluster_id: "c".into(),

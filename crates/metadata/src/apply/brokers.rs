@@ -104,6 +104,9 @@ impl MetadataImage {
         (broker.incarnation, broker.metadata_incarnation) =
             renewal.incarnations((broker.incarnation, broker.metadata_incarnation), incarnation);
         Arc::make_mut(&mut self.brokers).insert(id, broker);
+        if self.level >= crate::SAFEGUARD_LEVEL {
+            self.reopen_erasures(id);
+        }
         Ok(Outcome::BrokerRegistered { incarnation })
     }
 

@@ -164,6 +164,29 @@ fn an_erasure_is_finished_when_every_broker_and_then_the_archive_is_confirmed() 
 }
 
 #[test]
+fn a_finished_erasure_is_repeated_on_request_and_on_a_disk_that_has_lost_writes() {
+    let pending_after = |level, command: &Command| {
+        let mut image = cluster(3);
+        image.apply(Command::RaiseLevel { level }).unwrap();
+        image.apply(erase(1)).unwrap();
+        let [.., erasure] = [Some(1), Some(2), Some(3), None].map(|broker| confirm(&mut image, broker));
+        assert!(erasure.is_finished);
+        image.apply(command.clone()).unwrap();
+        image.unfinished_erasures().flat_map(|(_, erasure)| erasure.brokers.clone()).collect::<Vec<_>>()
+    };
+    let renewal = crate::Renewal::All;
+    let renew = Command::RenewBroker { id: 2, directory_id: directory(2, 1), replaces: 1, renewal };
+    assert_eq!(pending_after(crate::SAFEGUARD_LEVEL, &erase(1)), [1, 2, 3]);
+    assert_eq!(pending_after(crate::SAFEGUARD_LEVEL, &renew), [2]);
+    for command in [erase(1), renew] {
+        assert!(
+            pending_after(crate::SAFEGUARD_LEVEL - 1, &command).is_empty(),
+            "old entries keep their effect"
+        );
+    }
+}
+
+#[test]
 fn the_disk_of_a_broker_that_is_removed_meanwhile_is_not_called_erased() {
     let mut image = with_topic();
     image.apply(set_aside(1, 5)).unwrap();

@@ -25,6 +25,7 @@ fn restored(
         mark: Uuid::from_u128(attempt + id as u128),
         endpoints: endpoints(&format!("new{id}")),
         levels: LEVELS,
+        ignores_archive: false,
     };
     let brokers: Vec<_> = brokers.iter().map(broker).collect();
     let image = image.recover_snapshots(&brokers[0], &brokers, clone.map(Into::into), 5).unwrap();
@@ -54,6 +55,20 @@ fn a_rollback_renews_the_restored_brokers_and_removes_the_others() {
     assert_eq!(incarnation, Some(image.broker(2).unwrap().incarnation));
     image.apply(explicit("b", 2, &[&[1]])).unwrap();
     assert!(!image.awaits_snapshot_recovery(&image.topic("b").unwrap().partitions[0]));
+}
+
+#[test]
+fn every_restored_broker_repeats_the_erasures() {
+    let (mut image, topic) = (original(), Uuid::from_u128(9));
+    image.apply(Command::RaiseLevel { level: crate::EXPIRY_LEVEL }).unwrap();
+    image.apply(Command::EraseTopics { topics: [(topic, "b".into())].into() }).unwrap();
+    for broker in [Some(1), Some(2), Some(3), Some(4), None] {
+        image.apply(Command::ConfirmErasure { topics: [topic].into(), broker, unverified: None }).unwrap();
+    }
+    assert_eq!(image.unfinished_erasures().count(), 0);
+    let image = restored(&image, &[1, 2, 3], 0, None);
+    let pending = image.unfinished_erasures().map(|(id, erasure)| (id, erasure.brokers.clone()));
+    assert_eq!(pending.collect::<Vec<_>>(), [(topic, [1, 2, 3].into())]);
 }
 
 #[test]

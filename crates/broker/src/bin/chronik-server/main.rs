@@ -64,7 +64,7 @@ enum Command {
     /// Roll the cluster back: declare that the disks of all nodes were restored from snapshots.
     ///
     /// Run it on every node while that node is stopped, as its user and with its configuration. Then start the nodes.
-    MarkRestored(MarkArgs),
+    MarkRestored(RollbackArgs),
     /// Make a new cluster of copies of another cluster's disks.
     ///
     /// Run it on every copy before it starts, as the node's user and with the clone's addresses in the configuration.
@@ -89,6 +89,15 @@ struct RecoverArgs {
     accept_loss: bool,
     #[command(flatten)]
     node: StartArgs,
+}
+
+#[derive(Args)]
+struct RollbackArgs {
+    /// Do not repeat the later revocations and erasures that the archive records.
+    #[arg(long, conflicts_with = "cancel")]
+    ignore_archive: bool,
+    #[command(flatten)]
+    mark: MarkArgs,
 }
 
 #[derive(Args)]
@@ -155,8 +164,10 @@ fn main() -> ExitCode {
             ready.map_or_else(|reason| fail(1, &reason), |()| ExitCode::SUCCESS)
         }
         Command::RecoverMetadata(args) => block_on(None, recover_metadata(args)),
-        Command::MarkRestored(args) => block_on(None, async { mark(args, SnapshotUse::Rollback) }),
-        Command::MarkCloned(args) => block_on(None, async { mark(args, SnapshotUse::Clone) }),
+        Command::MarkRestored(args) => {
+            block_on(None, async { mark(args.mark, SnapshotUse::Rollback, args.ignore_archive) })
+        }
+        Command::MarkCloned(args) => block_on(None, async { mark(args, SnapshotUse::Clone, false) }),
         Command::Cluster { command: None } => start(StartArgs::default(), Some(CLUSTER_CONFIG_FILE.into())),
         Command::Cluster { command: Some(command) } => {
             block_on(None, command.run("chronik-server cluster", &Environment::of_process()))
@@ -230,7 +241,7 @@ async fn recover_metadata(args: RecoverArgs) -> ExitCode {
     }
 }
 
-fn mark(args: MarkArgs, purpose: SnapshotUse) -> ExitCode {
+fn mark(args: MarkArgs, purpose: SnapshotUse, ignores_archive: bool) -> ExitCode {
     let config = match args.node.load(None) {
         Ok(config) => config,
         Err(e) => return fail(e.exit_code(), &e.to_string()),
@@ -241,7 +252,9 @@ fn mark(args: MarkArgs, purpose: SnapshotUse) -> ExitCode {
         (false, false) => MarkAction::Preview,
     };
     let host = Host::real(NonZeroUsize::MIN).map_err(Into::into);
-    match host.and_then(|host| chronik_broker::mark_snapshot(&config, &host, purpose, &args.lost, action)) {
+    match host.and_then(|host| {
+        chronik_broker::mark_snapshot(&config, &host, purpose, &args.lost, ignores_archive, action)
+    }) {
         Ok(summary) => {
             print!("{summary}");
             ExitCode::SUCCESS

@@ -11,6 +11,7 @@ use chronik_metadata::{BrokerId, MetadataImage, TIMELINE_LEVEL, TRANSACTION_STAT
 use chronik_raft::METADATA_GROUP;
 
 use super::read_metadata;
+use super::revocations::own_timeline;
 use crate::base::errors;
 use crate::startup::host::Host;
 use crate::startup::member::{configured_peers, known_levels};
@@ -27,6 +28,9 @@ const SPLIT: &str = "Warning: snapshots of different times can split committed t
      on a new cluster keeps transactions whole, if there is an archive.\n";
 const UNDONE: &str = "Warning: revocations and erasures since the snapshots are undone. Revoked keys, old passwords and\n\
      deleted ACLs are valid again, and erased records are back. Repeat those changes before clients connect.\n";
+const REPEATED: &str = "The cluster reads the later revocations and erasures from its archive, and repeats them before it serves.\n\
+     Revoked keys stay revoked, users and ACLs are as last archived, and purged topics are erased again.\n\
+     To undo those changes too, or if the archive is lost, add --ignore-archive.\n";
 
 /// What [`mark_snapshot`] does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,7 +44,7 @@ pub enum MarkAction {
 }
 
 /// Marks the data directory of a stopped node, so that its next start continues from the snapshots of all nodes but the
-/// `lost` ones. Returns the text to show to the operator.
+/// `lost` ones. With `ignores_archive`, a rollback repeats no revocation or erasure. Returns the text to show to the operator.
 ///
 /// # Errors
 /// Nothing was changed.
@@ -49,6 +53,7 @@ pub fn mark_snapshot(
     host: &Host,
     purpose: SnapshotUse,
     lost: &[BrokerId],
+    ignores_archive: bool,
     action: MarkAction,
 ) -> Result<String, RecoveryError> {
     let data_dir = DataDir::new(host.wal.disk.clone(), &config.data_dir);
@@ -79,11 +84,16 @@ pub fn mark_snapshot(
     }
     check(config, image, purpose, lost).map_err(RecoveryError::Refused)?;
     summary += &consequences(image, purpose, lost);
+    let has_archive =
+        image.map_or(config.object_store.is_some(), |image| own_timeline(config, image).is_some());
+    summary +=
+        if purpose == SnapshotUse::Rollback && has_archive && !ignores_archive { REPEATED } else { UNDONE };
     summary += &damage_warning(&recovered.corruptions);
     if action == MarkAction::Mark {
         // The other nodes may have recovered with the earlier mark already.
         let id = earlier.filter(|mark| mark.purpose == purpose).map_or_else(&*host.new_id, |mark| mark.id);
-        let snapshot_mark = Some(SnapshotMark { id, purpose, lost: lost.iter().copied().collect() });
+        let snapshot_mark =
+            Some(SnapshotMark { id, purpose, lost: lost.iter().copied().collect(), ignores_archive });
         data_dir.store(&Identity { snapshot_mark, ..identity })?;
         summary += "The data directory is marked. Do the same on every other node, and start all nodes.\n";
     } else {
@@ -129,7 +139,7 @@ fn consequences(image: Option<&MetadataImage>, purpose: SnapshotUse, lost: &[Bro
     if image.is_none_or(|image| image.topic(TRANSACTION_STATE).is_some()) {
         text += SPLIT;
     }
-    text + UNDONE
+    text
 }
 
 /// The partitions that have all their replicas on these nodes.

@@ -3,7 +3,7 @@
 //! | Step | What is on whose disk |
 //! |---|---|
 //! | 1. The marked nodes [find the newest metadata](chronik_cluster::snapshots) | The mark, on each node |
-//! | 2. Its node renews all brokers, and re-bootstraps the group from the result | The new metadata, on that node |
+//! | 2. Its node repeats the later [`revocations`], renews all brokers, and re-bootstraps the group from the result | The new metadata, on that node |
 //! | 3. Each node replaces its mark by its new incarnation and cluster id | The identity, on each node |
 //! | 4. The metadata leader [recovers](crate::placement) the partitions from the logs that the nodes have kept | The choice, on the metadata's quorum |
 //!
@@ -12,8 +12,9 @@
 //! Must never: start a Raft group while the mark is there.
 
 pub(super) mod mark;
+mod revocations;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
@@ -24,6 +25,7 @@ use chronik_cluster::metadata_state::MetadataState;
 use chronik_cluster::now_ms;
 use chronik_cluster::snapshots::{MetadataCopy, ReportInbox, SnapshotMark, SnapshotUse};
 use chronik_cluster::view::raft_id;
+use chronik_common::config::NodeConfig;
 use chronik_metadata::{LEVELS, MetadataImage, Renewal};
 use chronik_raft::transport::hello::{Announced, Joined};
 use chronik_raft::{METADATA_GROUP, restored};
@@ -31,18 +33,19 @@ use chronik_status::views::starting::Stage;
 use chronik_wal::Wal;
 use tracing::warn;
 
-use super::StartError;
+use super::member::configured_peers;
 use super::progress::Progress;
 use super::renewal::remove;
 use super::storage::Storage;
+use super::{Host, StartError};
 
 impl Storage {
-    /// Steps 1 to 3. `addresses` are those of the configured peers.
+    /// Steps 1 to 3.
     pub(super) async fn continue_from_snapshot(
         &mut self,
         (node, identity): (&JoiningNode, &Identity),
         mark: &SnapshotMark,
-        addresses: &BTreeSet<String>,
+        (config, host): (&NodeConfig, &Host),
         (inbox, announced): (&ReportInbox, &Announced),
         progress: &Progress,
     ) -> Result<Entry, StartError> {
@@ -51,7 +54,8 @@ impl Storage {
         let copy = read_metadata(&self.wal, self.checkpoints.get(&METADATA_GROUP), identity);
         let usable = copy.as_ref().inspect_err(|e| warn!("this snapshot's metadata is not used: {e}")).ok();
         progress.set_stored_image(usable.map(|copy| copy.image.clone()));
-        let role = node.exchange_reports((identity, mark), usable, addresses, inbox).await;
+        let addresses = configured_peers(config).into_values().map(|it| it.raft).collect();
+        let role = node.exchange_reports((identity, mark), usable, &addresses, inbox).await;
         self.wal.begin()?;
         let is_follower = matches!(role, RecoveryRole::Follower(_));
         let joined = match role {
@@ -59,11 +63,16 @@ impl Storage {
             RecoveryRole::Source(members) => {
                 let clone_id =
                     (mark.purpose == SnapshotUse::Clone).then(|| node.new_cluster.simple().to_string());
-                let image = copy.map_err(StartError::Metadata)?.image;
-                let image = image.recover_snapshots(&node.as_restored(mark), &members, clone_id, now_ms());
-                self.replace_metadata(identity, &image.map_err(StartError::Refused)?)
-                    .await
-                    .map_err(StartError::Metadata)?
+                let mut copy = copy.map_err(StartError::Metadata)?;
+                let uses_archive =
+                    mark.purpose == SnapshotUse::Rollback && !members.iter().any(|it| it.ignores_archive);
+                if !(uses_archive && revocations::repeat(config, host, &mut copy, progress).await?) {
+                    warn!("later revocations and erasures are undone: repeat them");
+                }
+                let image =
+                    copy.image.recover_snapshots(&node.as_restored(mark), &members, clone_id, now_ms());
+                let image = image.map_err(StartError::Refused)?;
+                self.replace_metadata(identity, &image).await.map_err(StartError::Metadata)?
             }
         };
         let Joined { cluster_id, incarnation, members, .. } = joined;
@@ -76,7 +85,7 @@ impl Storage {
             remove(&self.wal.group(METADATA_GROUP)).await.map_err(StartError::Metadata)?;
         }
         announced.belongs_to(identity.cluster());
-        warn!(cluster = %identity.cluster_id, "continuing from a snapshot: repeat later revocations and erasures");
+        warn!(cluster = %identity.cluster_id, "continuing from a snapshot");
         Ok(Entry { identity, members })
     }
 

@@ -1,0 +1,105 @@
+//! The revocations and erasures that a cluster made after a snapshot, which a rollback to that snapshot repeats.
+//!
+//! Must never: apply settings that are older than the snapshot, or contain the secret of an API key.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chronik_metadata::{AdminKey, Command, FIRST_KEY, MetadataImage};
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::access::{self, Way};
+use crate::settings::Settings;
+
+/// The part of the archived settings that only a rollback reads.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Revocations {
+    /// The term and index of the last entry of the metadata log that the settings reflect.
+    position: (u64, u64),
+    /// The ids of the API keys that are not revoked.
+    valid_keys: BTreeSet<String>,
+    /// The names of the purged topics, by id.
+    erased_topics: BTreeMap<Uuid, String>,
+}
+
+impl Revocations {
+    /// Those of the metadata at this position of its log.
+    pub fn of(image: &MetadataImage, position: (u64, u64)) -> Self {
+        let erased = image.tombstones().iter().filter(|topic| topic.erasure.is_some());
+        let erased_topics = erased.map(|topic| (topic.id, topic.name.clone())).collect();
+        Self { position, valid_keys: valid_keys(image), erased_topics }
+    }
+}
+
+fn valid_keys(image: &MetadataImage) -> BTreeSet<String> {
+    let first = (!image.admin_key().is_some_and(AdminKey::is_revoked)).then(|| FIRST_KEY.to_owned());
+    image.keys().keys().cloned().chain(first).collect()
+}
+
+/// The commands that repeat the changes of the `archived` history on the metadata of a snapshot, whose log ends at
+/// `position`. `None` if the settings do not record them.
+pub fn to_repeat(image: &MetadataImage, position: (u64, u64), archived: &Settings) -> Option<Vec<Command>> {
+    let later = archived.revocations.as_ref()?;
+    if later.position <= position {
+        return Some(Vec::new());
+    }
+    // An ACL or a password is often revoked by replacing it, so the new ones are taken too.
+    let mut commands = access::changes(image, archived, Way::Mirror);
+    commands.retain(|command| !matches!(command, Command::AlterQuotas { .. }));
+    commands.extend((&valid_keys(image) - &later.valid_keys).into_iter().map(|id| Command::RevokeKey { id }));
+    let (mut topics, erased) = (later.erased_topics.clone(), image.erased_topics());
+    topics.retain(|id, _| !erased.contains(id));
+    commands.extend(
+        topics.keys().filter(|id| image.topic_by_id(id).is_some()).map(|&id| Command::DeleteTopic { id }),
+    );
+    commands.extend((!topics.is_empty()).then_some(Command::EraseTopics { topics }));
+    Some(commands)
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_metadata::{AccessKey, EXPIRY_LEVEL};
+    use chronik_util::Role;
+
+    use super::*;
+
+    fn create_key(id: &str) -> Command {
+        let key = AccessKey {
+            id: id.into(),
+            name: id.into(),
+            role: Role::Read,
+            allow: BTreeSet::new(),
+            hash: "a".repeat(64),
+            created_at_ms: 0,
+            created_by: FIRST_KEY.into(),
+            expires_at_ms: None,
+            principal: None,
+        };
+        Command::CreateKey { key }
+    }
+
+    fn after(image: &MetadataImage, commands: impl IntoIterator<Item = Command>) -> MetadataImage {
+        let mut image = image.clone();
+        for command in commands {
+            image.apply(command).unwrap();
+        }
+        image
+    }
+
+    #[test]
+    fn only_settings_from_after_the_snapshot_revoke_and_erase() {
+        let begin = Command::SetClusterId { cluster_id: "c".into(), level: EXPIRY_LEVEL };
+        let snapshot = after(&MetadataImage::new(), [begin, create_key("kept"), create_key("leaked")]);
+        let (topic, revoke) = (Uuid::from_u128(1), |id: &str| Command::RevokeKey { id: id.into() });
+        let erase = Command::EraseTopics { topics: [(topic, "people".into())].into() };
+        let later = after(&snapshot, [revoke("leaked"), revoke(FIRST_KEY), create_key("new"), erase]);
+        let archived =
+            Settings { revocations: Some(Revocations::of(&later, (2, 10))), ..Settings::of(&later) };
+
+        let rolled_back = after(&snapshot, to_repeat(&snapshot, (2, 9), &archived).unwrap());
+        assert_eq!(valid_keys(&rolled_back), ["kept".to_owned()].into());
+        assert_eq!(rolled_back.erased_topics(), [topic].into());
+        assert!(to_repeat(&snapshot, (2, 10), &archived).unwrap().is_empty(), "the archive lags");
+        assert!(to_repeat(&snapshot, (2, 9), &Settings::of(&later)).is_none());
+    }
+}
