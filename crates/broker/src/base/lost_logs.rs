@@ -16,14 +16,16 @@ pub(crate) struct LostLogs(BTreeMap<GroupId, LostLog>);
 #[derive(Debug)]
 struct LostLog {
     owner: Replica,
+    /// Whether the operator has restored it from a snapshot, and it is intact.
+    is_expected: bool,
     is_released: bool,
 }
 
 impl LostLogs {
     /// Notes the lost replica that owns the group's log, if one does. Returns whether the log is to be removed now.
-    pub(crate) fn update(&mut self, group: GroupId, owner: Option<Replica>) -> bool {
+    pub(crate) fn update(&mut self, group: GroupId, owner: Option<Replica>, is_expected: bool) -> bool {
         let is_released = owner.is_some_and(|owner| {
-            self.0.entry(group).or_insert(LostLog { owner, is_released: false }).is_released
+            self.0.entry(group).or_insert(LostLog { owner, is_expected, is_released: false }).is_released
         });
         if owner.is_none() || is_released {
             self.0.remove(&group);
@@ -44,6 +46,11 @@ impl LostLogs {
     /// The groups whose logs are not released.
     pub(crate) fn groups(&self) -> impl Iterator<Item = GroupId> {
         self.0.iter().filter(|(_, log)| !log.is_released).map(|(group, _)| *group)
+    }
+
+    /// Those of them that a fault has caused.
+    pub(crate) fn unexpected(&self) -> impl Iterator<Item = GroupId> {
+        self.groups().filter(|group| self.0.get(group).is_some_and(|log| !log.is_expected))
     }
 }
 

@@ -276,15 +276,18 @@ pub(super) fn about_partitions(
     snapshot: &ClusterSnapshot,
     partitions: &[impl Borrow<PartitionView>],
 ) {
-    let in_state = |state: PartitionState| {
-        let some = partitions.iter().map(Borrow::borrow).filter(|p: &&PartitionView| p.state == state);
-        some.map(|p| name(&p.topic, p.partition)).collect::<Vec<_>>()
+    let with_state = |state: PartitionState| {
+        partitions.iter().map(Borrow::borrow).filter(move |p: &&PartitionView| p.state == state)
     };
+    let in_state = |state| with_state(state).map(|p| name(&p.topic, p.partition)).collect::<Vec<_>>();
+    let are_catching_up = |state| with_state(state).all(|p| is_catching_up(snapshot, p));
     let leaderless = in_state(PartitionState::Leaderless);
     let (led, unled): (Vec<GroupId>, Vec<GroupId>) = (snapshot.electing.iter())
         .filter(|group| **group != METADATA_GROUP)
         .partition(|group| snapshot.leaderships.contains_key(*group));
-    let (severity, state) = if leaderless.len() == unled.len() {
+    let (severity, state) = if are_catching_up(PartitionState::Leaderless) {
+        (Severity::Warning, "starting from snapshots: clients wait and retry")
+    } else if leaderless.len() == unled.len() {
         (Severity::Warning, "electing a leader: clients wait and retry")
     } else {
         (Severity::Critical, "without a leader: unavailable until a majority of the replicas is up")
@@ -297,11 +300,18 @@ pub(super) fn about_partitions(
         "partition list --state leaderless",
     );
     let under_min_isr = in_state(PartitionState::UnderMinIsr);
+    let (severity, until) = if are_catching_up(PartitionState::UnderMinIsr) {
+        (Severity::Warning, " until the replicas have caught up with the newest snapshot")
+    } else if under_min_isr.len() == led.len() {
+        (Severity::Warning, "")
+    } else {
+        (Severity::Critical, "")
+    };
     findings.add_listed(
         "under_min_isr_partitions",
-        if under_min_isr.len() == led.len() { Severity::Warning } else { Severity::Critical },
+        severity,
         under_min_isr,
-        |n| format!("{n} below min.insync.replicas: writes with acks=all are rejected"),
+        |n| format!("{n} below min.insync.replicas: writes with acks=all are rejected{until}"),
         "partition list --state under_min_isr",
     );
     findings.add_listed(
@@ -311,6 +321,18 @@ pub(super) fn about_partitions(
         |n| format!("{n} with an out-of-sync replica"),
         "partition list --state under_replicated",
     );
+}
+
+/// Whether the partition recovers from snapshots, and all nodes that it needs for that are up.
+fn is_catching_up(snapshot: &ClusterSnapshot, view: &PartitionView) -> bool {
+    let image = &snapshot.image;
+    let partition = image.topic(&view.topic).and_then(|topic| topic.partitions.get(view.partition as usize));
+    partition.filter(|it| image.is_recovering_from_snapshots(it)).is_some_and(|partition| {
+        // Any node may have the newest log.
+        let is_needed = |id| image.awaits_snapshot_recovery(partition) || partition.involves(id);
+        partition.members().any(|replica| image.registered(replica.broker))
+            && image.brokers().keys().all(|id| snapshot.alive.contains(id) || !is_needed(*id))
+    })
 }
 
 pub(super) fn about_losses(

@@ -182,7 +182,7 @@ impl Rest<'_> {
     fn remedy(self, topic: &Topic, partition: &Partition) -> Option<String> {
         let (snapshot, replicas) = (self.snapshot, brokers_of(&partition.replicas));
         let required = required_replicas(snapshot, topic, partition);
-        if self.others(&replicas).count() >= required {
+        if partition.is_recovering() || self.others(&replicas).count() >= required {
             return None;
         }
         redundancy_remedy(snapshot, topic, partition).or_else(|| {

@@ -293,6 +293,49 @@ fn groups_whose_unread_records_expire_are_reported_with_the_time() {
 }
 
 #[test]
+fn partitions_that_recover_from_snapshots_are_a_warning_and_need_no_move() {
+    use chronik_admin_types::v1::Verdict::{Critical, Degraded};
+
+    let mut snapshot = cluster_snapshot();
+    let restored = |broker: &chronik_metadata::Broker| chronik_metadata::RestoredBroker {
+        id: broker.id,
+        directory_id: broker.directory_id,
+        mark: broker.directory_id,
+        endpoints: broker.endpoints.clone(),
+        levels: chronik_metadata::LEVELS,
+        ignores_archive: false,
+    };
+    let brokers: Vec<_> = snapshot.image.brokers().values().map(restored).collect();
+    let mut image = snapshot.image.recover_snapshots(&brokers[0], &brokers, None, 0).unwrap();
+    let verdicts = |snapshot: &ClusterSnapshot| {
+        let without_a_node = ClusterSnapshot { alive: [1, 2].into(), ..snapshot.clone() };
+        (report(snapshot).verdict, report(&without_a_node).verdict)
+    };
+    let (all, led) = (groups(&image), snapshot.leaderships.clone());
+    snapshot.leaderships.retain(|group, _| !all.contains(group));
+    snapshot.image = Arc::new(image.clone());
+    assert_eq!(verdicts(&snapshot), (Degraded, Critical));
+
+    let request = |&group| RecoverRequest {
+        group,
+        copy: Replica { broker: 1, incarnation: 1 },
+        end_offset: 0,
+        replicas: vec![1, 2, 3],
+        reused: vec![],
+        damaged: vec![],
+        restoring: None,
+    };
+    let (lost, partitions) = ([].into(), all.iter().map(request).collect());
+    image.apply(Command::Recover { lost, partitions, metadata_from: None, now_ms: 0 }).unwrap();
+    (snapshot.image, snapshot.leaderships) = (Arc::new(image), led);
+    assert_eq!(verdicts(&snapshot), (Degraded, Critical));
+    let codes = codes(&snapshot);
+    assert!(
+        codes.contains(&"under_min_isr_partitions".into()) && !codes.contains(&"no_fault_tolerance".into())
+    );
+}
+
+#[test]
 fn a_recovery_with_data_loss_is_reported_for_a_week() {
     let mut snapshot = cluster_snapshot();
     let mut image = MetadataImage::clone(&snapshot.image);

@@ -113,7 +113,7 @@ impl Partitions {
     pub fn unsound(&self) -> HashSet<GroupId> {
         let mut unsound: HashSet<GroupId> = self.groups.wal().damaged().into_iter().collect();
         unsound.extend(self.failures.read().down());
-        unsound.extend(self.lost_logs.read().groups());
+        unsound.extend(self.lost_logs.read().unexpected());
         unsound.extend(self.serving_nothing().iter().map(|p| p.id()));
         let kept = self.kept.read().clone();
         unsound.retain(|group| !kept.contains(group));
@@ -237,7 +237,10 @@ impl Partitions {
     async fn reconcile_part(&self, image: &MetadataImage, topics: Vec<&Arc<Topic>>, stored: Vec<GroupId>) {
         let is_released = |group: &GroupId| {
             let owner = lost_owner(&self.groups, image, self.me, *group);
-            self.lost_logs.write().update(*group, owner)
+            let is_expected = owner.is_some_and(|owner| {
+                image.is_from_snapshot(&owner) && !self.groups.wal().group(*group).is_quarantined()
+            });
+            self.lost_logs.write().update(*group, owner, is_expected)
         };
         let (released, stored): (Vec<_>, Vec<_>) = stored.into_iter().partition(is_released);
         futures::stream::iter(released)
