@@ -14,6 +14,22 @@ pub const SECOND_VOLUME: &str = "/segments";
 const PAGE: u64 = 4096;
 const SECTOR: u64 = 512;
 
+/// The contents of all files of a sound disk.
+pub fn all_contents(disk: &MemoryDisk) -> impl Iterator<Item = Vec<u8>> {
+    let mut paths = vec![PathBuf::from("/")];
+    std::iter::from_fn(move || {
+        loop {
+            let path = paths.pop()?;
+            if let Ok(names) = disk.list(&path) {
+                paths.extend(names.iter().map(|name| path.join(name)));
+            }
+            if disk.metadata(&path).is_ok_and(|found| !found.is_dir) {
+                return Some(disk.read_file(&path).expect("the disk is sound").unwrap_or_default());
+            }
+        }
+    })
+}
+
 /// A part of a file. Only WAL files and segments have all of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Region {

@@ -2,6 +2,7 @@
 //! [exactly-once application](crate::clients::archive::pipeline). In the end, production is lost or fenced at a
 //! random instant, and the application continues on a restore and on a promoted standby. The README has the rules.
 
+mod deletions;
 mod owners;
 mod world;
 
@@ -20,13 +21,14 @@ use crate::snapshots::{self, Snapshots};
 use crate::store::KEEP_DELETED;
 use crate::system::date_ms;
 use crate::trace::Trace;
+use deletions::Deletions;
 use world::SiteId::{self, Production};
 use world::World;
 
 /// The heartbeat interval and the election timeout, which are long to save CPU time.
 const TIMING: (Duration, Duration) = (Duration::from_millis(400), Duration::from_millis(1600));
 const RETENTION_CHECK_INTERVAL: Duration = Duration::from_secs(3);
-/// The longest time between the first and the last of staggered snapshots.
+/// The longest time between the first and the last of staggered snapshots, apart from the [`Deletions`].
 const SNAPSHOT_SPREAD: Duration = Duration::from_secs(6);
 /// `keep_deleted_ms` of a cluster whose garbage collection the run waits for.
 const SHORT_KEEP_DELETED: Duration = Duration::from_mins(1);
@@ -58,6 +60,8 @@ struct Scenario {
     archived: Progress,
     /// The stages that have begun, in words.
     stages: Vec<String>,
+    /// Present if the latest snapshots were staggered.
+    deletions: Option<Deletions>,
 }
 
 /// Runs the clusters. Returns a summary in one line, and what was wrong, in whole sentences.
@@ -69,6 +73,7 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
         timeline: String::new(),
         archived: Progress::default(),
         stages: Vec::new(),
+        deletions: None,
     };
     let result = scenario.run(nodes, method, plan.seed.is_multiple_of(2));
     let Scenario { world, stages, .. } = scenario;
@@ -117,6 +122,7 @@ impl Scenario {
         let (mut copy, ledger) = self.copy_production(method, false)?;
         let has_diverged = self.world.random.random();
         if has_diverged {
+            self.deletions.iter().try_for_each(|it| it.purge_after(&mut self.world))?;
             self.checkpoint()?;
         }
         let abandoned = self.world.destroy(Production).fork(self.archived);
@@ -133,6 +139,12 @@ impl Scenario {
         self.world.start_faults(Production);
         self.continue_pipeline(Production, ledger, method)?;
         self.checkpoint()?;
+        if let Some(deletions) = &self.deletions {
+            deletions.audit(&mut self.world, Production)?;
+            if has_diverged {
+                deletions.audit_purge_after(&mut self.world)?;
+            }
+        }
         self.world.call(Production, operator::wait_tiered)?;
         // A history that has archived nothing since the snapshots needs no timeline of its own.
         let is_separate = has_diverged || self.timeline != old_timeline;
@@ -176,6 +188,7 @@ impl Scenario {
         if !is_original_off {
             self.checkpoint()?;
         }
+        self.deletions.iter().try_for_each(|it| it.audit(&mut self.world, SiteId::Clone))?;
         self.world.audit(SiteId::Clone)?;
         if self.world.random.random_ratio(2, 3) {
             self.stages.push("restore of the clone".into());
@@ -276,6 +289,8 @@ impl Scenario {
     /// cluster with these disks, which is off, and its ledger.
     fn copy_production(&mut self, method: Method, stops: bool) -> Result<(Cluster, Ledger), String> {
         let world = &mut self.world;
+        let prepare = || Deletions::prepare(world, self.stages.len());
+        self.deletions = (method == Method::Staggered).then(prepare).transpose()?;
         let first_pass = snapshots::first_pass(&world.site(Production).cluster);
         world.start_pipeline(Production);
         world.start_faults(Production);
@@ -283,6 +298,7 @@ impl Scenario {
         let durable = world.site(Production).pipeline.ledger().durable;
         let spread = if method == Method::Staggered { SNAPSHOT_SPREAD } else { Duration::ZERO };
         let mut snapshots = Snapshots::schedule(&mut world.site(Production).cluster, spread);
+        self.deletions.iter().try_for_each(|it| it.delete_between(world, &mut snapshots))?;
         while !snapshots.take_due(&mut world.site(Production).cluster) {
             world.step()?;
         }

@@ -4,11 +4,9 @@
 //! the expired records must leave all disks and the object store in time.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use chronik_archive::schedule::Schedule;
-use chronik_wal::disk::Disk;
 
 use super::{Tasks, Workload};
 use crate::clients::clocks::{self as clock_clients, SharedNotes};
@@ -16,6 +14,7 @@ use crate::clients::expiry::{self, Due, KINDS, MARK, Model, SharedModel};
 use crate::clocks;
 use crate::combined::scenario::Round;
 use crate::combined::world::{HEALING_TIMEOUT, World};
+use crate::damage::all_contents;
 use crate::parts::Part;
 use crate::store::KEEP_DELETED;
 use crate::system::date_ms;
@@ -177,14 +176,8 @@ impl Workload for Expiry {
 fn ids_on_disks(world: &World) -> BTreeSet<u64> {
     let mut ids = BTreeSet::new();
     for machine in world.primary.cluster.machines.values().filter(|machine| !machine.is_retired) {
-        let (disk, mut paths) = (machine.disk(), vec![PathBuf::from("/")]);
-        while let Some(path) = paths.pop() {
-            if let Ok(names) = disk.list(&path) {
-                paths.extend(names.iter().map(|name| path.join(name)));
-            }
-            if disk.metadata(&path).is_ok_and(|found| !found.is_dir) {
-                ids.extend(ids_in(&disk.read_file(&path).expect("the disk is sound").unwrap_or_default()));
-            }
+        for file in all_contents(&machine.disk()) {
+            ids.extend(ids_in(&file));
         }
     }
     ids
