@@ -67,7 +67,7 @@ impl TestNode {
         running.stop().await;
         let (disk, purpose) = (disk.kill(), crate::SnapshotUse::Rollback);
         let host = Host::simulated(disk.clone(), 2);
-        crate::mark_snapshot(&config, &host, purpose, &[], crate::MarkAction::Mark).unwrap();
+        crate::mark_snapshot(&config, &host, purpose, &[], false, crate::MarkAction::Mark).unwrap();
         let host = Host::simulated(disk.kill(), 3);
         Self { running: start(config.clone(), host, LastLines::default()).await.unwrap(), config, dir }
     }
