@@ -125,6 +125,8 @@ pub struct Store {
     /// Whether an upload has returned a version id; `None` if the store's responses do not show versioning.
     is_versioned: Option<Arc<AtomicBool>>,
     versions: Option<Arc<VersionLister>>,
+    /// Whether the store may keep what is deleted, unlike a directory or memory.
+    is_cloud: bool,
 }
 
 impl Store {
@@ -140,6 +142,7 @@ impl Store {
         Ok(Self {
             inner,
             versions,
+            is_cloud: config.backend != StoreKind::Local,
             prefix: Path::parse(prefix).map_err(request_failed)?,
             name: format!("{} {}", config.backend, config.bucket),
             directory: (config.backend == StoreKind::Local).then(|| config.bucket.clone().into()),
@@ -164,6 +167,7 @@ impl Store {
             marker: None,
             is_versioned: None,
             versions: None,
+            is_cloud: false,
         }
     }
 
@@ -228,16 +232,26 @@ impl Store {
         self.is_versioned.as_ref().is_some_and(|flag| flag.load(Ordering::Relaxed))
     }
 
-    /// Whether the bucket keeps deleted or overwritten objects of these folders. For a store that has no listing of
-    /// versions, this is [`Self::is_versioned`]. The error is the cause of a failed listing.
+    /// Whether the bucket keeps deleted or overwritten objects of these folders. The error is the cause if that is unknown.
     pub fn keeps_versions(&self, folders: Vec<String>) -> BoxFuture<'_, Result<bool, String>> {
+        const NO_LISTING: &str =
+            "this kind of store does not show them, or soft-deleted objects, to the nodes";
         Box::pin(async move {
-            let Some(versions) = &self.versions else { return Ok(self.is_versioned()) };
+            let Some(versions) = &self.versions else {
+                return if self.is_cloud && !self.is_versioned() {
+                    Err(NO_LISTING.to_owned())
+                } else {
+                    Ok(self.is_versioned())
+                };
+            };
             for folder in folders {
                 self.usage.lists.fetch_add(1, Ordering::Relaxed);
                 match versions.has_noncurrent(&self.path(&folder)).await {
                     Ok(false) => {}
                     Ok(true) => return Ok(true),
+                    Err(ListingError::Unsupported) if self.is_versioned.is_none() => {
+                        return Err(NO_LISTING.to_owned());
+                    }
                     Err(ListingError::Unsupported) => return Ok(self.is_versioned()),
                     Err(ListingError::Failed(cause)) => return Err(cause),
                 }
