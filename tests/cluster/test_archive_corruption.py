@@ -1,12 +1,12 @@
-"""`backup verify` names corrupt and missing objects, and a restore reports the records that it skips."""
-
-import json
+"""`backup verify` names corrupt and missing objects, and a restore skips their records only once the operator accepts that."""
 
 import checker
 import cluster as clusters
 import pytest
 import queues
+import transactional
 import wire
+from linking import ctl, findings
 from waiting import until
 
 SECONDS = 60
@@ -38,10 +38,8 @@ class Archived:
     def verify(self, node=None):
         return self.ctl("backup", "verify", self.topic, node=node)
 
-    def restore(self, *flags):
-        exit_code, text = self.ctl("restore", self.topic, "--as", "copy", "--yes", "-o", "json", *flags)
-        assert exit_code == 0, text
-        return json.loads(text)["topics"][0]
+    def restore(self, *flags, codes=(0,)):
+        return ctl(self.cluster, "restore", self.topic, "--as", "copy", "--yes", *flags, codes=codes)
 
 
 @pytest.fixture
@@ -64,18 +62,41 @@ def test_tiered_records_without_a_segment_are_missing_although_a_shared_object_h
         exit_code, text = archived.verify(node)
         assert exit_code == 10 and f"missing: 3 records of {archived.topic}-0" in text and "backup.md" in text, text
         until(lambda: "archive_incomplete" in archived.ctl("health", "-o", "json")[1], "the leader has noticed", SECONDS, 0.2)
+    exit_code, text = archived.ctl("backup", "status")
+    assert exit_code == 10 and f"{archived.topic}-0 are missing" in text and "All records" not in text, text
     for tail in archived.objects("tail/*", VALUES[0]):
         tail.unlink()
-    until(lambda: archived.restore("--dry-run")["missing"] == len(VALUES), "the preview counts them as missing", SECONDS, 0.2)
+    until(lambda: archived.restore("--dry-run", codes=[0, 10])["topics"][0]["missing"] == len(VALUES), "the preview counts them")
+    assert archived.restore(codes=[10])["needs_acceptance"]
+    assert "copy" not in archived.ctl("topic", "list", "-o", "name")[1].split()
 
 
-def test_a_restore_records_an_event_for_the_corrupt_records_that_it_skips(archived):
+def test_a_restore_stops_at_corrupt_records_until_their_loss_is_accepted(archived):
     flip_a_bit(archived.segment, VALUES[1])
     exit_code, text = archived.verify()
     assert exit_code == 10 and archived.segment.name in text and "backup.md" in text, text
-    archived.restore()
+    exit_code, text = archived.ctl("restore", archived.topic, "--as", "copy", "--yes")
+    gap = "3 of the offsets 0 to 2 are corrupt in"
+    assert exit_code == 10 and gap in text and archived.segment.name in text and "--accept-loss" in text, text
+    until(lambda: "restore_stopped" in findings(archived.cluster), "health reports the gap")
+    assert [stopped["topic"] for stopped in ctl(archived.cluster, "backup", "status", codes=[10])["stopped"]] == ["copy"]
+
+    accepted = archived.restore("--accept-loss", codes=[10])
+    assert accepted["topics"] == [{"topic": "copy", "partitions": 1, "records": 0, "missing": 3}]
+    assert gap in accepted["warnings"][0]
+    assert ctl(archived.cluster, "backup", "status")["restoring"] is None
     skipped = "copy-0: the restore skipped 3 offsets between 0 and 2"
     until(lambda: skipped in archived.ctl("events", "-o", "json")[1], "the event names the offsets")
+
+
+def test_a_stopped_restore_continues_when_the_object_is_repaired(archived):
+    intact = archived.segment.read_bytes()
+    flip_a_bit(archived.segment, VALUES[1])
+    assert archived.restore(codes=[10])["topics"][0]["missing"] == len(VALUES)
+    archived.segment.write_bytes(intact)
+    until(lambda: "restoring" not in findings(archived.cluster), "the restore ends", SECONDS, 0.2)
+    assert archived.restore()["topics"][0]["records"] == len(VALUES)
+    assert transactional.values(archived.cluster, "copy") == VALUES
 
 
 def test_corrupt_settings_are_named_and_not_restored_until_the_operator_removes_them(archived):
@@ -90,7 +111,7 @@ def test_corrupt_settings_are_named_and_not_restored_until_the_operator_removes_
     # A change makes the node archive its settings without waiting for its next check.
     assert archived.ctl("topic", "create", "another")[0] == 0
     until(lambda: archived.verify()[0] == 0 and archived.objects("settings/*", "another"), "it is repaired", SECONDS, 0.2)
-    assert archived.restore()["records"] == len(VALUES)
+    assert archived.restore()["topics"][0]["records"] == len(VALUES)
 
 
 def write_plain_topic(archived, config):

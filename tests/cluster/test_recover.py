@@ -5,6 +5,7 @@ import json
 import checker
 import cluster as clusters
 import pytest
+import queues
 import s3
 from cluster import until
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -132,3 +133,30 @@ def test_what_the_last_disk_lacks_comes_from_the_archive(topic):
         recover(one, "--accept-loss", "--yes")
         cluster.wait_ready(one)
         print(f"{checker.verify(load)} records, of which node 1 had {found['logs'][0]['end_offset']}")
+
+
+def test_a_recovery_stops_at_an_unreadable_archive_and_names_its_corrupt_records(topic):
+    with s3.Store() as store, clusters.Cluster(3, settings=store.settings) as cluster:
+        one, two, three = cluster.nodes
+        create(cluster, topic, [3, 2, 1])
+        queues.produce({"bootstrap.servers": one.address}, topic, ["kept"])
+        checker.wait_for_equal_bounds(cluster, topic, 0)
+        one.kill()
+        queues.produce({"bootstrap.servers": two.address}, topic, ["only in the archive"])
+
+        def objects():
+            with store.lock:
+                return {name: entry for name, entry in store.objects.items() if b"only in the archive" in entry[0]}
+
+        until(objects, "the record is archived", 60)
+        lose(cluster, two, three)
+        for name, (content, *rest) in objects().items():
+            store.objects[name] = (content.replace(b"only in", b"Only in"), *rest)
+        assert recover_metadata(one, "--lost", "2,3", "--accept-loss").returncode == 0
+        one.start()
+        until(lambda: one.ctl("recover").returncode == 0, "the partition can be recovered", 90)
+        with store.failing(refuses=403):
+            refused = one.ctl("recover", "--accept-loss", "--yes")
+            assert refused.returncode == 1 and "--without-archive" in refused.stderr, refused.stdout + refused.stderr
+        done = one.ctl("recover", "--accept-loss", "--yes", "-o", "json")
+        assert done.returncode == 10 and f"{topic}-0: 1 of the offsets 1 to 1 are corrupt" in done.stdout, done.stdout + done.stderr

@@ -52,7 +52,7 @@ def test_the_next_commit_of_a_producer_does_not_decide_its_recovered_transaction
             return "aborts the open transactions of 'open'" in preview and "obstacle" not in preview
 
         until(is_previewed, "the preview names the open transaction", 90)
-        warnings = ctl(cluster, *recover, "--accept-loss", "--yes")["warnings"]
+        warnings = ctl(cluster, *recover, "--accept-loss", "--yes", codes=[10])["warnings"]
         producers["aborted"].begin_transaction()
         send(producers["aborted"], topic, ["next"])
         producers["aborted"].commit_transaction(SECONDS)

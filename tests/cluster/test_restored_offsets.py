@@ -1,4 +1,4 @@
-"""A restore and a promotion warn if the archive has lost offsets that consumer groups committed."""
+"""A restore stops, and a promotion warns, if the archive has lost offsets that consumer groups committed."""
 
 import checker
 import cluster as clusters
@@ -48,11 +48,13 @@ def test_a_lost_commit_is_reported(topic, damage):
             assert offsets == [[2 if damage == "none" else 8], [5]]
             assert ["__consumer_offsets" in warning for warning in warnings] == ([] if damage == "none" else [True])
 
+        codes = [0 if damage == "none" else 10]
         with clusters.Cluster(1, settings=settings) as restored:
-            preview = ctl(restored, *restore, "--dry-run").get("warnings", [])
-            assert ctl(restored, *restore).get("warnings", []) == preview
+            preview = ctl(restored, *restore, "--dry-run", codes=codes).get("warnings", [])
+            assert ctl(restored, *restore, codes=codes).get("needs_acceptance", False) == (damage != "none")
+            assert ctl(restored, *restore, "--accept-loss", codes=codes).get("warnings", []) == preview
             check(restored, preview)
         with clusters.Cluster(1, settings=settings) as standby:
-            ctl(standby, *restore, "--follow")
+            ctl(standby, *restore, "--follow", codes=codes)
             store.age_claims()
-            check(standby, ctl(standby, "promote", "--yes", codes=[0 if damage == "none" else 10]).get("obstacles", []))
+            check(standby, ctl(standby, "promote", "--yes", codes=codes).get("obstacles", []))

@@ -146,7 +146,7 @@ def test_a_restore_aborts_what_one_partition_lacks(lost, tmp_path, topic, partit
         with edited_footer(path) as footer:
             footer.pop("commits", None)
     with single_node(tmp_path) as restored:
-        check(restored, ctl(restored, "restore", "--all", "--yes").get("warnings", []), kept)
+        check(restored, ctl(restored, "restore", "--all", "--yes", codes=[10]).get("warnings", []), kept)
 
 
 def test_a_restore_to_a_time_splits_no_transaction(lost, tmp_path):
@@ -156,7 +156,7 @@ def test_a_restore_to_a_time_splits_no_transaction(lost, tmp_path):
     with single_node(tmp_path) as restored:
         until(lambda: time.time() > at, "the time has passed")
         when = datetime.datetime.fromtimestamp(at, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-        check(restored, ctl(restored, "restore", "--all", "--at", when, "--yes").get("warnings", []), 3)
+        check(restored, ctl(restored, "restore", "--all", "--at", when, "--yes", codes=[10]).get("warnings", []), 3)
 
 
 def test_a_standby_commits_only_what_its_promotion_keeps(lost, tmp_path):
@@ -192,7 +192,9 @@ def test_a_restore_names_the_transactions_that_are_open_at_a_gap(tmp_path):
         archive("after the gap")
     gap.unlink()
     with single_node(tmp_path) as restored:
-        warnings = ctl(restored, "restore", "--all", "--yes").get("warnings", [])
+        warnings = ctl(restored, "restore", "--all", "--yes", codes=[10])["warnings"]
+        assert "payments" not in restored.nodes[0].ctl("topic", "list", "-o", "name").stdout
+        assert ctl(restored, "restore", "--all", "--accept-loss", "--yes", codes=[10])["warnings"] == warnings
         assert any("payments-0" in warning and "'first', 'second' are open at the gap" in warning for warning in warnings), (
             warnings
         )
@@ -246,7 +248,7 @@ def test_a_recovery_aborts_only_what_survives_in_part(tmp_path, survivor_is_curr
         subprocess.run(command, check=True, timeout=120, env=survivor.environment())
         survivor.start()
         until(lambda: survivor.ctl("recover").returncode == 0, "all partitions can be recovered", 90)
-        warnings = ctl(cluster, "recover", "--accept-loss", "--yes")["warnings"]
+        warnings = ctl(cluster, "recover", "--accept-loss", "--yes", codes=[10])["warnings"]
         for topic in ("output", "__consumer_offsets"):
             wait_served(cluster, topic)
         kept = 6 if survivor_is_current else 3
@@ -290,7 +292,7 @@ def test_a_recovery_names_the_partitions_that_its_metadata_lacks_and_their_trans
         subprocess.run(command, check=True, timeout=120, env=survivor.environment())
         survivor.start()
         until(lambda: survivor.ctl("recover").returncode == 0, "all partitions can be recovered", 90)
-        warnings = ctl(cluster, "recover", "--accept-loss", "--yes")["warnings"]
+        warnings = ctl(cluster, "recover", "--accept-loss", "--yes", codes=[10])["warnings"]
         assert any("the recovered metadata lacks output-1," in warning for warning in warnings), warnings
         found = until(findings, "the transactions are checked", 60)
         ((transactions,), (rewind,)) = found["incomplete_transactions"], found["offsets_ahead_of_output"]

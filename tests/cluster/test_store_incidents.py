@@ -208,6 +208,16 @@ def test_a_purge_is_unverified_while_the_listing_of_versions_fails(topic, status
         assert node.ctl("topic", "purge", topic, "--yes").returncode == 0
 
 
+def test_a_purge_is_unverified_in_a_store_that_shows_no_versions(topic):
+    with s3.Store() as store:
+        settings = clusters.merged(store.settings, {"object_store": {"backend": "gcs"}})
+        with clusters.Cluster(1, settings=settings) as cluster:
+            wait_archived(cluster, write(cluster, topic))
+            ctl(cluster, "topic", "delete", topic, "--yes")
+            [erasure] = ctl(cluster, "topic", "purge", topic, "--yes", codes=[10])["topics"]
+            assert "noncurrent versions in gcs" in erasure["unverified"][0]
+
+
 def test_configured_keys_are_not_sent_with_the_session_token_of_others(minio, topic, monkeypatch):
     for name in ("ACCESS_KEY_ID", "SECRET_ACCESS_KEY", "SESSION_TOKEN"):
         monkeypatch.setenv(f"AWS_{name}", "of-another-key")
@@ -302,4 +312,4 @@ def test_a_group_with_members_is_named_with_the_offsets_that_it_does_not_get(top
                 assert ctl(found, "promote", "--yes", codes=[10])["obstacles"] == [warning]
             else:
                 assert warning in " ".join(found.nodes[0].ctl("restore", "--all", "--dry-run").stdout.split())
-                assert restore(found, "--all")["warnings"] == [warning]
+                assert ctl(found, "restore", "--all", codes=[10])["warnings"] == [warning]

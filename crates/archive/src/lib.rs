@@ -17,6 +17,7 @@
 //!
 //! - [`progress`]: how far a partition is archived; [`schedule`]: how often the slow tasks run;
 //! - [`search`]: what the store has of a partition; [`verify`]: whether that can be read back;
+//!   [`gaps`]: the records that a restore would lack;
 //! - [`timelines`]: one folder for each history of a cluster; [`inherit`]: the segments that two of them share;
 //!   [`compare`]: whether archived records are those of the live log;
 //! - [`transactions`]: which transactions the store has whole;
@@ -35,6 +36,7 @@ pub mod access;
 pub mod compare;
 pub mod coverage;
 pub mod fences;
+pub mod gaps;
 pub mod gc;
 pub mod group_settings;
 pub mod history;

@@ -300,6 +300,11 @@ pub enum Command {
         /// Brokers that the proposer believes to be down. They are chosen last.
         unavailable: BTreeSet<BrokerId>,
     },
+    /// Lets restored partitions continue beyond gaps in the archive.
+    AcceptGaps {
+        /// The partitions, each with the end of its last accepted gap. Those that are not being restored are skipped.
+        partitions: Vec<(GroupId, i64)>,
+    },
     /// Records that a partition has all its records from the archive. Proposed by the partition's leader.
     FinishRestore {
         /// The partition. No effect if it was deleted.

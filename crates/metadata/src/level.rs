@@ -316,6 +316,7 @@ pub fn level_of(command: &Command) -> Level {
         | Command::RecordTransactionCheck { check: _ } => TIMELINE_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,
+        Command::AcceptGaps { partitions: _ } => SAFEGUARD_LEVEL,
         Command::SetClusterId { cluster_id: _, level: _ }
         | Command::RaiseLevel { level: _ }
         | Command::RegisterBroker {

@@ -88,6 +88,9 @@ pub struct Restoring {
     /// The transactions that the archive does not have whole, ordered by producer id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub aborted: Vec<AbortedAfter>,
+    /// The operator has accepted the loss of the missing and corrupt records below this offset.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub accepted_below: i64,
 }
 
 /// The last transactions of a producer, whose commit markers a restore replaces with abort markers.

@@ -43,8 +43,8 @@ pub use ledger::{GroupObservation, Ledger};
 pub use merged::{MergedReport, NodeReports};
 pub use messages::{
     ArchiveReport, ClocksBehindReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport,
-    LimitReport, LinkReadiness, LinkReport, NodeReport, NodeReportRequest, NoticeReport, RaftGroupReport,
-    ShareGroupReport, StuckGroupReport, TokenKeysReport, VolumeReport,
+    GapReport, LimitReport, LinkReadiness, LinkReport, NodeReport, NodeReportRequest, NoticeReport,
+    RaftGroupReport, ShareGroupReport, StuckGroupReport, TokenKeysReport, VolumeReport,
 };
 pub use rates::Rates;
 pub use since::Since;

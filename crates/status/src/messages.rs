@@ -383,6 +383,32 @@ pub struct ArchiveReport {
     /// The promoted standbys whose fences make the node reject records.
     #[prost(string, repeated, tag = "21")]
     pub fenced_by: Vec<String>,
+    /// The partitions that the node leads and whose restore waits at a gap.
+    #[prost(message, repeated, tag = "22")]
+    pub gaps: Vec<GapReport>,
+    /// How many partitions `behind_since_ms` omits, because the node has not listed their objects since it became the leader.
+    #[prost(uint64, tag = "23")]
+    pub unlisted: u64,
+}
+
+/// A gap in the archive at which the restore of a partition has stopped.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct GapReport {
+    /// The partition's group.
+    #[prost(uint64, tag = "1")]
+    pub group: u64,
+    /// Where its log ends.
+    #[prost(int64, tag = "2")]
+    pub end: i64,
+    /// The offset below which gaps were accepted at that time. A later acceptance outdates the report.
+    #[prost(int64, tag = "3")]
+    pub accepted_below: i64,
+    /// The records that are missing or corrupt.
+    #[prost(string, tag = "4")]
+    pub cause: String,
+    /// Their number.
+    #[prost(int64, tag = "5")]
+    pub lost: i64,
 }
 
 /// Records of a topic that a consumer group has not read and that retention will delete soon, reported by the group's

@@ -57,7 +57,7 @@ pub(super) const ACTIONS: &[AuditAction] = &[
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BackupStatus {
     /// Backup lag: the age of the oldest record that is not archived yet, in ms; 0 if all are. Absent if a
-    /// node does not archive or does not respond.
+    /// node does not archive or does not respond, or while a new leader lists the archive.
     pub behind_ms: Option<i64>,
     /// Each node archives the partitions that it leads.
     pub nodes: Vec<NodeBackup>,
@@ -67,6 +67,28 @@ pub struct BackupStatus {
     /// The cluster that this standby follows; absent if this is not a standby.
     #[serde(default)]
     pub following: Option<Following>,
+    /// The topics with partitions that are being restored.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restoring_topics: Vec<String>,
+    /// The partitions whose restore has stopped at a gap in the archive.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stopped: Vec<StoppedRestore>,
+    /// The partitions with tiered records that are missing from the store, such as `orders-3`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub incomplete: Vec<String>,
+}
+
+/// A partition that waits at a gap until the archive is repaired, or the operator accepts the loss.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct StoppedRestore {
+    /// The topic name.
+    pub topic: String,
+    /// The partition number.
+    pub partition: i32,
+    /// The records that are missing or corrupt.
+    pub cause: String,
+    /// Their number. Later gaps are not known yet.
+    pub missing: i64,
 }
 
 /// A standby and the cluster that it follows.
@@ -237,6 +259,9 @@ pub struct RestoreRequest {
     /// topics to the latest state.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub follow: bool,
+    /// Restore although records are missing or corrupt in the archive. With `follow`, a standby skips its gaps.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accept_loss: bool,
     /// Only report what would be restored.
     #[serde(default)]
     pub dry_run: bool,
@@ -246,7 +271,7 @@ pub struct RestoreRequest {
 }
 
 /// What is being restored. Records arrive in the background; clients of a partition wait until it is
-/// complete.
+/// complete. A partition stops at corrupt records, which `GET /admin/v1/backup` then reports.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct RestoreResult {
@@ -262,9 +287,20 @@ pub struct RestoreResult {
     pub acls: u64,
     /// The number of clients whose quotas are restored.
     pub quotas: u64,
-    /// The groups that do not get their offsets, and the transactions that are aborted or may be incomplete.
+    /// The gaps in the archive, the groups that do not get their offsets, and the transactions that are aborted or may be
+    /// incomplete.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
+    /// Whether the restore waits for a request with `accept_loss`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_acceptance: bool,
+}
+
+impl RestoreResult {
+    /// Whether nothing is left out, as far as the response shows.
+    pub fn is_complete(&self) -> bool {
+        self.warnings.is_empty() && self.topics.iter().all(|it| it.obstacle.is_none() && it.missing == 0)
+    }
 }
 
 /// A topic that is restored.
@@ -276,7 +312,7 @@ pub struct RestoredTopic {
     pub partitions: u64,
     /// The number of records to restore.
     pub records: i64,
-    /// The number of records in gaps of the archive.
+    /// The number of records in gaps of the archive. Corrupt ones count in a dry run, and with `accept_loss`.
     pub missing: i64,
     /// Why it is not restored; absent if it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -62,7 +62,7 @@ pub struct Finding {
     /// `wrong_answer`, `records_refused`, `archive_behind`, `restoring`, `standby`, `open_ports`, `unread_records_expire`,
     /// `replicas_differ`, `long_transactions`, `unsupported_requests`, `archive_incomplete`, `archive_split`, `archive_versioned`,
     /// `archive_paused`, `archive_forked`, `fenced`, `transactions_unchecked`, `incomplete_transactions`, `offsets_ahead_of_output`,
-    /// `transactions_unverified`,
+    /// `transactions_unverified`, `restore_stopped`,
     /// `offset_memory_full`, `limit_near`, `limit_reached`, `leader_racks_unmet`, `commits_slow`,
     /// `read_replicas_behind`, `read_rack_empty`, `link`, `link_failing`, `link_stopped`,
     /// `link_overtaken`, `link_unverified`, `link_restored`, `link_source_written`, `link_deleted`, `node_overloaded`,

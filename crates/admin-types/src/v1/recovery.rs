@@ -30,6 +30,9 @@ pub struct RecoveryRequest {
     /// Also discard quarantined logs if another replica survives.
     #[serde(default)]
     pub give_up_damaged: bool,
+    /// Recover even if the archive cannot be read, and lose the records that only it has.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_archive: bool,
     /// Only report what survives and what would be done.
     #[serde(default)]
     pub dry_run: bool,
@@ -50,7 +53,7 @@ pub struct RecoveryReport {
     /// Why the archive, which may have more, could not be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_trouble: Option<String>,
-    /// The transactions that are aborted, may be incomplete, or have an unknown outcome.
+    /// The gaps in the archive, and the transactions that are aborted, may be incomplete, or have an unknown outcome.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }

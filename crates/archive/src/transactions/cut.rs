@@ -50,6 +50,34 @@ pub struct PartitionEvidence {
     pub unread_until_ms: i64,
     /// From when the topic is known to have existed. An earlier decision may mean another topic of its name.
     pub exists_from_ms: i64,
+    /// The parts of the log that those times refer to.
+    pub surroundings: Surroundings,
+}
+
+/// The places outside the examined records where a marker may be. Times alone cannot exclude them, because clocks can go back.
+#[derive(Debug, Clone, Default)]
+pub struct Surroundings {
+    /// The commit markers before the examined records.
+    pub earlier: Vec<Commits>,
+    /// Whether the archive no longer has the records before those.
+    pub lacks_start: bool,
+    /// Whether records after the examined ones were deleted.
+    pub lacks_end: bool,
+    /// The last commit markers of this partition in earlier topics of the same name; `None` if there was no such topic.
+    pub predecessors: Option<Vec<Commits>>,
+}
+
+impl PartitionEvidence {
+    fn markers(&self) -> impl Iterator<Item = &Commits> {
+        self.surroundings.earlier.iter().chain(&self.commits)
+    }
+
+    /// Whether the decision's marker is before the examined records, or in an earlier topic.
+    fn had_marker(&self, decision: &Decision) -> bool {
+        let Surroundings { earlier, predecessors, .. } = &self.surroundings;
+        let mut all = earlier.iter().chain(predecessors.iter().flatten());
+        all.any(|it| it.producer == decision.producer && it.serial >= decision.serial)
+    }
 }
 
 /// The facts from which a [`Cut`] follows.
@@ -188,10 +216,15 @@ impl Evidence {
         for decision @ &Decision { producer, serial, ms, .. } in &self.decisions {
             let lacking = decision.partitions.iter().filter_map(|key| {
                 let has_marker = last_serials.get(&(*key, producer)).is_some_and(|last| *last >= serial);
-                self.partitions.get(key).filter(|partition| !has_marker && partition.unread_until_ms < ms)
+                let lacks = |it: &&PartitionEvidence| {
+                    !has_marker && it.unread_until_ms < ms && !it.had_marker(decision)
+                };
+                Some((key, self.partitions.get(key).filter(lacks)?))
             });
-            let exists_from_ms = lacking.map(|partition| partition.exists_from_ms).min();
-            let is_incomplete = exists_from_ms.is_some_and(|from_ms| from_ms <= ms);
+            let exists_from_ms = lacking.clone().map(|(_, partition)| partition.exists_from_ms).min();
+            let is_incomplete = lacking
+                .into_iter()
+                .any(|(key, it)| it.exists_from_ms <= ms && self.follows_archived_end(decision, *key, it));
             if serial <= cut.last_kept(producer)
                 && cut.period.contains(&ms)
                 && (is_incomplete || barriers.precede(decision, dependencies))
@@ -211,6 +244,22 @@ impl Evidence {
             }
         }
         cut
+    }
+
+    /// Whether the order of the log shows that a marker which was not found belongs after the archived records. A producer's
+    /// markers are ordered by serial, so an earlier one shows that the log had not reached it.
+    fn follows_archived_end(
+        &self,
+        decision: &Decision,
+        key: PartitionKey,
+        partition: &PartitionEvidence,
+    ) -> bool {
+        let precedes = |it: &Commits| it.producer == decision.producer && it.serial <= decision.serial;
+        let Surroundings { lacks_start, lacks_end, predecessors, .. } = &partition.surroundings;
+        let of_topic = self.partitions.range((key.0, 0)..=(key.0, i32::MAX));
+        !lacks_end
+            && (!lacks_start || partition.markers().any(precedes))
+            && (predecessors.is_none() || of_topic.flat_map(|(_, it)| it.markers()).any(precedes))
     }
 
     fn commits(&self) -> impl Iterator<Item = (PartitionKey, Commits)> {

@@ -15,7 +15,7 @@ use chronik_log::batch::PREFIX_LEN;
 use chronik_log::{BatchHeader, Marker, Outcome, batches};
 use serde::{Deserialize, Serialize};
 
-pub use cut::{Cut, Decision, Dependencies, Evidence, MAX_LAG_MS, PartitionEvidence, Producer};
+pub use cut::{Cut, Decision, Dependencies, Evidence, MAX_LAG_MS, PartitionEvidence, Producer, Surroundings};
 
 /// Successive commit markers of one producer in one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -103,6 +103,27 @@ fn an_old_transaction_and_one_in_a_replaced_topic_are_named_and_not_aborted() {
 }
 
 #[test]
+fn a_transaction_is_aborted_only_if_the_order_of_the_log_shows_that_its_marker_is_missing() {
+    let history = history(&[(0, [1].into()), (0, [0, 1].into())]);
+    let (earlier, own) = (vec![marker(&history[0])], vec![marker(&history[1])]);
+    let outcome = |surroundings| {
+        let mut evidence = archived(&history, [2, 0, 2, 2, 2, 2, 2]);
+        evidence.decisions.remove(0);
+        evidence.partitions.get_mut(&(Uuid::nil(), 1)).unwrap().surroundings = surroundings;
+        let cut = evidence.cut(Dependencies::All, START_MS);
+        (cut.keeps(&own[0]), cut.doubtful.is_empty())
+    };
+    let (whole, aborted, unknown) = ((true, true), (false, true), (true, false));
+    let trimmed = Surroundings { lacks_start: true, ..Surroundings::default() };
+    assert_eq!(outcome(Surroundings::default()), aborted);
+    assert_eq!(outcome(trimmed.clone()), unknown);
+    assert_eq!(outcome(Surroundings { earlier: earlier.clone(), ..trimmed.clone() }), aborted);
+    assert_eq!(outcome(Surroundings { earlier: own.clone(), ..trimmed }), whole);
+    assert_eq!(outcome(Surroundings { earlier, lacks_end: true, ..Surroundings::default() }), unknown);
+    assert_eq!(outcome(Surroundings { predecessors: Some(own.clone()), ..Surroundings::default() }), whole);
+}
+
+#[test]
 fn markers_of_another_cluster_need_no_decision() {
     let history = history(&[(0, [0].into())]);
     let own = archived(&history, [1, 0, 0, 0, 0, 0, 0]);

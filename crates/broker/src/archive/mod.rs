@@ -46,6 +46,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::time::Instant;
 use tracing::{info, warn};
 
 use crate::base::audit::Audit;
@@ -88,6 +89,9 @@ pub(crate) struct Archive {
     moments: Mutex<HashMap<GroupId, Moments>>,
     /// How far the partitions are archived that this node leads.
     uploads: Mutex<HashMap<GroupId, UploadProgress>>,
+    /// When the last complete pass over these partitions began. Records from before it were another leader's, unless that
+    /// pass has listed their partition.
+    last_listing: Mutex<Instant>,
     /// What has become a segment since the last tail: it tells a standby where to look.
     notes: Mutex<Vec<Run>>,
     /// What went wrong in the last round of each task.
@@ -97,6 +101,7 @@ pub(crate) struct Archive {
     /// Of a standby: the partitions whose log start the other cluster does not archive, because it runs an older version.
     expiring_here: Mutex<HashSet<GroupId>>,
     restoring: InFlight<(RestoreRequest, Requester), RestoreResult>,
+    stops: restore::stops::Stops,
     promoting: InFlight<PromoteRequest, Promoted>,
     /// Held by the task that copies topics, settings or offsets of the cluster that is followed.
     following: tokio::sync::Mutex<()>,
@@ -150,10 +155,12 @@ impl Archive {
             expiring_here: Mutex::default(),
             moments: Mutex::default(),
             uploads: Mutex::default(),
+            last_listing: Mutex::new(Instant::now()),
             notes: Mutex::default(),
             errors: Mutex::default(),
             standby_errors: Mutex::default(),
             restoring: InFlight::default(),
+            stops: restore::stops::Stops::default(),
             promoting: InFlight::default(),
             following: tokio::sync::Mutex::default(),
             followed_ms: Mutex::default(),

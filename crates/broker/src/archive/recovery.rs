@@ -5,20 +5,23 @@
 //! Must never: take the records of another topic or history for those of the partition.
 
 use std::collections::hash_map::Entry;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chronik_archive::{StoreError, settings};
-use chronik_metadata::{MetadataImage, RECOVER_FROM_ARCHIVE_LEVEL, Restoring};
+use chronik_metadata::{MetadataImage, RECOVER_FROM_ARCHIVE_LEVEL, RecoverRequest, Restoring};
 use chronik_raft::GroupId;
 
 use super::Archive;
 use super::restore::corruption_warning;
+use super::restore::losses::{Demand, losses};
+use super::transactions::Plan;
 use crate::base::errors::listed;
+use chronik_archive::gaps::{Depth, Gap};
 use chronik_archive::search::{Copies, Search};
 
 impl Archive {
     /// What partitions can get from the archive whose logs end at these offsets. Nothing if there is none.
-    /// Adds a warning if objects are corrupt.
+    /// Adds warnings if shared objects are corrupt, or the last objects are missing.
     pub(crate) async fn records_after(
         &self,
         image: &MetadataImage,
@@ -52,6 +55,11 @@ impl Archive {
                 }
             };
             let log = search.log(topic.id, index, Copies::Only(None)).await?;
+            let known = log.extent(&store).await?.unwrap_or_default();
+            if let Some(gap) = Gap::missing(log.end().unwrap_or(0).max(start).max(known.start)..known.end) {
+                let name = &topic.name;
+                warnings.push(format!("the archive has lost the last records of {name}-{index}: {gap}"));
+            }
             let Some(end) = log.end().filter(|end| *end > start) else { continue };
             let missing = log.lacks(&(start..end));
             let (cluster, topic) = (cluster.to_owned(), topic.id);
@@ -64,6 +72,7 @@ impl Archive {
                 missing,
                 follows: false,
                 copy_ms: None,
+                accepted_below: 0,
                 aborted: Vec::new(),
                 at_ms: None,
             };
@@ -71,6 +80,35 @@ impl Archive {
         }
         warnings.extend(searches.values().filter_map(corruption_warning).collect::<BTreeSet<_>>());
         Ok(found)
+    }
+
+    /// Reads the records that these recoveries take from the archive, and names their gaps.
+    pub(crate) async fn gap_warnings(
+        &self,
+        image: &MetadataImage,
+        requests: &[RecoverRequest],
+    ) -> Result<Vec<String>, StoreError> {
+        let mut by_timeline = BTreeMap::<&str, Vec<Demand>>::new();
+        for request in requests {
+            if let Some((from, (topic, index, _))) =
+                request.restoring.as_ref().zip(image.partition(request.group))
+            {
+                let (name, first) = (format!("{}-{index}", topic.name), request.end_offset);
+                by_timeline.entry(&from.cluster).or_default().push(Demand {
+                    name,
+                    from: from.clone(),
+                    first,
+                });
+            }
+        }
+        let mut warnings = Vec::new();
+        for (timeline, demands) in by_timeline {
+            let topics = demands.iter().map(|demand| demand.from.topic).collect();
+            let search = Search::begin(self.store().await?, timeline, &topics, None).await?;
+            let losses = losses(&search, &demands, Depth::Records, Some(&Plan::default())).await?;
+            warnings.extend(losses.into_iter().filter_map(|loss| loss.warning));
+        }
+        Ok(warnings)
     }
 
     /// Names the archived partitions that a recovered metadata lacks. No recovery restores them.

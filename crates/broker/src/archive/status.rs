@@ -1,6 +1,7 @@
 //! What a node reports of its archive, to the other nodes and as metrics.
 
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use super::Archive;
 use super::timelines::TIMELINES;
@@ -11,6 +12,17 @@ use chronik_cluster::now_ms;
 use chronik_metadata::Partition;
 use chronik_raft::GroupId;
 use chronik_status::ArchiveReport;
+
+/// A listing that takes longer than this no longer excuses a lag.
+const LISTING_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// How far a node's uploads are behind.
+pub(super) struct Lag {
+    /// When the oldest record or change of a share group was written that is not in the archive yet, in milliseconds since 1970.
+    pub(super) since_ms: Option<i64>,
+    /// How many partitions that omits. They have earlier records, which their previous leaders have probably archived.
+    pub(super) unlisted: u64,
+}
 
 impl Archive {
     /// The partitions that this node leads of which records are lost in the store, with their number.
@@ -36,7 +48,7 @@ impl Archive {
         let age = |since_ms: i64| (now_ms - since_ms).max(0).unsigned_abs() / 1000;
         let is_standby = self.context.metadata.image().following().is_some();
         Some(ArchiveMetrics {
-            lag_seconds: self.behind_since_ms().map_or(0, age),
+            lag_seconds: self.lag().since_ms.map_or(0, age),
             is_failing: !self.errors.lock().is_empty() || self.share_copy.error().is_some(),
             lost_records: self.lost().iter().map(|(_, records)| records.unsigned_abs()).sum(),
             requests: [
@@ -57,12 +69,13 @@ impl Archive {
         let config = self.context.config.object_store.as_ref()?;
         let identity = self.identity.state.lock().clone();
         let paused = self.pause_cause().map(|cause| cause.to_string());
+        let lag = self.lag();
         Some(ArchiveReport {
             is_paused: paused.is_some(),
             is_location_unconfirmed: self.is_location_confirmed() != Some(true),
             fenced_by: self.fences().into_iter().map(|fence| fence.standby).collect(),
             store: format!("{} {}", config.backend, config.bucket),
-            behind_since_ms: self.behind_since_ms(),
+            behind_since_ms: lag.since_ms,
             trouble: paused
                 .map(|cause| match self.errors.lock().get(TIMELINES) {
                     Some(error) => format!("{cause}; the last attempt failed: {error}"),
@@ -75,6 +88,8 @@ impl Archive {
             is_foreign: identity.is_foreign,
             is_versioned: self.lazy_store.opened().is_some_and(|store| store.is_versioned()),
             incomplete: self.lost().into_iter().map(|(group, _)| group).collect(),
+            gaps: self.stops.report(&self.context),
+            unlisted: lag.unlisted,
             followed_ms: self.current_as_of_ms(),
             follow_trouble: self.standby_errors.lock().values().cloned().collect::<Vec<_>>().join("; "),
         })
@@ -86,8 +101,17 @@ impl Archive {
         self.followed_ms.lock().filter(|_| !has_ended)
     }
 
-    /// When the oldest record or change of a share group was written that is not in the archive yet, in milliseconds since 1970.
+    /// Like [`Lag::since_ms`], but an unknown lag counts too.
+    #[cfg(test)]
     pub(super) fn behind_since_ms(&self) -> Option<i64> {
+        let lag = self.lag();
+        lag.since_ms.or((lag.unlisted > 0).then(now_ms))
+    }
+
+    pub(super) fn lag(&self) -> Lag {
+        let since_listing = self.last_listing.lock().elapsed();
+        let expects_listing = since_listing < LISTING_TIMEOUT && self.errors.lock().is_empty();
+        let mut unlisted = 0;
         let uploads = self.uploads.lock().clone();
         let (moments, starts) = (self.moments.lock(), self.starts.lock());
         let image = self.context.metadata.image();
@@ -103,6 +127,14 @@ impl Archive {
             let safe = progress.map_or(0, |progress| progress.safe).max(partition.first_kept());
             let written_ms = || moments.get(&partition.id())?.written_ms(safe);
             let of_records = (safe < end).then(|| written_ms().unwrap_or_else(now_ms));
+            if progress.is_none()
+                && expects_listing
+                && of_records.is_some_and(|ms| now_ms() - ms > millis(since_listing))
+                && !self.is_inheriting(&partition)
+            {
+                unlisted += 1;
+                return None;
+            }
             let listed_ms =
                 progress.map_or_else(now_ms, |progress| now_ms() - millis(progress.listed.elapsed()));
             // A new leader archives starts again that its predecessor has archived.
@@ -113,6 +145,34 @@ impl Archive {
             let of_gap = progress.is_some_and(UploadProgress::has_gap).then_some(listed_ms);
             [of_records, of_start, of_gap].into_iter().flatten().min()
         });
-        oldest.chain(self.share_copy.behind_since_ms()).min()
+        let since_ms = oldest.chain(self.share_copy.behind_since_ms()).min();
+        Lag { since_ms, unlisted }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::Instant;
+
+    use super::*;
+    use crate::archive::tests::{archive, archived_in, until};
+    use crate::test_node::TestNode;
+
+    #[tokio::test]
+    async fn the_lag_of_a_new_leader_is_unknown_until_its_listing_ends_or_is_overdue() {
+        let dir = tempfile::tempdir().unwrap();
+        let alone = TestNode::start(archived_in(dir.path())).await;
+        let (archived, topic) = (&alone.node().archive, alone.topic("orders", "-1").await);
+        alone.append(topic, 1).await;
+        until("it is archived", async || archive(&alone).await && archived.behind_since_ms().is_none()).await;
+        // No task runs before the next await.
+        let written_ms = now_ms() - 3_600_000;
+        archived.moments.lock().get_mut(&alone.partition(topic).id()).unwrap().note(written_ms, 1);
+        archived.uploads.lock().clear();
+        let reported = || archived.report().map(|it| (it.behind_since_ms, it.unlisted));
+        assert_eq!(reported(), Some((None, 1)));
+        *archived.last_listing.lock() = Instant::now() - LISTING_TIMEOUT;
+        assert_eq!(reported(), Some((Some(written_ms), 0)));
+        alone.stop().await;
     }
 }

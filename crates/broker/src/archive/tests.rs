@@ -243,7 +243,7 @@ async fn a_log_is_found_as_it_was_at_a_time() {
 }
 
 #[tokio::test]
-async fn what_is_corrupt_in_the_store_is_left_out_and_the_rest_keeps_its_offsets() {
+async fn corrupt_records_are_left_out_only_once_that_is_accepted_and_the_rest_keeps_its_offsets() {
     let dir = tempfile::tempdir().unwrap();
     let alone = TestNode::start(archived_in(dir.path())).await;
     let (node, topic) = (alone.node(), alone.topic("orders", "-1").await);
@@ -277,11 +277,22 @@ async fn what_is_corrupt_in_the_store_is_left_out_and_the_rest_keeps_its_offsets
         new_name: Some("copy".into()),
         ..RestoreRequest::default()
     };
-    node.archive.clone().restore(request, chronik_admin::Requester::default()).await.unwrap();
+    let restore = async |dry_run, accept_loss| {
+        let request = RestoreRequest { dry_run, accept_loss, ..request.clone() };
+        let result =
+            node.archive.clone().restore(request, chronik_admin::Requester::default()).await.unwrap();
+        (result.topics[0].missing as usize, result.needs_acceptance)
+    };
+    assert_eq!(restore(true, false).await, (corrupted, true));
+    restore(false, false).await;
     let copy = || node.context.metadata.image().topic("copy").cloned().unwrap();
+    until("it stops", async || !node.archive.report().unwrap().gaps.is_empty()).await;
+    assert_eq!(alone.partition(copy().id).bounds(), (0, 0));
+    assert_eq!(restore(false, true).await, (corrupted, false));
     until("it ends", async || copy().partitions[0].restoring.is_none()).await;
     let (offsets, records) = content(&alone, copy().id).await;
     assert_eq!((offsets, records.len() / (64 << 10)), (0..3, 3 - corrupted), "each has lost one record");
+    assert_eq!(restore(false, false).await, (corrupted, true), "a repetition reports no success");
     alone.stop().await;
 }
 
@@ -297,6 +308,33 @@ async fn settle(alone: &TestNode, topic: Uuid) {
     archived.uploads.lock().clear();
     assert!(archive(alone).await);
     assert_eq!(alone.partition(topic).archived_below(), Some(end));
+}
+
+#[tokio::test]
+async fn tiered_records_of_which_the_archive_has_no_trace_stop_a_restore() {
+    let dir = tempfile::tempdir().unwrap();
+    let alone = TestNode::start(archived_in(dir.path())).await;
+    let settings = [("remote.storage.enable", "true"), ("local.retention.ms", "1"), ("retention.ms", "-1")];
+    let (node, topic) = (alone.node(), alone.topic_with("orders", &settings).await);
+    alone.append(topic, 1).await;
+    settle(&alone, topic).await;
+    node.maintenance.enforce_retention().await.unwrap();
+    let (store, image) = (node.archive.store().await.unwrap(), node.context.metadata.image());
+    for folder in ["log", "tail", "index"] {
+        let objects = store.list(&format!("{}/{folder}", image.cluster_id().unwrap())).await.unwrap();
+        store.delete(objects.into_iter().map(|object| object.name).collect()).await.unwrap();
+    }
+    let copy = || node.context.metadata.image().topic("copy").cloned();
+    for accept_loss in [false, true] {
+        let (topic, new_name) = (Some("orders".into()), Some("copy".into()));
+        let request = RestoreRequest { topic, new_name, accept_loss, ..RestoreRequest::default() };
+        let result =
+            node.archive.clone().restore(request, chronik_admin::Requester::default()).await.unwrap();
+        assert_eq!(result.warnings, ["the archive has lost records of orders-0: offsets 0 to 0 are missing"]);
+        assert_eq!((result.topics[0].missing, copy().is_some()), (1, accept_loss));
+    }
+    until("it ends", async || copy().unwrap().partitions[0].restoring.is_none()).await;
+    alone.stop().await;
 }
 
 #[tokio::test]

@@ -23,6 +23,8 @@ use chronik_archive::verify::{
     ClusterSummary, MetadataReadBack, ReadBack, clusters, read_back, read_back_metadata,
 };
 use chronik_archive::{Store, StoreError};
+use chronik_metadata::{Restoring, is_tiered};
+use chronik_raft::GroupId;
 
 /// How long the tails are remembered after a request.
 const REMEMBERED: Duration = Duration::from_mins(1);
@@ -94,6 +96,13 @@ impl Archive {
         let Some((cluster, topic)) = image.timeline().zip(image.topic(topic)) else {
             return Ok(LogVerification::default());
         };
+        // A standby archives only its tiered topics.
+        if let Some(assigned) = topic.partitions.get(partition as usize).filter(|_| !is_tiered(topic))
+            && let Some(source) = assigned.restoring.as_ref().filter(|source| source.follows)
+        {
+            let verified = self.verify_followed(&store, assigned.group, source, from).await;
+            return verified.map(verification_view).map_err(|e| lost(&e));
+        }
         self.check_claims(&store, cluster).await.map_err(|e| lost(&e))?;
         if let Some(source) = image.timelines().source(topic.id, partition) {
             let detail = format!("topic {} is still being copied from timeline {}", topic.name, source.name);
@@ -136,10 +145,26 @@ impl Archive {
         Ok(verification_view(verified))
     }
 
-    /// Reads back this cluster's settings, indexes and footers of tails whose names sort `after` this one.
+    /// Reads back the archive that a partition of a standby follows, from an offset on.
+    async fn verify_followed(
+        &self,
+        store: &Store,
+        group: GroupId,
+        source: &Restoring,
+        from: i64,
+    ) -> Result<ReadBack, StoreError> {
+        // These records were copied from the archive before the listing that follows, so it must have them.
+        let copied = self.consumer_groups.readable_offsets(&[group]).await.remove(&group).unwrap_or_default();
+        let log = self.log_to_verify(store, &source.cluster, source.topic, source.partition).await?;
+        let Extent { start, end, .. } = log.extent(store).await?.unwrap_or_default();
+        read_back(store, &log, start.max(copied.start).max(from)..end.max(copied.end), None).await
+    }
+
+    /// Reads back this cluster's settings, indexes and footers of tails whose names sort `after` this one. A standby reads
+    /// those of its primary.
     pub(crate) async fn verify_metadata(&self, after: &str) -> Result<MetadataVerification, ServiceError> {
         let (store, image) = (self.store_for_operators().await?, self.context.metadata.image());
-        let Some(cluster) = image.timeline() else {
+        let Some(cluster) = image.following().or(image.timeline()) else {
             return Ok(build!(MetadataVerification { lacks_settings: true }));
         };
         let MetadataReadBack { lacks_settings, damaged, last } =

@@ -14,7 +14,7 @@ use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, ids, known, number, render, text};
 
-/// The exit code if a partition cannot be recovered.
+/// The exit code if a partition cannot be recovered, or if the result of a recovery is known or suspected to be incomplete.
 const BLOCKED: u8 = 10;
 
 /// The arguments of `recover`.
@@ -35,6 +35,10 @@ pub struct RecoverArgs {
     #[arg(long)]
     pub give_up_damaged: bool,
 
+    /// Recover even if the archive cannot be read; use when the object store is also lost
+    #[arg(long)]
+    pub without_archive: bool,
+
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
@@ -50,6 +54,7 @@ impl RecoverArgs {
         let request = |dry_run| RecoveryRequest {
             lost: self.lost.clone(),
             give_up_damaged: self.give_up_damaged,
+            without_archive: self.without_archive,
             dry_run,
             reason: self.change.intent.reason.clone(),
         };
@@ -74,7 +79,8 @@ impl RecoverArgs {
         };
         let report = render_response(&self.common, "Recovery", &found, table, names)?;
         let is_blocked = found.partitions.iter().any(|p| p.obstacle.is_some());
-        Ok(Report { exit_code: if is_blocked { BLOCKED } else { 0 }, ..report })
+        let is_incomplete = goes_on && (!found.warnings.is_empty() || found.archive_trouble.is_some());
+        Ok(Report { exit_code: if is_blocked || is_incomplete { BLOCKED } else { 0 }, ..report })
     }
 }
 

@@ -1,18 +1,21 @@
 //! `restore`: restores topics from an object store.
 
-use chronik_admin_types::v1::{RestoreRequest, RestoreResult};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_admin_types::v1::{BackupStatus, RestoreRequest, RestoreResult, StoppedRestore};
+use chronik_common::admin::AdminClient;
+use chronik_common::admin::command::{CommandError, CommonArgs, Console, Report};
 use chronik_common::admin::units::grouped;
 use chronik_common::screen::{hanging, line};
+use chronik_util::input::seconds;
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, number, prose, render, text};
+use crate::support::waiting::{follow, retried};
 use crate::support::{completion, time};
 
-/// The exit code if a topic cannot be restored.
-const BLOCKED: u8 = 10;
+/// The exit code if anything is left out.
+const INCOMPLETE: u8 = 10;
 
 /// The arguments of `restore`.
 #[derive(Debug, Clone, Args)]
@@ -43,6 +46,14 @@ pub struct RestoreArgs {
     #[arg(long, requires = "all", conflicts_with = "at")]
     pub follow: bool,
 
+    /// Restore although records are missing or corrupt in the archive; with --follow, a standby skips its gaps
+    #[arg(long)]
+    pub accept_loss: bool,
+
+    /// Stop waiting for the records after this long, such as 90 (seconds) or 5m; the restore continues
+    #[arg(long, value_name = "SECONDS", value_parser = seconds, conflicts_with_all = ["dry_run", "follow"])]
+    pub timeout: Option<u64>,
+
     /// Id of the cluster that archived it [default: this one for a topic, the only other one for --all]
     #[arg(long = "cluster-id", alias = "cluster", value_name = "ID")]
     pub cluster: Option<String>,
@@ -70,14 +81,24 @@ impl RestoreArgs {
             new_name: self.new_name,
             at_ms: self.at,
             follow: self.follow,
+            accept_loss: self.accept_loss,
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };
-        let restored = client.restore_topics(&request).await?;
+        let mut restored = client.restore_topics(&request).await?;
+        let mut interruption = None;
+        if !request.dry_run && !request.follow {
+            interruption = wait(&client, call.session.console, self.timeout, &mut restored).await?;
+        }
         let shown = |width| {
             let mut out = render_restored(&restored, &request, width);
             for warning in &restored.warnings {
                 hanging(&mut out, "Warning: ", warning, width);
+            }
+            if restored.needs_acceptance {
+                hanging(&mut out, "", ACCEPTANCE, width);
+            } else if interruption.is_some() {
+                hanging(&mut out, "", "The restore continues: see chronikctl backup status.", width);
             }
             out
         };
@@ -86,9 +107,56 @@ impl RestoreArgs {
             topics.map(|topic| topic.topic.clone()).collect()
         };
         let report = render_response(&self.common, "Restored", &restored, shown, names)?;
-        let is_blocked = restored.topics.iter().any(|topic| topic.obstacle.is_some());
-        Ok(Report { exit_code: if is_blocked { BLOCKED } else { 0 }, ..report })
+        let exit_code = interruption.unwrap_or(if restored.is_complete() { 0 } else { INCOMPLETE });
+        Ok(Report { exit_code, ..report })
     }
+}
+
+const ACCEPTANCE: &str = "To continue without the lost records, repeat the command with --accept-loss. To get them back, see \
+                          \"Repair the archive\" in backup.md.";
+
+/// Waits until the topics have their records, or a partition stops at a gap. Returns an exit code if the wait ends earlier.
+async fn wait(
+    client: &AdminClient,
+    console: &dyn Console,
+    timeout: Option<u64>,
+    restored: &mut RestoreResult,
+) -> Result<Option<u8>, CommandError> {
+    let created = restored.topics.iter().filter(|topic| topic.obstacle.is_none());
+    let names: Vec<String> = created.map(|topic| topic.topic.clone()).collect();
+    if names.is_empty() {
+        return Ok(None);
+    }
+    let poll = async || {
+        let status = retried(|| client.backup_status()).await?;
+        Ok(progress(&status, &names, restored))
+    };
+    let interruption = follow(console, timeout, poll).await?;
+    let existing = retried(|| client.topics(false)).await?.topics;
+    for topic in restored.topics.iter_mut().filter(|topic| topic.obstacle.is_none()) {
+        if !existing.iter().any(|it| it.topic == topic.topic) {
+            topic.obstacle = Some("it was deleted during the restore".to_owned());
+        }
+    }
+    Ok(interruption)
+}
+
+/// The progress of these topics; `None` once there is nothing to wait for. Adds the gaps at which they have stopped.
+fn progress(status: &BackupStatus, names: &[String], restored: &mut RestoreResult) -> Option<String> {
+    let stopped: Vec<_> = status.stopped.iter().filter(|it| names.contains(&it.topic)).collect();
+    for StoppedRestore { topic, partition, cause, missing } in &stopped {
+        restored.needs_acceptance = true;
+        restored.warnings.push(format!("the restore of {topic}-{partition} has stopped: {cause}"));
+        for one in restored.topics.iter_mut().filter(|it| it.topic == *topic) {
+            (one.records, one.missing) = (one.records - missing, one.missing + missing);
+            one.obstacle = Some("it waits at a gap in the archive".to_owned());
+        }
+    }
+    let topics = &status.restoring_topics;
+    let is_loading = topics.is_empty() || topics.iter().any(|topic| names.contains(topic));
+    let all = status.restoring.filter(|_| is_loading && stopped.is_empty())?;
+    let number = |records: i64| grouped(records.unsigned_abs());
+    Some(format!("Restoring: {} of {} records", number(all.restored), number(all.records)))
 }
 
 const TOPICS: [Column; 5] = [
@@ -101,6 +169,14 @@ const TOPICS: [Column; 5] = [
 
 fn render_restored(restored: &RestoreResult, request: &RestoreRequest, width: Option<u16>) -> String {
     let dry_run = request.dry_run;
+    if restored.topics.is_empty() && request.follow && request.accept_loss {
+        let outcome = match (restored.warnings.is_empty(), dry_run) {
+            (true, _) => "has no gap to skip",
+            (false, true) => "would skip these gaps",
+            (false, false) => "skips these gaps",
+        };
+        return format!("The standby {outcome}.\n");
+    }
     let number = |records: i64| grouped(records.unsigned_abs());
     let rows: Vec<_> = restored
         .topics
@@ -143,9 +219,6 @@ fn render_restored(restored: &RestoreResult, request: &RestoreRequest, width: Op
         let following =
             "This cluster becomes a standby: it follows the other cluster until chronikctl promote.";
         hanging(&mut out, "", following, width);
-    } else if !dry_run {
-        let waiting = "Clients of a partition wait until it is fully restored: see chronikctl health.";
-        hanging(&mut out, "", waiting, width);
     }
     out
 }
@@ -153,10 +226,35 @@ fn render_restored(restored: &RestoreResult, request: &RestoreRequest, width: Op
 #[cfg(test)]
 mod tests {
     use chronik_admin_types::build;
-    use chronik_admin_types::v1::RestoredTopic;
+    use chronik_admin_types::v1::{RestoreProgress, RestoredTopic};
 
     use super::*;
     use crate::support::table::at_each_width;
+
+    #[test]
+    fn the_command_waits_for_its_own_topics_and_ends_at_their_gaps() {
+        let topic =
+            RestoredTopic { topic: "a".into(), partitions: 1, records: 9, missing: 0, obstacle: None };
+        let outcome = |restoring: &[&str], stopped: Option<&str>| {
+            let stop = |topic: &str| StoppedRestore {
+                topic: topic.into(),
+                partition: 0,
+                cause: "gone".into(),
+                missing: 1,
+            };
+            let status = BackupStatus {
+                restoring: (!restoring.is_empty()).then(RestoreProgress::default),
+                restoring_topics: restoring.iter().map(ToString::to_string).collect(),
+                stopped: Vec::from_iter(stopped.map(stop)),
+                ..BackupStatus::default()
+            };
+            let mut restored = build!(RestoreResult { topics: vec![topic.clone()] });
+            (progress(&status, &["a".into()], &mut restored).is_some(), restored.is_complete())
+        };
+        assert_eq!(outcome(&["a", "b"], Some("b")), (true, true));
+        assert_eq!(outcome(&["a", "b"], Some("a")), (false, false));
+        assert_eq!([outcome(&["b"], None), outcome(&[], None)], [(false, true); 2]);
+    }
 
     #[test]
     fn restored_topics_are_listed_with_what_is_missing() {

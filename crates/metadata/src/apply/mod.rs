@@ -126,6 +126,7 @@ impl MetadataImage {
                     .inspect(|_| self.link_restored(id, origin))
             }
             Command::Link { change } => self.change_link(*change).map(|()| Outcome::LinkChanged),
+            Command::AcceptGaps { partitions } => Ok(self.accept_gaps(partitions)),
             Command::FinishRestore { group } => Ok(self.finish_restore(group)),
             Command::SetArchiveId { id } => {
                 self.archive_id.get_or_insert(id);

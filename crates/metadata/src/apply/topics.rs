@@ -159,6 +159,18 @@ impl MetadataImage {
         Outcome::FollowingChanged
     }
 
+    pub(super) fn accept_gaps(&mut self, partitions: Vec<(GroupId, i64)>) -> Outcome {
+        let changed = |(group, below): (GroupId, i64)| {
+            let mut partition = self.partition(group)?.2.clone();
+            let from = partition.restoring.as_mut()?;
+            from.accepted_below = from.accepted_below.max(below);
+            Some(partition)
+        };
+        let changed: Vec<_> = partitions.into_iter().filter_map(changed).collect();
+        self.put_partitions(changed);
+        Outcome::PartitionRestored
+    }
+
     pub(super) fn finish_restore(&mut self, group: GroupId) -> Outcome {
         let restored = self.partition(group).filter(|(_, _, partition)| partition.restoring.is_some());
         if let Some((topic, index, _)) = restored {
@@ -387,6 +399,7 @@ impl MetadataImage {
                 start: 0,
                 end: 0,
                 missing: 0,
+                accepted_below: 0,
                 ..from
             });
             partition

@@ -156,6 +156,7 @@ fn restore(link: Uuid) -> Command {
         start: 0,
         end: 5,
         copy_ms: None,
+        accepted_below: 0,
         aborted: Vec::new(),
         at_ms: None,
         missing: 0,

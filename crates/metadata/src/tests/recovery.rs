@@ -169,6 +169,7 @@ fn the_first_reused_offset_is_recorded_once_all_nodes_can_store_it() {
             missing: 0,
             follows: false,
             copy_ms: None,
+            accepted_below: 0,
             aborted: Vec::new(),
             at_ms: None,
         });

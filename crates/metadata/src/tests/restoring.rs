@@ -13,6 +13,7 @@ fn restore(name: &str, id: u128, bounds: &[(i64, i64)]) -> Command {
             start,
             end,
             copy_ms: None,
+            accepted_below: 0,
             aborted: Vec::new(),
             at_ms: None,
             missing: 0,
@@ -57,6 +58,22 @@ fn each_partition_knows_what_it_gets_until_it_has_it() {
     assert_eq!(restoring(&image, "a"), [None, Some(0)]);
     assert_eq!(image.restores().collect::<Vec<_>>(), [image.topic("a").unwrap().partitions[1].group]);
     image.apply(Command::FinishRestore { group: 1000 }).expect("it was deleted");
+}
+
+#[test]
+fn accepted_gaps_only_grow_and_concern_only_partitions_that_are_being_restored() {
+    let mut image = newest();
+    image.apply(restore("a", 1, &[(0, 9), (0, 9)])).unwrap();
+    let [first, second] = [0, 1].map(|index| image.topic("a").unwrap().partitions[index].group);
+    image.apply(Command::FinishRestore { group: second }).unwrap();
+    for below in [7, 3] {
+        let partitions = vec![(first, below), (second, below), (1000, below)];
+        image.apply(Command::AcceptGaps { partitions }).unwrap();
+    }
+    let accepted = |group| Some(image.partition(group)?.2.restoring.as_ref()?.accepted_below);
+    assert_eq!([first, second].map(accepted), [Some(7), None]);
+    let accept = Command::AcceptGaps { partitions: vec![(first, 7)] };
+    assert_eq!(refusal(&mut cluster(3), accept), "feature_level_too_low");
 }
 
 #[test]

@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 
 use chronik_admin_types::units::duration;
-use chronik_admin_types::v1::{BackupStatus, Following, NodeBackup, RestoreProgress, Severity};
+use chronik_admin_types::v1::{
+    BackupStatus, Following, NodeBackup, RestoreProgress, Severity, StoppedRestore,
+};
 
 use super::health::Findings;
 use super::partitions::name;
-use crate::ClusterSnapshot;
-use chronik_metadata::Restoring;
+use crate::{ClusterSnapshot, GapReport};
 use chronik_metadata::timelines::Fork;
+use chronik_metadata::{Partition, Restoring, Topic};
 
 /// Records should be in the archive after this time, in milliseconds. A slow store may take a few rounds.
 const LATE_MS: i64 = 60_000;
@@ -26,13 +28,29 @@ pub fn backup(snapshot: &ClusterSnapshot) -> BackupStatus {
             store: archive.map(|archive| archive.store.clone()),
             behind_ms: archive
                 .filter(|archive| !archive.is_paused)
-                .map(|archive| behind_ms(archive.behind_since_ms)),
+                .map(|archive| (archive.unlisted > 0, behind_ms(archive.behind_since_ms)))
+                .and_then(|(is_listing, ms)| (!is_listing || ms > LATE_MS).then_some(ms)),
             trouble: archive.map(|archive| archive.trouble.clone()).filter(|trouble| !trouble.is_empty()),
         }
     };
     let nodes: Vec<NodeBackup> = snapshot.image.brokers().keys().map(node).collect();
     let each: Option<Vec<i64>> = nodes.iter().map(|node| node.behind_ms).collect();
+    let is_restored = |topic: &Topic| topic.partitions.iter().any(|it| loading(snapshot, it).is_some());
+    let stopped = |(topic, partition, _, gap): (&Topic, _, _, &GapReport)| StoppedRestore {
+        topic: topic.name.clone(),
+        partition,
+        cause: gap.cause.clone(),
+        missing: gap.lost,
+    };
     BackupStatus {
+        restoring_topics: snapshot
+            .image
+            .topics()
+            .filter(|it| is_restored(it))
+            .map(|it| it.name.clone())
+            .collect(),
+        stopped: gaps(snapshot).map(stopped).collect(),
+        incomplete: incomplete_archives(snapshot),
         behind_ms: each.and_then(|each| each.into_iter().max()),
         nodes,
         restoring: restoring(snapshot),
@@ -53,13 +71,28 @@ fn following(snapshot: &ClusterSnapshot) -> Option<Following> {
     Some(Following { cluster, behind_ms, trouble: trouble.collect() })
 }
 
+/// The source and the end of a partition that waits for its records.
+fn loading<'p>(snapshot: &ClusterSnapshot, partition: &'p Partition) -> Option<(&'p Restoring, i64)> {
+    let from = partition.restoring.as_ref()?;
+    let end = snapshot.led_group(partition.group).map_or(0, |led| led.group.high_watermark);
+    // One that follows has what was there at first, and gets what comes.
+    (!from.follows || end < from.end).then_some((from, end))
+}
+
+/// The gaps at which partitions wait for the operator.
+fn gaps(snapshot: &ClusterSnapshot) -> impl Iterator<Item = (&Topic, i32, &Restoring, &GapReport)> {
+    let archives = snapshot.reports.values().filter_map(|known| known.node.archive.as_ref());
+    archives.flat_map(|archive| &archive.gaps).filter_map(|gap| {
+        let (topic, index, partition) = snapshot.image.partition(gap.group)?;
+        let from = partition.restoring.as_ref().filter(|from| from.accepted_below == gap.accepted_below)?;
+        Some((topic, index, from, gap))
+    })
+}
+
 fn restoring(snapshot: &ClusterSnapshot) -> Option<RestoreProgress> {
     let mut all = RestoreProgress::default();
     for partition in snapshot.image.topics().flat_map(|topic| &topic.partitions) {
-        let end = snapshot.led_group(partition.group).map_or(0, |led| led.group.high_watermark);
-        // One that follows has what was there at first, and gets what comes.
-        let lacks_some = |from: &&Restoring| !from.follows || end < from.end;
-        let Some(from) = partition.restoring.as_ref().filter(lacks_some) else { continue };
+        let Some((from, end)) = loading(snapshot, partition) else { continue };
         all.partitions += 1;
         all.records += from.end - from.start;
         all.restored += end.clamp(from.start, from.end) - from.start;
@@ -113,6 +146,15 @@ pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnaps
         Severity::Info,
         partitions.collect(),
         |n| format!("{n} being restored from the archive: clients wait until the restore completes"),
+        "backup status",
+    );
+    // The later gaps of a standby may be late objects. They count once its lag has grown.
+    let stopped = gaps(snapshot).filter(|(_, _, from, gap)| gap.end < from.end);
+    findings.add(
+        "restore_stopped",
+        Severity::Critical,
+        stopped.map(|(topic, index, ..)| name(&topic.name, index)).collect(),
+        |n| format!("the restore of {n} has stopped at a gap in the archive: repair it, or repeat the restore with --accept-loss"),
         "backup status",
     );
     about_the_standby(findings, snapshot);

@@ -102,6 +102,7 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "archive_split",
         "archive_versioned",
         "fenced",
+        "restore_stopped",
         "disk_full",
         "disk_low",
         "clock_skew",

@@ -3,21 +3,26 @@
 //! Here the topics are created, with what each partition is to get. Their leaders then restore the
 //! [`records`]. A retry after a failure restores what is missing: topics that exist are left as they are.
 //!
+//! Gaps that a listing shows stop the request before it changes anything. The leaders find corrupt records and stop there,
+//! so that an intact archive is read only once. Either way, the operator repeats the request to accept the [`losses`].
+//!
 //! Must never: change an existing topic other than [`placeholders`], change users or ACLs for a key
 //! without the role `admin`, or put records under other ACLs for a key that may not read them.
 
 mod epochs;
+pub(super) mod losses;
 pub(super) mod offsets;
 mod placeholders;
 pub(super) mod records;
 pub(super) mod shares;
+pub(super) mod stops;
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::build;
-use chronik_admin_types::v1::{AuditEntry, RestoreRequest, RestoreResult, RestoredTopic};
+use chronik_admin_types::v1::{AuditEntry, RestoreRequest, RestoreResult};
 use chronik_common::{CommandLine, nearest};
 use futures::{StreamExt, TryStreamExt};
 use tracing::warn;
@@ -32,6 +37,7 @@ use crate::base::errors::{
 use crate::data::group_config::{self, dead_letter_rights};
 use chronik_admin::Requester;
 use chronik_archive::access::{self, Way};
+use chronik_archive::gaps::Depth;
 use chronik_archive::search::{Copies, Extent, Search};
 use chronik_archive::settings::{self, Settings, TopicSettings};
 use chronik_archive::transactions::Dependencies;
@@ -41,6 +47,7 @@ use chronik_metadata::{
     COMPACTED_COPY_LEVEL, CONSUMER_OFFSETS, CONSUMER_PROTOCOL_LEVEL, Command, MetadataError, RELINK_LEVEL,
     Restoring, SHARE_GROUP_STATE_ID,
 };
+use losses::{PlannedTopic, include_tiered};
 use offsets::{Committed, are_copies, committed};
 
 /// How long the metadata may take for each topic.
@@ -49,6 +56,8 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const AT_ONCE: usize = 16;
 /// The settings that let a topic's records expire.
 const RETENTION: [&str; 2] = ["retention.ms", "retention.bytes"];
+/// The obstacle of a restore whose losses are not accepted.
+const INCOMPLETE: &str = "the archive is incomplete";
 
 /// What a new topic does with an archived one.
 #[derive(Clone, Copy)]
@@ -80,12 +89,15 @@ impl Archive {
         }
         let store = self.store().await.map_err(|e| lost(&e))?;
         let cluster = self.cluster_of(&store, &request).await?;
+        let RestoreRequest { topic, new_name, at_ms, follow, dry_run, accept_loss, .. } = request;
+        let follows = follow && topic.is_none() && at_ms.is_none();
         if let Some(followed) = self.context.metadata.image().following() {
+            if follows && accept_loss && followed == cluster {
+                return self.accept_standby_gaps(store, cluster, dry_run).await;
+            }
             let hint = "promote it first: chronikctl promote";
             return Err(conflict("standby", format!("this cluster is the standby of {followed}"), hint));
         }
-        let RestoreRequest { topic, new_name, at_ms, follow, dry_run, .. } = request;
-        let follows = follow && topic.is_none() && at_ms.is_none();
         if follows {
             self.check_may_follow(&cluster).await?;
             let image = self.context.metadata.image();
@@ -127,36 +139,68 @@ impl Archive {
             }
         }
         let chosen = choose(&settings, &cluster, topic.as_deref()).map_err(naming_earlier)?;
+        // These records were uploaded before the search, so it must find them.
+        let mut tiered = Vec::new();
+        for from in &chosen {
+            let is_live = image.timeline() == Some(&cluster) && at_ms.is_none();
+            tiered.push(if is_live { self.tiered_offsets(from).await } else { Vec::new() });
+        }
         let wanted = searched(&settings, &chosen);
         let search = Search::begin(store, &cluster, &wanted, at_ms).await.map_err(|e| lost(&e))?;
         let (mut with_offsets, mut report) =
             (BTreeSet::new(), build!(RestoreResult { cluster: cluster.clone() }));
-        let planned = self.plan(&search, &settings, &chosen, follows, &mut report.warnings);
+        let mut gaps = Vec::from_iter(corruption_warning(&search));
+        let planned = self.plan(&search, &settings, &chosen, follows, &mut report.warnings, &mut gaps);
         let (plan, groups) = planned.await.map_err(|e| lost(&e))?;
         let goal = if follows { Goal::Follow(&settings) } else { Goal::Restore(&plan) };
         // A single topic, or an earlier time: an operator who restores old records wants to read them, so
         // they must not expire.
         let keeps_all = topic.is_some() || at_ms.is_some();
         let shares = self.check_shares(&search, &chosen).await?;
-        report.warnings.extend(self.share_warning(&shares));
+        gaps.extend(self.share_warning(&shares));
+        let names: Vec<_> =
+            chosen.iter().map(|from| new_name.as_ref().unwrap_or(&from.name).as_str()).collect();
+        let mut topics = Vec::new();
+        for ((from, name), tiered) in chosen.iter().zip(&names).zip(&tiered) {
+            let mut partitions = self.extents(&search, &cluster, from, goal).await.map_err(|e| lost(&e))?;
+            for (partition, tiered) in partitions.iter_mut().zip(tiered) {
+                include_tiered(partition, tiered);
+            }
+            // The leaders of a repeated request follow its first plan, and may have skipped corrupt records already.
+            let begun = image.topic(name).filter(|it| it.id == self.new_id(&cluster, from, name, at_ms));
+            for (partition, begun) in partitions.iter_mut().zip(begun.iter().flat_map(|it| &it.partitions)) {
+                if let Some(first_plan) = &begun.restoring {
+                    partition.clone_from(first_plan);
+                }
+            }
+            let leaders_check = !dry_run && !accept_loss && begun.is_none() && self.stops_at_gaps();
+            let depth = if leaders_check { Depth::Listing } else { Depth::Records };
+            let planned =
+                self.plan_topic(&search, from, partitions, goal, depth).await.map_err(|e| lost(&e))?;
+            gaps.extend(planned.losses.iter().filter_map(|loss| loss.warning.clone()));
+            topics.push(planned);
+        }
+        report.needs_acceptance = !gaps.is_empty() && !accept_loss;
+        report.warnings.append(&mut gaps);
+        // A standby begins nevertheless, and waits at the gaps: their objects may only be late.
+        if report.needs_acceptance && !follows {
+            let view =
+                |(planned, name): (&PlannedTopic, &&str)| planned.view(name, Some(INCOMPLETE.to_owned()));
+            report.topics = topics.iter().zip(&names).map(view).collect();
+            return Ok(report);
+        }
         // A running group keeps its settings. Others need theirs before the first consumer fetches.
         if !self.context.metadata.image().shares_id_with(&cluster) {
             let only = topic.as_ref().map(|_| shares.snapshots.all_groups());
             let mut commands = self.missing_group_settings(&settings, only);
-            let names: Vec<_> =
-                chosen.iter().map(|from| new_name.as_ref().unwrap_or(&from.name).as_str()).collect();
             report.warnings.extend(self.withhold_dead_letters(&mut commands, &names, &by));
             for command in commands.into_iter().filter(|_| !dry_run) {
                 self.propose_audited(command, &audit_entry(&cluster, &by)).await?;
             }
         }
-        for from in &chosen {
-            let name = new_name.as_ref().unwrap_or(&from.name);
-            let partitions = self.extents(&search, &cluster, from, goal).await.map_err(|e| lost(&e))?;
-            let records = partitions.iter().map(|from| from.end - from.start - from.missing).sum();
-            let missing = partitions.iter().map(|from| from.missing).sum();
+        for ((from, name), planned) in chosen.iter().zip(names).zip(topics) {
+            let partitions = &planned.partitions;
             let ends: Vec<i64> = partitions.iter().map(|from| from.end).collect();
-            let count = partitions.len() as u64;
             let id = self.new_id(&cluster, from, name, at_ms);
             let create = || self.create(name, id, from, partitions.clone(), keeps_all, dry_run);
             let mut obstacle = create().await?;
@@ -174,19 +218,24 @@ impl Archive {
                 with_offsets.extend(set.into_iter().chain(shares.snapshots.groups(from.id)));
                 report.warnings.extend(warnings);
             }
-            report.topics.push(RestoredTopic {
-                topic: name.clone(),
-                partitions: count,
-                records,
-                missing,
-                obstacle,
-            });
+            if obstacle.is_none() && accept_loss && !dry_run && (follows || self.stops_at_gaps()) {
+                let image = self.context.current_image().await?;
+                let groups =
+                    image.topic_by_id(&id).into_iter().flat_map(|it| &it.partitions).map(|it| it.group);
+                let accepted = groups.zip(planned.losses.iter().map(|loss| loss.end)).collect();
+                self.accept_gaps(accepted).await?;
+            }
+            report.topics.push(planned.view(name, obstacle));
         }
         report.groups = with_offsets.len() as u64;
         if topic.is_none() {
             report.quotas = settings.quotas.len() as u64;
             if by.is_admin {
                 (report.users, report.acls) = (settings.users.len() as u64, settings.acls.len() as u64);
+            } else if !settings.users.is_empty() || !settings.acls.is_empty() {
+                let warning =
+                    "the users and ACLs are not restored; repeat the command with a key of the role admin";
+                report.warnings.push(warning.to_owned());
             }
             if !dry_run {
                 self.restore_access(&settings, &cluster, &by).await?;
@@ -198,7 +247,7 @@ impl Archive {
         Ok(report)
     }
 
-    /// Selects the transactions to abort, and reads the offsets of groups without them.
+    /// Selects the transactions to abort, and reads the offsets of groups without them. Adds to the `gaps` if offsets are lost.
     async fn plan(
         &self,
         search: &Search,
@@ -206,14 +255,13 @@ impl Archive {
         topics: &[&TopicSettings],
         follows: bool,
         warnings: &mut Vec<String>,
+        gaps: &mut Vec<String>,
     ) -> Result<(Plan, Committed), StoreError> {
         let mut plan = Plan::default();
-        warnings.extend(corruption_warning(search));
         if !follows {
             plan = self.plan_transactions(search, settings, topics, Dependencies::All, warnings).await?;
-            warnings.extend(plan.gap_warnings(search, topics).await?);
         }
-        let groups = committed(search, settings, topics, &plan, warnings).await?;
+        let groups = committed(search, settings, topics, &plan, gaps).await?;
         Ok((plan, groups))
     }
 
@@ -292,7 +340,19 @@ impl Archive {
             let missing = log.lacks(&(start..end));
             let (cluster, topic, copy_ms) = (cluster.to_owned(), topic.id, log.copy.map(|copy| copy.ms));
             let at_ms = search.at_ms.filter(|_| self.has_share_groups());
-            Ok(Restoring { cluster, topic, partition, start, end, missing, follows, copy_ms, at_ms, aborted })
+            Ok(Restoring {
+                cluster,
+                topic,
+                partition,
+                start,
+                end,
+                missing,
+                follows,
+                copy_ms,
+                at_ms,
+                aborted,
+                accepted_below: 0,
+            })
         };
         futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await
     }

@@ -4,8 +4,8 @@
 //! that they wait; see [`topics::view`](crate::data::topics). In a standby cluster the partition then keeps
 //! [following](crate::archive::standby), and only its promotion ends that.
 //!
-//! Must never: give a record another offset, skip one silently, let producers in before all records are there, or let a link continue
-//! a transaction whose abort marker may be lost.
+//! Must never: give a record another offset, skip one whose loss the operator has not accepted, let producers in before all records
+//! are there, or let a link continue a transaction whose abort marker may be lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -26,7 +26,8 @@ use crate::archive::transactions::CommitRule;
 use crate::base::tasks::Task;
 use chronik_admin_types::units::count;
 use chronik_admin_types::v1::Event;
-use chronik_archive::search::{ArchivedLog, ArchivedRange, Copies, Search};
+use chronik_archive::gaps::Gap;
+use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::{Store, StoreError};
 use chronik_cluster::now_ms;
 use chronik_history::Entry;
@@ -69,8 +70,8 @@ pub(in crate::archive) enum RestoreError {
     Gone(i64),
     #[error("the records at offset {0} are corrupt in the archive")]
     Corrupt(i64),
-    #[error("the records from offset {0} on are missing from the archive, but later records are present")]
-    Missing(i64),
+    #[error("the archive has a gap: {0}")]
+    Gap(Gap),
     #[error(
         "the records from offset {0} on were undeleted in the other cluster, and are gone here; delete the topic here to copy it again"
     )]
@@ -116,7 +117,8 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
     let mut backoff = Backoff::fixed(PAUSE);
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        let wanted = archive.led_from_archive(|from, end, follows| !follows || end < from.end);
+        let mut wanted = archive.led_from_archive(|from, end, follows| !follows || end < from.end);
+        wanted.retain(|one| one.is_promoted() || !archive.stops.is_waiting(one));
         let is_done = task.record(task.long_pass(archive.restore_all_records(wanted, &mut silent)).await);
         if !is_done && silent.is_none() {
             backoff.pause().await;
@@ -187,10 +189,19 @@ impl Archive {
             let groups: BTreeSet<_> = wanted.iter().map(|one| (one.partition.id(), one.is_standby)).collect();
             let mut wanted = self.led_from_archive(|_, _, _| true);
             wanted.retain(|one| groups.contains(&(one.partition.id(), one.is_standby)));
-            let restore_records =
-                async |one: LedPartition| match self.restore_records(&search, &shares, &one).await {
+            let restore_records = async |one: LedPartition| {
+                let result = self.restore_records(&search, &shares, &one).await;
+                let is_new_gap = self.stops.record(&one, &result);
+                match result {
                     Ok(()) => {
                         info!(partition = one.name, end = one.partition.bounds().1, "restored");
+                        None
+                    }
+                    // Health reports it, and the other partitions need no pause.
+                    Err(RestoreError::Gap(gap)) => {
+                        if is_new_gap {
+                            warn!(partition = one.name, "the restore has stopped: {gap}");
+                        }
                         None
                     }
                     Err(e) => {
@@ -202,7 +213,8 @@ impl Archive {
                         }
                         Some(format!("cannot restore {}: {e}", one.name))
                     }
-                };
+                }
+            };
             let done = futures::stream::iter(wanted).map(restore_records).buffer_unordered(AT_ONCE);
             errors.extend(done.filter_map(std::future::ready).collect::<Vec<_>>().await);
         }
@@ -230,13 +242,23 @@ impl Archive {
             );
             log = compacted;
         }
-        // What is here already need not be there any more.
-        let gone = if at < from.end { log.lacks(&(at..from.end)) - from.missing } else { 0 };
-        if gone > 0 && !from.follows {
-            return Err(RestoreError::Gone(gone));
-        }
+        let skips_below = if one.is_promoted() {
+            i64::MAX
+        } else if from.follows {
+            // The primary may have deleted records since.
+            from.accepted_below.max(log.began(&search.store, at).await?)
+        } else if from.topic != partition.topic() && self.stops_at_gaps() {
+            from.accepted_below
+        } else {
+            // The command has read the records, and its gaps are accepted. Objects that have vanished since are not.
+            let gone = if at < from.end { log.lacks(&(at..from.end)) - from.missing } else { 0 };
+            if gone > 0 {
+                return Err(RestoreError::Gone(gone));
+            }
+            i64::MAX
+        };
         let end = log.end().filter(|_| one.is_promoted()).map_or(from.end, |end| end.max(from.end));
-        self.copy(&search.store, &log, one, at..end, true, CommitRule::Abort(&from.aborted)).await?;
+        self.copy(&search.store, &log, one, at..end, skips_below, CommitRule::Abort(&from.aborted)).await?;
         Self::complete(one).await?;
         if from.follows
             && let Some(start) = search.bounds(from.topic, from.partition).current_start()
@@ -251,21 +273,23 @@ impl Archive {
     }
 
     /// Appends the records with these offsets, as far as the archive has them. Returns where the log ends
-    /// then. Of corrupt objects, it `takes_the_rest`, or nothing.
+    /// then. It stops before a gap, unless it `skips_below` the end of that gap.
     pub(in crate::archive) async fn copy(
         &self,
         store: &Store,
         log: &ArchivedLog,
         led @ LedPartition { partition, term, .. }: &LedPartition,
         Range { start: mut at, end }: Range<i64>,
-        takes_the_rest: bool,
+        skips_below: i64,
         commits: CommitRule<'_>,
     ) -> Result<i64, RestoreError> {
+        let skip = |gap: Option<Gap>| match gap {
+            Some(gap) if gap.offsets.end > skips_below => Err(RestoreError::Gap(gap)),
+            gap => Ok(gap),
+        };
         while at < end {
+            skip(Gap::missing(at..log.next(at).map_or(end, |next| next.min(end))))?;
             let Some(mut found) = log.read(store, at).await? else { break };
-            if !found.is_intact && !takes_the_rest {
-                return Err(RestoreError::Corrupt(at));
-            }
             // An earlier proposal to stop following may only now have been committed.
             let image = self.context.metadata.image();
             if image.partition(partition.id()).is_none_or(|(_, _, assigned)| assigned.restoring.is_none()) {
@@ -273,7 +297,9 @@ impl Archive {
             }
             self.context.check_disk_space(partition.id()).map_err(RestoreError::DiskSpaceLevel)?;
             found.offsets.end = found.offsets.end.min(end).max(found.offsets.start);
-            self.report_skipped(led, &found);
+            if let Some(gap) = skip(Gap::corrupt(&found))? {
+                self.report_skipped(led, &gap, &found.name);
+            }
             let (mut run, is_linked) = (Run::default(), image.is_linked(partition.id()));
             let (start, first) = partition.bounds();
             for (header, batch) in found.batches().into_iter().filter(|(header, _)| header.base_offset < end)
@@ -308,14 +334,13 @@ impl Archive {
     }
 
     /// Logs and records the offsets that a corrupt object cannot provide, before the log advances beyond them.
-    fn report_skipped(&self, LedPartition { partition, name, .. }: &LedPartition, found: &ArchivedRange) {
-        let (skipped, image) = (found.corrupt_offsets(), self.context.metadata.image());
-        let Some((topic, index, _)) = image.partition(partition.id()).filter(|_| skipped > 0) else { return };
-        let (first, last) = (found.offsets.start, found.offsets.end - 1);
+    fn report_skipped(&self, LedPartition { partition, name, .. }: &LedPartition, gap: &Gap, object: &str) {
+        let image = self.context.metadata.image();
+        let Some((topic, index, _)) = image.partition(partition.id()) else { return };
+        let (first, last) = (gap.offsets.start, gap.offsets.end - 1);
         let message = format!(
-            "{name}: the restore skipped {} between {first} and {last}, because {} is corrupt in the archive",
-            count(skipped.unsigned_abs(), "offset"),
-            found.name
+            "{name}: the restore skipped {} between {first} and {last}, because {object} is corrupt in the archive",
+            count(gap.lost.unsigned_abs(), "offset")
         );
         warn!("{message}");
         self.recorder.record(Entry::Event(Event {
@@ -474,6 +499,7 @@ mod tests {
             missing: 0,
             follows: false,
             copy_ms: None,
+            accepted_below: 0,
             at_ms: None,
             aborted: Vec::new(),
         }
@@ -521,7 +547,8 @@ mod tests {
         let context = &alone.node().context;
         let restore = Command::RestoreTopic {
             name: "orders".into(),
-            id: Uuid::from_u128(200),
+            // As in a recovery, the records are the topic's own.
+            id: source().topic,
             replication_factor: 1,
             config: BTreeMap::new(),
             partitions: vec![source()],

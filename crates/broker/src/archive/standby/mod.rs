@@ -127,7 +127,10 @@ impl Archive {
         let plan = self
             .plan_transactions(&search, &settings, restored, Dependencies::SharedPartitions, obstacles)
             .await?;
-        obstacles.extend(plan.gap_warnings(&search, restored).await?);
+        if is_promotion {
+            let losses = self.standby_losses(&search, Some(&plan)).await?;
+            obstacles.extend(losses.into_iter().filter_map(|(_, loss)| loss.warning));
+        }
         let groups = committed(&search, &settings, &topics, &plan, obstacles).await?;
         let (ends, mut count) = (self.ends(&search, &topics, &groups, is_promotion).await?, 0);
         for (group, offsets) in &groups {

@@ -4,7 +4,7 @@
 //! have new segments, for which the store has to be asked about each partition.
 //!
 //! If the next records are missing or corrupt, they may come later: a bucket that is copied to another region
-//! does not get its objects in order. Only after a while are they left out.
+//! does not get its objects in order. They are left out only once the operator has accepted their loss.
 //!
 //! Must never: pass over a record that the archive may still get, or append any once the cluster was promoted.
 
@@ -26,6 +26,7 @@ use crate::archive::transactions::CommitRule;
 use crate::archive::transactions::survey::Survey;
 use crate::archive::upload::UPLOAD_INTERVAL;
 use chronik_archive::StoreError;
+use chronik_archive::gaps::Gap;
 use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::transactions::{Cut, Dependencies};
 use chronik_cluster::now_ms;
@@ -35,9 +36,6 @@ use chronik_raft::GroupId;
 
 /// How often a partition is listed although no tail hints at it, if the other cluster writes no indexes. Otherwise that is done daily.
 const CHECK_INTERVAL: Duration = Duration::from_mins(10);
-/// How long records are waited for that are missing while later ones are there. By then they have become a
-/// segment, if they can.
-const MISSED_FOR: Duration = Duration::from_mins(20);
 /// How long a partition waits for the rest of a transaction before the status reports it.
 const WITHHELD_TIMEOUT: Duration = Duration::from_secs(30);
 /// The key of errors with records.
@@ -74,8 +72,6 @@ struct StandbyPartition {
 struct Look {
     /// When its segments were looked through last.
     at: Option<Instant>,
-    /// Since when its next records have been missing.
-    stuck: Option<Instant>,
     /// The offset of the commit marker before which it waits, and since when.
     withheld: Option<(i64, Instant)>,
 }
@@ -84,16 +80,13 @@ impl Look {
     /// Notes the result of a round. Returns it, except for the usual short wait before a commit marker.
     fn note(&mut self, result: Result<(), RestoreError>) -> Result<(), RestoreError> {
         match result {
-            Ok(()) => (self.stuck, self.withheld) = (None, None),
-            Err(RestoreError::Missing(_) | RestoreError::Corrupt(_)) => {
-                self.stuck.get_or_insert_with(Instant::now);
-            }
+            Ok(()) => self.withheld = None,
             Err(RestoreError::Withheld(offset)) => {
                 let since = self
                     .withheld
                     .filter(|(at, _)| *at == offset)
                     .map_or_else(Instant::now, |(_, since)| since);
-                (self.stuck, self.withheld) = (None, Some((offset, since)));
+                self.withheld = Some((offset, since));
                 if since.elapsed() < WITHHELD_TIMEOUT {
                     return Ok(());
                 }
@@ -198,6 +191,7 @@ impl Archive {
             let mut look = looks.get(&one.partition.id()).copied().unwrap_or_default();
             let result = self.follow(all, one, &mut look, &turns, cut).await;
             let result = look.note(result);
+            self.stops.record(one, &result);
             let start = all.bounds(one.from.topic, one.from.partition).start;
             let moved =
                 OptionFuture::from(start.map(|start| follow_start(one, start.offset, start.kept))).await;
@@ -269,10 +263,11 @@ impl Archive {
             }
             (next, log) = (compacted.next(end).unwrap_or(next), compacted);
         }
-        let gives_up = look.stuck.is_some_and(|since| since.elapsed() >= MISSED_FOR);
-        if next > end && log.began(&search.store, next).await? < next {
-            if !gives_up {
-                return Err(RestoreError::Missing(end));
+        if let Some(gap) = Gap::missing(end..next)
+            && log.began(&search.store, next).await? < next
+        {
+            if next > from.accepted_below {
+                return Err(RestoreError::Gap(gap));
             }
             warn!(
                 partition = name,
@@ -285,7 +280,9 @@ impl Archive {
         // The transactions of a linked topic have their coordinators in a third cluster.
         let is_linked = self.context.metadata.image().is_linked(partition.id());
         let commits = if is_linked { CommitRule::Abort(&[]) } else { CommitRule::Await(cut) };
-        let reached = self.copy(&search.store, &log, one, next..log.reaches(next), gives_up, commits).await?;
+        let reached = self
+            .copy(&search.store, &log, one, next..log.reaches(next), from.accepted_below, commits)
+            .await?;
         // An archive of the first format has the log start only in its runs.
         if let Some(theirs) =
             log.log_start().filter(|theirs| start.is_none() && *theirs > partition.bounds().0)

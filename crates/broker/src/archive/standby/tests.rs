@@ -117,7 +117,7 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
             .node()
             .archive
             .report()
-            .is_some_and(|report| report.follow_trouble.contains("later records are present"))
+            .is_some_and(|report| report.follow_trouble.contains("offsets 2 to 2 are missing"))
     })
     .await;
     assert_eq!(standby.partition(own(&standby, "orders").unwrap()).bounds().1, 2);
@@ -222,4 +222,48 @@ async fn a_standby_continues_from_a_log_start_within_a_batch() {
     assert!(content(&standby, copied).await.1.ends_with(&batch(b"bc")[PREFIX_LEN..]));
     standby.stop().await;
     lead.stop().await;
+}
+
+#[tokio::test]
+async fn a_standby_names_a_gap_and_skips_it_only_once_that_is_accepted() {
+    let regions = Regions { lead: tempfile::tempdir().unwrap(), standby: tempfile::tempdir().unwrap() };
+    let lead = TestNode::start(archived_in(regions.lead.path())).await;
+    let orders = lead.topic("orders", "-1").await;
+    let mut tails = Vec::new();
+    for timestamp in 0..3 {
+        lead.append(orders, timestamp).await;
+        until("it is archived", async || {
+            archive(&lead).await && lead.node().archive.behind_since_ms().is_none()
+        })
+        .await;
+        tails.push(regions.tails());
+    }
+    let cluster = lead.node().context.metadata.image().cluster_id().map(ToOwned::to_owned);
+    lead.stop().await;
+    copy(regions.lead.path(), regions.standby.path(), &|path| {
+        tails[1].contains(path) && !tails[0].contains(path)
+    });
+    let standby = TestNode::start(archived_in(regions.standby.path())).await;
+    let archived = &standby.node().archive;
+    let follow = async |accept_loss| {
+        let request = RestoreRequest {
+            cluster: cluster.clone(),
+            follow: true,
+            accept_loss,
+            ..RestoreRequest::default()
+        };
+        archived.clone().restore(request, chronik_admin::Requester::default()).await.unwrap().warnings
+    };
+    let gap = ["the archive has lost records of orders-0: offsets 1 to 1 are missing"];
+    assert_eq!(follow(false).await, gap);
+    until("it waits", async || !archived.report().unwrap().gaps.is_empty()).await;
+    let follower = standby.partition(own(&standby, "orders").unwrap());
+    assert_eq!(follower.bounds(), (0, 1));
+    let verified = archived.verify("orders", 0, 0).await.unwrap();
+    assert_eq!((verified.records, verified.missing), (2, 1), "it verifies the archive that it follows");
+
+    assert_eq!(follow(true).await, gap);
+    until("it continues", async || follower.bounds() == (0, 3)).await;
+    assert_eq!(archived.report().unwrap().gaps, []);
+    standby.stop().await;
 }

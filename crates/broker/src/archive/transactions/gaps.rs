@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use chronik_archive::search::{Copies, Search};
-use chronik_archive::{PartitionKey, StoreError};
+use chronik_archive::gaps::Gap;
+use chronik_archive::search::ArchivedLog;
+use chronik_archive::{Store, StoreError};
 use chronik_log::BatchHeader;
 
 use super::window::{Fact, read_facts};
@@ -27,19 +28,19 @@ impl Fact for Step {
     }
 }
 
-/// The producers that have a transaction open at a gap of the partition; `None` if it has no gap.
-pub(super) async fn open_at_gaps(
-    search: &Search,
-    key: PartitionKey,
-) -> Result<Option<BTreeSet<i64>>, StoreError> {
-    let (store, log) = (&search.store, search.log(key.0, key.1, Copies::Best).await?);
-    let Some(extent) = log.extent(store).await?.filter(|extent| extent.missing > 0) else { return Ok(None) };
-    let (mut all, mut at) = (BTreeSet::new(), extent.start);
-    while let Some(first) = log.next(at).filter(|first| log.reaches(*first) < extent.end) {
-        at = log.reaches(first);
-        let (mut open, mut runs) = (BTreeSet::new(), log.recent(store, first..at, MAX_AGE_MS).await?);
+/// The producers that have a transaction open at one of the `gaps` of a log that begins at `start`.
+pub(in crate::archive) async fn open_at_gaps(
+    store: &Store,
+    log: &ArchivedLog,
+    mut start: i64,
+    gaps: &[Gap],
+) -> Result<BTreeSet<i64>, StoreError> {
+    let mut all = BTreeSet::new();
+    for gap in gaps {
+        let mut runs = log.recent(store, start..gap.offsets.start, MAX_AGE_MS).await?;
+        let mut open = BTreeSet::new();
         for run in runs.split_off(runs.len().saturating_sub(MAX_OBJECTS)) {
-            for Step { producer, is_marker } in read_facts(store, &log, run.offsets).await? {
+            for Step { producer, is_marker } in read_facts(store, log, run.offsets).await? {
                 if is_marker {
                     open.remove(&producer);
                 } else {
@@ -48,6 +49,12 @@ pub(super) async fn open_at_gaps(
             }
         }
         all.append(&mut open);
+        if gap.object.is_some() {
+            // Its intact batches may precede the corrupt ones.
+            let steps: Vec<Step> = read_facts(store, log, gap.offsets.clone()).await?;
+            all.extend(steps.iter().map(|step| step.producer));
+        }
+        start = gap.offsets.end;
     }
-    Ok(Some(all))
+    Ok(all)
 }

@@ -7,8 +7,9 @@
 //!
 //! Must never: abort a committed transaction without a warning.
 
-mod gaps;
+pub(super) mod gaps;
 mod recovery;
+mod surroundings;
 pub(super) mod survey;
 mod window;
 
@@ -21,7 +22,6 @@ use chronik_archive::transactions::{Commits, Cut, Dependencies, MAX_LAG_MS};
 use chronik_archive::{PartitionKey, Store, StoreError};
 use chronik_log::{BatchHeader, Marker, Outcome};
 use chronik_metadata::{AbortedAfter, CONSUMER_OFFSETS, TIMELINE_LEVEL, TRANSACTION_STATE};
-use futures::{StreamExt, TryStreamExt, stream};
 
 use super::Archive;
 use crate::base::errors::listed;
@@ -50,37 +50,8 @@ impl Plan {
         self.survey.end(key).unwrap_or(i64::MAX)
     }
 
-    /// Names the transactions that are open where the archive has lost records of these topics.
-    pub(super) async fn gap_warnings(
-        &self,
-        search: &Search,
-        topics: &[&TopicSettings],
-    ) -> Result<Vec<String>, StoreError> {
-        let mut reads = Vec::new();
-        for topic in topics {
-            for key in partitions_of(topic).filter(|key| self.survey.has_lost_records(*key)) {
-                let name = format!("{}-{}", topic.name, key.1);
-                reads
-                    .push(async move { Ok::<_, StoreError>((name, gaps::open_at_gaps(search, key).await?)) });
-            }
-        }
-        let gaps: Vec<_> = stream::iter(reads).buffered(AT_ONCE).try_collect().await?;
-        let warning = |(name, open): (String, Option<BTreeSet<i64>>)| {
-            let warning = format!(
-                "the archive has lost records of {name}, so transactions of that time may be incomplete"
-            );
-            Some(match self.names(&open?) {
-                Some(names) => format!(
-                    "{warning}; those of {names} are open at the gap, and are aborted in this partition even if they were \
-                     committed; read_uncommitted returns their records"
-                ),
-                None => warning,
-            })
-        };
-        Ok(gaps.into_iter().filter_map(warning).collect())
-    }
-
-    fn names(&self, producers: &BTreeSet<i64>) -> Option<String> {
+    /// The transactional ids of these producers; `None` if there are none.
+    pub(super) fn names(&self, producers: &BTreeSet<i64>) -> Option<String> {
         let ids = self.survey.ids();
         listed(producers.iter().map(|producer| producer_name(*producer, ids.get(producer).copied())))
     }

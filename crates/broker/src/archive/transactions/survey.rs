@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use chronik_archive::search::{Copies, Search};
 use chronik_archive::settings::{self, TopicSettings};
 use chronik_archive::transactions::{
-    Commits, Cut, Decision, Dependencies, Evidence, MAX_LAG_MS, PartitionEvidence, Producer,
+    Commits, Cut, Decision, Dependencies, Evidence, MAX_LAG_MS, PartitionEvidence, Producer, Surroundings,
 };
 use chronik_archive::{PartitionKey, StoreError, names};
 use chronik_cluster::now_ms;
@@ -18,6 +18,7 @@ use chronik_metadata::{ProducerIdRange, TRANSACTION_STATE};
 use futures::{StreamExt, TryStreamExt, stream};
 use uuid::Uuid;
 
+use super::surroundings::surroundings;
 use super::window::{Fact, Window, read_facts};
 use super::{AT_ONCE, partitions_of};
 use crate::coordinators::state_topic::visit_batch;
@@ -56,6 +57,8 @@ pub(in crate::archive) struct Survey {
     topics: BTreeMap<String, TopicSettings>,
     /// The time of the earliest settings that had each topic.
     exists_from_ms: HashMap<Uuid, i64>,
+    /// The ids that each name has had in the settings that were read, oldest first.
+    incarnations: HashMap<String, Vec<Uuid>>,
     coordinators: BTreeMap<PartitionKey, Window<StateChange>>,
     partitions: BTreeMap<PartitionKey, Window<Commits>>,
 }
@@ -81,7 +84,8 @@ impl Survey {
         Ok(self.with_markers(evidence).cut(dependencies, now_ms()))
     }
 
-    /// Reads the single markers of the runs that `cut` divides, and selects the transactions again.
+    /// Reads the single markers of the runs that `cut` divides, searches for the markers that it misses, and selects the
+    /// transactions again.
     pub(super) async fn refine(
         &mut self,
         search: &Search,
@@ -101,7 +105,35 @@ impl Survey {
             });
         }
         stream::iter(reads).buffer_unordered(AT_ONCE).try_collect::<()>().await?;
-        Ok(self.with_markers(self.decisions(search)).cut(dependencies, now_ms()))
+        let mut evidence = self.with_markers(self.decisions(search));
+        let earlier = self.predecessors(cut);
+        let mut of_earlier = None;
+        if !earlier.is_empty() {
+            let topics = earlier.values().copied().flatten().copied().collect();
+            of_earlier =
+                Some(Search::begin(search.store.clone(), search.cluster(), &topics, search.at_ms).await?);
+        }
+        let mut searches = Vec::new();
+        for (key, partition) in &mut evidence.partitions {
+            let Some((window, producers)) = self.partitions.get(key).zip(cut.aborted.get(key)) else {
+                continue;
+            };
+            let predecessors = of_earlier.as_ref().zip(earlier.get(&key.0).copied());
+            searches.push(async move {
+                partition.surroundings = surroundings(search, *key, window, producers, predecessors).await?;
+                Ok::<_, StoreError>(())
+            });
+        }
+        stream::iter(searches).buffer_unordered(AT_ONCE).try_collect::<()>().await?;
+        Ok(evidence.cut(dependencies, now_ms()))
+    }
+
+    /// The earlier topics of the same name, for each topic that has some and in which `cut` aborts transactions.
+    fn predecessors(&self, cut: &Cut) -> HashMap<Uuid, &[Uuid]> {
+        let all = self.incarnations.values().filter_map(|ids| ids.split_last());
+        all.filter(|(id, earlier)| !earlier.is_empty() && cut.aborted.keys().any(|key| key.0 == **id))
+            .map(|(id, earlier)| (*id, earlier))
+            .collect()
     }
 
     /// Where a partition ended when it was examined.
@@ -118,10 +150,6 @@ impl Survey {
     pub(super) fn commits(&self, key: PartitionKey) -> Vec<(i64, Commits)> {
         let runs = self.partitions.get(&key).into_iter().flat_map(|window| &window.runs);
         runs.flat_map(|(run, all)| all.iter().map(|commits| (run.offsets.start, *commits))).collect()
-    }
-
-    pub(super) fn has_lost_records(&self, key: PartitionKey) -> bool {
-        self.partitions.get(&key).is_some_and(|window| window.has_lost_records)
     }
 
     /// The transactional ids, by producer id.
@@ -160,6 +188,11 @@ impl Survey {
             topics.retain(|topic| topic.origin.is_none());
             let from_ms = |id| self.exists_from_ms.get(&id).copied().unwrap_or(ms);
             self.exists_from_ms = topics.iter().map(|topic| (topic.id, from_ms(topic.id))).collect();
+            for topic in &topics {
+                let ids = self.incarnations.entry(topic.name.clone()).or_default();
+                ids.retain(|id| *id != topic.id);
+                ids.push(topic.id);
+            }
             self.topics = topics.into_iter().map(|topic| (topic.name.clone(), topic)).collect();
             self.settings = name;
         }
@@ -217,6 +250,7 @@ impl Survey {
                 commits: window.facts().copied().collect(),
                 unread_until_ms: window.unread_until_ms(),
                 exists_from_ms: self.exists_from_ms.get(&key.0).map_or(first_ms, |ms| first_ms.min(*ms)),
+                surroundings: Surroundings::default(),
             };
             evidence.partitions.insert(*key, partition);
         }

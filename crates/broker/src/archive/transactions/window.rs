@@ -37,8 +37,6 @@ pub(super) struct Window<F> {
     pub(super) runs: Vec<(RecentRun, Vec<F>)>,
     /// Where the log ended.
     pub(super) end: i64,
-    /// Whether the archive lacks records of the log, also before the window.
-    pub(super) has_lost_records: bool,
     /// The term in which its end was archived; `None` before the first update.
     term: Option<u64>,
     /// The offset below which records were deleted or compacted, and when.
@@ -47,7 +45,7 @@ pub(super) struct Window<F> {
 
 impl<F> Default for Window<F> {
     fn default() -> Self {
-        Self { runs: Vec::new(), end: 0, has_lost_records: false, term: None, removed: (0, 0) }
+        Self { runs: Vec::new(), end: 0, term: None, removed: (0, 0) }
     }
 }
 
@@ -73,8 +71,7 @@ impl<F: Fact> Window<F> {
         let (mut log, mut end) = (search.tail(key.0, key.1), noted);
         if self.term.is_none() || log.reaches(from) < noted {
             log = search.log(key.0, key.1, Copies::Best).await?;
-            let extent = log.extent(&search.store).await?.unwrap_or_default();
-            (end, self.has_lost_records) = (extent.end, extent.missing > 0);
+            end = log.extent(&search.store).await?.unwrap_or_default().end;
             if let Some(copy) = log.copy {
                 self.removed = self.removed.max((copy.end, copy.ms));
                 // The segments outlive the copy's creation and have its markers. Its time proves less: clocks can go back.
@@ -108,8 +105,13 @@ impl<F: Fact> Window<F> {
     /// The time up to which the log had records that are not in the window.
     pub(super) fn unread_until_ms(&self) -> i64 {
         let first = self.runs.first().map(|(run, _)| run).filter(|run| run.offsets.start > 0);
-        let removed_ms = (self.removed.0 > self.read_end()).then_some(self.removed.1);
+        let removed_ms = self.lacks_end().then_some(self.removed.1);
         self.after_gaps().chain(first).map(|run| run.first_ms).chain(removed_ms).max().unwrap_or(0)
+    }
+
+    /// Whether records after the window were deleted or compacted.
+    pub(super) fn lacks_end(&self) -> bool {
+        self.removed.0 > self.read_end()
     }
 
     fn read_end(&self) -> i64 {

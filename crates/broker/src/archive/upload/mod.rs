@@ -168,6 +168,7 @@ impl Archive {
             // A standby need not archive its copy yet, unless the disks cannot hold it.
             (assigned.restoring.is_none() || is_tiered(topic)).then_some((partition.ready_term()?, partition))
         };
+        let began = Instant::now();
         let led: Vec<_> = self.worklist.due_for_leader().into_iter().filter_map(leads).collect();
         let ids: HashSet<GroupId> = led.iter().map(|(_, partition)| partition.id()).collect();
         self.uploads.lock().retain(|group, _| ids.contains(group));
@@ -204,6 +205,9 @@ impl Archive {
                 Ok(one) => led.extend(one),
                 Err(error) => result = Err(error.into()),
             }
+        }
+        if result.is_ok() {
+            *self.last_listing.lock() = began;
         }
         (led, result)
     }

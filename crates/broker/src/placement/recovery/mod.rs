@@ -36,8 +36,7 @@ use chronik_metadata::{
 use chronik_planner::Goal;
 use chronik_util::retry::{Backoff, retry};
 
-/// How long the archive may take to report what it has. Recovery does not wait for an archive that is lost
-/// too.
+/// How long the archive may take to report what it has.
 const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The most partitions in one command to the metadata.
 const AT_ONCE: usize = 500;
@@ -66,6 +65,15 @@ impl Placement {
         let mut corruption = Vec::new();
         let (archived, archive_trouble) =
             from_archive(deadline, self.archive.records_after(&image, &ends, &mut corruption)).await;
+        if let Some(cause) = archive_trouble.as_ref().filter(|_| !request.dry_run && !request.without_archive)
+        {
+            let detail = format!(
+                "the archive may have records that the surviving replicas lack, and cannot be read: {cause}"
+            );
+            let hint =
+                "repeat the command when the object store responds; if it is lost too, add --without-archive";
+            return Err(conflict("archive_unavailable", detail, hint));
+        }
         for request in &mut requests {
             request.restoring = archived.get(&request.group).cloned();
         }
@@ -87,6 +95,12 @@ impl Placement {
         warnings.extend(
             failure.map(|cause| format!("the archive may have topics that the metadata lacks: {cause}")),
         );
+        let (gaps, failure) =
+            from_archive(deadline, Box::pin(self.archive.gap_warnings(&image, &requests))).await;
+        warnings.extend(gaps);
+        warnings.extend(failure.map(|cause| {
+            format!("the archived records could not be checked: {cause}; chronikctl events lists the corrupt ones that are skipped")
+        }));
         if !request.dry_run {
             self.give_up(&request.lost, &lost, requests).await?;
         }

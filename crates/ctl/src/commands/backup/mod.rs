@@ -3,7 +3,9 @@
 mod timeline;
 mod verify;
 
-use chronik_admin_types::v1::{ArchivedCluster, ArchivedClusters, BackupStatus, Following, RestoreProgress};
+use chronik_admin_types::v1::{
+    ArchivedCluster, ArchivedClusters, BackupStatus, Following, RestoreProgress, StoppedRestore,
+};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{duration, grouped};
 use chronik_common::screen::{hanging, line};
@@ -12,6 +14,9 @@ use clap::Subcommand;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::{Column, known, number, render, text};
 use crate::support::time;
+
+/// The exit code if records are known to be missing from the archive.
+const INCOMPLETE: u8 = 10;
 
 /// `backup …`.
 #[derive(Debug, Clone, Subcommand)]
@@ -61,7 +66,10 @@ async fn status(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandE
         let behind = status.nodes.iter().filter(|node| node.behind_ms != Some(0));
         behind.map(|node| node.node_id.to_string()).collect()
     };
-    render_response(common, "BackupStatus", &status, |width| render_status(&status, width), behind)
+    let report =
+        render_response(common, "BackupStatus", &status, |width| render_status(&status, width), behind)?;
+    let is_complete = status.incomplete.is_empty() && status.stopped.is_empty();
+    Ok(Report { exit_code: if is_complete { 0 } else { INCOMPLETE }, ..report })
 }
 
 async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
@@ -111,6 +119,12 @@ fn render_status(status: &BackupStatus, width: Option<u16>) -> String {
             hanging(&mut out, "Not following: ", trouble, width);
         }
     }
+    for StoppedRestore { topic, partition, cause, .. } in &status.stopped {
+        hanging(&mut out, "Stopped: ", &format!("{topic}-{partition}: {cause}"), width);
+    }
+    if !status.stopped.is_empty() {
+        hanging(&mut out, "", "Repair the archive, or repeat the restore with --accept-loss.", width);
+    }
     out
 }
 
@@ -141,11 +155,25 @@ fn render_archive(status: &BackupStatus, width: Option<u16>) -> String {
         }
     }
     let text = match status.behind_ms {
-        None => "Not every node is archiving the partitions it leads.".to_owned(),
-        Some(ms) if ms < 1000 => "All records are in the archive.".to_owned(),
-        Some(ms) => format!("Backup lag: {}.", behind(ms)),
+        None if status.nodes.iter().all(|node| node.store.is_some() && node.trouble.is_none()) => {
+            Some("The backup lag is unknown until new leaders have listed the archive.".to_owned())
+        }
+        None => Some("Not every node is archiving the partitions it leads.".to_owned()),
+        Some(ms) if ms < 1000 => {
+            status.incomplete.is_empty().then(|| "All records are in the archive.".to_owned())
+        }
+        Some(ms) => Some(format!("Backup lag: {}.", behind(ms))),
     };
-    line(&mut out, format_args!("{text}"));
+    if let Some(text) = text {
+        line(&mut out, format_args!("{text}"));
+    }
+    if !status.incomplete.is_empty() {
+        let partitions = status.incomplete.join(", ");
+        let text = format!(
+            "Tiered records of {partitions} are missing from the archive: see chronikctl backup verify."
+        );
+        hanging(&mut out, "", &text, width);
+    }
     out
 }
 
@@ -165,8 +193,7 @@ mod tests {
         let status = |behind_ms, third| BackupStatus {
             behind_ms,
             nodes: vec![node(1, Some(0), None), node(2, Some(4200), None), third],
-            restoring: None,
-            following: None,
+            ..BackupStatus::default()
         };
         let following = Following {
             cluster: "28ec53d931a948c58c8cff9c2c402d97".into(),
@@ -190,6 +217,18 @@ mod tests {
             "backup_status",
             shown.map(|status| render_status(&status, Some(80))).join("\n")
         );
+    }
+
+    #[test]
+    fn an_archive_with_lost_records_or_an_unknown_lag_is_not_called_complete() {
+        let nodes = vec![node(1, Some(0), None)];
+        let complete = BackupStatus { behind_ms: Some(0), nodes, ..BackupStatus::default() };
+        let lost = BackupStatus { incomplete: vec!["orders-3".into()], ..complete.clone() };
+        let unknown = BackupStatus { behind_ms: None, ..complete };
+        for (status, expected) in [(lost, "orders-3 are missing"), (unknown, "lag is unknown")] {
+            let text = render_status(&status, None);
+            assert!(text.contains(expected) && !text.contains("All records"), "{text}");
+        }
     }
 
     #[test]

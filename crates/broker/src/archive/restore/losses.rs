@@ -1,0 +1,218 @@
+//! Names the records that a restore, a standby or a recovery cannot get from the archive, and records that the
+//! operator has accepted their loss.
+//!
+//! Must never: accept the loss of records beyond the last gap that the operator is shown.
+
+use std::ops::Range;
+
+use chronik_admin_types::build;
+use chronik_admin_types::v1::{RestoreResult, RestoredTopic};
+use chronik_archive::gaps::{self, Depth, Gap};
+use chronik_archive::search::{Copies, Search};
+use chronik_archive::settings::TopicSettings;
+use chronik_archive::{Store, StoreError};
+use chronik_metadata::{Command, Restoring, SAFEGUARD_LEVEL, is_tiered};
+use chronik_raft::GroupId;
+use futures::{StreamExt, TryStreamExt, stream};
+
+use super::{AT_ONCE, Goal, TIMEOUT, lost};
+use crate::archive::Archive;
+use crate::archive::live_log::{ArchivedOffsets, LeaderLog};
+use crate::archive::transactions::Plan;
+use crate::archive::transactions::gaps::open_at_gaps;
+use crate::base::errors::{ServiceError, listed};
+
+/// How many partitions are read at the same time. Each holds one object.
+const CONCURRENT_READS: usize = 4;
+
+/// A partition that is to get records from the archive.
+pub(in crate::archive) struct Demand {
+    /// Its name, such as `orders-3`.
+    pub(in crate::archive) name: String,
+    pub(in crate::archive) from: Restoring,
+    /// The first offset that it lacks.
+    pub(in crate::archive) first: i64,
+}
+
+/// The gaps in the records of one partition.
+#[derive(Default)]
+pub(in crate::archive) struct Loss {
+    /// How many records are missing or corrupt.
+    pub(in crate::archive) records: i64,
+    /// The end of the last gap; 0 if there is none.
+    pub(in crate::archive) end: i64,
+    pub(in crate::archive) warning: Option<String>,
+}
+
+/// The partitions of a topic that is to be restored, and the gaps in their records.
+pub(super) struct PlannedTopic {
+    pub(super) partitions: Vec<Restoring>,
+    pub(super) losses: Vec<Loss>,
+}
+
+impl PlannedTopic {
+    pub(super) fn view(&self, name: &str, obstacle: Option<String>) -> RestoredTopic {
+        // The first copy of a standby ends before the missing records.
+        let records = |(from, loss): (&Restoring, &Loss)| {
+            from.end - from.start - if from.follows { 0 } else { loss.records }
+        };
+        RestoredTopic {
+            topic: name.to_owned(),
+            partitions: self.partitions.len() as u64,
+            records: self.partitions.iter().zip(&self.losses).map(records).sum(),
+            missing: self.losses.iter().map(|loss| loss.records).sum(),
+            obstacle,
+        }
+    }
+}
+
+/// The loss of each partition. The `plan` supplies the names of transactions.
+pub(in crate::archive) async fn losses(
+    search: &Search,
+    demands: &[Demand],
+    depth: Depth,
+    plan: Option<&Plan>,
+) -> Result<Vec<Loss>, StoreError> {
+    let searches: Vec<_> = demands.iter().map(|demand| loss(search, demand, depth, plan)).collect();
+    let at_once = if depth == Depth::Records { CONCURRENT_READS } else { AT_ONCE };
+    stream::iter(searches).buffered(at_once).try_collect().await
+}
+
+async fn loss(
+    search: &Search,
+    Demand { name, from, first }: &Demand,
+    depth: Depth,
+    plan: Option<&Plan>,
+) -> Result<Loss, StoreError> {
+    let (store, key) = (&search.store, (from.topic, from.partition));
+    let mut offsets: Range<i64> = *first..from.end;
+    if !from.follows && (offsets.is_empty() || depth == Depth::Listing && from.missing == 0) {
+        return Ok(Loss::default());
+    }
+    let mut log = search.log(key.0, key.1, Copies::Only(from.copy_ms)).await?;
+    if from.follows {
+        // A standby also needs the later records, and takes them from a compacted copy if it must.
+        offsets.end = offsets.end.max(log.extent(store).await?.unwrap_or_default().end);
+        offsets.start = offsets.start.max(log.began(store, *first).await?).min(offsets.end);
+        if log.lacks(&offsets) > 0 {
+            log = search.log(key.0, key.1, Copies::Best).await?;
+        }
+    }
+    let gaps = gaps::find(search, key, &log, offsets, depth).await?;
+    let (Some(last), Some(all)) = (gaps.last(), listed(gaps.iter().map(Gap::to_string))) else {
+        return Ok(Loss::default());
+    };
+    let mut warning = format!("the archive has lost records of {name}: {all}");
+    if let Some(plan) = plan
+        && let Some(names) = plan.names(&open_at_gaps(store, &log, from.start, &gaps).await?)
+    {
+        warning = format!(
+            "{warning}; transactions of that time may be incomplete: those of {names} are open at the gap, and are aborted \
+             in this partition even if they were committed; read_uncommitted returns their records"
+        );
+    }
+    Ok(Loss { records: gaps.iter().map(|gap| gap.lost).sum(), end: last.offsets.end, warning: Some(warning) })
+}
+
+/// Extends a partition's records to those that its live leader has tiered. The archive may have lost every trace of them.
+pub(super) fn include_tiered(from: &mut Restoring, tiered: &ArchivedOffsets) {
+    if tiered.settled > from.end.max(tiered.start) {
+        from.missing += tiered.settled - from.end.max(tiered.start);
+        if tiered.start >= from.end {
+            (from.start, from.missing) = (tiered.start, tiered.settled - tiered.start);
+        }
+        from.end = tiered.settled;
+    }
+}
+
+impl Archive {
+    /// Whether the leaders of restored partitions stop at gaps, and the metadata can record their acceptance.
+    pub(super) fn stops_at_gaps(&self) -> bool {
+        self.context.metadata.image().level() >= SAFEGUARD_LEVEL
+    }
+
+    /// Finds the gaps in the records that the `partitions` of a topic are to get.
+    pub(super) async fn plan_topic(
+        &self,
+        search: &Search,
+        topic: &TopicSettings,
+        partitions: Vec<Restoring>,
+        goal: Goal<'_>,
+        depth: Depth,
+    ) -> Result<PlannedTopic, StoreError> {
+        // Such a topic is not restored, whatever the operator accepts.
+        if topic.inherits_from.is_some() || self.context.metadata.image().erased_topics().contains(&topic.id)
+        {
+            let losses =
+                partitions.iter().map(|from| Loss { records: from.missing, ..Loss::default() }).collect();
+            return Ok(PlannedTopic { partitions, losses });
+        }
+        let demand = |from: &Restoring| Demand {
+            name: format!("{}-{}", topic.name, from.partition),
+            from: from.clone(),
+            first: from.start,
+        };
+        let demands: Vec<_> = partitions.iter().map(demand).collect();
+        let plan = if let Goal::Restore(plan) = goal { Some(plan) } else { None };
+        Ok(PlannedTopic { losses: losses(search, &demands, depth, plan).await?, partitions })
+    }
+
+    /// The offsets that each partition of a live tiered topic relies on the archive to have. They are 0 for a partition whose
+    /// leader does not respond: a restore must work when the original is unavailable.
+    pub(super) async fn tiered_offsets(&self, topic: &TopicSettings) -> Vec<ArchivedOffsets> {
+        let image = self.context.metadata.image();
+        let live = image.topic_by_id(&topic.id).filter(|live| is_tiered(live));
+        let query = async |group: GroupId| {
+            self.context.leadership(group)?;
+            LeaderLog { context: &self.context, group }.archived_offsets().await.ok()
+        };
+        let queries: Vec<_> =
+            live.iter().flat_map(|live| &live.partitions).map(|it| query(it.group)).collect();
+        stream::iter(queries).buffered(AT_ONCE).map(Option::unwrap_or_default).collect().await
+    }
+
+    /// Lets these partitions skip their gaps up to these offsets.
+    pub(super) async fn accept_gaps(&self, mut partitions: Vec<(GroupId, i64)>) -> Result<(), ServiceError> {
+        partitions.retain(|(_, below)| *below > 0);
+        if !partitions.is_empty() {
+            self.context.metadata.propose(Command::AcceptGaps { partitions }, TIMEOUT).await?;
+        }
+        Ok(())
+    }
+
+    /// The losses among the records that this standby has not copied yet, by partition.
+    pub(in crate::archive) async fn standby_losses(
+        &self,
+        search: &Search,
+        plan: Option<&Plan>,
+    ) -> Result<Vec<(GroupId, Loss)>, StoreError> {
+        let image = self.context.metadata.image();
+        let all: Vec<_> = image.restores().collect();
+        let logs = self.consumer_groups.readable_offsets(&all).await;
+        let demand = |group: GroupId| {
+            let (topic, index, partition) = image.partition(group)?;
+            let from = partition.restoring.clone().filter(|from| from.follows)?;
+            let first = logs.get(&group).map_or(0, |log| log.end).max(from.start);
+            Some((group, Demand { name: format!("{}-{index}", topic.name), from, first }))
+        };
+        let (groups, demands): (Vec<_>, Vec<_>) = all.into_iter().filter_map(demand).unzip();
+        Ok(groups.into_iter().zip(losses(search, &demands, Depth::Records, plan).await?).collect())
+    }
+
+    /// Names the gaps before this standby, and lets it skip them.
+    pub(super) async fn accept_standby_gaps(
+        &self,
+        store: Store,
+        cluster: String,
+        dry_run: bool,
+    ) -> Result<RestoreResult, ServiceError> {
+        let mut search = Search::new(store, &cluster);
+        search.refresh(|_, _| true).await.map_err(|e| lost(&e))?;
+        let losses = self.standby_losses(&search, Some(&Plan::default())).await.map_err(|e| lost(&e))?;
+        if !dry_run {
+            self.accept_gaps(losses.iter().map(|(group, loss)| (*group, loss.end)).collect()).await?;
+        }
+        let warnings = losses.into_iter().filter_map(|(_, loss)| loss.warning).collect();
+        Ok(build!(RestoreResult { cluster, warnings }))
+    }
+}
