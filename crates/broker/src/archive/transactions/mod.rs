@@ -11,6 +11,8 @@ pub(super) mod gaps;
 mod recovery;
 mod surroundings;
 pub(super) mod survey;
+#[cfg(test)]
+mod tests;
 mod window;
 
 use std::collections::{BTreeMap, BTreeSet};

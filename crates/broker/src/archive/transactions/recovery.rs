@@ -72,7 +72,7 @@ impl Archive {
 
 impl Plan {
     /// Whether the plan has seen all surviving transactions, and the recovery copies all markers that it replaces.
-    async fn fits(
+    pub(super) async fn fits(
         &self,
         image: &MetadataImage,
         search: &Search,
@@ -81,9 +81,9 @@ impl Plan {
         let ends_at = |key: &PartitionKey, end: i64| {
             recovered.get(key).map(|it| it.restoring.as_ref().map_or(it.end_offset, |from| from.end) == end)
         };
-        let has_other_end = |key: &PartitionKey| {
-            !self.survey.commits(*key).is_empty() && ends_at(key, self.end(*key)) == Some(false)
-        };
+        // The records that only a surviving log has may include a commit marker whose decision is lost.
+        let has_other_end =
+            |key: &PartitionKey| self.survey.end(*key).is_some_and(|end| ends_at(key, end) == Some(false));
         if self.survey.coordinator_ends().any(|(key, end)| ends_at(&key, end) != Some(true))
             || recovered.keys().any(has_other_end)
         {
