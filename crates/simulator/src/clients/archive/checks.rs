@@ -5,6 +5,7 @@
 //! 3. If an object is lost, the restore plan and `backup verify` both report missing records, or a restore is complete all the same.
 //! 4. Old objects exist only for records that the cluster still has, and not for replaced records of the table.
 //! 5. A restored topic has a new id, and so a folder of its own in the archive.
+//! 6. A restore that reports success is complete, [even if an object is lost or corrupt](super::damaged).
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -12,7 +13,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use chronik_admin::{BackupAdmin, TopicAdmin};
-use chronik_admin_types::v1::{DeleteTopicRequest, PromoteRequest, RestoreRequest, RestoredTopic};
+use chronik_admin_types::v1::{
+    DeleteTopicRequest, PromoteRequest, RestoreRequest, RestoreResult, RestoredTopic,
+};
 use chronik_archive::names;
 use chronik_broker::Node;
 use rand::RngExt;
@@ -39,8 +42,6 @@ const PRECISION: Duration = Duration::from_secs(3);
 const KEPT_MS: i64 = KEEP_DELETED.as_millis() as i64 * 3 / 4;
 /// After this time, in milliseconds, all tasks that remove an object have run, even with faults.
 const REMOVED_WITHIN_MS: i64 = 5 * KEEP_DELETED.as_millis() as i64;
-/// Part of the warning of a restore that aborts committed transactions.
-const ABORT_WARNING: &str = "are aborted together with their offsets";
 
 /// What the topics had at a time at which all of it was archived.
 pub struct Checkpoint {
@@ -216,6 +217,7 @@ impl Workload {
             for name in self.topics.keys().copied().collect::<Vec<_>>() {
                 self.check_lost_object(session, name).await?;
             }
+            self.check_damaged_restore(session).await?;
             // The leaders may be archiving the records again.
             self.checkpoint(session).await?;
         }
@@ -264,7 +266,7 @@ impl Workload {
             at_ms,
             ..RestoreRequest::default()
         };
-        let (response, warnings) = restore_with_warnings(session, request).await?;
+        let response = restore(session, request).await?;
         let id =
             until!(format!("{target} is created by {what}: {response:?}"), session.agreed_id(target).await?);
         if !self.restored_ids.insert(id) {
@@ -276,9 +278,7 @@ impl Workload {
         let is_expired = at_ms.is_some()
             && cluster == self.cluster
             && date_ms() - checkpoint_ms > KEEP_DELETED.as_millis() as i64;
-        // After the clocks have gone back, a restore can mistake a topic for an earlier one of its name.
-        let has_aborted = !self.has_true_clocks() && warnings.iter().any(|it| it.contains(ABORT_WARNING));
-        if is_expired || has_aborted {
+        if is_expired {
             return session.delete(target, true).await;
         }
         // Retention has gone on since the last checkpoint.
@@ -411,13 +411,14 @@ async fn offsets_if_archived(
 
 /// Asks for the restore of one topic until there is an answer.
 pub(super) async fn restore(session: &mut Session, request: RestoreRequest) -> Result<RestoredTopic, String> {
-    Ok(restore_with_warnings(session, request).await?.0)
+    let topic = restore_result(session, request.clone()).await?.topics.pop();
+    topic.ok_or_else(|| format!("{request:?} restores nothing."))
 }
 
-async fn restore_with_warnings(
+pub(super) async fn restore_result(
     session: &mut Session,
     request: RestoreRequest,
-) -> Result<(RestoredTopic, Vec<String>), String> {
+) -> Result<RestoreResult, String> {
     let response = until!(format!("{request:?} is answered"), {
         let request = request.clone();
         let response = session
@@ -425,7 +426,5 @@ async fn restore_with_warnings(
             .await?;
         Some(response).filter(|response| !response.as_ref().is_err_and(|problem| problem.status >= 500))
     });
-    let mut result = response.map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))?;
-    let topic = result.topics.pop().ok_or_else(|| format!("{request:?} restores nothing."))?;
-    Ok((topic, result.warnings))
+    response.map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))
 }

@@ -161,7 +161,9 @@ pub async fn restore(mut session: Session, timeline: String, extent: Extent) -> 
         response.map_err(|error| problem = Some(error)).ok()
     });
     session.trace(format_args!("restores {report:?}"));
-    if report.topics.iter().any(|topic| topic.missing > 0 || topic.obstacle.is_some()) {
+    if report.needs_acceptance
+        || report.topics.iter().any(|topic| topic.missing > 0 || topic.obstacle.is_some())
+    {
         return Err(format!("The restore is incomplete: {report:?}."));
     }
     Ok(report.warnings)

@@ -5,6 +5,7 @@
 //! and a promoted cluster must have ([`checks`]).
 
 mod checks;
+mod damaged;
 pub mod deletions;
 pub mod histories;
 mod job_audit;
