@@ -175,8 +175,12 @@ impl Context {
     }
 
     /// The nodes to name as missing if these partitions gave no response: those that are down, and for each
-    /// partition its leader or, if it has none although its replicas are up, all of them.
+    /// partition its leader or, if it has none although its replicas are up, all of them. If all partitions have
+    /// responded, nothing is missing, whichever nodes are down.
     pub(crate) fn missing_nodes(&self, silent: &[GroupId]) -> BTreeSet<BrokerId> {
+        if silent.is_empty() {
+            return BTreeSet::new();
+        }
         let image = self.metadata.image();
         let mut missing: BTreeSet<_> =
             self.members().into_iter().filter(|id| !self.liveness.is_alive(*id)).collect();

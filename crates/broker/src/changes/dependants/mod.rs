@@ -112,6 +112,9 @@ impl Dependants {
             !deleted_acls.is_empty() || created_acls.iter().any(restricts)
         });
         let deletes_users = users.iter().any(|(_, change)| *change == UserChange::Deletion);
+        // An alteration of a topic affects no client.
+        let needs_clients =
+            acl_settings.is_some() || deletes_users || topics.iter().any(|change| change.after.is_none());
         let snapshot = match (&*topics, acl_settings.is_some() || deletes_users) {
             ([], false) => Snapshot::default(),
             ([one], false) => self.snapshot(Some(one.before.id)).await,
@@ -128,6 +131,9 @@ impl Dependants {
             unknown_because.extend(unknown);
         }
         let mut lookup = Lookup::new(&snapshot, dependants, may_see);
+        if !needs_clients && snapshot.without_groups.is_empty() {
+            lookup.unknown_because.clear();
+        }
         lookup.unknown_because.extend(unknown_because);
         if topics.iter().any(|change| change.can_affect_streams(&self.context.topic_defaults())) {
             lookup.without_applications.clone_from(&snapshot.without_groups);
