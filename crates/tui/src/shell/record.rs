@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use super::TopError;
@@ -13,9 +14,10 @@ pub(super) struct Recorder {
 }
 
 impl Recorder {
-    /// Creates a file that gets at most `limit` bytes. Without a path nothing is written.
+    /// Creates a file that gets at most `limit` bytes. Only its owner can read it, because it shows the cluster and
+    /// every keystroke. An existing file is an error. Without a path nothing is written.
     pub(super) fn open(path: Option<&Path>, limit: u64) -> Result<Self, TopError> {
-        let open = |path: &Path| match File::create(path) {
+        let open = |path: &Path| match File::options().write(true).create_new(true).mode(0o600).open(path) {
             Ok(file) => Ok((path.to_owned(), BufWriter::new(file))),
             Err(error) => Err(TopError::File { file: path.to_owned(), reason: error.to_string() }),
         };
@@ -49,7 +51,22 @@ impl Recorder {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use super::*;
+
+    #[test]
+    fn a_recording_is_private_and_replaces_no_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("record");
+        let mut recorder = Recorder::open(Some(&path), 30).unwrap();
+        recorder.write(&Event::Tick(1)).unwrap();
+        recorder.finish().unwrap();
+        assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
+        let recorded = std::fs::read(&path).unwrap();
+        assert!(matches!(Recorder::open(Some(&path), 30), Err(TopError::File { .. })));
+        assert!(!recorded.is_empty() && std::fs::read(&path).unwrap() == recorded);
+    }
 
     #[test]
     fn a_recording_ends_with_a_whole_line_at_its_limit_and_reads_back() {

@@ -1,6 +1,7 @@
 //! `topic produce`: writes one record for each line of its input.
 //!
-//! Must never: end without saying which lines were written.
+//! Must never: end without saying which lines were written; write an expired record, or join lines that end in CR,
+//! without a confirmation.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -194,9 +195,6 @@ impl ProduceArgs {
         let mut input =
             Input { args: &self, producer: &producer, parser, lines, held: None, sticky: now_ms() as u64 };
         let failure = copy(&mut input, &mut writer, &mut expiry, console.interrupted()).await.err();
-        if let Some(warning) = input.lines.warning() {
-            console.note(&warning);
-        }
 
         let partitions: Vec<_> = writer.written.into_values().collect();
         let records = partitions.iter().map(|written| written.records).sum();
@@ -208,7 +206,7 @@ impl ProduceArgs {
             partitions,
             failure,
         };
-        if let Some(failure) = produced.failure.as_ref().filter(|_| self.common.output.is_for_people()) {
+        if let Some(failure) = produced.failure.as_ref().filter(|_| !self.is_structured()) {
             console.note(&format!("chronikctl: {}", failure.message));
         }
         let names =
@@ -221,6 +219,10 @@ impl ProduceArgs {
             names,
         )?;
         Ok(Report { exit_code: produced.failure.map_or(0, |failure| failure.exit_code), ..report })
+    }
+
+    fn is_structured(&self) -> bool {
+        matches!(self.common.output, Output::Json | Output::Yaml)
     }
 }
 
@@ -267,55 +269,72 @@ async fn copy(
     }
 }
 
-/// Warns before the first expired record is written, and asks if the user is at a terminal.
+/// Stops before the first expired record, unless the user confirms that it is written.
 struct ExpiryCheck<'a> {
     call: &'a Call<'a>,
     args: &'a ProduceArgs,
-    retention: Option<Retention>,
+    /// The error is the reason why it is unknown.
+    retention: Result<Option<Retention>, String>,
+    is_confirmed: bool,
     /// The number of expired records that were written.
     written: u64,
 }
 
 impl<'a> ExpiryCheck<'a> {
     async fn new(call: &'a Call<'a>, args: &'a ProduceArgs, client: &AdminClient) -> Self {
-        let mut check = Self { call, args, retention: None, written: 0 };
+        let mut retention = Ok(None);
         // Only JSON lines have timestamps.
         if args.lines.format == LineFormat::Json {
-            match client.topic(&args.topic).await {
-                Ok(topic) => check.retention = Retention::of(&topic.config),
-                Err(error) => check.warn(&format!(
-                    "Warning: the topic's retention is unknown, so expired records are not detected: {}.",
-                    cause(&error)
-                )),
-            }
+            let topic = client.topic(&args.topic).await;
+            retention = topic.map(|topic| Retention::of(&topic.config)).map_err(|error| cause(&error));
         }
-        check
+        Self { call, args, retention, is_confirmed: false, written: 0 }
     }
 
-    /// Returns the expired lines of a chunk that begins at `next_line`, unless the user declines to write them.
-    fn check(&self, chunk: &Chunk, next_line: u64) -> Result<Vec<u64>, Failure> {
-        let Some(retention) = self.retention else { return Ok(Vec::new()) };
-        let lines = retention.expired_lines(chunk, now_ms());
-        let Some(first) = lines.iter().min().filter(|_| self.written == 0) else { return Ok(lines) };
-        self.warn(&retention.warning(*first));
-        let ProduceArgs { topic, file, change, .. } = self.args;
-        // Without a file, the reply would be read as a record.
-        if self.call.decides(change) && file.as_ref().is_some_and(|path| path.as_os_str() != "-") {
-            let effect = format!("write expired records to topic {topic}");
-            self.call.pass(change, &effect, Risk::Destructive).map_err(|error| Failure {
-                code: "not_confirmed".into(),
-                message: "writing expired records was not confirmed".into(),
-                next_line,
-                exit_code: error.exit_code(),
-                ..Failure::default()
-            })?;
+    /// Returns the expired lines of a chunk that begins at `next_line`, if the chunk may be written.
+    fn check(&mut self, chunk: &Chunk, next_line: u64) -> Result<Vec<u64>, Failure> {
+        let (lines, risk) = match &self.retention {
+            Ok(None) => return Ok(Vec::new()),
+            Ok(Some(retention)) => {
+                let lines = retention.expired_lines(chunk, now_ms());
+                let risk = lines.iter().min().map(|line| retention.describe(*line));
+                (lines, risk)
+            }
+            Err(reason) => {
+                let mut records = chunk.values().flat_map(|(_, records)| records);
+                let risk = records.any(|record| record.timestamp_ms.is_some()).then(|| {
+                    format!("the records may have expired already, because the topic's retention is unknown: {reason}")
+                });
+                (Vec::new(), risk)
+            }
+        };
+        if let Some(risk) = risk.filter(|_| !self.is_confirmed) {
+            self.confirm(&risk).map_err(|failure| Failure { next_line, ..failure })?;
+            self.is_confirmed = true;
         }
         Ok(lines)
     }
 
-    fn warn(&self, message: &str) {
-        let is_structured = matches!(self.args.common.output, Output::Json | Output::Yaml);
-        notify(self.call.session.console, is_structured, message);
+    fn confirm(&self, risk: &str) -> Result<(), Failure> {
+        let ProduceArgs { topic, file, change, .. } = self.args;
+        let failure = |message, exit_code| Failure {
+            code: "not_confirmed".into(),
+            message,
+            exit_code,
+            ..Failure::default()
+        };
+        // Without a file, the reply would be read as a record.
+        let prompts = self.call.decides(change) && file.as_ref().is_some_and(|path| path.as_os_str() != "-");
+        if !prompts && !change.intent.yes && !change.dry_run {
+            return Err(failure(format!("{risk}. To write such records anyway, pass --yes"), 2));
+        }
+        notify(self.call.session.console, self.args.is_structured(), &format!("Warning: {risk}."));
+        if !prompts {
+            return Ok(());
+        }
+        let passed =
+            self.call.pass(change, &format!("write expired records to topic {topic}"), Risk::Destructive);
+        passed.map_err(|error| failure("writing expired records was not confirmed".into(), error.exit_code()))
     }
 }
 
@@ -375,6 +394,14 @@ impl Input<'_> {
 
     /// Returns the record of a line, and its partition unless any will do.
     fn record(&self, line: &[u8]) -> Result<Option<(NewRecord, Option<i32>)>, String> {
+        if self.args.lines.format == LineFormat::Text && !self.args.change.intent.yes && line.contains(&b'\r')
+        {
+            return Err(
+                "it contains a carriage return, which does not end a record; convert such line ends with \
+                        tr '\\r' '\\n', or pass --yes to keep it in the record"
+                    .into(),
+            );
+        }
         let Some((record, named)) = self.parser.parse(line)? else { return Ok(None) };
         if record.key.is_none() && self.producer.requires_keys {
             return Err(

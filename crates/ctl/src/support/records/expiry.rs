@@ -31,12 +31,12 @@ impl Retention {
             .collect()
     }
 
-    pub(crate) fn warning(self, line: u64) -> String {
+    pub(crate) fn describe(self, line: u64) -> String {
         let readable =
             if self.ms < 1000 { String::new() } else { format!(" ({})", duration(self.ms / 1000)) };
         format!(
-            "Warning: the record of line {line} has already expired: it is older than retention.ms={}{readable}, so the \
-             next retention check may delete it. Raise the topic's retention.ms, or remove timestamp_ms from the lines.",
+            "the record of line {line} has already expired: it is older than retention.ms={}{readable}, so the \
+             next retention check may delete it. Raise the topic's retention.ms, or remove timestamp_ms from the lines",
             self.ms
         )
     }

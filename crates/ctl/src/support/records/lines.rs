@@ -28,7 +28,6 @@ pub(crate) struct Lines {
     line: Vec<u8>,
     /// The number of the line that was returned last, from 1.
     number: u64,
-    first_with_carriage_return: Option<u64>,
 }
 
 impl Lines {
@@ -49,23 +48,7 @@ impl Lines {
                 }
             }
         });
-        Self {
-            blocks,
-            block: Vec::new(),
-            position: 0,
-            line: Vec::new(),
-            number: 0,
-            first_with_carriage_return: None,
-        }
-    }
-
-    /// Warns if a line contained a carriage return that no line feed followed.
-    pub(crate) fn warning(&self) -> Option<String> {
-        let line = self.first_with_carriage_return?;
-        Some(format!(
-            "Warning: line {line} contains a carriage return, which does not end a record. If lines end in CR alone, \
-             convert them with: tr '\\r' '\\n'"
-        ))
+        Self { blocks, block: Vec::new(), position: 0, line: Vec::new(), number: 0 }
     }
 
     /// The number of the line that was returned last.
@@ -106,9 +89,6 @@ impl Lines {
             line = text_file::content(&line).map_err(|error| error.to_string())?.to_vec();
         }
         self.number += 1;
-        if self.first_with_carriage_return.is_none() && line.contains(&b'\r') {
-            self.first_with_carriage_return = Some(self.number);
-        }
         Ok(Next::Line(line))
     }
 }
@@ -125,13 +105,11 @@ mod tests {
             assert_eq!(lines.next(true).await, Ok(Next::Line(expected.into())));
         }
         assert_eq!((lines.next(true).await, lines.number()), (Ok(Next::End), 4));
-        assert_eq!(lines.warning(), None);
     }
 
     #[tokio::test]
-    async fn lines_that_end_in_a_carriage_return_alone_cause_a_warning() {
+    async fn lines_that_end_in_a_carriage_return_alone_are_one_line() {
         let mut lines = Lines::new(io::Cursor::new("a\rb\r"));
         assert_eq!(lines.next(true).await, Ok(Next::Line("a\rb\r".into())));
-        assert!(lines.warning().unwrap().starts_with("Warning: line 1 contains a carriage return"));
     }
 }
