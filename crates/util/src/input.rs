@@ -13,6 +13,9 @@ const PREFIXES: [char; 5] = ['K', 'M', 'G', 'T', 'P'];
 pub fn duration(text: &str) -> Result<Duration, String> {
     let text = text.trim();
     let invalid = |remedy: &str| format!("{text:?} is not a duration; {remedy}");
+    if text.contains(':') {
+        return Err(invalid("it may mean a time of day, so use units, such as 1h30m"));
+    }
     // A capital M may mean months.
     let in_lower_case = || text.to_ascii_lowercase().parse().ok().filter(|_| !text.contains('M'));
     let span: Span = text.parse().ok().or_else(in_lower_case).ok_or_else(|| {
@@ -115,7 +118,7 @@ pub fn boolean(text: &str) -> Option<bool> {
     }
 }
 
-fn is_digits(text: &str) -> bool {
+pub(crate) fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
@@ -151,6 +154,7 @@ mod tests {
             ("6 months", "use days"),
             ("1y", "use days"),
             ("-5s", "negative"),
+            ("02:00:00", "time of day"),
             ("1us", "round it"),
             ("9223372036854775808", "too large"),
         ] {

@@ -25,6 +25,7 @@ pub mod screen;
 mod search_filter;
 mod suggest;
 pub mod text_file;
+pub mod time;
 mod tolerance;
 mod topic_name;
 pub mod unauthenticated;

@@ -74,7 +74,7 @@ impl RestoreArgs {
             self.topic.as_ref().map_or_else(|| "all topics".to_owned(), |topic| format!("topic {topic}"));
         // Users and access control lists of a standby become those of the other cluster.
         let risk = if self.follow { Risk::Destructive } else { Risk::Harmless };
-        call.pass(&self.change, &format!("restore {what}"), risk)?;
+        call.pass(&self.change, &format!("restore {what}{}", time::phrase("as of", self.at)), risk)?;
         let request = RestoreRequest {
             cluster: self.cluster,
             topic: self.topic,
@@ -83,7 +83,7 @@ impl RestoreArgs {
             follow: self.follow,
             accept_loss: self.accept_loss,
             dry_run: self.change.dry_run,
-            reason: self.change.intent.reason,
+            reason: self.change.intent.reason.clone(),
         };
         let mut restored = client.restore_topics(&request).await?;
         let mut interruption = None;
@@ -107,6 +107,7 @@ impl RestoreArgs {
             topics.map(|topic| topic.topic.clone()).collect()
         };
         let report = render_response(&self.common, "Restored", &restored, shown, names)?;
+        let report = time::with_instant(report, self.at, &self.change, &self.common);
         let exit_code = interruption.unwrap_or(if restored.is_complete() { 0 } else { INCOMPLETE });
         Ok(Report { exit_code, ..report })
     }

@@ -91,7 +91,7 @@ pub fn password_file(path: &Path) -> Result<String, String> {
     Ok(text.trim_end_matches(['\r', '\n']).to_owned())
 }
 
-/// Returns a line for each argument of a command whose unit was converted, or whose time zone was assumed.
+/// Returns a line for each argument of a command whose unit was converted, or whose day or time zone was assumed.
 pub fn conversions(arguments: &ArgMatches) -> Vec<String> {
     let mut lines = super::period::assumptions(arguments);
     for id in arguments.ids().map(clap::Id::as_str) {
@@ -107,8 +107,8 @@ pub fn conversions(arguments: &ArgMatches) -> Vec<String> {
             lines.extend(
                 typed.zip(limits).filter_map(|(typed, (name, limit))| conversion(typed, name, whole(*limit))),
             );
-        } else if arguments.try_get_many::<i64>(id).is_ok() {
-            lines.extend(typed.filter_map(time::assumed_zone));
+        } else if let Ok(Some(times)) = arguments.try_get_many::<i64>(id) {
+            lines.extend(typed.zip(times).filter_map(|(typed, ms)| time::assumption(typed, *ms)));
         }
     }
     lines

@@ -1,6 +1,6 @@
 //! Goes back in time on a live dashboard, with the same keys as in a recording.
 
-use jiff::civil::Time;
+use chronik_util::time::Time;
 
 use super::held::Held;
 use super::model::{self, Model};
@@ -64,18 +64,19 @@ impl State {
         }
     }
 
-    /// Goes to the last moment at which the clock showed this time.
+    /// Goes to a time, which is read as that of a flag, by the cluster's clock.
     pub(super) fn go_to_time(&mut self, text: &str) {
         if self.replay.is_some() {
             self.notice = "! a recording has no times of day; move with [ and ]".into();
             return;
         }
-        let Ok(time) = Time::strptime("%H:%M:%S", text).or_else(|_| Time::strptime("%H:%M", text)) else {
-            self.notice = format!("! \"{text}\" is not a time; use HH:MM or HH:MM:SS, in UTC");
-            return;
+        let moment = match Time::parse(text, self.cluster_ms()) {
+            Ok(time) => time.ms,
+            Err(error) => {
+                self.notice = format!("! {error}");
+                return;
+            }
         };
-        let now = self.cluster_ms();
-        let moment = now - (now - time.duration_since(Time::midnight()).as_secs() * 1000).rem_euclid(DAY_MS);
         self.go_to(moment, false);
         if moment < self.oldest() {
             self.notice = format!("! the history begins after {text}; chronikctl events goes back further");

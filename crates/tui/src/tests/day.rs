@@ -59,7 +59,11 @@ fn a_dashboard_keeps_its_own_observations_for_a_day() {
 
 #[test]
 fn a_time_that_cannot_be_shown_is_explained() {
-    for (time, notice) in [("25:00", "use HH:MM"), ("03:00", "the history begins after 03:00")] {
+    for (time, notice) in [
+        ("25:00", "such as 08:00"),
+        ("2d", "the history begins after 2d"),
+        ("03:00", "the history begins after 03:00"),
+    ] {
         let mut state = dashboard(View::Overview, false);
         go_to(&mut state, time);
         assert!(state.notice.contains(notice), "{}", state.notice);

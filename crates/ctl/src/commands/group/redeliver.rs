@@ -12,6 +12,7 @@ use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::records::scan::INCOMPLETE;
 use crate::support::table::{listed, prose, quantity, render, text};
+use crate::support::time;
 
 /// The arguments of `group redeliver`.
 #[derive(Debug, Clone, Args)]
@@ -41,10 +42,15 @@ pub struct RedeliverArgs {
 
 impl RedeliverArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        if self.letters.dead_letters {
-            return dead_letters::redeliver(call, &self.selection, &self.letters, &self.change, &self.common)
-                .await;
-        }
+        let report = if self.letters.dead_letters {
+            dead_letters::redeliver(call, &self.selection, &self.letters, &self.change, &self.common).await?
+        } else {
+            self.redeliver(call).await?
+        };
+        Ok(time::with_instant(report, self.selection.since, &self.change, &self.common))
+    }
+
+    async fn redeliver(&self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (client, group) = (call.client(&self.common)?, &self.selection.group);
         let reason = self.change.intent.reason.clone();
         let mut request = RedeliverRequest { filter: self.selection.filter(), dry_run: true, reason };
@@ -54,7 +60,10 @@ impl RedeliverArgs {
         }
         call.pass(
             &self.change,
-            &format!("deliver discarded records to group {group} again"),
+            &format!(
+                "deliver discarded records{} to group {group} again",
+                time::phrase("since", self.selection.since)
+            ),
             Risk::Destructive,
         )?;
         request.dry_run = self.change.dry_run;

@@ -118,28 +118,36 @@ impl ResetArgs {
                 client.send(&RESET_OFFSETS, [group], request).await
             }
         };
+        let instant = time::phrase("to", self.to.to_time);
         let Some(group) = &self.group else {
             let send = async |group: &str, dry_run| {
                 Ok(summary(&send(group, &ResetOffsetsRequest { dry_run, ..request.clone() }).await?.changes))
             };
             let Self { matching, change, common, .. } = &self;
+            let verb = format!("set{instant} the offsets of");
             let bulk = BulkChange {
                 objects: Objects::Groups(matching),
-                verb: "set the offsets of",
+                verb: &verb,
                 is_final: false,
                 change,
                 common,
             };
-            return bulk.run(call, &client, send).await;
+            return Ok(time::with_instant(
+                bulk.run(call, &client, send).await?,
+                self.to.to_time,
+                change,
+                common,
+            ));
         };
         if call.decides(&self.change) {
             let plan = send(group, &request).await?;
             call.session.console.note(&new_offsets(&plan, true, width()));
         }
-        call.pass(&self.change, &format!("set the offsets of group {group}"), Risk::Destructive)?;
+        call.pass(&self.change, &format!("set the offsets of group {group}{instant}"), Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
         let reset = send(group, &request).await?;
         let report = offsets_report(&self.common, "OffsetsReset", &reset, request.dry_run)?;
+        let report = time::with_instant(report, self.to.to_time, &self.change, &self.common);
         Ok(undo::with_hint(report, call, &client, &self.common))
     }
 }

@@ -60,7 +60,9 @@ impl TrimArgs {
             let plan = client.trim_topic(&self.topic, &request).await?;
             call.session.console.note(&describe(&plan, width()));
         }
-        call.pass(&self.change, &format!("delete records of topic {}", self.topic), Risk::Destructive)?;
+        let what =
+            format!("delete records of topic {}{}", self.topic, time::phrase("before", self.before_time));
+        call.pass(&self.change, &what, Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
         let trimmed = client.trim_topic(&self.topic, &request).await?;
         let table = |width| {
@@ -76,6 +78,7 @@ impl TrimArgs {
             done.map(|one| format!("{}-{}", self.topic, one.partition)).collect()
         };
         let report = render_response(&self.common, "TopicTrimmed", &trimmed, table, names)?;
+        let report = time::with_instant(report, self.before_time, &self.change, &self.common);
         Ok(Report { exit_code: trimmed.partitions.iter().any(|one| one.error.is_some()).into(), ..report })
     }
 }

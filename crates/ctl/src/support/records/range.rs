@@ -2,6 +2,7 @@
 
 use chronik_admin_types::v1::IsolationLevel;
 use chronik_util::input;
+use chronik_util::time::Time;
 use clap::{Args, ValueEnum, value_parser};
 
 use crate::support::time;
@@ -18,8 +19,8 @@ pub struct RangeArgs {
     pub offset: Option<i64>,
 
     /// Start at the first record at or after this time, such as 10m or "2026-11-28 08:00"
-    #[arg(long, group = "start", value_name = "TIME", value_parser = time::since)]
-    pub since: Option<i64>,
+    #[arg(long, group = "start", value_name = "TIME", value_parser = time::parse)]
+    since: Option<Time>,
 
     /// Start N records before the end of each partition
     #[arg(long, group = "start", value_name = "N")]
@@ -30,8 +31,8 @@ pub struct RangeArgs {
     pub until_offset: Option<i64>,
 
     /// Stop before the first record at or after this time
-    #[arg(long, value_name = "TIME", value_parser = time::since)]
-    pub until: Option<i64>,
+    #[arg(long, value_name = "TIME", value_parser = time::parse)]
+    until: Option<Time>,
 
     /// Stop after printing N records
     #[arg(short = 'n', long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
@@ -71,6 +72,16 @@ impl From<IsolationArg> for IsolationLevel {
 }
 
 impl RangeArgs {
+    /// The time of `--since`, in milliseconds since 1970.
+    pub(super) fn since(&self) -> Option<i64> {
+        Time::period(self.since, self.until).0
+    }
+
+    /// The time of `--until`, in milliseconds since 1970.
+    pub(super) fn until(&self) -> Option<i64> {
+        Time::period(self.since, self.until).1
+    }
+
     /// Rejects a range that ends before it starts.
     pub(super) fn check(&self) -> Result<(), String> {
         let is_reversed =
@@ -78,7 +89,7 @@ impl RangeArgs {
         if is_reversed(self.offset, self.until_offset) {
             return Err("--until-offset is below --offset; swap them".into());
         }
-        if is_reversed(self.since, self.until) {
+        if is_reversed(self.since(), self.until()) {
             return Err("--until is earlier than --since; swap them".into());
         }
         Ok(())

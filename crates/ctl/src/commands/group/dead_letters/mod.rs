@@ -24,6 +24,7 @@ use crate::support::call::{Call, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::records::scan::INCOMPLETE;
 use crate::support::table::listed;
+use crate::support::time;
 
 const TOPIC_SETTING: &str = "errors.deadletterqueue.topic.name";
 /// The most errors in a summary.
@@ -86,7 +87,8 @@ pub(super) async fn redeliver(
     if call.decides(change) {
         call.session.console.note(&describe(&pass(true).await?, true, width()));
     }
-    call.pass(change, &format!("send dead letters back to group {group}"), Risk::Destructive)?;
+    let since = time::phrase("since", selection.since);
+    call.pass(change, &format!("send dead letters{since} back to group {group}"), Risk::Destructive)?;
     let dry_run = change.dry_run;
     let summary = pass(dry_run).await?;
     let text = |width| describe(&summary, dry_run, width) + if dry_run { DRY_RUN_NOTE } else { "" };

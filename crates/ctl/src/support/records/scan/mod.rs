@@ -190,7 +190,7 @@ impl<'a> Scan<'a> {
         (self.source.topic_id, self.partition_count) = (Some(first.topic_id.clone()), first.partition_count);
         self.select(choose);
         // The first response suffices unless a time has to be looked up.
-        let mut known = Some(first).filter(|_| self.range.since.is_none());
+        let mut known = Some(first).filter(|_| self.range.since().is_none());
         loop {
             self.resolve(known.take()).await?;
             let has_read = self.read_to_ends().await?;
@@ -259,9 +259,9 @@ impl<'a> Scan<'a> {
         let lookups = async {
             let starts = match known {
                 Some(known) => known,
-                None => source.offsets(&wanted, range.since).await?,
+                None => source.offsets(&wanted, range.since()).await?,
             };
-            let ends = match range.until {
+            let ends = match range.until() {
                 Some(until) => source.offsets(&wanted, Some(until)).await?,
                 None => RecordOffsets::default(),
             };
@@ -280,7 +280,7 @@ impl<'a> Scan<'a> {
             ends.partitions.iter().map(|end| (end.partition, end.offset_at)).collect();
         let is_complete = |found: &PartitionOffsets| {
             wanted.binary_search(&found.partition).is_ok()
-                && (range.until.is_none() || until.contains_key(&found.partition))
+                && (range.until().is_none() || until.contains_key(&found.partition))
         };
         let found: Vec<_> = starts.partitions.into_iter().filter(is_complete).collect();
         let stop_of = |found: &PartitionOffsets| {
@@ -300,7 +300,7 @@ impl<'a> Scan<'a> {
     }
 
     async fn start_of(&self, found: &PartitionOffsets, end: i64) -> Result<i64, Failure> {
-        Ok(match (self.range.offset, self.range.since, self.range.last) {
+        Ok(match (self.range.offset, self.range.since(), self.range.last) {
             (Some(offset), ..) => offset,
             (_, Some(_), _) => found.offset_at.unwrap_or(found.high_watermark),
             (.., Some(last)) => {
