@@ -47,7 +47,7 @@ def test_a_check_agrees_with_the_kafka_port_and_its_commands_allow_the_operation
 
     check("no_allow_acl")
     assert produce() == TOPIC_AUTHORIZATION_FAILED
-    ctl(node, "acl create --principal 'User:*' --deny --operation all --topic orders. --pattern-type prefixed")
+    ctl(node, "acl create --principal 'User:*' --deny --operation all --topic orders. --pattern-type prefixed --yes")
     commands = check("deny_acl")["commands"]
     assert produce() == TOPIC_AUTHORIZATION_FAILED and len(commands) == 2
     for command in commands:

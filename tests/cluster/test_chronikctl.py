@@ -64,8 +64,8 @@ def test_a_topic_is_created_altered_and_deleted(cluster, topic):
     assert ctl_json(node, f"topic create {topic} --partitions 2 --replication-factor 3 --set retention.ms=60000")["kind"] == "TopicCreated"
     told = json.loads(node.ctl("topic", "create", topic, "-o", "json").stderr)
     assert (told["kind"], told["exit_code"], told["problem"]["code"]) == ("Problem", 1, "topic_exists")
-    ctl(node, f"topic alter {topic} --partitions 3")
-    ctl(node, f"config set retention.bytes=1048576 --topic {topic}")
+    ctl(node, f"topic alter {topic} --partitions 3 --yes")
+    ctl(node, f"config set retention.bytes=1048576 --topic {topic} --yes")
     detail = ctl(node, f"topic describe {topic}")
     assert "60000" in detail and "1048576" in detail
     until(lambda: len(ctl(node, f"partition list --topic {topic} -o name").split()) == 3, "the third partition is listed")

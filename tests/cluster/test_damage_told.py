@@ -61,7 +61,7 @@ def test_a_dry_run_tells_what_goes_who_has_not_read_it_and_who_uses_the_topic(cl
         terminal.begin(f"chronikctl topic alter {topic} --set retention.ms=60000")
         terminal.answer("and delete records. Continue? [y/N]", "n")
         assert "the next retention check deletes 300 records" in terminal.shot()
-    assert ctl(node, f"topic alter {topic} --partitions 4") == f"topic {topic} updated: partitions 3 → 4\n"
+    assert ctl(node, f"topic alter {topic} --partitions 4 --yes") == f"topic {topic} updated: partitions 3 → 4\n"
     assert ctl(node, f"topic delete {topic} --yes") == f"topic {topic} deleted: 300 records in 4 partitions\n"
 
 

@@ -93,8 +93,14 @@ def test_a_denial_the_first_entry_and_a_deletion_name_those_who_lose_a_right(one
         file.write_text(exported.replace("User:billing", "User:*"))
         assert "dependants" not in ctl(one, f"diff -f {file} --prune", 10), "another entry replaces the deleted one"
 
-        _, warning = run(one, "acl create --principal User:billing --operation read --group billing --deny")
-        assert "group billing (User:billing) would lose read on group billing" in warning, "a script continues"
+        denial, before = "acl create --principal User:billing --operation read --group billing --deny", ctl(one, "acl list")
+        loss = "group billing (User:billing) would lose read on group billing"
+        assert loss in run(one, denial, 2)[1]
+        entry = "{principal: billing, permission: deny, operations: read, resource_type: group, name: billing}"
+        file.write_text(f"acls: [{entry}]")
+        assert loss in run(one, f"apply -f {file}", 2)[1]
+        assert ctl(one, "acl list") == before
+        assert loss in run(one, f"{denial} --yes")[1]
 
 
 def test_deleting_a_user_names_its_clients_and_groups(one):
@@ -114,7 +120,7 @@ def test_only_an_admin_sees_the_dependants_of_users_and_acls(one):
             node.admin("/admin/v1/dependants", key=key, body=body)
 
 
-def test_changes_under_a_streams_application_get_a_warning(one, topic, tmp_path):
+def test_changes_under_a_streams_application_need_a_confirmation(one, topic, tmp_path):
     with connected(one.nodes[0].address, topic) as c:
         source, group = c.topic(1), new_group(c)
         wait_ready(c, joining(group, "a", word_count(group, source)))
@@ -125,15 +131,19 @@ def test_changes_under_a_streams_application_get_a_warning(one, topic, tmp_path)
             terminal.begin(f"chronikctl topic alter {source} --partitions 2")
             terminal.answer("Continue? [y/N]", "n")
             assert "can stop until it is reset" in terminal.shot()
-        assert f"{application} would lose the state" in run(one, f"topic alter {changelog} --set cleanup.policy=delete")[1]
-        assert "Warning" not in run(one, f"topic alter {changelog} --set cleanup.policy=compact")[0]
+        deleting = f"topic alter {changelog} --set cleanup.policy=delete"
+        assert f"{application} would lose the state" in run(one, deleting, 2)[1]
+        run(one, f"{deleting} --yes")
+        assert "Warning" not in run(one, f"topic alter {changelog} --set cleanup.policy=compact --yes")[0]
         last = ctl(one, "audit --limit 1")["entries"][0]["id"]
         assert affected(ctl(one, f"undo {last} --dry-run")) == [("streams_application", group, None, changelog)]
 
         file = tmp_path / "topics.yaml"
         file.write_text(f"topics:\n  - name: {source}\n    partitions: 3\n")
         assert affected(ctl(one, f"diff -f {file}", 10)) == [("streams_application", group, None, source)]
-        assert f"{application} can stop" in run(one, f"topic alter {source} --partitions 2")[1], "a script continues"
+        for command in f"topic alter {source} --partitions 2", f"apply -f {file}":
+            assert f"{application} can stop" in run(one, command, 2)[1]
+        assert len(one.partitions(source)) == 1
 
 
 def test_dead_letters_depend_on_their_topic_and_on_the_rights_of_their_owner(one):
@@ -162,6 +172,12 @@ def test_dependants_are_unknown_while_a_coordinator_does_not_respond():
         linking.commit(three, "counter", "counter-store-changelog", 0)
         preview = "topic delete counter-store-changelog --dry-run"
         assert "Streams application counter would lose the state" in run(three, preview)[0]
+        coordinator = three.leader("__consumer_offsets")
+        other, lookup = three.others(coordinator)[0], {"alter_topics": {"counter-store-changelog": {"partitions": 2}}}
+        other.kill()
+        until(lambda: "Streams application depends" not in run(three, preview)[0], "the other node has no groups")
+        until(lambda: not coordinator.admin("/admin/v1/dependants", body=lookup).get("unknown_because"), "nothing is unknown")
+        three.start()
         coordinator = three.leader("__consumer_offsets")
         run(three, f"partition move __consumer_offsets-0 --replicas {coordinator.id} --yes")
         coordinator.kill()

@@ -1,4 +1,4 @@
-"""Destructive changes on three nodes: their classification, warnings and dry runs, and the undo of their deletions."""
+"""Destructive changes on three nodes: their classification, confirmation and dry runs, and the undo of their deletions."""
 
 import json
 import time
@@ -96,16 +96,31 @@ def test_undo_restores_the_records_of_a_kafka_clients_change_under_new_leaders(t
     assert last(three, filled)["destructive"] == ["topic_deletion"]
 
 
-def test_a_script_gets_a_warning_and_continues(three, filled, tmp_path):
+def test_a_script_learns_why_it_needs_yes(three, filled):
+    def refusal(command):
+        done = three.nodes[0].ctl(*command.split())
+        assert done.returncode == 2 and "pass --yes" in done.stderr, done.stderr
+        return done.stderr
+
     alter = f"topic alter {filled} --set"
     assert run(three, f"{alter} retention.ms=-1").stderr == ""
-    assert "Retention will delete records earlier" in run(three, f"undo {last(three, filled)['id']}").stderr
+    assert "Retention will delete records earlier" in refusal(f"undo {last(three, filled)['id']}")
     assert run(three, f"{alter} retention.ms={50 * HOUR_MS} --yes").stderr == f"Cluster: http://{three.nodes[0].at('admin')}\n"
-    assert "Retention will delete records earlier" in run(three, f"{alter} retention.ms={40 * HOUR_MS}").stderr
-    (tmp_path / "state.yaml").write_text(f"topics: [{{name: {filled}, config: {{retention.ms: {30 * HOUR_MS}}}}}]")
-    assert run(three, f"apply -f {tmp_path / 'state.yaml'} -o json").stderr.startswith("warning: ")
-    assert "compaction applies to 30 records" in run(three, f"{alter} cleanup.policy=compact").stderr
-    assert last(three, filled)["destructive"] == ["compaction"]
+    assert "Retention will delete records earlier" in refusal(f"{alter} retention.ms={40 * HOUR_MS}")
+    assert "compaction applies to 30 records" in refusal(f"{alter} cleanup.policy=compact")
+
+
+def test_an_undo_that_cannot_restore_compacted_records_exits_with_10(three, topic, tmp_path):
+    run(three, f"topic create {topic} --partitions 1 --replication-factor 3")
+    three.wait_in_sync(topic)
+    (tmp_path / "records").write_text("old\n" * 9 + "new\n")
+    run(three, f"topic produce {topic} --key k --file {tmp_path / 'records'}")
+    run(three, f"topic alter {topic} --set cleanup.policy=compact --set segment.ms=1000 --yes")
+    entry = last(three, topic)
+    until(lambda: run(three, f"topic consume {topic} --format value").stdout == "new\n", "the topic is compacted", 90)
+    done = three.nodes[0].ctl("undo", entry["id"], "--yes", "-o", "json")
+    assert done.returncode == 10, done.stdout + done.stderr
+    assert json.loads(done.stdout)["records"][0]["compacted_partitions"] == [0]
 
 
 def test_a_preview_names_a_writer_that_used_the_admin_api_of_another_node(three, filled):

@@ -60,7 +60,7 @@ def test_the_morning_after(topic):
         node = cluster.any_node()
         change_by_kafka(cluster)
         for command in (
-            ["topic", "alter", "orders", "--set", "retention.ms=60000", "--reason", "the disk is full"],
+            ["topic", "alter", "orders", "--set", "retention.ms=60000", "--reason", "the disk is full", "--yes"],
             ["user", "create", "orders-service"],
             ["quota", "set", "--user", "orders-service", "producer_byte_rate=1048576"],
             ["node", "drain", 1],

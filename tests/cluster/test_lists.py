@@ -37,7 +37,7 @@ def test_a_period_ends_at_a_clock_time(node, topic):
     (created,) = fetch(node, f"audit --object {topic}")["entries"]
     second = created["at_ms"] // 1000
     until(lambda: time.time() > second + 2, "a later second has begun")
-    run(node, f"topic alter {topic} --partitions 2")
+    run(node, f"topic alter {topic} --partitions 2 --yes")
     clock = time.strftime("%H:%M:%S", time.gmtime(second))
     for command in ("audit --object", "events --object", "why topic"):
         assert "1 → 2" in run(node, f"{command} {topic} --since {clock} -o wide").stdout

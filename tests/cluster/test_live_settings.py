@@ -179,8 +179,7 @@ def test_topic_defaults_are_shared_with_kafka_clients_previewed_and_undone(live,
         assert cause in node.ctl("config", "set", *settings).stderr
     assert retention() == 7 * day
 
-    done = node.ctl("config", "set", f"{name}=5d")
-    assert done.returncode == 0 and "made without --yes" in done.stderr, done.stderr
+    ctl(live, "config", "set", f"{name}=5d", "--yes")
     assert retention() == int(admin.describe_configs([broker])[broker].result(SECONDS)[name].value) == 5 * day
     entry = next(one for one in ctl(live, "audit")["entries"] if name in str(one.get("values")) and not one.get("dry_run"))
     assert entry["values"] == [{"name": name, "new": str(5 * day)}]

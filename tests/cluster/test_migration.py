@@ -62,7 +62,7 @@ def fill(old, topic):
 
 def take_larger_records(cluster, topic):
     limit = str(TOO_LARGE + 1000)
-    altered = cluster.nodes[0].ctl("topic", "alter", topic, "--set", f"max.message.bytes={limit}")
+    altered = cluster.nodes[0].ctl("topic", "alter", topic, "--set", f"max.message.bytes={limit}", "--yes")
     assert altered.returncode == 0, altered.stderr
     known = lambda: all(limit in node.ctl("topic", "describe", topic).stdout for node in cluster.nodes)
     until(known, "every node knows the limit")

@@ -1,4 +1,4 @@
-"""A command changes and names the cluster that the operator named, and deletes replicas only after a question or a warning."""
+"""A command changes and names the cluster that the operator named, and deletes replicas only after a confirmation."""
 
 import json
 import subprocess
@@ -54,11 +54,13 @@ def test_the_context_flag_overrides_the_variables_of_another_cluster(three, repl
     assert ctl(f"context add staging --admin {url(three)} --api-key-file {tmp_path / 'key'}").returncode == 0
     done = ctl(f"--context staging topic delete {replicated} --yes -o name")
     assert (done.stdout, done.stderr) == (f"{replicated}\n", f'Cluster: context "staging" at {url(three)}\n')
+    deletion = json.loads(run(three, f"audit --object {replicated} --limit 1 -o json").stdout)["entries"][0]["id"]
+    assert "chronikctl --context staging topic undelete" in ctl(f"--context staging undo {deletion}").stderr
     problem = json.loads(ctl(f"--context staging topic delete {replicated} --yes -o json").stderr)["problem"]
     assert "chronikctl --context staging topic list" in problem["hint"]
     assert "chronikctl --context staging node can-stop 1 --wait" in ctl("--context staging restart-plan").stdout
     assert f"node can-stop 1 --wait --admin {url(three)}" in run(three, "restart-plan").stdout
-    assert three.nodes[0].ctl("operation", "show", 99).stderr.endswith(f"operation list (with --admin {url(three)})\n")
+    assert three.nodes[0].ctl("operation", "show", 99).stderr.endswith(f"operation list --admin {url(three)}\n")
 
 
 def test_a_terminal_asks_before_replicas_are_deleted(three, replicated, tmp_path):
@@ -77,16 +79,13 @@ def test_a_terminal_asks_before_replicas_are_deleted(three, replicated, tmp_path
     assert replicas(three, replicated) == [3]
 
 
-def test_a_script_continues_with_a_warning_and_the_audit_log_has_the_hazard(three, replicated):
-    def warning(command):
-        return run(three, command).stderr.partition("Its preview:")[0]
-
-    expected = f"warning: a destructive change was made without --yes.\nCluster: {url(three)}\n"
-    assert warning(f"topic alter {replicated} --set min.insync.replicas=2") == expected
+def test_a_confirmed_change_names_its_cluster_and_the_audit_log_has_the_hazard(three, replicated):
+    named = f"Cluster: {url(three)}\n"
+    assert run(three, f"topic alter {replicated} --set min.insync.replicas=2 --yes").stderr == named
     assert hazards(three, replicated) == ["lower_min_isr"]
-    assert "Cluster:" not in warning(f"partition move {replicated}-0 --replicas 3,2,1")
+    assert "Cluster:" not in run(three, f"partition move {replicated}-0 --replicas 3,2,1").stderr
     assert hazards(three, f"{replicated}-0") is None
-    assert warning(f"partition move {replicated}-0 --replicas 3,2 -o json") == expected
+    assert run(three, f"partition move {replicated}-0 --replicas 3,2 --yes -o json").stderr.startswith(named)
     assert hazards(three, f"{replicated}-0") == ["fewer_replicas"]
     confirmed = run(three, f"rebalance --topic {replicated} --replication-factor 1 --yes").stderr
     assert confirmed.startswith(f"Cluster: {url(three)}\n") and len(replicas(three, replicated)) == 1

@@ -170,6 +170,7 @@ def test_a_range_is_selected_by_offset_time_or_count(cluster, topic):
         (["--last", 2], "89"),
         (["--last", 2, "--until-offset", 5], "34"),
         (["--last", 99, "--limit", 1], "0"),
+        (["--since", "2023-11-15 12:01", "--until", "12:03:00"], "12"),
         (["--since", "1m"], ""),
         (["--offset", 99], ""),
     ]:
@@ -241,7 +242,7 @@ def test_a_key_is_found_where_each_client_puts_it(cluster, topic):
         assert set(summary["partitions"]) == set(places.values())
         assert {one["partition"] for one in summary["not_read"]} == set(range(7)) - set(places.values())
 
-    ctl(cluster.nodes[0], f"topic alter {topic} --partitions 11")
+    ctl(cluster.nodes[0], f"topic alter {topic} --partitions 11 --yes")
     until(lambda: len(cluster.partitions(topic, cluster.nodes[0])) == 11, "the partitions are added")
     done = run(cluster, "search", topic, "--key", "order-17")
     assert done.stdout.count(b"\n") < 5 and b"--all-partitions" in done.stderr
@@ -261,7 +262,7 @@ def test_a_filter_is_understood_or_rejected(cluster, topic):
     assert b"not JSON" in run(cluster, "search", topic, "--field", "id=1", "--offset", 1).stderr
 
 
-def test_produce_warns_of_expired_records_and_asks_on_a_terminal(cluster, topic, tmp_path):
+def test_expired_records_are_written_only_when_confirmed(cluster, topic, tmp_path):
     create(cluster, topic, 1, "retention.ms=1h")
     file = tmp_path / "old.jsonl"
     file.write_text('{"value": "new"}\n' + 2 * (json.dumps({"value": "old", "timestamp_ms": NOON}) + "\n"))
@@ -269,11 +270,23 @@ def test_produce_warns_of_expired_records_and_asks_on_a_terminal(cluster, topic,
         terminal.begin(f"chronikctl topic produce {topic} --format json --file {file}")
         terminal.answer("Continue? [y/N]", "n")
         assert "Lines not written: 1 and all after it" in terminal.shot()
+    refused = json.loads(
+        run(cluster, "produce", topic, "--format", "json", "-o", "json", stdin=file.read_bytes(), code=USAGE).stdout
+    )
+    assert "line 2 has already expired" in refused["failure"]["message"] and refused["failure"]["next_line"] == 1
     assert values(cluster, "consume", topic) == []
-    for flags in (["--dry-run"], []):
+    for flags in (["--dry-run"], ["--yes"]):
         done = run(cluster, "produce", topic, "--format", "json", "-o", "json", *flags, stdin=file.read_bytes())
         assert "line 2 has already expired" in json.loads(done.stderr)["message"]
         assert [json.loads(done.stdout)[name] for name in ("records", "expired_records")] == [3, 2]
+
+
+def test_lines_that_end_in_a_carriage_return_are_joined_only_when_confirmed(cluster, topic):
+    create(cluster, topic, 1)
+    refused = run(cluster, "produce", topic, stdin=b"a\r\nb\rc\r", code=USAGE)
+    assert b"line 2 cannot be written: it contains a carriage return" in refused.stderr
+    run(cluster, "produce", topic, "--yes", stdin=b"d\re\n")
+    assert run(cluster, "consume", topic, "--format", "%s|", "--raw").stdout == b"a|d\re|"
 
 
 @pytest.mark.smoke
@@ -378,7 +391,7 @@ def test_a_closed_pipe_ends_a_follow_quietly(cluster, topic):
     run(cluster, "produce", topic, stdin=b"only\n")
     with running(cluster, "consume", topic, "--follow", "--format", "value") as follower:
         assert follower.stdout.readline() == b"only\n"
-        ctl(cluster.nodes[0], f"topic alter {topic} --partitions 2")
+        ctl(cluster.nodes[0], f"topic alter {topic} --partitions 2 --yes")
         run(cluster, "produce", topic, "-p", 1, stdin=b"in the new partition\n", nodes=cluster.nodes[:1])
         assert follower.stdout.readline() == b"in the new partition\n"
         follower.stdout.close()

@@ -53,9 +53,9 @@ def admin(three):
     return AdminClient({"bootstrap.servers": three.bootstrap})
 
 
-def ctl(node, command):
+def ctl(node, command, code=0):
     done = node.ctl(*command.split(), "-o", "json")
-    assert done.returncode == 0, done.stderr
+    assert done.returncode == code, done.stderr
     return json.loads(done.stdout)
 
 
@@ -299,12 +299,12 @@ def test_topic_settings_return_to_unset_or_to_their_value(three, admin, topic, t
     alter(admin, "topic", topic, "retention.ms", WEEK_MS)
     first = last(three, about)["id"]
     (tmp_path / "state.yaml").write_text(f"topics: [{{name: {topic}, partitions: 3, config: {{retention.ms: -1}}}}]")
-    ctl(node, f"apply -f {tmp_path / 'state.yaml'}")
+    ctl(node, f"apply -f {tmp_path / 'state.yaml'} --yes")
     second = last(three, about)["id"]
     code, text = rejected(node, f"undo {first}")
     assert code == "changed_since" and f"retention.ms has changed since: expected {WEEK_MS}, found -1" in text
 
-    assert "partitions stay" in ctl(node, f"undo {second}")["warnings"][0]
+    assert "partitions stay" in ctl(node, f"undo {second} --yes", 10)["warnings"][0]
     wait_setting(admin, "topic", topic, "retention.ms", WEEK_MS, True)
     assert rejected(node, f"undo {second}")[0] == "already_undone"
     ctl(node, f"undo {first} --reason typo")
@@ -316,7 +316,7 @@ def test_topic_settings_return_to_unset_or_to_their_value(three, admin, topic, t
     assert "chronikctl topic undelete" in rejected(node, f"undo {last(three, about)['id']}")[1]
     create(three, admin, topic)
     assert "deleted and created again" in rejected(node, f"undo {entry['id']}")[1]
-    rejected(node, f"topic alter {topic} --set retention.ms=-5")
+    rejected(node, f"topic alter {topic} --set retention.ms=-5 --yes")
     assert rejected(node, f"undo {last(three, about)['id']}")[0] == "not_applied"
 
 
@@ -445,7 +445,7 @@ def test_only_changes_after_the_upgrade_can_be_undone_also_after_a_crash():
     with clusters.Cluster(1, Level11Node, clusters.UNHURRIED | {"feature_level_after_ms": 0}) as single:
         (node,) = single.nodes
         ctl(node, "topic create orders --partitions 1")
-        ctl(node, "topic alter orders --set retention.ms=1h")
+        ctl(node, "topic alter orders --set retention.ms=1h --yes")
         old = last(single, "topic orders")["id"]
         assert ctl(node, "group reset-offsets billing --topic orders --to-earliest --yes")["creates_group"]
         assert rejected(node, "group copy-offsets billing other --yes")[0] == "feature_level_too_low"
@@ -467,7 +467,7 @@ def test_only_changes_after_the_upgrade_can_be_undone_also_after_a_crash():
 def test_the_audit_log_is_complete_while_a_slow_disk_delays_the_elections_after_a_crash():
     with faults.cluster(clusters.UNHURRIED, count=1) as cluster:
         (node,) = cluster.nodes
-        for change in ("create orders --partitions 1", "alter orders --set retention.ms=1h"):
+        for change in ("create orders --partitions 1", "alter orders --set retention.ms=1h --yes"):
             ctl(node, f"topic {change}")
             until(lambda: not (node.data / "unrecorded.jsonl").read_text(), "only the history topic has the entry")
         newest = last(cluster, "topic orders")["id"]

@@ -59,6 +59,8 @@ acl delete --principal User:bob --yes
 config view 1
 *doctor
 """
+# Commands of the round that version 2.6 ran without --yes. The upgrade step for scripts is to add it.
+NEED_YES = {"config set retention.ms=1000 --topic scratch", "topic alter scratch --partitions 2"}
 
 
 def help_facts(program: str, words: list[str]) -> Iterator[str]:
@@ -135,7 +137,8 @@ def output_facts(cluster: Any) -> Iterator[str]:
         return subprocess.run([program, *line.split(), *more], capture_output=True, text=True, timeout=90, check=False, **options)
 
     def output(line: str, *more: str) -> Iterator[str]:
-        done, subject = run(line.lstrip("*"), *more, "-o", "json"), f"output {line}:"
+        yes = ["--yes"] if line in NEED_YES else []
+        done, subject = run(line.lstrip("*"), *more, *yes, "-o", "json"), f"output {line}:"
         body = json.loads(done.stdout or done.stderr)
         if body["kind"] not in ("Doctor", "Assessment"):  # their verdicts depend on the machine and the version
             yield f"{subject} exits with {done.returncode}"

@@ -2,10 +2,12 @@
 
 use std::ffi::OsString;
 use std::process::ExitCode;
+use std::sync::Arc;
 
-use chronik_common::admin::AdminError;
+use chronik_common::CommandLine;
 use chronik_common::admin::command::{
-    CHRONIKCTL, CommandError, Console, EXIT_CODES, Output, Report, Session, Terminal, deliver,
+    CHRONIKCTL, CommandError, CommonArgs, Console, EXIT_CODES, Output, Report, Session, Suggestions,
+    Terminal, deliver,
 };
 use chronik_common::config::Environment;
 use clap::parser::ValueSource;
@@ -120,6 +122,8 @@ pub enum Command {
     /// Show the audit log: who requested each change, and the result
     Audit(AuditArgs),
     /// Revert an audited change of settings, ACLs, quotas or group offsets
+    ///
+    /// Exits with 10 if records or partitions are not as they were before the change, or if that is unknown.
     Undo(UndoArgs),
     /// Show the history of a topic, partition, node or group, with causes
     Why(WhyArgs),
@@ -205,7 +209,7 @@ pub fn run(arguments: Vec<OsString>, environment: Environment, commit: &str) -> 
 
 async fn parse_and_run(arguments: Vec<OsString>, environment: Environment, commit: &str) -> ExitCode {
     let matches = command().get_matches_from(topic::as_kafka_sets(arguments));
-    let (output, nodes_are_named) = common_flags(&matches);
+    let (output, _) = common_flags(&matches);
     let terminal = Terminal::of_process();
     let report_conversions =
         || input::conversions(innermost(&matches)).iter().for_each(|line| terminal.note(line));
@@ -215,7 +219,7 @@ async fn parse_and_run(arguments: Vec<OsString>, environment: Environment, commi
         report_conversions();
     }
     let result = match Cli::from_arg_matches(&matches) {
-        Ok(cli) => cli.execute(nodes_are_named, environment, &terminal, commit).await,
+        Ok(cli) => cli.execute(&matches, environment, &terminal, commit).await,
         Err(error) => error.exit(),
     };
     if has_structured_errors && result.is_ok() {
@@ -238,10 +242,16 @@ fn common_flags(matches: &ArgMatches) -> (Output, bool) {
     (output, is_flag("admin") || is_flag("config"))
 }
 
+/// Returns how suggested commands get these flags. The command tree is built only if there are any.
+fn suggestions(leading: CommandLine, trailing: CommandLine) -> Suggestions {
+    let has_flags = [&leading, &trailing].into_iter().any(|flags| *flags != CommandLine::default());
+    Suggestions { leading, trailing, commands: has_flags.then(|| Arc::new(Cli::command())) }
+}
+
 impl Cli {
     async fn execute(
         self,
-        nodes_are_named: bool,
+        matches: &ArgMatches,
         environment: Environment,
         terminal: &Terminal,
         commit: &str,
@@ -256,6 +266,7 @@ impl Cli {
                 | Command::Demo(_)
                 | Command::Assess(_)
         );
+        let (output, nodes_are_named) = common_flags(matches);
         let in_use = if local { None } else { self.context_in_use(nodes_are_named, &environment)? };
         let environment = match (&in_use, &self.context) {
             (Some(in_use), _) => overlay(environment, in_use)?,
@@ -265,13 +276,16 @@ impl Cli {
         };
         let program = contexts::program(in_use.as_ref());
         let session = Session { program: &program, environment: &environment, console: terminal };
-        let call = Call { session: &session, in_use: in_use.as_ref(), target: Target::default() };
-        let mut result = self.command.execute(&call, commit).await;
-        match &mut result {
-            Ok(_) => call.target.announce(terminal),
-            Err(CommandError::Admin(AdminError::Refused { problem, .. })) => call.address(&mut problem.hint),
-            Err(CommandError::Foreign { text, .. }) => call.address(text),
-            Err(_) => {}
+        let common = (nodes_are_named && !local).then(|| CommonArgs::from_arg_matches(innermost(matches)));
+        let flags = common.and_then(Result::ok).map(|common| common.as_typed()).unwrap_or_default();
+        let suggestions = suggestions(contexts::flag(in_use.as_ref()), flags);
+        // These print text that users have written, such as the reason of a change.
+        let is_verbatim = matches!(self.command, Command::Audit(_) | Command::Why(_) | Command::Export(_));
+        terminal.address(suggestions.clone(), output, is_verbatim);
+        let call = Call { session: &session, in_use: in_use.as_ref(), target: Target::new(suggestions) };
+        let result = self.command.execute(&call, commit).await;
+        if result.is_ok() {
+            call.target.announce(terminal);
         }
         result
     }

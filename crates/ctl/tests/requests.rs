@@ -89,7 +89,7 @@ topic list --internal
 topic describe a.b
 topic clients orders
 topic create orders --partitions 6 --replication-factor 3 --set retention.ms=1
-topic alter orders --partitions 8
+topic alter orders --partitions 8 --yes
 topic trim orders --partitions 0,3 --before-offset 12 --yes
 topic trim orders --before-time 2026-12-26T00:00:00Z --dry-run
 topic delete orders --yes
@@ -137,7 +137,7 @@ undo 1-5f3a9c20-17
 undo 1-5f3a9c20-17 --yes --reason typo
 acl list
 acl list --principal User:a --topic orders
-acl create --principal User:a --operation read --topic orders
+acl create --principal User:a --operation read --topic orders --yes
 acl delete --principal User:a --topic orders --yes
 key list
 key create ci --role read
@@ -222,17 +222,144 @@ fn a_conversion_does_not_spoil_an_error_in_json() {
 }
 
 #[test]
-fn a_warning_does_not_spoil_an_error_in_json() {
+fn a_script_finds_the_preview_in_the_error_and_sends_only_a_dry_run() {
     let plan = r#"{"topic":"t","partitions":1,"message":"7 go","effect":{"records":7,"bytes":9,"groups":[],"clients":[]}}"#;
-    let alter = ["topic", "alter", "t", "--set", "retention.ms=1", "-o", "json"];
-    let made = FakeNode::responding(&[(200, plan)]).run_ctl(&alter);
-    let warning = String::from_utf8(made.stderr).unwrap();
+    let node = FakeNode::responding(&[(200, plan)]);
+    let refused = node.run_ctl(&["topic", "alter", "t", "--set", "retention.ms=1", "-o", "json"]);
+    let error: serde_json::Value = serde_json::from_slice(&refused.stderr).unwrap();
+    let detail = error["problem"]["detail"].as_str().unwrap();
     assert!(
-        made.status.success() && warning.starts_with("warning: ") && warning.contains("7 go"),
-        "{warning}"
+        detail.contains("pass --yes to change topic t and delete records") && detail.contains("7 go"),
+        "{detail}"
     );
-    let failed = FakeNode::responding(&[(200, plan), (409, &problem(409, "no_way"))]).run_ctl(&alter);
-    serde_json::from_slice::<serde_json::Value>(&failed.stderr).unwrap();
+    assert_eq!(refused.status.code(), Some(2));
+    assert_eq!(changes(&node), [""; 0]);
+}
+
+/// The requests that are neither lookups nor dry runs.
+fn changes(node: &FakeNode) -> Vec<String> {
+    let is_change = |request: &String| {
+        !request.starts_with("POST /admin/v1/dependants") && !request.contains(r#""dry_run":true"#)
+    };
+    node.requests().into_iter().filter(is_change).collect()
+}
+
+#[test]
+fn a_script_makes_no_change_whose_hazards_are_unknown() {
+    for command in [
+        "topic alter t --set retention.ms=1",
+        "topic alter t --partitions 8",
+        "config set log.retention.ms=1",
+        "partition move t-0 --replicas 1",
+        "rebalance --replication-factor 1",
+        "undo 1-5f3a9c20-17",
+        "acl create --principal User:a --operation read --topic t --deny",
+    ] {
+        let node = FakeNode::responding(&[(500, &problem(500, "internal"))]);
+        assert_eq!(node.run_ctl(&command.split(' ').collect::<Vec<_>>()).status.code(), Some(1), "{command}");
+        assert_eq!(changes(&node), [""; 0], "{command}");
+    }
+}
+
+#[test]
+fn a_script_confirms_a_change_whose_dependants_are_unknown() {
+    for (command, dry_run) in [
+        ("topic alter t --partitions 8", (200, r#"{"topic":"t","partitions":8,"message":"more"}"#)),
+        ("acl create --principal User:a --operation read --topic t --deny", (204, "")),
+    ] {
+        let node = FakeNode::responding(&[(404, &problem(404, "not_found")), dry_run]);
+        let refused = node.run_ctl(&command.split(' ').collect::<Vec<_>>());
+        let error = String::from_utf8(refused.stderr).unwrap();
+        assert!(error.contains("pass --yes") && error.contains("is unknown, because"), "{error}");
+        assert_eq!((refused.status.code(), changes(&node)), (Some(2), Vec::new()), "{command}");
+    }
+}
+
+#[test]
+fn an_undo_that_may_not_have_restored_everything_exits_with_10() {
+    for (outcome, code) in [("undone", 0), ("unknown", 10), ("partial", 10)] {
+        let result = serde_json::json!({
+            "audit_id": "a", "at_ms": 0, "action": "topic.alter", "object": "topic t", "dry_run": false,
+            "changes": [], "destructive": false, "outcome": outcome,
+        });
+        let node = FakeNode::responding(&[(200, &result.to_string())]);
+        for command in [&["undo", "a", "--yes"][..], &["undo", "a", "b", "--yes"]] {
+            assert_eq!(node.run_ctl(command).status.code(), Some(code), "{outcome}: {command:?}");
+        }
+    }
+}
+
+#[test]
+fn every_flag_reads_a_time_in_the_same_way() {
+    for command in [
+        "topic trim t --dry-run --before-time",
+        "group reset-offsets g --dry-run --to-time",
+        "group redeliver g --dry-run --since",
+        "restore t --dry-run --at",
+        "topic consume t --since",
+        "topic search t --key k --until",
+        "events --since",
+        "audit --until",
+        "why node 1 --since",
+    ] {
+        let (_, stderr) = rejected(&format!("{command} 02:00:00"));
+        let note = stderr.lines().next().unwrap();
+        assert!(
+            note.starts_with("02:00:00 is read as ") && note.ends_with(" 02:00:00 UTC."),
+            "{command}: {note}"
+        );
+        for time in ["+1h", "26:00:00", "2026-10-25T02:30[Europe/Berlin]"] {
+            let node = FakeNode::responding(&[(200, "")]);
+            let output = node.run_ctl(&command.split(' ').chain([time]).collect::<Vec<_>>());
+            assert_eq!((output.status.code(), node.requests().len()), (Some(2), 0), "{command} {time}");
+        }
+    }
+}
+
+#[test]
+fn a_preview_prints_the_instant() {
+    let plan = r#"{"topic":"t","dry_run":true,"records":0,"can_undelete":true,"partitions":[]}"#;
+    let node = FakeNode::responding(&[(200, plan)]);
+    let (time, instant) = ("2026-12-26T06:00+01:00", "2026-12-26 05:00:00 UTC");
+    let dry_run = node.run_ctl(&["topic", "trim", "t", "--before-time", time, "--dry-run"]).stdout;
+    assert!(String::from_utf8(dry_run).unwrap().starts_with(&format!("Time: {instant}\n")));
+    for command in
+        ["topic trim t --before-time", "group reset-offsets g --to-time", "group redeliver g --since"]
+    {
+        let error = node.run_ctl(&command.split(' ').chain([time]).collect::<Vec<_>>()).stderr;
+        assert!(String::from_utf8(error).unwrap().contains(instant), "{command}");
+    }
+}
+
+#[test]
+fn suggested_commands_address_the_cluster_of_the_flags_and_data_stays() {
+    let advice = "run chronikctl group reset-offsets g --to-earliest, then wait";
+    let run = |response: (u16, &str), command: &str| {
+        let node = FakeNode::responding(&[response]);
+        let output = node.run_ctl(&command.split(' ').chain(["--admin", &node.url]).collect::<Vec<_>>());
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap().replace(&node.url, "URL")
+    };
+    let addressed = advice.replace(',', " --admin URL,");
+    let refusal = problem(409, "no_way").replace("the hint", advice);
+    for command in ["topic list", "topic list -o json", "operation list"] {
+        let printed = run((409, &refusal), command);
+        assert!(printed.contains(&addressed), "{printed}");
+    }
+    let health = serde_json::json!({ "verdict": "degraded", "node_id": 1, "findings": [{
+        "code": "x", "severity": "warning", "message": advice, "objects": [], "count": 1, "next": "node list",
+    }] });
+    let printed = run((200, &health.to_string()), "health");
+    assert!(
+        printed.contains(&addressed) && printed.contains("chronikctl node list --admin URL\n"),
+        "{printed}"
+    );
+    assert!(run((200, &health.to_string()), "health -o json").contains(advice));
+}
+
+#[test]
+fn top_does_not_pretend_to_record_without_a_terminal() {
+    let node = FakeNode::responding(&[(200, "")]);
+    assert_eq!(node.run_ctl(&["top", "--record", "never.jsonl"]).status.code(), Some(2));
 }
 
 #[test]

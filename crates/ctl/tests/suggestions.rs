@@ -1,11 +1,14 @@
-//! The commands and settings that the programs suggest exist.
+//! The commands and settings that the programs suggest exist, and the commands address the selected cluster.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Arc;
 
+use chronik_common::CommandLine;
+use chronik_common::admin::command::Suggestions;
 use chronik_status::advice::{CLIENT_SETTINGS, NODE_SETTINGS, TOPIC_SETTINGS, examples};
 
 fn root() -> PathBuf {
@@ -41,6 +44,50 @@ fn every_command_of_a_diagnosis_is_accepted_as_a_shell_passes_it() {
         let words = String::from_utf8(printed.stdout).unwrap();
         let parsed = chronik_ctl::command().try_get_matches_from(words.lines());
         assert!(parsed.is_ok(), "{line}: {}", parsed.unwrap_err());
+    }
+}
+
+fn staging() -> Suggestions {
+    Suggestions {
+        leading: CommandLine::default().option("--context", "staging"),
+        trailing: CommandLine::default().option("--admin", "a:1"),
+        commands: Some(Arc::new(chronik_ctl::command())),
+    }
+}
+
+#[test]
+fn the_flags_of_the_cluster_go_where_a_command_within_a_sentence_accepts_them() {
+    // `^` marks the place of the context, and `$` that of the address.
+    let suggestions = staging();
+    for marked in [
+        "see chronikctl^ health$; or chronikctl^ node list$ for the nodes",
+        "See chronikctl^ topic undelete --records a.b$. Or chronikctl^ restore$ --at.",
+        "run `chronikctl^ config set a=1 b=2$`, or \"chronikctl^ rebalance --topic=-a$\" (chronikctl^ status$)",
+        "chronikctl^ link describe$ lists them, and chronikctl^ topic describe$ shows the topic's limits",
+        "chronikctl^ topic alter a --set b=c$ && chronikctl^ rebalance$\nchronikctl^ recover --lost 2,3$  cell",
+        "see chronikctl^\n    topic\n    list$, or chronikctl^ group reset-offsets$ g --topic\n    orders",
+        r"chronikctl^ group describe 'a; chronikctl health'\''s'$, or chronikctl^ group describe$ -- -a",
+        "chronikctl: a current chronikctl waits; /usr/bin/chronikctl health; Zürich chronikctl",
+        "run chronikctl^ context login, see chronikctl^ quota, or chronikctl^ group alter --help",
+    ] {
+        let addressed = suggestions.text(&marked.replace(['^', '$'], ""));
+        assert_eq!(addressed, marked.replace('^', " --context staging").replace('$', " --admin a:1"));
+        assert_eq!(suggestions.text(&addressed), addressed);
+    }
+    let only_flags = Suggestions { leading: CommandLine::default(), ..suggestions };
+    let wrapped = "chronikctl node list --admin\n  a:1";
+    assert_eq!(only_flags.text(wrapped), wrapped);
+}
+
+#[test]
+fn every_command_of_a_diagnosis_stays_valid_when_it_is_addressed() {
+    let suggestions = staging();
+    for line in ["orders", "--a b;'"].into_iter().flat_map(examples) {
+        let line = suggestions.text(&format!("chronikctl {line}"));
+        let printed = Command::new("sh").args(["-c", &format!("printf '%s\\n' {line}")]).output().unwrap();
+        let words = String::from_utf8(printed.stdout).unwrap();
+        assert!(chronik_ctl::command().try_get_matches_from(words.lines()).is_ok(), "{line}");
+        assert_eq!(words.matches("\n--admin\na:1\n").count(), 1, "{line}");
     }
 }
 

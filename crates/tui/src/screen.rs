@@ -198,7 +198,7 @@ fn spare_rows(state: &State, body: Rect) -> Option<u16> {
 }
 
 fn gaps(state: &State) -> Vec<Paragraph> {
-    state.gaps().iter().map(|gap| Paragraph::new("!", WARNING, gap)).collect()
+    state.gaps().iter().map(|gap| Paragraph::new("!", WARNING, &state.suggestions.text(gap))).collect()
 }
 
 fn places(look: Look<'_>, body: Rect) -> Vec<(Place, Rect)> {
@@ -355,7 +355,8 @@ fn draw_table(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     };
     let inner = Rect { y: area.y + 1, height: area.height - 1, ..area };
     if state.listed.is_empty() {
-        text::write(buffer, inner.x + 1, inner.y, inner.width, foot::nothing(state), Style::new());
+        let reason = state.suggestions.text(foot::nothing(state));
+        text::write(buffer, inner.x + 1, inner.y, inner.width, &reason, Style::new());
         return;
     }
     table.draw(buffer, inner);

@@ -1,7 +1,7 @@
 //! The commands that `chronik-server cluster` has as well, with the flags that every change takes in `chronikctl`.
 //!
-//! They run in scripts, so a script has to confirm them only if the context asks for it. Except for `remove-node`,
-//! `--context` on the command line is confirmation enough.
+//! A script has to confirm a lower replication factor, and the other changes only if the context asks for it. Except
+//! for `remove-node`, `--context` on the command line is then confirmation enough.
 
 use chronik_common::admin::command::{
     self as shared, AddNodeArgs, CancelArgs, CommandError, ListArgs, RebalanceArgs, RemoveNodeArgs, Report,
@@ -24,7 +24,7 @@ pub enum ClusterCommand {
     /// Decommission a node: move its replicas away, remove it from the cluster, and wait for completion
     RemoveNode(RemoveNodeArgs),
     /// Spread replicas and leaders evenly over the nodes, and wait for completion
-    Rebalance(WithYes<RebalanceArgs>),
+    Rebalance(RebalanceArgs),
     /// List, show, watch and cancel operations, such as replica moves
     #[command(subcommand)]
     Operation(OperationCommand),
@@ -43,9 +43,13 @@ pub enum OperationCommand {
     Cancel(WithDryRun<CancelArgs>),
 }
 
-/// Shared arguments and `--yes`.
+/// Shared arguments, `--dry-run` and `--yes`.
 #[derive(Debug, Clone, Args)]
-pub struct WithYes<A: Args> {
+pub struct WithDryRun<A: Args> {
+    /// Show the plan and any blockers without changing anything
+    #[arg(long)]
+    pub dry_run: bool,
+
     /// Do not ask for confirmation
     #[arg(short, long)]
     pub yes: bool,
@@ -55,25 +59,13 @@ pub struct WithYes<A: Args> {
     pub args: A,
 }
 
-/// Shared arguments, `--dry-run` and `--yes`.
-#[derive(Debug, Clone, Args)]
-pub struct WithDryRun<A: Args> {
-    /// Show the plan and any blockers without changing anything
-    #[arg(long)]
-    pub dry_run: bool,
-
-    /// The other arguments.
-    #[command(flatten)]
-    pub rest: WithYes<A>,
-}
-
 impl ClusterCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let pass = |what: &str, yes, dry_run| call.pass_with(what, Risk::Harmless, yes, dry_run);
         let operation = |command| shared::ClusterCommand::Operation { command };
         let command = match self {
             Self::Status(args) => shared::ClusterCommand::Status(args),
-            Self::AddNode(WithDryRun { dry_run, rest: WithYes { args, .. } }) => {
+            Self::AddNode(WithDryRun { dry_run, args, .. }) => {
                 let what = format!("invite node {}", args.node_id);
                 if dry_run {
                     let (client, request) = (call.client(&args.common)?, args.request());
@@ -88,17 +80,17 @@ impl ClusterCommand {
                 pass(&format!("remove node {}", args.node_id), args.yes, args.follow.dry_run)?;
                 return args.run(&client?, call.session).await;
             }
-            Self::Rebalance(WithYes { args, yes }) => {
+            Self::Rebalance(args) => {
                 let client = call.client(&args.common);
                 pass("rebalance the cluster", true, args.follow.dry_run)?;
-                return args.run(&client?, call.session, yes).await;
+                return args.run(&client?, call.session, args.yes).await;
             }
             Self::Operation(OperationCommand::List(args)) => operation(shared::OperationCommand::List(args)),
             Self::Operation(OperationCommand::Show(args)) => operation(shared::OperationCommand::Show(args)),
             Self::Operation(OperationCommand::Watch(args)) => {
                 operation(shared::OperationCommand::Watch(args))
             }
-            Self::Operation(OperationCommand::Cancel(WithDryRun { dry_run, rest: WithYes { args, .. } })) => {
+            Self::Operation(OperationCommand::Cancel(WithDryRun { dry_run, args, .. })) => {
                 let what = format!("cancel operation {}", args.id);
                 if dry_run {
                     let (client, request) =
@@ -116,7 +108,6 @@ impl ClusterCommand {
                 operation(shared::OperationCommand::Cancel(args))
             }
         };
-        call.target.note_flags(command.common());
         command.answer(call.session).await
     }
 }

@@ -103,10 +103,17 @@ impl EventsArgs {
         let console = call.session.console;
         let mut interrupted = console.interrupted();
         let mut shown = Shown::default();
+        let print_event = |event: &Event| {
+            let mut text = line(event, self.common.output)?;
+            if self.common.output.is_for_people() {
+                call.address(&mut text);
+            }
+            print(&text)
+        };
         let EventPage { events, position, .. } = journal;
         let last = position.unwrap_or_else(|| FROM_THE_START.to_owned());
         for event in events.into_iter().filter(|event| shown.is_new(event)) {
-            print(&line(&event, self.common.output)?)?;
+            print_event(&event)?;
         }
         let mut stream = client.events(Some(last));
         let mut lost = false;
@@ -119,7 +126,7 @@ impl EventsArgs {
                 Some(StreamEvent::Item(EventItem::Event(event)))
                     if self.wants(period, &event) && shown.is_new(&event) =>
                 {
-                    print(&line(&event, self.common.output)?)?;
+                    print_event(&event)?;
                 }
                 Some(StreamEvent::Item(EventItem::Resync)) => {
                     if !shown.0.is_empty() {

@@ -3,12 +3,12 @@
 //!
 //! Must never arm the dashboard where the context forbids changes or nobody could confirm them.
 
+use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use chronik_common::CommandLine;
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CHRONIKCTL, CommandError, CommonArgs, Output, Report};
+use chronik_common::admin::command::{CHRONIKCTL, CommandError, CommonArgs, Output, Report, Suggestions};
 use chronik_common::config::Environment;
 use chronik_tui::{Theme, TopError, TopOptions, View};
 use clap::Args;
@@ -40,7 +40,7 @@ pub struct TopArgs {
     #[arg(long)]
     pub once: bool,
 
-    /// Record what the dashboard shows, and all keystrokes, to this file, for --replay
+    /// Record what the dashboard shows, and all keystrokes, to this new file, for --replay
     #[arg(long, value_name = "FILE", conflicts_with_all = ["once", "replay"])]
     pub record: Option<PathBuf>,
 
@@ -91,6 +91,11 @@ impl TopArgs {
                 "top only shows tables; use the list commands with --output".into(),
             ));
         }
+        if self.record.is_some() && !io::stdout().is_terminal() {
+            return Err(CommandError::Usage(
+                "not a terminal: leave out --record, or run top in a terminal".into(),
+            ));
+        }
         let client = match self.replay {
             // A recording is shown without a cluster, and without a key for one.
             Some(_) => AdminClient::new(Vec::new(), None).map_err(CommandError::Internal),
@@ -100,7 +105,7 @@ impl TopArgs {
             may_arm(call)?;
         }
         match chronik_tui::run(self.options(call)?, client?).await {
-            Ok(exit_code) => Ok(Report { text: String::new(), exit_code }),
+            Ok(report) => Ok(report),
             Err(TopError::Admin(error)) => Err(error.into()),
             Err(error) => {
                 call.session.console.note(&format!("{CHRONIKCTL}: {error}"));
@@ -118,10 +123,8 @@ impl TopArgs {
             }
             decoder => decoder?,
         };
-        let context = call.in_use.filter(|in_use| in_use.named_by_flag);
-        let flags = context.map(|in_use| CommandLine::default().option("--context", &in_use.name));
         Ok(TopOptions {
-            flags: flags.unwrap_or_default().then(self.common.as_typed()),
+            suggestions: Suggestions { trailing: self.common.as_typed(), ..call.target.suggestions.clone() },
             view: self.view,
             armed: self.rw,
             once: self.once,

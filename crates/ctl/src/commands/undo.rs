@@ -1,5 +1,7 @@
 //! `undo`: reverts audited changes.
 
+use std::cell::Cell;
+
 use chronik_admin_types::v1::{Effect, UNDO, UndoOutcome, UndoRequest, UndoResult};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
@@ -8,11 +10,14 @@ use clap::Args;
 
 use crate::support::bulk::{BulkChange, Objects};
 use crate::support::call::{Call, help_end, render_response};
-use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::preview::{self, Preview, Warning};
+use crate::support::confirm::ChangeArgs;
+use crate::support::preview::{self, Preview};
 use crate::support::table::{Column, facts, known, prose, render, text};
 use crate::support::undo::with_hint;
 use crate::support::{completion, dependants, effect, time};
+
+/// The exit code if something is not as it was before the change, or may not be.
+const INCOMPLETE: u8 = 10;
 
 /// The arguments of `undo`.
 #[derive(Debug, Clone, Args)]
@@ -38,39 +43,46 @@ impl UndoArgs {
         let mut request = UndoRequest { dry_run: true, reason: self.change.intent.reason.clone() };
         let what = format!("undo change {id}");
         // Only the node knows what the id stands for, and thus whether the undo needs a confirmation.
-        let warning = if self.change.dry_run || self.change.intent.yes {
-            call.pass(&self.change, &what, Risk::Harmless).map(|()| Warning::default())?
-        } else {
-            let (plan, hazards) =
-                client.with_hazards(async |client| client.send(&UNDO, [id], &request).await).await?;
-            let needs_yes = plan.destructive || effect::starts_compaction(&plan.changes);
-            let preview = Preview {
+        let dry_run = async |client: &AdminClient| {
+            let plan = client.send(&UNDO, [id], &request).await?;
+            let is_destructive = plan.destructive || effect::starts_compaction(&plan.changes);
+            Ok(Preview {
                 text: describe(&plan, width()),
-                deletes_records: needs_yes && plan.effect.is_some(),
-            };
-            let affects_any = call.decides(&self.change) && plan.dependants.affects_any();
-            let risk = if needs_yes || affects_any { Risk::Destructive } else { Risk::Harmless };
-            preview::confirm(call, &self.change, &what, preview, &hazards, risk)?
+                deletes_records: is_destructive && plan.effect.is_some(),
+                needs_consent: is_destructive || plan.dependants.affects_any(),
+            })
         };
+        preview::review(call, &client, &self.change, &what, dry_run).await?;
         request.dry_run = self.change.dry_run;
         let undone = client.send(&UNDO, [id], &request).await?;
         let table = |width| describe(&undone, width) + verdict(&undone);
         let report =
             render_response(&self.common, "ChangeUndone", &undone, table, || vec![undone.object.clone()])?;
-        warning.print(call);
-        Ok(with_hint(report, call, &client, &self.common))
+        let exit_code = if is_incomplete(&undone) { INCOMPLETE } else { 0 };
+        Ok(with_hint(Report { exit_code, ..report }, call, &client, &self.common))
     }
 
     async fn undo_all(&self, call: &Call<'_>, client: &AdminClient) -> Result<Report, CommandError> {
         let Self { ids, change, common } = self;
+        let has_incomplete = Cell::new(false);
         let send = async |id: &str, dry_run| {
             let request = UndoRequest { dry_run, reason: change.intent.reason.clone() };
-            client.send(&UNDO, [id], &request).await.map(|result| summary(&result))
+            let result = client.send(&UNDO, [id], &request).await?;
+            has_incomplete.set(has_incomplete.get() || is_incomplete(&result));
+            Ok(summary(&result))
         };
         let bulk =
             BulkChange { objects: Objects::Changes(ids), verb: "undo", is_final: false, change, common };
-        bulk.run(call, client, send).await
+        let mut report = bulk.run(call, client, send).await?;
+        if report.exit_code == 0 && has_incomplete.get() {
+            report.exit_code = INCOMPLETE;
+        }
+        Ok(report)
     }
+}
+
+fn is_incomplete(result: &UndoResult) -> bool {
+    !result.dry_run && result.outcome != UndoOutcome::Undone
 }
 
 /// Describes an undo in one paragraph.
@@ -82,7 +94,7 @@ fn summary(result: &UndoResult) -> String {
     }
     sentences.extend(result.warnings.iter().cloned().chain(result.effect.as_ref().and_then(deletion)));
     sentences.extend(dependants::sentences(&result.dependants));
-    if !result.dry_run && result.outcome != UndoOutcome::Undone {
+    if is_incomplete(result) {
         sentences.push(verdict(result).trim().to_owned());
     }
     sentences.join(" ")

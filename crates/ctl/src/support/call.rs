@@ -36,13 +36,13 @@ impl Call<'_> {
             client = client.in_context(name);
         }
         self.target.note_client(&client);
-        self.target.note_flags(common);
         Ok(client)
     }
 
-    /// Makes the commands that a sentence suggests address the same cluster.
+    /// Makes the commands that a sentence suggests address the same cluster, for output that the terminal leaves as it
+    /// is, such as JSON.
     pub fn address(&self, sentence: &mut String) {
-        self.target.address(self.session.program, sentence);
+        *sentence = self.target.suggestions.text(sentence);
     }
 
     /// Returns a decoder for the local schemas, and the schema registry that flags, variables or the context name, if
@@ -70,6 +70,23 @@ impl Call<'_> {
         dry_run: bool,
     ) -> Result<(), CommandError> {
         confirm::pass(self.in_use, self.session.console, &self.target, effect, risk, yes, dry_run)
+    }
+
+    /// Like [`Call::pass`]. A user sees `preview` before the question, and a script finds it in the error.
+    pub fn pass_previewed(
+        &self,
+        change: &ChangeArgs,
+        effect: &str,
+        risk: Risk<'_>,
+        preview: &str,
+    ) -> Result<(), CommandError> {
+        if self.decides(change) && !preview.is_empty() {
+            self.session.console.note(preview);
+        }
+        self.pass(change, effect, risk).map_err(|error| match error {
+            CommandError::Usage(text) => CommandError::Usage(format!("{text}\n{preview}").trim_end().into()),
+            error => error,
+        })
     }
 
     /// Whether a user is present who has not confirmed the change yet. Such a user is shown what the change

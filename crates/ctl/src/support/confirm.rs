@@ -3,7 +3,7 @@
 //!
 //! It never judges whether a change is safe: the server's dry run reports that.
 
-use chronik_common::admin::command::{CommandError, Console, agree, cluster_line};
+use chronik_common::admin::command::{CommandError, Console, agree, cluster_line, needs_yes};
 use clap::Args;
 
 use super::contexts::InUse;
@@ -77,12 +77,12 @@ pub fn pass(
     }
     let effect = &*chronik_common::screen::visible(effect);
     if !console.is_attended() {
-        return Err(CommandError::Usage(match guarded {
-            Some(InUse { name, .. }) => format!(
+        return Err(match guarded {
+            Some(InUse { name, .. }) => CommandError::Usage(format!(
                 "not a terminal, and context \"{name}\" is protected: pass --yes --context {name} to {effect}"
-            ),
-            None => format!("not a terminal: pass --yes to {effect}, or --dry-run to see the plan"),
-        }));
+            )),
+            None => needs_yes(effect),
+        });
     }
     prompt(console, target, effect, risk, guarded)
 }

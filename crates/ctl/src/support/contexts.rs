@@ -196,12 +196,13 @@ pub fn choose(
 /// Returns how to call `chronikctl` for the same cluster. A suggested command may be run where another context is
 /// current.
 pub fn program(in_use: Option<&InUse>) -> String {
-    match in_use {
-        Some(in_use) if in_use.named_by_flag => {
-            CommandLine::new(CHRONIKCTL).option("--context", &in_use.name).to_string()
-        }
-        _ => CHRONIKCTL.to_owned(),
-    }
+    CommandLine::new(CHRONIKCTL).then(flag(in_use)).to_string()
+}
+
+/// Returns `--context` with its value if the user has given it, and otherwise nothing.
+pub fn flag(in_use: Option<&InUse>) -> CommandLine {
+    let named = in_use.filter(|in_use| in_use.named_by_flag);
+    named.map(|in_use| CommandLine::default().option("--context", &in_use.name)).unwrap_or_default()
 }
 
 /// Returns the error for a context that does not exist.

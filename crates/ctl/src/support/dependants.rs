@@ -1,6 +1,6 @@
 //! Looks up and shows whom a change of topics, users or ACLs affects.
 //!
-//! Must never: fail a command or stop a script because of the lookup, or show a failed lookup as one that found nothing.
+//! Must never: stop a confirmed change because of the lookup, or take a failed lookup for one that found nothing.
 
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{DependantList, DependantsRequest, FIND_DEPENDANTS};
@@ -38,7 +38,7 @@ pub(crate) async fn find(client: &AdminClient, request: &DependantsRequest) -> D
     })
 }
 
-/// Lets a change pass, or returns why not. A user sees the dependants first, and has to confirm if there are any.
+/// Lets a change pass, or returns why not. The change needs a confirmation unless it is known to affect no dependant.
 /// `risk` applies otherwise.
 pub(crate) fn confirm(
     call: &Call<'_>,
@@ -47,23 +47,14 @@ pub(crate) fn confirm(
     risk: Risk<'_>,
     dependants: &DependantList,
 ) -> Result<(), CommandError> {
-    if call.decides(change) {
-        note(call, dependants);
-    }
-    let needs_consent = call.decides(change) && dependants.affects_any() && risk == Risk::Harmless;
-    call.pass(change, what, if needs_consent { Risk::Destructive } else { risk })
+    let risk = if risk == Risk::Harmless && !dependants.affects_none() { Risk::Destructive } else { risk };
+    call.pass_previewed(change, what, risk, render(dependants, width()).trim())
 }
 
 /// Prints the dependants that [`confirm`] has not shown. Call it after the last request: scripts parse standard error
 /// after a failure.
 pub(crate) fn warn(call: &Call<'_>, change: &ChangeArgs, dependants: &DependantList) {
-    if !call.decides(change) {
-        note(call, dependants);
-    }
-}
-
-fn note(call: &Call<'_>, dependants: &DependantList) {
-    if !dependants.affects_none() {
+    if !call.decides(change) && !dependants.affects_none() {
         call.session.console.note(render(dependants, width()).trim());
     }
 }

@@ -1,10 +1,10 @@
 //! Shows what a change would do before it is made. The node decides whether the change is destructive.
 //!
-//! Must never: stop a script that needed no `--yes` in an earlier release, or write to standard error before an error
-//! that a script parses.
+//! Must never: let an unconfirmed change pass if it has a hazard or its dry run has failed, or write to standard error
+//! before an error that a script parses.
 
 use chronik_admin_types::v1::{DependantList, Hazard, Hazards};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report, unconfirmed_warning};
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::{AdminClient, AdminError, Proposal};
 use chronik_common::screen::{hanging, width};
 use serde::Serialize;
@@ -21,72 +21,36 @@ pub(crate) struct Preview {
     pub text: String,
     /// Whether it found records that would be deleted.
     pub deletes_records: bool,
+    /// Whether the change needs a confirmation even without a hazard, such as for its dependants.
+    pub needs_consent: bool,
 }
 
-/// The preview of a destructive change that no user has confirmed.
-#[must_use = "print it once the change is made"]
-#[derive(Default)]
-pub(crate) struct Warning(pub Option<String>);
-
-impl Warning {
-    pub(crate) fn print(self, call: &Call<'_>) {
-        if let Some(preview) = self.0
-            && let Some(client) = call.target.for_naming()
-        {
-            call.session.console.note(&unconfirmed_warning(client, &preview));
-        }
-    }
-}
-
-/// Lets a change of settings pass, or returns why not. If the change is destructive, a user sees its preview and has to
-/// confirm, and a script gets a warning.
+/// Lets a change pass, or returns why not. If the change is destructive, a user sees its preview and has to confirm,
+/// and a script needs `--yes`.
 pub(crate) async fn review(
     call: &Call<'_>,
     client: &AdminClient,
     change: &ChangeArgs,
     what: &str,
     dry_run: impl AsyncFnOnce(&AdminClient) -> Result<Preview, AdminError>,
-) -> Result<Warning, CommandError> {
-    if call.decides(change) {
-        let (preview, hazards) = client.with_hazards(dry_run).await?;
-        return confirm(call, change, what, preview, &hazards, Risk::Harmless);
+) -> Result<(), CommandError> {
+    if !call.decides(change) {
+        call.pass(change, what, Risk::Harmless)?;
+        if change.dry_run || change.intent.yes {
+            return Ok(());
+        }
     }
-    call.pass(change, what, Risk::Harmless)?;
-    if change.dry_run || change.intent.yes {
-        return Ok(Warning::default());
+    let (Preview { text, deletes_records, needs_consent }, hazards) = client.with_hazards(dry_run).await?;
+    let is_destructive = deletes_records || needs_consent || !hazards.is_empty();
+    if !is_destructive && !call.is_protected() {
+        return call.pass(change, what, Risk::Harmless);
     }
-    match client.with_hazards(dry_run).await {
-        Ok((preview, hazards)) => confirm(call, change, what, preview, &hazards, Risk::Harmless),
-        Err(error) if error.is_unavailable() => Err(error.into()),
-        // The change itself decides the exit code, and leaves an entry in the audit log if it is rejected.
-        Err(error) => Ok(Warning(Some(format!("The dry run failed: {error}")))),
-    }
-}
-
-/// Like [`review`], after the dry run. `risk` applies to scripts, and to a change that is not destructive.
-pub(crate) fn confirm(
-    call: &Call<'_>,
-    change: &ChangeArgs,
-    what: &str,
-    Preview { text, deletes_records }: Preview,
-    hazards: &Hazards,
-    risk: Risk<'_>,
-) -> Result<Warning, CommandError> {
-    let is_destructive = deletes_records || !hazards.is_empty();
     let (what, text) = if deletes_records {
         (format!("{what} and delete records"), text)
     } else {
-        (what.to_owned(), text + &later_losses(hazards))
+        (what.to_owned(), text + &later_losses(&hazards))
     };
-    if !call.decides(change) {
-        call.pass(change, &what, risk)?;
-        return Ok(Warning(is_destructive.then_some(text)));
-    }
-    let risk = if is_destructive { Risk::Destructive } else { risk };
-    if risk != Risk::Harmless || call.is_protected() {
-        call.session.console.note(&text);
-    }
-    call.pass(change, &what, risk).map(|()| Warning::default())
+    call.pass_previewed(change, &what, if is_destructive { Risk::Destructive } else { Risk::Harmless }, &text)
 }
 
 /// Explains why a change of settings is destructive although its dry run counts no records.

@@ -6,32 +6,29 @@ use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
-use chronik_common::CommandLine;
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CHRONIKCTL, CommonArgs, Console, cluster_line};
+use chronik_common::admin::command::{Console, Suggestions, cluster_line};
 
 /// The cluster of one command, and whether the user has seen its name.
 #[derive(Default)]
 pub struct Target {
     client: OnceLock<AdminClient>,
-    /// The command's connection flags, if they name the nodes.
-    flags: OnceLock<CommandLine>,
+    /// How another command addresses it.
+    pub suggestions: Suggestions,
     is_changed: AtomicBool,
     is_destructive: AtomicBool,
     is_named: AtomicBool,
 }
 
 impl Target {
+    /// A cluster that has not been called yet.
+    pub fn new(suggestions: Suggestions) -> Self {
+        Self { suggestions, ..Self::default() }
+    }
+
     /// Notes the client that the command uses.
     pub fn note_client(&self, client: &AdminClient) {
         self.client.get_or_init(|| client.clone());
-    }
-
-    /// Notes the connection flags that the command was given.
-    pub fn note_flags(&self, common: &CommonArgs) {
-        if !common.admin.is_empty() || common.config.is_some() {
-            self.flags.get_or_init(|| common.as_typed());
-        }
     }
 
     /// Notes a change that is not a dry run. The node may report hazards of one that is not `destructive` in itself.
@@ -54,15 +51,5 @@ impl Target {
         if self.is_changed.load(Relaxed) && is_destructive && !self.is_named.swap(true, Relaxed) {
             console.note(&cluster_line(client));
         }
-    }
-
-    /// Makes the commands that a sentence suggests address this cluster. `program` is that of the session.
-    pub fn address(&self, program: &str, sentence: &mut String) {
-        let bare = format!("{CHRONIKCTL} ");
-        if !sentence.contains(&bare) {
-            return;
-        }
-        let remark = self.flags.get().map(|flags| format!(" (with {flags})")).unwrap_or_default();
-        *sentence = sentence.replace(&bare, &format!("{program} ")) + &remark;
     }
 }

@@ -44,7 +44,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
     };
     let inner = Rect { y: area.y + 1, height: area.height - 1, ..area };
     let note = if height(&content, area.width) > inner.height { "more: chronikctl why client" } else { note };
-    rule(buffer, area, title, &visible(note), false);
+    rule(buffer, area, title, &visible(&look.state.suggestions.text(note)), false);
     paragraphs(buffer, inner, &content);
 }
 

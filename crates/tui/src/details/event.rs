@@ -52,7 +52,8 @@ fn description(look: Look<'_>, event: &Event) -> Vec<Paragraph> {
     );
     let left_out = event.partitions.len().saturating_sub(MOST);
     if left_out > 0 {
-        all.push(said("", DIM, format!("and {left_out} more topics: chronikctl events -o json")));
+        let command = look.state.addressed("chronikctl events -o json");
+        all.push(said("", DIM, format!("and {left_out} more topics: {command}")));
     }
     all
 }

@@ -128,19 +128,19 @@ fn stopping(look: Look<'_>, node: &NodeView) -> Vec<Paragraph> {
     match look.data.queries.can_stop(node.node_id) {
         None => vec![said("", DIM, "Querying the cluster.".into())],
         Some(response) => {
-            let mut all = description(response, node);
+            let mut all = description(look, response, node);
             all.push(said("i", DIM, format!("Fault tolerance: {}.", look.data.model.tolerance.with_cause())));
             all
         }
     }
 }
 
-fn description(response: &CanStop, node: &NodeView) -> Vec<Paragraph> {
+fn description(look: Look<'_>, response: &CanStop, node: &NodeView) -> Vec<Paragraph> {
     let said = |mark, marked, text: String| Paragraph { mark, marked, text, style: INK };
     let command = |text: &str| Paragraph {
         mark: ">",
         marked: ACCENT,
-        text: format!("chronikctl {text}"),
+        text: look.state.addressed(&format!("chronikctl {text}")),
         style: ACCENT,
     };
     let mut all = Vec::new();

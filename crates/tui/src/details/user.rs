@@ -47,7 +47,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
     };
     let inner = Rect { y: area.y + 1, height: area.height - 1, ..area };
     let note = if height(&content, area.width) > inner.height { more } else { note };
-    rule(buffer, area, &visible(title), note, false);
+    rule(buffer, area, &visible(title), &look.state.suggestions.text(note), false);
     paragraphs(buffer, inner, &content);
 }
 

@@ -110,7 +110,8 @@ pub(crate) fn keys(state: &State, buffer: &mut Buffer, row: Rect) {
     }
     if !state.notice.is_empty() {
         // The end of an error says what to do next, so an error may take the rows above as well.
-        let lines = broken(&visible(&state.notice), row.width.saturating_sub(2).into());
+        let notice = state.suggestions.text(&state.notice);
+        let lines = broken(&visible(&notice), row.width.saturating_sub(2).into());
         let style = if state.notice.starts_with('!') { WARNING } else { INK };
         for (above, line) in (0..row.y).zip(lines.iter().rev()) {
             let text = format!("{line:<width$}", width = usize::from(row.width) - 1);

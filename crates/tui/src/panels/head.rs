@@ -213,7 +213,7 @@ pub(crate) fn trouble(state: &State, columns: u16) -> Vec<String> {
     let Some(Link::Lost { cause, .. }) = &state.link else { return Vec::new() };
     let mut lines = broken(&visible(cause), usize::from(columns).saturating_sub(4));
     lines.truncate(4);
-    lines.push("chronikctl doctor".into());
+    lines.push(state.addressed("chronikctl doctor"));
     lines
 }
 

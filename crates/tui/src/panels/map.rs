@@ -131,7 +131,7 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
         let address = data.nodes().iter().find(|node| node.alive).map(|node| node.kafka.to_string());
         let write_to_it =
             address.map(|at| format!("  kafka-console-producer --topic orders --bootstrap-server {at}"));
-        let lines = START.into_iter().map(str::to_owned).chain(write_to_it);
+        let lines = START.into_iter().map(|line| look.state.suggestions.text(line)).chain(write_to_it);
         let lines = lines.flat_map(|line| broken(&line, usize::from(area.width).saturating_sub(2)));
         for (y, line) in (area.y + 1..area.bottom()).zip(lines) {
             let style = if line.starts_with(' ') { ACCENT } else { INK };

@@ -26,14 +26,16 @@ struct Entry {
 }
 
 impl Entry {
-    fn of(item: Item<'_>, columns: u16) -> Self {
+    fn of(item: Item<'_>, look: Look<'_>, columns: u16) -> Self {
         let max_width = usize::from(columns).saturating_sub(BEFORE + 1);
-        let sentence = chronik_common::screen::visible(&item.sentence()).into_owned();
+        let sentence =
+            chronik_common::screen::visible(&look.state.suggestions.text(&item.sentence())).into_owned();
         // Below 60 columns the name of the program is not shown. It is copied all the same.
-        let command = item.command().map(|command| match columns {
-            ..60 => command.trim_start_matches("chronikctl ").to_owned(),
-            _ => command,
-        });
+        let command =
+            item.command().map(|command| look.state.addressed(&command)).map(|command| match columns {
+                ..60 => command.trim_start_matches("chronikctl ").to_owned(),
+                _ => command,
+            });
         let is_beside =
             command.as_ref().is_some_and(|command| width(&sentence) + width(command) + 3 <= max_width);
         Self {
@@ -51,7 +53,7 @@ impl Entry {
 
 fn entries(look: Look<'_>, columns: u16) -> Vec<Entry> {
     let (data, listed) = (look.data, look.listed(Panel::ToDo));
-    listed.iter().filter_map(|index| Some(Entry::of(Item::get(data, *index)?, columns))).collect()
+    listed.iter().filter_map(|index| Some(Entry::of(Item::get(data, *index)?, look, columns))).collect()
 }
 
 /// Returns how many rows the panel wants: at most about a third of them, with two things to do if they fit there. The

@@ -7,12 +7,12 @@ mod replay;
 mod stage;
 mod terminal;
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::CommandLine;
+use chronik_common::admin::command::{Report, Suggestions};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_schema::Decoder;
 use tokio::sync::mpsc;
@@ -56,8 +56,8 @@ pub struct TopOptions {
     pub mouse: bool,
     /// The context that names the cluster. It is not used for a recording, which may be of another cluster.
     pub context: Option<Context>,
-    /// The flags by which another command addresses the same cluster.
-    pub flags: CommandLine,
+    /// How another command addresses the same cluster.
+    pub suggestions: Suggestions,
     /// Decodes the records that have a schema.
     pub decoder: Option<Arc<Decoder>>,
 }
@@ -95,9 +95,10 @@ impl TopError {
     }
 }
 
-/// Runs the dashboard until the user leaves. Returns the exit code: 0, or 10 if one snapshot was printed and
-/// the cluster is not healthy.
-pub async fn run(options: TopOptions, client: AdminClient) -> Result<u8, TopError> {
+/// Runs the dashboard until the user leaves. The report is empty, unless it is one snapshot. Its exit code is then
+/// 10 if the cluster is not healthy.
+pub async fn run(options: TopOptions, client: AdminClient) -> Result<Report, TopError> {
+    let empty = |()| Report { text: String::new(), exit_code: 0 };
     if options.once || !io::stdout().is_terminal() {
         return once(&options, &client).await;
     }
@@ -108,16 +109,16 @@ pub async fn run(options: TopOptions, client: AdminClient) -> Result<u8, TopErro
     let (sender, receiver) = mpsc::channel(QUEUE);
     if options.replay.is_some() {
         // There is no cluster, and so nothing that could be changed.
-        return interactive(&options, state, None, None, sender, receiver).await.map(|()| 0);
+        return interactive(&options, state, None, None, sender, receiver).await.map(empty);
     }
     state.context.clone_from(&options.context);
-    state.flags.clone_from(&options.flags);
+    state.suggestions.clone_from(&options.suggestions);
     let tasks = network::start(&client, &sender);
     let ended = interactive(&options, state, Some(client), None, sender, receiver).await;
     for task in tasks {
         task.abort();
     }
-    ended.map(|()| 0)
+    ended.map(empty)
 }
 
 async fn interactive(
@@ -173,8 +174,8 @@ async fn interactive(
     ended
 }
 
-/// Prints one snapshot as text.
-async fn once(options: &TopOptions, client: &AdminClient) -> Result<u8, TopError> {
+/// Renders one snapshot as text.
+async fn once(options: &TopOptions, client: &AdminClient) -> Result<Report, TopError> {
     let mut state = State::new(options.view, false);
     match &options.replay {
         Some(file) => replay::first_snapshot(file, &mut state).await?,
@@ -197,9 +198,7 @@ async fn once(options: &TopOptions, client: &AdminClient) -> Result<u8, TopError
     {
         state.on(Event::QueryFinished(result));
     }
-    // A reader that has closed the pipe, as `head` does, wants no more.
-    let _ = io::stdout().write_all(plain::render(&state).as_bytes());
-    Ok(if plain::healthy(state.data()) { 0 } else { 10 })
+    Ok(Report { text: plain::render(&state), exit_code: if plain::healthy(state.data()) { 0 } else { 10 } })
 }
 
 /// Takes events from a cluster up to the first snapshot.

@@ -1,7 +1,5 @@
 //! The name that the user has given to the cluster, and the flags that address it.
 
-use chronik_common::CommandLine;
-
 use super::State;
 use crate::event::Link;
 
@@ -18,7 +16,7 @@ impl State {
 
     /// Completes a command of `chronikctl`, so that it addresses this cluster.
     pub(crate) fn addressed(&self, command: &str) -> String {
-        CommandLine::parse(command).then(self.flags.clone()).to_string()
+        self.suggestions.command(command)
     }
 }
 

@@ -23,7 +23,7 @@ mod replay;
 mod travel;
 pub mod users;
 
-use chronik_common::CommandLine;
+use chronik_common::admin::command::Suggestions;
 
 use crate::act::Act;
 use crate::cmd::{Scene, Steer};
@@ -108,8 +108,8 @@ pub struct State {
     armed: bool,
     /// The context that names the cluster.
     pub context: Option<Context>,
-    /// The flags by which another command addresses the same cluster.
-    pub flags: CommandLine,
+    /// How another command addresses the same cluster.
+    pub suggestions: Suggestions,
     /// The recording and the position in it, if one is shown.
     replay: Option<Replay>,
     /// Whether the cluster is a demonstration, whose nodes may be killed.

@@ -126,13 +126,13 @@ fn a_question_shows_the_plan_the_command_and_cancel_first() {
 fn a_question_and_a_copied_command_address_the_cluster_of_the_dashboard() {
     let mut state = dashboard(View::Partitions, true);
     state.context = Some(Context { name: "staging".into(), colour: None });
-    state.flags = chronik_common::CommandLine::default().option("--context", "staging");
+    state.suggestions.leading = chronik_common::CommandLine::default().option("--context", "staging");
     let copied = state.on(Event::Key(Key::Char('y')));
-    assert_eq!(copied, [Action::Copy("chronikctl partition describe orders-3 --context staging".into())]);
+    assert_eq!(copied, [Action::Copy("chronikctl --context staging partition describe orders-3".into())]);
     types(&mut state, "jt");
     let shown = screen(&state, 120, 16).to_string();
     assert!(shown.contains("cluster  staging at http://host1:"), "{shown}");
-    assert!(shown.contains("--to 2 --context staging"), "{shown}");
+    assert!(shown.contains("same as  chronikctl --context staging partition transfer-leader"), "{shown}");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::pin::Pin;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::Output;
+use super::{Output, Suggestions};
 use crate::screen::{visible, visible_lines};
 
 /// How many columns a progress line may take: one less than the narrowest terminal in use, because a line that wraps
@@ -45,6 +45,15 @@ pub struct Terminal {
     unfinished: AtomicBool,
     /// A command may create several clients, and warns once.
     connection_warning: OnceLock<String>,
+    addressing: OnceLock<Addressing>,
+}
+
+/// See [`Terminal::address`].
+#[derive(Debug)]
+struct Addressing {
+    suggestions: Suggestions,
+    in_notes: bool,
+    in_report: bool,
 }
 
 impl Terminal {
@@ -52,7 +61,29 @@ impl Terminal {
     pub fn of_process() -> Self {
         let rewrites = io::stderr().is_terminal();
         let attended = rewrites && io::stdin().is_terminal();
-        Self { attended, rewrites, unfinished: AtomicBool::new(false), connection_warning: OnceLock::new() }
+        Self {
+            attended,
+            rewrites,
+            unfinished: AtomicBool::new(false),
+            connection_warning: OnceLock::new(),
+            addressing: OnceLock::new(),
+        }
+    }
+
+    /// Makes the commands that errors, notes and the report suggest address the selected cluster. Data stays as it is:
+    /// JSON and YAML, and a report that `is_verbatim`.
+    pub fn address(&self, suggestions: Suggestions, output: Output, is_verbatim: bool) {
+        let in_notes = !matches!(output, Output::Json | Output::Yaml);
+        let in_report = output.is_for_people() && !is_verbatim;
+        self.addressing.get_or_init(|| Addressing { suggestions, in_notes, in_report });
+    }
+
+    pub(super) fn suggestions(&self) -> Suggestions {
+        self.addressing.get().map(|it| it.suggestions.clone()).unwrap_or_default()
+    }
+
+    pub(super) fn addressed_report(&self, text: String) -> String {
+        self.addressing.get().filter(|it| it.in_report).map(|it| it.suggestions.text(&text)).unwrap_or(text)
     }
 
     /// Writes the warning that was held back, because a script parses standard error after a failure.
@@ -97,7 +128,8 @@ impl Console for Terminal {
 
     fn note(&self, line: &str) {
         self.clear();
-        write(format_args!("{}\n", visible_lines(line)));
+        let addressed = self.addressing.get().filter(|it| it.in_notes).map(|it| it.suggestions.text(line));
+        write(format_args!("{}\n", visible_lines(addressed.as_deref().unwrap_or(line))));
     }
 
     fn warn_of_connection(&self, line: &str, output: Output) {

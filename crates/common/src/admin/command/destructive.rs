@@ -1,8 +1,7 @@
-//! Questions and warnings about destructive changes, and the confirmation of moves that leave fewer replicas.
+//! Questions about destructive changes, and the confirmation of moves that leave fewer replicas.
 //!
-//! Must never: omit the cluster; stop a script; write to standard error before an error that a script parses.
-
-use chronik_admin_types::v1::Hazard;
+//! Must never: omit the cluster; send a change whose dry run has failed; write to standard error before an error that
+//! a script parses.
 
 use super::{CommandError, Console};
 use crate::admin::OperationView;
@@ -16,9 +15,16 @@ pub fn cluster_line(client: &AdminClient) -> String {
 }
 
 /// The warning for a script that has made a destructive change without `--yes`.
+#[deprecated(note = "a script needs `--yes` for a destructive change; use `needs_yes`")]
 pub fn unconfirmed_warning(client: &AdminClient, preview: &str) -> String {
     let head = "warning: a destructive change was made without --yes.";
     format!("{head}\n{}\nIts preview:\n{}", cluster_line(client), preview.trim_end())
+}
+
+/// The error for a script that has not confirmed a change.
+pub fn needs_yes(effect: &str) -> CommandError {
+    let effect = visible(effect);
+    CommandError::Usage(format!("not a terminal: pass --yes to {effect}, or --dry-run to see the plan"))
 }
 
 /// Asks the user whether to continue after `statement`. The default is no.
@@ -34,10 +40,10 @@ pub fn agree(console: &dyn Console, statement: &str) -> Result<(), CommandError>
 }
 
 /// Starts an operation that may leave partitions with fewer replicas. If the node reports that it does, a user sees the
-/// preview and has to confirm, and a script gets a warning. `send` takes whether its request is a dry run.
+/// preview and has to confirm, and a script needs `yes`. `send` takes whether its request is a dry run.
 ///
 /// # Errors
-/// If the user does not confirm, or the request fails.
+/// If the change is not confirmed, or a request fails.
 pub async fn start_moves(
     client: &AdminClient,
     console: &dyn Console,
@@ -45,25 +51,21 @@ pub async fn start_moves(
     yes: bool,
     send: impl AsyncFn(&AdminClient, bool) -> Result<OperationView, AdminError>,
 ) -> Result<OperationView, CommandError> {
-    let mut preview = None;
     if !yes {
-        match client.with_hazards(async |client| send(client, true).await).await {
-            Ok((plan, hazards)) if console.is_attended() && hazards.contains(&Hazard::FewerReplicas) => {
-                console.note(&render_preview(&plan, width()));
-                let (cluster, effect) = (cluster_line(client), visible(effect));
-                agree(console, &format!("{cluster}\nThis will {effect}, and delete the other replicas."))?;
-                return Ok(send(client, false).await?);
+        let (plan, hazards) = client.with_hazards(async |client| send(client, true).await).await?;
+        if !hazards.is_empty() {
+            let effect = format!("{}, and delete the other replicas", visible(effect));
+            if !console.is_attended() {
+                return Err(needs_yes(&effect));
             }
-            Ok((plan, _)) => preview = Some(render_preview(&plan, width())),
-            Err(error) if console.is_attended() || error.is_unavailable() => return Err(error.into()),
-            // The change itself decides the exit code, and leaves an entry in the audit log if it is rejected.
-            Err(error) => preview = Some(format!("The dry run failed: {error}")),
+            console.note(&render_preview(&plan, width()));
+            agree(console, &format!("{}\nThis will {effect}.", cluster_line(client)))?;
+            return Ok(send(client, false).await?);
         }
     }
     let (view, hazards) = client.with_hazards(async |client| send(client, false).await).await?;
     if !hazards.is_empty() {
-        console
-            .note(&preview.map_or_else(|| cluster_line(client), |text| unconfirmed_warning(client, &text)));
+        console.note(&cluster_line(client));
     }
     Ok(view)
 }

@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 
-use super::Output;
 use super::present::structured;
+use super::{Output, Suggestions};
 use crate::admin::Problem;
 use crate::admin::client::AdminError;
 use crate::config::ConfigError;
@@ -57,13 +57,19 @@ impl CommandError {
 
     /// Returns the text for standard error: a line for people or, with `-o json` and `-o yaml`, an envelope of kind
     /// `Problem`.
-    pub(super) fn render(&self, program: &str, output: Output) -> String {
-        let text = format!("{program}: {self}");
+    pub(super) fn render(&self, program: &str, output: Output, suggestions: &Suggestions) -> String {
+        let text = format!("{program}: {}", suggestions.text(&self.to_string()));
         // What nodes and other servers report may quote any name, and is always one line.
         let is_foreign = matches!(self, Self::Admin(_) | Self::Foreign { .. } | Self::NotConfirmed(_));
         let line = if is_foreign { visible(&text) } else { visible_lines(&text) }.into_owned() + "\n";
         match output {
-            Output::Json | Output::Yaml => structured(output, "Problem", &self.problem()).unwrap_or(line),
+            Output::Json | Output::Yaml => {
+                let mut view = self.problem();
+                for text in [&mut view.problem.detail, &mut view.problem.hint] {
+                    *text = suggestions.text(text);
+                }
+                structured(output, "Problem", &view).unwrap_or(line)
+            }
             Output::Table | Output::Wide | Output::Name => line,
         }
     }

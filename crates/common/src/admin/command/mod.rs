@@ -15,6 +15,7 @@ mod present;
 mod rebalance;
 mod remove_node;
 mod status;
+mod suggestions;
 mod wait;
 mod yaml;
 
@@ -31,7 +32,9 @@ use clap::builder::RangedI64ValueParser;
 pub use add_node::AddNodeArgs;
 pub use connection::{CommonArgs, Output, require_settings};
 pub use console::{Console, Terminal};
-pub use destructive::{agree, cluster_line, start_moves, unconfirmed_warning};
+#[expect(deprecated, reason = "it is released")]
+pub use destructive::unconfirmed_warning;
+pub use destructive::{agree, cluster_line, needs_yes, start_moves};
 pub use error::CommandError;
 pub use follow::{FollowArgs, conclude};
 pub use operation::{CancelArgs, ListArgs, OperationCommand, ShowArgs, WatchArgs};
@@ -39,6 +42,7 @@ pub use present::present;
 pub use rebalance::RebalanceArgs;
 pub use remove_node::RemoveNodeArgs;
 pub use status::StatusArgs;
+pub use suggestions::Suggestions;
 
 macro_rules! exit_codes {
     () => {
@@ -156,7 +160,7 @@ impl ClusterCommand {
                 Box::pin(async move { args.run(&session.client(&args.common)?, session).await })
             }
             Self::Rebalance(args) => {
-                Box::pin(async move { args.run(&session.client(&args.common)?, session, false).await })
+                Box::pin(async move { args.run(&session.client(&args.common)?, session, args.yes).await })
             }
             Self::Operation { command } => Box::pin(command.run(session)),
         }
@@ -178,13 +182,15 @@ impl ClusterCommand {
     pub async fn run(self, program: &str, environment: &Environment) -> ExitCode {
         let terminal = Terminal::of_process();
         let output = self.common().output;
+        let trailing = self.common().as_typed();
+        terminal.address(Suggestions { trailing, ..Suggestions::default() }, output, false);
         let result = self.answer(&Session { program, environment, console: &terminal }).await;
         deliver(program, result, output, &terminal)
     }
 }
 
 /// Prints the outcome of a command, and returns the exit code of the process. Data goes to standard output; an error
-/// goes to standard error, in the format that was asked for.
+/// goes to standard error, in the format that was asked for. See also [`Terminal::address`].
 pub fn deliver(
     program: &str,
     result: Result<Report, CommandError>,
@@ -196,11 +202,11 @@ pub fn deliver(
     match result {
         Ok(report) => {
             terminal.note_success(output);
-            print(name, &report)
+            print(name, &Report { text: terminal.addressed_report(report.text), ..report })
         }
         Err(error) => {
             // If standard error is closed, there is nowhere left to report the error.
-            let _ = io::stderr().write_all(error.render(name, output).as_bytes());
+            let _ = io::stderr().write_all(error.render(name, output, &terminal.suggestions()).as_bytes());
             ExitCode::from(error.exit_code())
         }
     }

@@ -22,6 +22,10 @@ pub struct RebalanceArgs {
     #[arg(long)]
     pub leaders_only: bool,
 
+    /// Do not ask for confirmation
+    #[arg(short, long)]
+    pub yes: bool,
+
     /// Options for following the operation.
     #[command(flatten)]
     pub follow: FollowArgs,

@@ -196,8 +196,12 @@ impl CreateArgs {
         let client = call.client(&self.common)?;
         let affected =
             dependants::find(&client, &build!(DependantsRequest { create_acls: acls.clone() })).await;
-        dependants::confirm(call, &self.change, "create access control entries", Risk::Harmless, &affected)?;
         let request = CreateAclsRequest { acls, reason: self.change.intent.reason.clone() };
+        if !affected.unknown_because.is_empty() && !self.change.dry_run && !self.change.intent.yes {
+            // The cause of a failed lookup, such as a wrong key, may fail the change too. `--yes` is then no remedy.
+            client.dry_run(Proposal::CreateAcls(&request)).await?;
+        }
+        dependants::confirm(call, &self.change, "create access control entries", Risk::Harmless, &affected)?;
         if self.change.dry_run {
             client.dry_run(Proposal::CreateAcls(&request)).await?;
             rule_warnings::print(call, warnings);

@@ -34,7 +34,6 @@ use self::state::{KIND, Section, Topic};
 use self::syntax::Format;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::preview::{Warning, later_losses};
 use crate::support::{dependants, rule_warnings};
 
 /// The largest file, in bytes.
@@ -193,11 +192,9 @@ impl ApplyArgs {
             console.note(&render::plan(&plan, width()));
         }
         let confirmation = plan.confirmation();
-        let has_hazards = plan.changes.iter().any(|change| !change.destructive.is_empty());
-        let needs_consent = call.decides(&change) && (has_hazards || plan.dependants.affects_any());
         let risk = match &confirmation.phrase {
             Some(phrase) => Risk::Final(phrase),
-            None if confirmation.is_destructive || needs_consent => Risk::Destructive,
+            None if confirmation.is_destructive => Risk::Destructive,
             None => Risk::Harmless,
         };
         call.pass(&change, &confirmation.effect, risk)?;
@@ -226,14 +223,6 @@ impl ApplyArgs {
         };
         let report = render_response(&common, kind, &plan, |width| render::result(&plan, width), names)
             .inspect_err(|_| passwords.print_withheld())?;
-        if !change.intent.yes && !console.is_attended() {
-            let done =
-                plan.changes.iter().filter(|it| it.status == Status::Done && !it.destructive.is_empty());
-            let losses: Vec<_> = done
-                .map(|it| format!("{}: {}", render::title(it), later_losses(&it.destructive).trim()))
-                .collect();
-            Warning((!losses.is_empty()).then(|| losses.join("\n"))).print(call);
-        }
         Ok(Report { exit_code, ..report })
     }
 }

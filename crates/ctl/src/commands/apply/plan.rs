@@ -147,13 +147,18 @@ impl Change {
         }
     }
 
-    /// Whether the equivalent single command needs `--yes` in a script, or deletes records at once.
+    /// Whether the equivalent single command needs `--yes` in a script, whatever its dependants.
     fn is_destructive(&self) -> bool {
         match &self.step {
             Step::AlterQuota(_, limits) => limits.values().any(Option::is_none),
-            Step::AlterTopic { .. } => self.deletes_records(),
+            Step::AlterTopic { .. } => self.deletes_records() || !self.destructive.is_empty(),
             _ => self.action == Action::Delete,
         }
+    }
+
+    /// Whether the equivalent single command needs `--yes` in a script if its dependants are unknown.
+    fn can_break_dependants(&self) -> bool {
+        matches!(self.step, Step::AlterTopic { partitions: Some(_), .. } | Step::CreateAcl(_))
     }
 
     fn deletes_streams_topic(&self, groups: Option<&BTreeSet<String>>) -> bool {
@@ -332,7 +337,10 @@ impl Plan {
         if !losses.is_empty() {
             effect = format!("{effect} and delete {}", losses.join(", and "));
         }
-        Confirmation { effect, is_destructive: self.changes.iter().any(Change::is_destructive), phrase }
+        let is_destructive = self.changes.iter().any(Change::is_destructive)
+            || self.dependants.affects_any()
+            || (!self.dependants.affects_none() && self.changes.iter().any(Change::can_break_dependants));
+        Confirmation { effect, is_destructive, phrase }
     }
 
     fn topics(

@@ -142,7 +142,7 @@ impl DemoArgs {
             mouse: false,
             theme: crate::commands::top::theme(call.session.environment, false),
             context: Some(Context { name: "demo".into(), colour: None }),
-            flags: chronik_common::CommandLine::default(),
+            suggestions: call.target.suggestions.clone(),
             decoder: None,
         };
         chronik_tui::run_demo(&options, client, scenario).await

@@ -14,7 +14,7 @@ use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 
 use crate::support::call::{Call, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::preview::{self, Preview, Warning};
+use crate::support::preview::{self, Preview};
 use crate::support::table::{Column, prose, render, text};
 use crate::support::{completion, effect, undo};
 
@@ -66,16 +66,15 @@ pub(crate) async fn alter(
             .as_ref()
             .is_some_and(|effect| effect.records > 0 || !effect.unknown_partitions.is_empty())
             || effect::starts_compaction(&plan.changes);
-        Ok(Preview { text: render_change(&plan, width()), deletes_records })
+        Ok(Preview { text: render_change(&plan, width()), deletes_records, needs_consent: false })
     };
-    let warning = if has_defaults || call.is_protected() {
-        preview::review(call, &client, &change, &what, dry_run).await?
+    if has_defaults || call.is_protected() {
+        preview::review(call, &client, &change, &what, dry_run).await?;
     } else {
-        call.pass(&change, &what, Risk::Harmless).map(|()| Warning::default())?
-    };
+        call.pass(&change, &what, Risk::Harmless)?;
+    }
     request.dry_run = change.dry_run;
     let done = client.change_settings(&request).await?;
-    warning.print(call);
     let names = || done.changes.iter().map(|value| value.name.clone()).collect();
     let report =
         render_response(common, "AlteredSettings", &done, |width| render_change(&done, width), names)?;

@@ -36,7 +36,7 @@ use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::topic_setting;
 use crate::support::pattern::MatchArgs;
-use crate::support::preview::{self, Preview, Warning};
+use crate::support::preview::{self, Preview};
 use crate::support::table::{facts, render, text, whole};
 use crate::support::usage::{LastUses, READ, WRITE};
 use crate::support::{completion, dependants, effect, undo};
@@ -317,7 +317,7 @@ impl AlterArgs {
     }
 }
 
-/// Changes a topic. If that is destructive, a user has to confirm, and a script gets a warning.
+/// Changes a topic. That needs a confirmation if it is destructive or affects a dependant.
 pub(crate) async fn alter(
     call: &Call<'_>,
     common: &CommonArgs,
@@ -330,32 +330,30 @@ pub(crate) async fn alter(
     let what = format!("change topic {topic}");
     let mut request =
         AlterTopicRequest { partitions, config, dry_run: true, reason: change.intent.reason.clone() };
-    let dry_run = async |client: &AdminClient| {
-        let plan = client.alter_topic(topic, &request).await?;
-        Ok(Preview { text: effect::render_effect(&plan, width()), deletes_records: effect::deletes(&plan) })
-    };
-    // To add partitions deletes nothing, but it can stop a Streams application, and it cannot be undone.
     let mut affected = DependantList::default();
-    if call.decides(&change) || (partitions.is_some() && !change.dry_run && !change.intent.yes) {
+    if !change.dry_run && !change.intent.yes {
         let alteration = build!(TopicAlteration { partitions, config: request.config.clone() });
         let alter_topics = BTreeMap::from([(topic.to_owned(), alteration)]);
         affected = dependants::find(&client, &build!(DependantsRequest { alter_topics })).await;
     }
+    // To add partitions deletes nothing, but it can stop a Streams application, and it cannot be undone.
     let needs_consent = affected.affects_any() || (partitions.is_some() && !affected.affects_none());
-    let warning = if call.decides(&change) && needs_consent {
-        let (mut preview, hazards) = client.with_hazards(dry_run).await?;
+    let dry_run = async |client: &AdminClient| {
+        let plan = client.alter_topic(topic, &request).await?;
+        let mut text = effect::render_effect(&plan, width());
         // The dry run names the known dependants itself.
-        preview.text.extend((!affected.affects_any()).then(|| dependants::render(&affected, width())));
-        preview::confirm(call, &change, &what, preview, &hazards, Risk::Destructive)?
-    } else if request.config.is_empty() && !call.is_protected() {
-        call.pass(&change, &what, Risk::Harmless).map(|()| Warning::default())?
-    } else {
-        preview::review(call, &client, &change, &what, dry_run).await?
+        text.extend(
+            (needs_consent && !affected.affects_any()).then(|| dependants::render(&affected, width())),
+        );
+        Ok(Preview { text, deletes_records: effect::deletes(&plan), needs_consent })
     };
+    if request.config.is_empty() && !needs_consent && !call.is_protected() {
+        call.pass(&change, &what, Risk::Harmless)?;
+    } else {
+        preview::review(call, &client, &change, &what, dry_run).await?;
+    }
     request.dry_run = change.dry_run;
     let report = done(common, "TopicAltered", &client.alter_topic(topic, &request).await?)?;
-    warning.print(call);
-    dependants::warn(call, &change, &affected);
     Ok(undo::with_hint(report, call, &client, common))
 }
 

@@ -36,7 +36,8 @@ pub(super) async fn run(
         list = fetch(u64::MAX).await?;
     }
     let table = |width| {
-        render(&list.clone().by_application(), name, &|words| call.session.command(words, common), width)
+        let command = |words: &str| call.session.command(words, common);
+        call.target.suggestions.text(&render(&list.clone().by_application(), name, &command, width))
     };
     let names = || list.clients.iter().map(|it| vitals::name(it).to_owned()).collect();
     render_response(common, "ClientList", &list, table, names)
