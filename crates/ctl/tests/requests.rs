@@ -98,7 +98,7 @@ partition list --state under-replicated,leaderless --topic orders --node 3 --lim
 partition describe a-b-3
 partition transfer-leader orders-3 --to 2
 partition transfer-leader orders-3 --dry-run
-partition move orders-3 --replicas 2,3,4 --no-wait
+partition move orders-3 --replicas 2,3,4 --no-wait --yes
 group list
 group describe my/group
 group reset-offsets g --to-earliest --yes
@@ -148,7 +148,7 @@ quota set --user alice --client-defaults producer_byte_rate=1048576
 quota delete --ip-defaults --yes
 quota delete --client app producer_byte_rate --yes
 config view 2
-config set retention.ms=1 --topic orders
+config set retention.ms=1 --topic orders --yes
 config unset retention.ms --topic orders
 config list
 config set replica_move_rate=1MiB log_level=info,raft=debug --dry-run
