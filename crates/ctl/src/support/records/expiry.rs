@@ -2,6 +2,7 @@
 
 use chronik_admin_types::v1::TopicConfigEntry;
 use chronik_common::admin::units::duration;
+use chronik_log::write_time;
 
 use super::writer::Chunk;
 
@@ -21,12 +22,14 @@ impl Retention {
         (deletes && value("message.timestamp.type") != Some("LogAppendTime")).then_some(Self { ms })
     }
 
-    /// The lines of a chunk whose records have expired. A record without a timestamp ages from its arrival.
+    /// The lines of a chunk whose records have expired. A record without a [`write_time`] ages from its arrival.
     pub(crate) fn expired_lines(self, chunk: &Chunk, now_ms: i64) -> Vec<u64> {
         let expired = 0..now_ms.saturating_sub_unsigned(self.ms);
         let records = chunk.values().flat_map(|(lines, records)| lines.iter().zip(records));
         records
-            .filter(|(_, record)| record.timestamp_ms.is_some_and(|ms| expired.contains(&ms)))
+            .filter(|(_, record)| {
+                record.timestamp_ms.and_then(write_time).is_some_and(|ms| expired.contains(&ms))
+            })
             .map(|(line, _)| *line)
             .collect()
     }
@@ -73,5 +76,12 @@ mod tests {
         let chunk = Chunk::from([(0, ((1..=6).collect(), records.to_vec()))]);
         assert_eq!(Retention { ms: 100 }.expired_lines(&chunk, 1000), [3, 4]);
         assert!(Retention { ms: u64::MAX }.expired_lines(&chunk, 1000).is_empty());
+    }
+
+    #[test]
+    fn a_record_with_a_timestamp_in_seconds_has_not_expired() {
+        let record = NewRecord { timestamp_ms: Some(1_800_000_000), ..NewRecord::default() };
+        let chunk = Chunk::from([(0, (vec![1], vec![record]))]);
+        assert!(Retention { ms: 100 }.expired_lines(&chunk, 1_800_000_000_000).is_empty());
     }
 }
