@@ -41,7 +41,10 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
         // A partition stays due, on its followers too, until its leader has succeeded.
         due.retain(|group, offset| partitions.get(*group).is_some_and(|one| one.has_idle_producers(*offset)));
         let expire = |(group, offset)| maintenance.expire_producers(group, offset);
-        task.pass(stream::iter(due.clone()).for_each_concurrent(CONCURRENT_PROPOSALS, expire)).await;
+        task.pass(async {
+            stream::iter(due.clone()).for_each_concurrent(CONCURRENT_PROPOSALS, expire).await
+        })
+        .await;
         task.succeed();
     }
 }

@@ -112,14 +112,17 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
         let due = maintenance.due_for_purge(&worklist, &mut tried, &exact);
         let failures = Mutex::new(Vec::new());
         // A log that begins in a segment has that file to itself, so the purges of different files are concurrent too.
-        let purges = stream::iter(due)
-            .then(|(file, logs)| maintenance.with_states_at_head(file, logs, &exact))
-            .flat_map(stream::iter)
-            .for_each_concurrent(AT_ONCE, |(due, state)| due.purge(state, &failures));
-        task.long_pass(purges).await;
-        let purges = stream::iter(exact.into_inner())
-            .for_each_concurrent(EXACT_AT_ONCE, |(group, file)| maintenance.purge_exactly(group, file));
-        task.long_pass(purges).await;
+        task.long_pass(async {
+            stream::iter(due)
+                .then(|(file, logs)| maintenance.with_states_at_head(file, logs, &exact))
+                .flat_map(stream::iter)
+                .for_each_concurrent(AT_ONCE, |(due, state)| due.purge(state, &failures))
+                .await;
+            stream::iter(exact.into_inner())
+                .for_each_concurrent(EXACT_AT_ONCE, |(group, file)| maintenance.purge_exactly(group, file))
+                .await;
+        })
+        .await;
         task.record(conclude(&failures.into_inner(), &mut tried));
         tokio::time::sleep(maintenance.context.partitions.pace(CHECK_INTERVAL)).await;
     }
