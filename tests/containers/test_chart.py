@@ -102,6 +102,8 @@ def test_the_defaults_install_and_upgrade(api):
     assert set(api.items("services")) == {"chronik", "chronik-headless"}
     secret, pod = api.get("secrets/chronik")["data"], template(api, "statefulsets/chronik")
     assert len(set(secret.values())) == 2
+    assert not api.items("networkpolicies")
+    api.install(networkPolicy={"allowClients": True})
     assert set(range(1, 65536)) - open_ports(api) == {5001, 9291}
     certificate = api.get("secrets/chronik-generated-tls")["data"]
 
@@ -133,7 +135,7 @@ def test_no_upgrade_or_restore_opens_a_port_that_was_closed(api):
         return 9092 in open_ports(api) if "chronik-ports" in api.items("networkpolicies") else None
 
     restoring = "closedForRestore=true"
-    assert [admitted(restoring), admitted(restoring), admitted(), admitted()] == [False, False, True, True]
+    assert [admitted(restoring), admitted(restoring), admitted(), admitted()] == [False, False, None, None]
     assert [admitted("allowClients=false"), admitted(), admitted(restoring), admitted()] == [False] * 4
 
     api.helm("uninstall", RELEASE)
@@ -142,6 +144,34 @@ def test_no_upgrade_or_restore_opens_a_port_that_was_closed(api):
     assert [admitted("allowClients=false"), admitted()] == [False, False]
     assert [admitted("allowClients=true", restoring), admitted("allowClients=true"), admitted()] == [False, True, True]
     assert admitted("enabled=false", restoring) is None
+
+
+def test_a_rendered_chart_opens_no_port_unless_asked():
+    assert "NetworkPolicy" not in run(TOOLS / "helm", "template", CHART)
+    assert "port: 9092" in run(
+        TOOLS / "helm", "template", CHART, "--show-only=templates/networkpolicy.yaml", "--set=networkPolicy.allowClients=true"
+    )
+
+
+@pytest.mark.root
+def test_only_all_pods_form_a_cluster_and_only_once(api):
+    def initial_voters(**values):
+        api.install(**values)
+        return int(api.get("configmaps/chronik-deployed")["data"]["initial-voters"])
+
+    def set_ready(count):
+        api.request("PATCH", api.path("statefulsets/chronik/status"), {"status": {"replicas": 5, "readyReplicas": count}})
+
+    assert [initial_voters(), initial_voters(replicas=5)] == [3, 5]
+    assert [initial_voters(initialVoters=0), initial_voters(initialVoters=3)] == [0, 5]
+    pod = template(api, "statefulsets/chronik")
+    set_ready(3)
+    assert initial_voters() == 0
+    set_ready(0)
+    assert initial_voters() == 0
+    assert template(api, "statefulsets/chronik") == pod, "no pod restarts"
+    api.helm("uninstall", RELEASE)
+    assert initial_voters() == 3
 
 
 @pytest.mark.root
@@ -205,6 +235,7 @@ def test_the_segments_get_a_volume_only_on_request():
         ("sasl.mechanisms={GSSAPI}", "mechanisms"),
         ("backup.region=eu-west-1", "backup.bucket must be set"),
         ("persistence.size=20GB", "size"),
+        ("sasl.enabled=true", "would bypass SASL"),
         ("external.enabled=true,sasl.enabled=true", "external.host must be set"),
         ("external.enabled=true,external.host=example.com", "would accept any client"),
         (

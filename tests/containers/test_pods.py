@@ -160,7 +160,7 @@ def test_pods_are_replaced_rolled_wiped_and_scaled_under_load(release):
 
         before = release.addresses()
         with prompt_writes(load, "rolling update"):
-            release.install(initialVoters=0)
+            release.install(podAnnotations={"example.com/revision": "2"})
         assert not before & release.addresses()
 
         with prompt_writes(load, "wipe a volume"):

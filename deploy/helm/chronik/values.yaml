@@ -11,7 +11,8 @@ image:
 
 # Pod N is node N+1. Change this with `helm upgrade`, never with `kubectl scale`, which does not move the data.
 replicas: 3
-# How many nodes bootstrap a new cluster, at most `replicas`. With 0, empty volumes never form a new cluster.
+# With 0, empty volumes never form a new cluster. With any other number, all `replicas` pods form one if all their volumes are
+# empty, until an upgrade finds a ready pod. `helm template` and Argo CD cannot see pods, so set 0 there after the first start.
 initialVoters: 3
 # For new topics, at most `replicas`.
 replicationFactor: 3
@@ -63,11 +64,10 @@ nodeTls:
   required: true
 
 networkPolicy:
-  # Only this release's pods reach the ports between nodes. Needs a network plugin that enforces policies.
+  # With allowClients set, only this release's pods reach the ports between nodes. Needs a network plugin that enforces policies.
   enabled: true
-  # Open all other ports to every source. Policies add up, so set this to false if your own policies restrict the clients.
-  # Unset: an upgrade keeps the installed policy open or closed. An installation opens the ports, but adds no policy to a namespace
-  # that already has others. `helm template` and Argo CD cannot see any policy, and take unset as true.
+  # true: open all other ports to every source, whatever other policies say. false: your own policies must admit the clients.
+  # Unset: the chart adds no policy, and `helm upgrade` keeps an installed one open or closed.
   # allowClients: true
   # Admit no clients until an upgrade without this value, which then decides as an installation does.
   closedForRestore: false

@@ -70,23 +70,20 @@ securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
 {{- end }}
 
 {{/*
-The chart's NetworkPolicy outside a restore: "open" to clients, "closed", or empty for none. Policies add up, so unless the values
-say so, it must not open ports that the installed policy or another one may have closed. A restore's policy counts as none.
+The chart's NetworkPolicy outside a restore: "open" to clients, "closed", or empty for none. Policies add up, so an open one
+overrides every other policy, also a later one. Unless the values ask for it, only an installed policy stays. A restore's counts as none.
 */}}
 {{- define "chronik.networkPolicy" -}}
 {{- $policy := .Values.networkPolicy | default dict -}}
-{{- $installed := "" -}}
-{{- $hasOthers := false -}}
 {{- if and (dig "enabled" true $policy) (not (hasKey $policy "allowClients")) -}}
-{{- range (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace "").items -}}
-{{- if ne .metadata.name (printf "%s-ports" (include "chronik.name" $)) -}}
-{{- $hasOthers = true -}}
-{{- else if not (hasKey (.metadata.annotations | default dict) "chronik/closed-for-restore") -}}
-{{- $installed = "closed" -}}
-{{- range .spec.ingress }}{{ if not .from }}{{ $installed = "open" }}{{ end }}{{ end -}}
+{{- $installed := lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace (printf "%s-ports" (include "chronik.name" .)) -}}
+{{- if and $installed (not (dig "metadata" "annotations" "chronik/closed-for-restore" "" $installed)) -}}
+{{- $state := "closed" -}}
+{{- range $installed.spec.ingress }}{{ if not .from }}{{ $state = "open" }}{{ end }}{{ end -}}
+{{- $state -}}
+{{- else if and .Values.sasl.enabled (not .Values.nodeTls.secretName) (not (lookup "v1" "Secret" .Release.Namespace "")) -}}
+{{- fail "the ports between nodes would bypass SASL, because `helm template` generates no certificate; set nodeTls.secretName or networkPolicy.allowClients, or networkPolicy.enabled=false if your own policies close ports 5001 and 9291" -}}
 {{- end -}}
-{{- end -}}
-{{- $installed | default ($hasOthers | ternary "" "open") -}}
 {{- else if dig "enabled" true $policy -}}
 {{- $policy.allowClients | ternary "open" "closed" -}}
 {{- end -}}

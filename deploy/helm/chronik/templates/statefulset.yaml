@@ -83,7 +83,9 @@ spec:
               value: {{ $domain }}:5001
               {{- end }}
             - name: CHRONIK_DISCOVERY_INITIAL_VOTERS
-              value: {{ min .Values.initialVoters .Values.replicas | quote }}
+              # By reference, so that a change restarts no pod.
+              valueFrom:
+                configMapKeyRef: {name: {{ $name }}-deployed, key: initial-voters, optional: true}
             - name: CHRONIK_REPLICATION_FACTOR
               value: {{ min .Values.replicationFactor .Values.replicas | quote }}
             - name: CHRONIK_AUTO_JOIN
