@@ -19,10 +19,13 @@ def status_of(node, path, key):
         return error.code
 
 
-def test_health_is_open_and_all_else_wants_the_key(cluster):
+def test_health_and_the_members_are_open_and_all_else_wants_the_key(cluster):
     node = cluster.node(1)
     assert status_of(node, "/admin/health", None) == 200
-    for path in ("/admin/status", "/admin/cluster/members"):
+    members = node.admin("/admin/cluster/members", key=None)
+    assert members.keys() == {"cluster_id", "leader_id", "members"}
+    assert members["members"][0].keys() == {"node_id", "role", "kafka", "wal", "raft", "admin", "alive"}
+    for path in ("/admin/status", "/admin/v1/nodes"):
         assert status_of(node, path, None) == 401
         assert status_of(node, path, clusters.ADMIN_KEY + "x") == 401
         assert status_of(node, path, "") == 401

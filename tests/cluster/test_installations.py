@@ -154,12 +154,13 @@ def test_three_nodes_form_a_cluster_through_seed_nodes(machines):
         shell.write("/etc/chronik/chronik.toml", toml({"cluster": table}))
         nodes.append(shell.leave("chronik-server cluster"))
         nodes[-1].says("serving")
-    url = "http://broker1:8080/admin/cluster/members"
+    url = "http://broker1:8080/admin/status"
     rejected = curl(shell, url)
     assert rejected["status"] == 401 and "X-API-Key" in rejected["hint"]
+    assert curl(shell, f'{url} -H "X-API-Key: {logged_key(nodes[0].printed())}"')["node_id"] == 1
 
     def members():
-        response = curl(shell, f'{url} -H "X-API-Key: {logged_key(nodes[0].printed())}"')
+        response = curl(shell, "http://broker1:8080/admin/cluster/members")
         return [member["node_id"] for member in response["members"]]
 
     until(lambda: members() == [1, 2, 3], lambda: f"the members are 1, 2 and 3, not {members()}")

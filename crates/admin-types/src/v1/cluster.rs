@@ -60,10 +60,9 @@ pub const STATUS: Endpoint<(), Status, 0> = Endpoint::new(
     &[Resource::Cluster, Resource::Topic(Scope::Any)],
 )
 .acl(AclRule::Handler);
-/// Lists the members of the metadata group.
+/// Lists the members of the metadata group. It needs no key, so it has only ids, addresses and states.
 pub const MEMBERS: Endpoint<(), Members, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/cluster/members", Access::Read, &[Resource::Cluster])
-        .acl(AclRule::Nodes);
+    Endpoint::new(HttpMethod::Get, "/admin/cluster/members", Access::Open, &[Resource::Cluster]);
 /// Describes the content of this node's WAL.
 pub const STORAGE: Endpoint<(), StorageReport, 0> = Endpoint::new(
     HttpMethod::Get,

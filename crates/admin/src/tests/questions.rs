@@ -26,13 +26,20 @@ async fn both_headers_carry_the_key() {
         let response = served.request("GET", "/admin/status", &[header]).await;
         assert_eq!((response.status, response.json::<Status>().leader_id), (200, Some(2)), "{header:?}");
     }
-    let response = served.request("GET", "/admin/cluster/members", &[("X-API-Key", KEY)]).await;
-    assert_eq!(response.json::<Members>().cluster_id.as_deref(), Some("c"));
+}
+
+#[tokio::test]
+async fn the_members_need_no_key() {
+    let served = served().await;
+    for headers in [&[][..], &[("X-API-Key", KEY)]] {
+        let response = served.request("GET", "/admin/cluster/members", headers).await;
+        assert_eq!(response.json::<Members>().cluster_id.as_deref(), Some("c"));
+    }
 }
 
 #[tokio::test]
 async fn without_the_right_key_nothing_is_revealed() {
-    for path in ["/admin/status", "/admin/cluster/members", "/admin/v1/operations", "/admin/v1/storage"] {
+    for path in ["/admin/status", "/admin/v1/operations", "/admin/v1/storage"] {
         // One node per case, because a client that fails too often is rate-limited.
         let served = served().await;
         for headers in [
