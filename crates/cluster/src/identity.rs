@@ -123,7 +123,7 @@ pub enum IdentityError {
     },
     /// The file is damaged.
     #[error(
-        "{path} is damaged: {reason}; restore it from a copy, or start with an empty data directory as a new node"
+        "{path} is damaged: {reason}; restore it from a copy. Otherwise set the data directory aside, start with an empty one, and keep the old one until all partitions are available"
     )]
     Damaged {
         /// The file.
@@ -153,7 +153,7 @@ pub enum IdentityError {
     },
     /// The WAL that belongs to this identity is gone.
     #[error(
-        "{path} says that node {node} is a member of its cluster, but the WAL in {wal} is empty: mount its volume, or restore the WAL. Only if it is permanently lost, start with an empty data directory, so that the node rejoins and copies its data from the other nodes"
+        "{path} says that node {node} is a member of its cluster, but the WAL in {wal} is empty: mount its volume, or restore the WAL. Only if it is permanently lost, set the data directory aside and start with an empty one, so that the node rejoins and copies its data from the other nodes"
     )]
     WalLost {
         /// The identity file.
@@ -165,7 +165,7 @@ pub enum IdentityError {
     },
     /// The identity that belongs to the WAL is gone.
     #[error(
-        "the WAL in {wal} belongs to a member of a cluster, but {path} is missing: mount its volume, or restore it from a copy. Only if it is permanently lost and other nodes have the data, empty the WAL's directory too, so that the node rejoins and copies its data from the other nodes"
+        "the WAL in {wal} belongs to a member of a cluster, but {path} is missing: mount its volume, or restore it from a copy. Only if it is permanently lost and other nodes have the data, set the WAL's directory aside, so that the node rejoins and copies its data from them. Keep the WAL until all partitions are available"
     )]
     IdentityLost {
         /// The identity file.

@@ -102,7 +102,8 @@ pub enum MetadataError {
     /// The data directory is that of a removed or replaced broker.
     #[error(
         "data directory {directory} belonged to node {owner}, which has since been removed from the cluster or \
-         replaced; it cannot be reused: start node {id} with an empty data directory"
+         replaced; it cannot be reused: set it aside until all partitions are available, and start node {id} \
+         with an empty data directory"
     )]
     DirectoryRetired {
         /// The broker id that asked.
@@ -111,6 +112,16 @@ pub enum MetadataError {
         directory: Uuid,
         /// Whose directory it was.
         owner: BrokerId,
+    },
+    /// Another data directory would replace one that a partition needs.
+    #[error(
+        "partition {partition} has no majority without the previous data directory of node {id}: mount its volume"
+    )]
+    DirectoryNeeded {
+        /// The broker id.
+        id: BrokerId,
+        /// One such partition.
+        partition: String,
     },
     /// A renewal does not name the broker's present metadata replica.
     #[error("the metadata replica of node {id} has the incarnation {incarnation} by now")]
@@ -323,6 +334,7 @@ impl MetadataError {
             Self::BrokerIdTaken { .. } => "node_id_taken",
             Self::NotInvited { .. } => "not_invited",
             Self::DirectoryRetired { .. } => "directory_retired",
+            Self::DirectoryNeeded { .. } => "directory_needed",
             Self::StaleRenewal { .. } => "stale_renewal",
             Self::UnknownBroker { .. } => "unknown_node",
             Self::BrokerExists { .. } => "node_exists",

@@ -373,7 +373,7 @@ impl MetadataImage {
     }
 
     /// The name of the partition behind a Raft group, for messages.
-    pub(super) fn name_of(&self, group: GroupId) -> String {
+    pub fn name_of(&self, group: GroupId) -> String {
         match self.partition(group) {
             Some((topic, index, _)) => format!("{}-{index}", topic.name),
             None => format!("of group {group}"),
@@ -432,6 +432,14 @@ impl MetadataImage {
     /// broker cannot be removed. Looks at every partition; [`MetadataImage::load`] does not.
     pub fn replicas_on(&self, broker: BrokerId) -> impl Iterator<Item = GroupId> + '_ {
         self.partitions().filter(move |p| p.involves(broker)).map(|p| p.group)
+    }
+
+    /// The groups of the broker's partitions that have no majority without its disk. The disk may have the only copy
+    /// of their records, even if its replica counts as lost. Looks at every partition.
+    pub fn dependent_groups(&self, broker: BrokerId) -> impl Iterator<Item = GroupId> + '_ {
+        self.partitions()
+            .filter(move |p| p.involves(broker) && !self.has_majority(p, &[broker]))
+            .map(|p| p.group)
     }
 
     fn partitions(&self) -> impl Iterator<Item = &Partition> {

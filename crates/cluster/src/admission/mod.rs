@@ -2,11 +2,12 @@
 //!
 //! A joining node can contact any node, because its registration goes through the metadata log.
 //!
-//! Must never: register a data directory under the id of a node that is running with another one, or take a node for
-//! a member whose certificate is for another host than that member's.
+//! Must never: register a data directory under the id of a node that is running with another one, retire a
+//! directory that a partition needs, or take a node for a member whose certificate is for another host than that member's.
 
 mod address_change;
 mod renewal;
+mod replacement;
 mod snapshots;
 
 use std::collections::BTreeMap;
@@ -24,7 +25,7 @@ use super::address_book::AddressBook;
 use super::join_secret::{JoinSecret, Request};
 use super::snapshots::{Report, ReportInbox};
 use super::{MetadataLog, ProposalError};
-use chronik_metadata::{BrokerId, Command, Endpoints, MetadataError, MetadataImage, Outcome};
+use chronik_metadata::{BrokerId, Command, Endpoints, GroupId, MetadataError, MetadataImage, Outcome};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::transport::announce::{AnnounceOutcome, Announcement, Credentials};
 use chronik_raft::transport::hello::{Announced, Joined, Verdict};
@@ -43,6 +44,10 @@ pub trait Registry: Send + Sync + 'static {
     fn image(&self) -> Arc<MetadataImage>;
     /// Whether the broker is alive.
     fn is_alive(&self, broker: BrokerId) -> bool;
+    /// Whether the metadata has a leader, and a majority of its voters is alive.
+    fn has_leader(&self) -> bool;
+    /// The in-sync replicas of a partition; none without a live leader.
+    fn isr(&self, group: GroupId) -> Vec<BrokerId>;
     /// Proposes a command, and waits for its outcome.
     fn propose(&self, command: Command) -> BoxFuture<Result<Outcome, ProposalError>>;
 }
@@ -54,6 +59,14 @@ impl Registry for (MetadataLog, Liveness) {
 
     fn is_alive(&self, broker: BrokerId) -> bool {
         self.1.is_alive(broker)
+    }
+
+    fn has_leader(&self) -> bool {
+        self.0.leader().is_some()
+    }
+
+    fn isr(&self, group: GroupId) -> Vec<BrokerId> {
+        self.1.leadership(group).map_or_else(Vec::new, |led| led.isr)
     }
 
     fn propose(&self, command: Command) -> BoxFuture<Result<Outcome, ProposalError>> {
@@ -173,7 +186,13 @@ impl Admission for JoinAdmission {
         Box::pin(async move {
             let admitted = async {
                 let newcomer = newcomer?;
-                newcomer.check_image(&registry.image(), &cluster.id, |b| b == me || registry.is_alive(b))?;
+                let image = registry.image();
+                newcomer.check_image(&image, &cluster.id, |b| b == me || registry.is_alive(b))?;
+                if image.broker(newcomer.id).is_some_and(|known| known.directory_id != newcomer.directory_id)
+                {
+                    replacement::check(&image, newcomer.id, &*registry)
+                        .map_err(|obstacle| Verdict::Later(obstacle.to_string()))?;
+                }
                 let incarnation = newcomer.register(&*registry, &cluster.id).await?;
                 let mut members = addresses.members(&registry.image());
                 members.remove(&newcomer.id);
@@ -248,14 +267,18 @@ pub fn standing(image: &MetadataImage, node: BrokerId, directory: Uuid) -> Stand
     }
     Standing::Retired(match image.broker(node) {
         Some(_) => format!(
-            "node {node} was replaced: it runs with another data directory now; this one must not be used again: empty it"
+            "node {node} was replaced: it runs with another data directory now; this one must not be used again: set it \
+             aside until all partitions are available"
         ),
         None => removed(node),
     })
 }
 
 fn removed(node: BrokerId) -> String {
-    format!("node {node} was removed from the cluster; to join again start it with an empty data directory")
+    format!(
+        "node {node} was removed from the cluster; to join again start it with an empty data directory, and keep this \
+         one until all partitions are available"
+    )
 }
 
 /// A node that requests to join.
@@ -331,6 +354,9 @@ impl JoiningNode {
             Err(ProposalError::Refused(MetadataError::NotInvited { .. })) => Err(self.not_invited(cluster)),
             Err(ProposalError::Refused(MetadataError::DirectoryRetired { .. })) => {
                 Err(Verdict::Refused(removed(self.id)))
+            }
+            Err(ProposalError::Refused(e @ MetadataError::DirectoryNeeded { .. })) => {
+                Err(Verdict::Later(e.to_string()))
             }
             Err(ProposalError::Refused(e)) => Err(Verdict::Refused(e.to_string())),
             Err(e @ (ProposalError::NoLeader(_) | ProposalError::TimedOut(_))) => {

@@ -1,4 +1,4 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 use super::*;
 use crate::address_book::peer_address;
-use chronik_metadata::{Broker, LEVELS, OperationKind};
+use chronik_metadata::{Assignment, Broker, LEVELS, OperationKind};
 use chronik_raft::transport::hello::{Cluster, InitialVoter, Introduction};
 use chronik_raft::transport::{PeerAddress, PeerNetwork, PeerStream};
 
@@ -20,6 +20,8 @@ pub(crate) struct FakeRegistry {
     pub image: Mutex<MetadataImage>,
     pub alive: Mutex<BTreeSet<BrokerId>>,
     pub has_leader: AtomicBool,
+    /// The in-sync replicas of every partition.
+    pub isr: Mutex<Vec<BrokerId>>,
     /// Counts the proposals.
     pub proposed: watch::Sender<usize>,
     /// Counts how often the image was read.
@@ -33,6 +35,7 @@ impl FakeRegistry {
             image: Mutex::new(MetadataImage::new()),
             alive: Mutex::default(),
             has_leader: AtomicBool::new(true),
+            isr: Mutex::default(),
             proposed: watch::Sender::new(0),
             looked: watch::Sender::new(0),
         };
@@ -78,6 +81,14 @@ impl Registry for Arc<FakeRegistry> {
         self.alive.lock().contains(&broker)
     }
 
+    fn has_leader(&self) -> bool {
+        self.has_leader.load(Ordering::Relaxed)
+    }
+
+    fn isr(&self, _: GroupId) -> Vec<BrokerId> {
+        self.isr.lock().clone()
+    }
+
     fn propose(&self, command: Command) -> BoxFuture<Result<Outcome, ProposalError>> {
         self.proposed.send_modify(|n| *n += 1);
         let response = if self.has_leader.load(Ordering::Relaxed) {
@@ -94,7 +105,11 @@ pub(crate) fn endpoints(id: BrokerId) -> Endpoints {
     Endpoints { kafka: address(1), wal: address(2), raft: address(3), admin: address(4) }
 }
 
-fn registration(id: BrokerId, directory_id: Uuid, standing: chronik_metadata::Standing) -> Command {
+pub(crate) fn registration(
+    id: BrokerId,
+    directory_id: Uuid,
+    standing: chronik_metadata::Standing,
+) -> Command {
     let (endpoints, rack, version, levels) = (endpoints(id), None, "v".into(), LEVELS);
     Command::RegisterBroker { id, directory_id, endpoints, rack, version, levels, standing }
 }
@@ -172,6 +187,19 @@ impl Fixture {
         self.admission.addresses().address(&self.registry.image(), 2).map(|address| address.raft)
     }
 
+    /// Creates the topic `orders`, whose only partition is group 1.
+    fn create(&self, replicas: &[BrokerId]) {
+        let (id, config, unavailable) = (Uuid::from_u128(9), BTreeMap::new(), BTreeSet::new());
+        let assignment = Assignment::Explicit(vec![replicas.to_vec()]);
+        self.registry.apply(Command::CreateTopic {
+            name: "orders".into(),
+            id,
+            assignment,
+            config,
+            unavailable,
+        });
+    }
+
     fn proposals(&self) -> usize {
         *self.registry.proposed.borrow()
     }
@@ -237,6 +265,46 @@ async fn a_wiped_node_comes_back_under_a_new_incarnation_once_the_old_one_is_dea
 
     fixture.registry.alive.lock().remove(&2);
     assert_eq!(joined(fixture.member_verdict(2, OTHER_DIRECTORY).await).incarnation, 2);
+}
+
+#[tokio::test]
+async fn an_empty_directory_waits_until_the_loss_of_the_only_majority_is_accepted() {
+    for replicas in [&[3][..], &[2, 3]] {
+        let fixture = Fixture::new();
+        fixture.registry.alive.lock().extend([1, 2]);
+        fixture.create(replicas);
+        let verdict = fixture.member_verdict(3, OTHER_DIRECTORY).await;
+        for part in ["mount it", "partition orders-0 has no majority", "`chronikctl recover --lost 3`"] {
+            is_put_off(&verdict, part);
+        }
+        assert_eq!(fixture.proposals(), 0);
+
+        let lost = [founder(3).directory_id].into();
+        fixture.registry.apply(Command::Recover { lost, partitions: vec![], metadata_from: None, now_ms: 0 });
+        fixture.registry.invite(3);
+        joined(fixture.member_verdict(3, OTHER_DIRECTORY).await);
+    }
+}
+
+#[tokio::test]
+async fn an_empty_directory_waits_until_the_other_replicas_work() {
+    let fixture = Fixture::new();
+    let registry = &fixture.registry;
+    fixture.create(&[1, 2, 3]);
+    registry.alive.lock().insert(1);
+    *registry.isr.lock() = vec![1, 2, 3];
+    is_put_off(&fixture.member_verdict(3, OTHER_DIRECTORY).await, "start the nodes that are down (2)");
+    registry.alive.lock().insert(2);
+    for isr in [vec![], vec![1], vec![1, 3]] {
+        *registry.isr.lock() = isr;
+        is_put_off(&fixture.member_verdict(3, OTHER_DIRECTORY).await, "orders-0 has no majority in sync");
+    }
+    *registry.isr.lock() = vec![1, 2];
+    registry.has_leader.store(false, Ordering::Relaxed);
+    is_put_off(&fixture.member_verdict(3, OTHER_DIRECTORY).await, "no metadata leader without it");
+    assert_eq!(fixture.proposals(), 0);
+    registry.has_leader.store(true, Ordering::Relaxed);
+    joined(fixture.member_verdict(3, OTHER_DIRECTORY).await);
 }
 
 #[tokio::test]

@@ -11,6 +11,7 @@ use crate::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION, Renewal, Sta
 use crate::command::Outcome;
 use crate::error::MetadataError;
 use crate::image::MetadataImage;
+use crate::level::SAFEGUARD_LEVEL;
 
 impl MetadataImage {
     pub(super) fn invite_broker(&mut self, id: BrokerId, endpoints: Endpoints) -> Applied {
@@ -65,6 +66,7 @@ impl MetadataImage {
                         offered: broker.directory_id,
                     });
                 } else {
+                    self.check_replaceable(id)?;
                     replaced = Some(known.directory_id);
                     self.allocate_incarnation()?
                 }
@@ -193,6 +195,15 @@ impl MetadataImage {
         match self.retired.get(&directory) {
             None => Ok(()),
             Some(&owner) => Err(MetadataError::DirectoryRetired { id, directory, owner }),
+        }
+    }
+
+    /// Checks that no partition needs the broker's data directory. The node that admits a broker checks that too, but
+    /// two brokers that register at once would each rely on the other's directory.
+    fn check_replaceable(&self, id: BrokerId) -> Result<(), MetadataError> {
+        match self.dependent_groups(id).next().filter(|_| self.level >= SAFEGUARD_LEVEL) {
+            None => Ok(()),
+            Some(group) => Err(MetadataError::DirectoryNeeded { id, partition: self.name_of(group) }),
         }
     }
 

@@ -139,6 +139,25 @@ fn a_member_that_lost_its_disk_comes_back_as_another_raft_node() {
 }
 
 #[test]
+fn a_directory_that_a_partition_needs_is_not_replaced() {
+    let mut image = cluster(5);
+    image.apply(explicit("single", 1, &[&[1]])).unwrap();
+    image.apply(explicit("triple", 2, &[&[3, 4, 5]])).unwrap();
+    let empty = |id| register_as(id, 2, Standing::Member);
+    image.clone().apply(empty(1)).expect("an older log is replayed as it was applied");
+
+    image.apply(Command::RaiseLevel { level: SAFEGUARD_LEVEL }).unwrap();
+    assert_eq!(refusal(&mut image, empty(1)), "directory_needed");
+    image.apply(empty(4)).unwrap();
+    image.apply(empty(4)).expect("a repeated registration replaces nothing");
+    assert!(text(&mut image, empty(5)).starts_with("partition triple-0 has no majority"));
+
+    let (directory_id, renewal) = (directory(1, 1), Renewal::All);
+    image.apply(Command::RenewBroker { id: 1, directory_id, replaces: 1, renewal }).unwrap();
+    assert_eq!(refusal(&mut image, empty(1)), "directory_needed", "it keeps the logs of its lost replicas");
+}
+
+#[test]
 fn a_replaced_directory_never_serves_again() {
     let mut image = cluster(3);
     image.apply(register_as(2, 2, Standing::Member)).unwrap();
@@ -149,7 +168,7 @@ fn a_replaced_directory_never_serves_again() {
         text(&mut image, register_as(2, 1, Standing::Member)),
         format!(
             "data directory {} belonged to node 2, which has since been removed from the cluster or replaced; \
-             it cannot be reused: start node 2 with an empty data directory",
+             it cannot be reused: set it aside until all partitions are available, and start node 2 with an empty data directory",
             directory(2, 1)
         )
     );

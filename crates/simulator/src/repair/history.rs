@@ -102,7 +102,11 @@ impl Run {
             }
         }
         self.check_tolerance(&exempt).map_err(|what| self.finding("the check of the tolerance", &what))?;
-        self.audit().map_err(|what| self.finding("the audit", &what))
+        let mut findings = self.audit().map_err(|what| self.finding("the audit", &what))?;
+        // This comes last, because its topic may tolerate no fault.
+        let mounted = self.start_on_empty_mount_points();
+        findings.extend(mounted.err().map(|what| self.finding("the start on empty mount points", &what)));
+        Ok(findings)
     }
 
     fn play_event(&mut self, event: Event, exempt: &mut BTreeSet<String>) -> Result<(), String> {
@@ -313,7 +317,7 @@ impl Run {
         self.cluster.members().into_iter().filter(|id| rack(id) == rack(&node)).collect()
     }
 
-    fn machine(&mut self, node: MachineId) -> &mut Machine {
+    pub(super) fn machine(&mut self, node: MachineId) -> &mut Machine {
         self.cluster.machines.get_mut(&node).expect("it is a member")
     }
 }

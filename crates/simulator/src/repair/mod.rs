@@ -3,6 +3,7 @@
 
 mod episodes;
 mod history;
+mod mount_points;
 mod rules;
 mod tolerance;
 
