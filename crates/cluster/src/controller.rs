@@ -20,6 +20,7 @@ mod auto_repair;
 mod balance;
 mod balance_schedule;
 mod feature_level;
+mod internal_topics;
 mod joined_brokers;
 mod leader_racks;
 mod move_slots;
@@ -93,6 +94,8 @@ pub struct Controller {
     read_replicas_placed: Option<(u64, BTreeSet<BrokerId>)>,
     /// The metadata generation and the live brokers for which all replicas were in the order of their leader racks.
     leader_racks_applied: Option<(u64, BTreeSet<BrokerId>)>,
+    /// The metadata generation and the available brokers for which no internal topic could get more replicas.
+    internal_topics_replicated: Option<(u64, BTreeSet<BrokerId>)>,
     /// The id of the operation that was running at the last tick.
     operation: Option<u64>,
     /// Since when the running operation has had nothing left to move.
@@ -143,6 +146,7 @@ impl Controller {
             repair_retry: None,
             read_replicas_placed: None,
             leader_racks_applied: None,
+            internal_topics_replicated: None,
             operation: None,
             settled: None,
             reports_awaited_since: None,
@@ -204,6 +208,7 @@ impl Controller {
         }
         self.apply_leader_racks(&image, generation).await?;
         self.rebalance_for_new_broker(&image, generation).await?;
+        self.replicate_internal_topics(&image, generation).await?;
         let upkeep = self.config.get().upkeep.clone();
         self.balance_schedule
             .set_interval(upkeep.leader_load_check_interval.filter(|_| upkeep.auto_leader_rebalance));

@@ -14,7 +14,7 @@ use chronik_raft::RaftNodeId;
 use chronik_raft::liveness::Liveness;
 
 /// The replication factor of internal topics, once there are as many brokers.
-const INTERNAL_REPLICATION: usize = 3;
+pub(crate) const INTERNAL_REPLICATION: usize = 3;
 
 /// How much of the disk space that is available for replicas an operation may fill.
 const MAX_FILL_PERCENT: u64 = 90;

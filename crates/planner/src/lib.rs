@@ -10,7 +10,7 @@
 //! - `repair` replaces replicas that are lost ([`Goal::Repair`]) or on a broker that is being removed
 //!   ([`Goal::RemoveNode`]);
 //! - `factor`, `spread`, `bytes`, `leaders` and `load` are the steps of [`Goal::Rebalance`]; `load` alone is
-//!   [`Goal::EvenLoad`];
+//!   [`Goal::EvenLoad`], and `factor` alone [`Goal::ReplicationFactor`];
 //! - [`relocation`] plans automatic repairs;
 //! - `leader_racks` is [`Goal::LeaderRacks`], and also a step of a rebalance;
 //! - [`metadata_voters`] chooses the voters of the metadata group, [`leadership_moves`] the leaderships that go back
@@ -95,7 +95,8 @@ pub struct Partition {
     /// Whether the partition stays as it is and is only counted: it is being moved already, or the operator did not
     /// ask to rebalance it.
     pub fixed: bool,
-    /// The replication factor that [`Goal::Rebalance`] gives the partition. `None` keeps the present one.
+    /// The replication factor that [`Goal::Rebalance`] and [`Goal::ReplicationFactor`] give the partition.
+    /// `None` keeps the present one.
     pub wanted: Option<usize>,
     /// Whether the partition may end up with fewer replicas if too few brokers are left for all of them.
     pub allow_shrink: bool,
@@ -126,6 +127,8 @@ pub enum Goal {
         /// Whether only the order of the replicas may change, so that nothing is copied.
         leaders_only: bool,
     },
+    /// Every partition has the wanted replication factor. Nothing else moves.
+    ReplicationFactor,
     /// The replicas on [`Partition::leader_candidates`] come first. Only the order of replicas changes.
     LeaderRacks,
     /// No broker leads much more load than the others. Only the order of replicas changes.
@@ -228,6 +231,7 @@ pub fn plan(view: &View, goal: Goal) -> Plan {
         Goal::RemoveNode(broker) => repair::remove_node(&mut cluster, broker),
         Goal::Rebalance { leaders_only: true } => spread_leaders(&mut cluster),
         Goal::Rebalance { leaders_only: false } => rebalance(&mut cluster),
+        Goal::ReplicationFactor => factor::reach_wanted(&mut cluster),
         Goal::LeaderRacks => leader_racks::order(&mut cluster),
         Goal::EvenLoad { exchanges } => load::even_out(&mut cluster, exchanges),
     }
