@@ -113,7 +113,7 @@ const SETTINGS: [Setting; 49] = [
     setting("health.disk_low_percent", Takes::Number(0, 100), None, "10", "The cluster is degraded when a node has less free disk space than this, in percent; 0 disables the check."),
     by("one: `default`, at `bind.kafka`", setting("listeners", Takes::List, None, "", "Additional Kafka listeners and their security: `[[listeners]]` tables with `name`, `bind`, `advertise`, `tls` (which may request client certificates), `sasl`, `proxy_protocol_from`. See security.md and load-balancers.md.")),
     setting("log_format", Takes::Format, Some("CHRONIK_LOG_FORMAT"), "\"json\"", "`text` (human-readable) or `json` (one object per line)."),
-    by("a majority of `replication_factor`", setting("min_insync_replicas", Takes::Number(1, 255), Some("CHRONIK_MIN_INSYNC_REPLICAS"), "1", "Writes with acks=all are rejected when fewer replicas are in sync, for topics without an override.")),
+    by("a majority of `replication_factor`", setting("min_insync_replicas", Takes::Number(1, 255), Some("CHRONIK_MIN_INSYNC_REPLICAS"), "1", "Writes with acks=all wait for this many replicas, and are rejected when fewer are in sync, for topics without an override.")),
     by("1 alone", setting("node_id", Takes::Number(1, 255), Some("CHRONIK_NODE_ID"), "1", "The id of this node, or `\"{ordinal+1}\"` to take it from the host name.")),
     by("none", setting("node_tls.ca_file", Takes::Text, None, "\"/etc/chronik/nodes-ca.pem\"", "CA certificates for verifying other nodes; PEM.")),
     by("none: not encrypted", setting("node_tls.cert_file", Takes::Text, None, "\"/etc/chronik/node.pem\"", "The certificate that this node presents to other nodes, followed by its CA chain; PEM. See security.md.")),

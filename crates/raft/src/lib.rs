@@ -34,6 +34,7 @@ pub use self::groups::{GroupSpec, Groups, liveness};
 pub use self::replica::change::ChangeError;
 pub use self::replica::group::Group;
 pub use self::replica::proposals::{Proposal, ProposeError};
+pub use self::replica::replication::ReplicationError;
 pub use self::replica::steady::CommitTime;
 pub use self::runtimes::Runtimes;
 pub use self::storage::machine::{Applied, Payload, StateMachine};

@@ -14,7 +14,7 @@ pub(crate) mod node;
 mod phases;
 mod probes;
 pub(crate) mod proposals;
-mod replication;
+pub(crate) mod replication;
 mod rpc;
 mod sent_bytes;
 pub(crate) mod starts;

@@ -3,6 +3,9 @@
 //! Must never: decide what is committed. It only shows what openraft or the steady state knows, or knew before it
 //! ended.
 
+use std::time::Duration;
+
+use chronik_util::retry::Backoff;
 use openraft::RaftMetrics;
 use openraft::alias::InstantOf;
 use openraft::type_config::TypeConfigExt;
@@ -10,7 +13,23 @@ use tokio::time::Instant;
 
 use super::group::Group;
 use crate::core::{Progress, Replication};
+use crate::storage::log::durable;
 use crate::types::{LogId, RaftNodeId, TypeConfig};
+
+/// Progress beyond a commit is polled, because a notification would burden the responses of all groups.
+const PROGRESS_POLL: Backoff = Backoff::doubling(Duration::from_millis(1), Duration::from_millis(8));
+
+/// Why committed entries have not reached the requested number of replicas.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReplicationError {
+    /// This replica no longer leads.
+    NotLeader,
+    /// The caller has stopped waiting.
+    TooFewReplicas {
+        /// How many voters have the entries.
+        reached: usize,
+    },
+}
 
 /// One moment in both openraft's and tokio's terms. openraft uses tokio's clock, but does not expose tokio's instants.
 /// The time since this shared moment converts an instant of openraft's into tokio's, always with the same result.
@@ -37,6 +56,33 @@ impl Group {
     pub fn replication(&self) -> Option<Replication> {
         let reported = self.reported_replication();
         self.executor.lock().core.replication(reported, self)
+    }
+
+    /// Waits until `replicas` voters, including this leader, have on their disks all entries that are applied here now.
+    /// Gives up when `keeps_waiting` returns false.
+    pub async fn wait_for_replicas(
+        &self,
+        replicas: usize,
+        keeps_waiting: impl Fn() -> bool,
+    ) -> Result<(), ReplicationError> {
+        let (term, index) = (self.leads().ok_or(ReplicationError::NotLeader)?, self.machine.applied());
+        // The followers may have committed the entries before this replica's own flush has ended.
+        durable(|done| self.log().settle(done)).await.map_err(|_| ReplicationError::NotLeader)?;
+        let mut backoff = PROGRESS_POLL;
+        loop {
+            let followers = self.replication().unwrap_or_default().followers;
+            let reached = 1 + followers.iter().filter(|it| it.votes && it.matched >= index).count();
+            if reached >= replicas {
+                return Ok(());
+            }
+            if self.leads() != Some(term) || self.has_ended() {
+                return Err(ReplicationError::NotLeader);
+            }
+            if !keeps_waiting() {
+                return Err(ReplicationError::TooFewReplicas { reached });
+            }
+            backoff.pause().await;
+        }
     }
 
     /// The progress that the instance knows, if there is one and it leads.
@@ -72,8 +118,6 @@ impl Group {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[tokio::test(start_paused = true)]

@@ -3,6 +3,7 @@
 //! - [`produce`]: appending, with [`forwarding`] to the leader; [`fetch`]: reading and looking up;
 //! - [`deletion`]: deleting; [`undeletion`]: taking that back;
 //! - [`submission`]: queueing the batches of a request together;
+//! - [`min_isr`]: waiting for more replicas than a majority;
 //! - [`preparing`]: batches that are compressed again, or looked into, before they are appended;
 //! - [`pipeline`]: the recent answers to the produce requests of a connection;
 //! - [`disk_pressure`]: rejecting records while disks are nearly full;
@@ -12,6 +13,7 @@ mod deletion;
 mod disk_pressure;
 mod fetch;
 mod forwarding;
+mod min_isr;
 pub(crate) mod overlap;
 mod pipeline;
 mod preparing;

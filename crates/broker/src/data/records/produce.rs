@@ -13,6 +13,7 @@ use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
 use super::forwarding::{ForwardedBatch, ForwardedOutcome};
+use super::min_isr::{MinIsr, exceeds_majority};
 use super::submission::{Submission, Submitted};
 use super::{Pipeline, Records};
 use crate::base::errors::{call_failure, from_code};
@@ -52,6 +53,14 @@ enum Route {
     Here(Submitted),
     /// It is forwarded, or its client is redirected.
     Elsewhere(BoxFuture<'static, ProduceOutcome>),
+}
+
+/// A batch that has passed the checks which do not depend on its content.
+pub(super) struct Admitted {
+    pub(super) partition: Arc<LivePartition>,
+    pub(super) rules: Rules,
+    /// Present if its acknowledgement waits for more than its commit.
+    pub(super) min_isr: Option<Box<MinIsr>>,
 }
 
 /// The state of a batch in the response.
@@ -237,14 +246,14 @@ impl Records {
         }
     }
 
-    /// Makes all checks that can reject a batch whatever is in it. Returns its partition and its topic's rules, which
-    /// `last_rules` holds for the next batch of the request.
+    /// Makes all checks that can reject a batch whatever is in it. `last_rules` holds its topic's rules for
+    /// the next batch of the request.
     pub(super) fn admit(
         &self,
         group: GroupId,
         acks: i16,
         last_rules: &mut Option<(Uuid, Rules)>,
-    ) -> Result<(Arc<LivePartition>, Rules), Failure> {
+    ) -> Result<Admitted, Failure> {
         let image = self.context.metadata.image();
         let found = image.partition_of_group(group).and_then(|p| image.topic_by_id(&p.topic));
         let topic =
@@ -280,6 +289,7 @@ impl Records {
         let partition =
             self.context.partitions.get(group).ok_or_else(|| append_failure(AppendError::NotLeader))?;
         self.check_disk_space(group)?;
+        let mut min_isr = None;
         if acks == -1 {
             let assigned = assigned.ok_or_else(|| append_failure(AppendError::NotLeader))?;
             let wanted = min_insync_replicas(topic, assigned, &self.context.topic_defaults());
@@ -292,9 +302,18 @@ impl Records {
                     ),
                 ));
             }
+            let replicas = wanted.unsigned_abs() as usize;
+            min_isr = exceeds_majority(replicas, assigned).then(|| {
+                Box::new(MinIsr {
+                    replicas,
+                    partition: partition.clone(),
+                    liveness: self.context.liveness.clone(),
+                })
+            });
         }
         last_rules.take_if(|(id, _)| *id != topic.id);
-        Ok((partition, last_rules.get_or_insert_with(|| (topic.id, self.rules(topic))).1.clone()))
+        let rules = last_rules.get_or_insert_with(|| (topic.id, self.rules(topic))).1.clone();
+        Ok(Admitted { partition, rules, min_isr })
     }
 
     /// What the topic asks of a batch that arrives now.
@@ -394,8 +413,10 @@ fn writer_of(
 }
 
 fn timed_out(timeout: Duration) -> Failure {
-    let what =
-        format!("not on the disks of a quorum within {} ms; it may still be committed", timeout.as_millis());
+    let what = format!(
+        "not on the disks of enough replicas within {} ms; it may still be committed",
+        timeout.as_millis()
+    );
     failed(ResponseError::RequestTimedOut, what)
 }
 

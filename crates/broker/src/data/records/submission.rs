@@ -17,8 +17,9 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use super::min_isr::MinIsr;
 use super::preparing::{Content, Prepared, Preparing, Turn};
-use super::produce::{Offered, append_failure};
+use super::produce::{Admitted, Offered, append_failure};
 use super::waiting::Waiting;
 use super::{Pipeline, Records};
 use chronik_kafka::backend::{Appended, Failure};
@@ -52,6 +53,7 @@ pub(super) struct Submitted {
     leader: Option<(u64, Arc<LivePartition>)>,
     /// See [`Rules::stamp`].
     stamp: Option<i64>,
+    min_isr: Option<Box<MinIsr>>,
     waiting: Waiting,
 }
 
@@ -90,17 +92,17 @@ impl<'a> Submission<'a> {
     pub(super) fn add(&mut self, group: GroupId, offered: Offered) -> Submitted {
         let partition = self.records.context.partitions.get(group);
         let leader = partition.and_then(|led| Some((led.group()?.leads()?, led)));
-        let (stage, stamp) = match self.records.admit(group, offered.acks, &mut self.rules) {
-            Ok((partition, mut rules)) => {
+        let (stage, stamp, min_isr) = match self.records.admit(group, offered.acks, &mut self.rules) {
+            Ok(Admitted { partition, mut rules, min_isr }) => {
                 if offered.has_letters && rules.author == Author::Client {
                     rules.author = Author::Broker;
                 }
                 let stamp = rules.stamp;
-                (self.queue(partition, offered, rules), stamp)
+                (self.queue(partition, offered, rules), stamp, min_isr)
             }
-            Err(rejected) => (Stage::Queued(Err(rejected)), None),
+            Err(rejected) => (Stage::Queued(Err(rejected)), None, None),
         };
-        Submitted { stage, leader, stamp, waiting: self.records.waiting.add(self.arrived) }
+        Submitted { stage, leader, stamp, min_isr, waiting: self.records.waiting.add(self.arrived) }
     }
 
     fn queue(&mut self, partition: Arc<LivePartition>, offered: Offered, rules: Rules) -> Stage {
@@ -189,10 +191,13 @@ impl Destination {
 }
 
 impl Submitted {
-    /// Waits until the batch is committed or has failed.
+    /// Waits until the batch can be acknowledged or has failed.
     pub(super) async fn result(self) -> Result<Appended, Failure> {
         let committed = self.stage.committed().await;
         drop(self.waiting);
+        if let Some(min_isr) = self.min_isr.filter(|_| committed.is_ok()) {
+            Box::pin(min_isr.wait()).await?;
+        }
         match committed {
             Ok(at) => Ok(Appended {
                 base_offset: at.base_offset,
