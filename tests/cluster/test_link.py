@@ -600,6 +600,8 @@ def test_200_topics_move_under_load_while_nodes_are_killed_and_four_clients_cont
         until(lambda: link.describe()["link"]["topics"] == 200, "all topics are linked", SECONDS)
         until(lambda: link.describe()["link"].get("lag_records") == 0, "the link has caught up", SECONDS)
         assert link("verify")["equal"]
+        either = (0, linking.NOT_READY)
+        until(lambda: not link.promote("--dry-run", codes=either)["blockers"], "the consumers have left their groups", SECONDS)
         promotion = link.promote()
         assert (len(promotion["topics"]), promotion["groups"]) == (200, len(groups))
 

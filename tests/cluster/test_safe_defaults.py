@@ -9,6 +9,7 @@ import cluster as clusters
 import pytest
 import s3
 import security
+from confluent_kafka import KafkaError, Producer
 from waiting import until
 
 SECONDS = 60
@@ -105,8 +106,8 @@ def test_a_certificate_of_the_system_that_is_no_ca_issues_none_for_a_store(tmp_p
         assert not store.objects
 
 
-@pytest.mark.parametrize(("created_at", "expected"), [("20", "false"), ("19", "true")])
-def test_only_a_new_cluster_with_a_login_creates_no_topics_automatically(created_at, expected):
+@pytest.mark.parametrize(("created_at", "is_unknown"), [("20", True), ("19", False)])
+def test_only_a_new_cluster_with_a_login_creates_no_topics_automatically(created_at, is_unknown):
     class Node(clusters.Node):
         level = created_at
 
@@ -120,5 +121,8 @@ def test_only_a_new_cluster_with_a_login_creates_no_topics_automatically(created
         node.level = "20"
         cluster.start()
         until(lambda: node.admin("/admin/status")["feature_level"] == 20, "the level is the newest", SECONDS)
-        lines = node.ctl("config", "view").stdout.splitlines()
-        assert [line.split()[1] for line in lines if line.startswith("broker.auto_create_topics_enable")] == [expected]
+        password = node.ctl("user", "create", "alice", "-o", "name").stdout.strip()
+        login = {"sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "alice", "sasl.password": password}
+        producer = Producer({"bootstrap.servers": cluster.bootstrap, "security.protocol": "SASL_PLAINTEXT"} | login)
+        error = producer.list_topics("ordres", SECONDS).topics["ordres"].error
+        assert (error is not None and error.code() == KafkaError.UNKNOWN_TOPIC_OR_PART) == is_unknown, error

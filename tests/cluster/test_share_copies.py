@@ -41,6 +41,11 @@ def share_groups(side):
     return [group["group_id"] for group in call(side, "ListGroups", 5, types_filter=["share"])["groups"]]
 
 
+def wait_empty(side):
+    """A worker is killed, so it stays a member until its session times out."""
+    until(lambda: not call(side, "ListGroups", 5, states_filter=["Stable"])["groups"], "the sessions have ended", 120, 1)
+
+
 def start_offset(side, group):
     """That of the group's only partition."""
     with wire.Connection(side.bootstrap) as connection:
@@ -166,6 +171,7 @@ def test_a_link_copies_the_start_offsets_and_the_settings(kind, topic, tmp_path)
         leave_backlog(source, topic)
         with linking.Link(cluster, source, topic) as link:
             link.wait_copied(topic)
+            wait_empty(source)
             # The start offset that Kafka reports does not include the last acknowledgement.
             start = start_offset(source, topic)
             assert start == 5 or (kind == "kafka" and start in range(5))
@@ -177,6 +183,19 @@ def test_a_link_copies_the_start_offsets_and_the_settings(kind, topic, tmp_path)
             assert_backlog(cluster, topic, start)
 
 
+def test_a_queue_that_is_drained_in_kafka_repeats_no_job(topic, tmp_path):
+    with linking.running_source("kafka", tmp_path) as source, clusters.Cluster(1, settings=SMALL) as cluster:
+        source.create([topic])
+        set_settings(source, topic, {"share.auto.offset.reset": "earliest"})
+        produce(source, topic, ["job"] * 5)
+        with Worker(source, topic) as worker:
+            worker.wait_confirmed(4)
+        with linking.Link(cluster, source, topic) as link:
+            link.wait_copied(topic)
+            wait_empty(source)
+            assert link.promote()["groups"] == 1 and start_offset(cluster, topic) == 5
+
+
 def test_a_link_leaves_a_group_that_has_begun_here_and_names_it(topic, tmp_path):
     with linking.running_source("chronik", tmp_path) as source, clusters.Cluster(1, settings=SMALL) as cluster:
         source.create([topic])
@@ -186,6 +205,7 @@ def test_a_link_leaves_a_group_that_has_begun_here_and_names_it(topic, tmp_path)
             until(lambda: share_groups(cluster) == [topic], "the group is copied")
             with Worker(cluster, topic) as worker:
                 worker.wait_confirmed(9)
+            wait_empty(source)
             for options in (["--dry-run"], []):
                 assert "is 5 at the source, and 10 here; it has begun here" in "\n".join(link.promote(*options)["warnings"])
 

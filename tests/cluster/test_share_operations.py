@@ -229,7 +229,7 @@ def test_a_confirmed_skip_keeps_the_records_that_were_redelivered_since_its_prev
 
 @pytest.mark.parametrize("is_delivered", [True, False])
 def test_a_skip_of_a_compacted_record_keeps_the_next_one(topic, is_delivered):
-    with clusters.Cluster(1, settings=clusters.merged(linking.SETTINGS, {"broker": BROKER})) as cluster:
+    with clusters.Cluster(3, settings=clusters.merged(linking.SETTINGS, {"broker": BROKER})) as cluster:
         queue = Queue(cluster, topic, {"share.retry.backoff.ms": "600000"})
         queue.produce(["old"] * 2)
         with queue.member() as member:
