@@ -309,6 +309,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::RecordTransactionCheck { check } if check.needs_acknowledgement => SAFEGUARD_LEVEL,
         Command::RecordUnknownOutcome { group: _, outcome: _ }
         | Command::RecordEvictions { changes: _ }
+        | Command::AcceptGaps { partitions: _ }
         | Command::ChangeTimelines { change: TimelineChange::Fence(_) | TimelineChange::Lift(_), .. }
         | Command::AcknowledgeTransactions { until_ms: _ } => SAFEGUARD_LEVEL,
         Command::ChangeTimelines { current: _, change: _ }
@@ -316,7 +317,6 @@ pub fn level_of(command: &Command) -> Level {
         | Command::RecordTransactionCheck { check: _ } => TIMELINE_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,
-        Command::AcceptGaps { partitions: _ } => SAFEGUARD_LEVEL,
         Command::SetClusterId { cluster_id: _, level: _ }
         | Command::RaiseLevel { level: _ }
         | Command::RegisterBroker {
