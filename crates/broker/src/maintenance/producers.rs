@@ -42,7 +42,7 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
         due.retain(|group, offset| partitions.get(*group).is_some_and(|one| one.has_idle_producers(*offset)));
         let expire = |(group, offset)| maintenance.expire_producers(group, offset);
         task.pass(async {
-            stream::iter(due.clone()).for_each_concurrent(CONCURRENT_PROPOSALS, expire).await
+            stream::iter(due.clone()).for_each_concurrent(CONCURRENT_PROPOSALS, expire).await;
         })
         .await;
         task.succeed();
