@@ -1,8 +1,10 @@
 """`top`, `group list` and `why` agree on which consumer group is stuck."""
 
 import json
+import subprocess
+import sys
 import threading
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 
 import checker
 import pytest
@@ -11,14 +13,27 @@ from confluent_kafka import Consumer, TopicPartition
 from test_top import top
 
 POISON_OFFSET = 5
+# A member that commits, and dies without leaving its group.
+CRASHING = f"""
+import os, sys
+from confluent_kafka import Consumer, TopicPartition
+
+settings = {{"bootstrap.servers": sys.argv[1], "group.id": "billing", "client.id": "billing-app", "session.timeout.ms": 300_000}}
+consumer = Consumer(settings | {{"auto.offset.reset": "earliest", "enable.auto.commit": False}})
+consumer.subscribe(["orders"])
+while not (message := consumer.poll(1)) or message.partition() != 0 or message.offset() < 100:
+    pass
+consumer.commit(offsets=[TopicPartition("orders", 0, 100), TopicPartition("orders", 1, {POISON_OFFSET})], asynchronous=False)
+os._exit(0)
+"""
 
 
 @contextmanager
 def consuming(cluster, topic, group, stops_on=None):
-    """A consumer that commits all that it reads, and stops reading the partition `stops_on` at POISON_OFFSET."""
+    """A consumer that commits all that it reads, and pauses the partition `stops_on` at POISON_OFFSET."""
     servers = ",".join(str(node.address) for node in cluster.nodes)
     settings = {"bootstrap.servers": servers, "group.id": group, "client.id": f"{group}-app"}
-    # A longer pause than this is no longer taken for deliberate.
+    # The pause outlasts this.
     settings["max.poll.interval.ms"] = 60_000
     consumer = Consumer(settings | {"auto.offset.reset": "earliest", "enable.auto.offset.store": False})
     done = threading.Event()
@@ -44,7 +59,7 @@ def consuming(cluster, topic, group, stops_on=None):
 
 @pytest.mark.slow
 def test_only_the_group_whose_offset_does_not_advance_is_stuck(fresh_cluster):
-    """It takes a minute until a group counts as stuck. The other group always has some lag, too."""
+    """It takes a minute until a group counts as stuck. The other groups have some lag, too."""
     cluster, node = fresh_cluster, fresh_cluster.any_node()
     checker.create(cluster, "orders", 2)
 
@@ -58,13 +73,14 @@ def test_only_the_group_whose_offset_does_not_advance_is_stuck(fresh_cluster):
     with (
         checker.Load(cluster, "orders", 2, records_per_second=40),
         consuming(cluster, "orders", "shipping"),
-        consuming(cluster, "orders", "billing", stops_on=1),
+        consuming(cluster, "orders", "resting", stops_on=1),
         top(cluster, columns=160, lines=45) as terminal,
     ):
+        subprocess.run([sys.executable, "-c", CRASHING, cluster.bootstrap], check=True, timeout=120)
 
         def is_listed():
             assert "stuck" not in row(terminal.screen(), "shipping")
-            return stuck_on() == {"billing": "orders-1", "shipping": None}
+            return stuck_on() == {"billing": "orders-1", "resting": None, "shipping": None}
 
         until(is_listed, lambda: f"billing is stuck: {stuck_on()}", 120)
         assert "stuck on orders-1" in row(terminal.wait("stuck groups 1", "stuck on orders-1"), "billing")
@@ -81,4 +97,31 @@ def test_only_the_group_whose_offset_does_not_advance_is_stuck(fresh_cluster):
             assert explanation in node.ctl("why", *words).stdout
         assert json.loads(node.ctl("why", "group", "billing", "-o", "json").stdout)["group"]["stuck_on"] == "orders-1"
         assert "It is not stuck." in node.ctl("why", "group", "shipping").stdout
+        until(lambda: "heartbeats" in node.ctl("why", "group", "resting").stdout, "the pause has outlasted the poll interval")
+        assert "resting" not in node.ctl("health").stdout
         assert "No events for group nobody" in node.ctl("why", "group", "nobody").stdout
+
+
+@pytest.mark.slow
+@pytest.mark.kills
+def test_the_next_coordinator_knows_of_an_eviction(fresh_cluster, topic):
+    def described(node):
+        done = node.ctl("group", "describe", "billing", "-o", "json")
+        return json.loads(done.stdout) if done.returncode == 0 else {}
+
+    def is_evicted(node):
+        return [it["code"] for it in described(node).get("diagnoses", [])] == ["consumer_evicted"]
+
+    cluster = fresh_cluster
+    checker.create(cluster, topic, 1, 3)
+    checker.filled(cluster, topic, 1, 1000, record_bytes=100)
+    settings = {"bootstrap.servers": cluster.bootstrap, "group.id": "billing", "auto.offset.reset": "earliest"}
+    deadlines = {"session.timeout.ms": 6000, "max.poll.interval.ms": 6000, "enable.auto.commit": False}
+    with closing(Consumer(settings | deadlines)) as consumer:
+        consumer.subscribe([topic])
+        (message,) = until(lambda: consumer.consume(1, 1), "the consumer reads", 60)
+        consumer.commit(message, asynchronous=False)
+        until(lambda: is_evicted(cluster.node(1)), "the coordinator reports the eviction", 60)
+        coordinator = cluster.node(described(cluster.node(1))["coordinator"])
+        coordinator.stop()
+        until(lambda: is_evicted(cluster.others(coordinator)[0]), "the next coordinator reports it", 60)
