@@ -1,12 +1,14 @@
 """Replicas that differ although all of their checksums are right: the copies are compared, and a majority decides."""
 
 import json
+import time
 
 import checker
 import cluster as clusters
 import pytest
 import wire
 from cluster import until
+from confluent_kafka import Producer
 from forging import forge
 from marks import forges_entries
 from test_chronikctl import ctl, ctl_json
@@ -113,3 +115,22 @@ def test_without_a_majority_both_copies_are_kept_until_somebody_chooses(scrubbin
     until(lambda: not described(scrubbing, topic).get("difference"), "the alarm ends with the other copy")
     assert read(scrubbing, topic) == values(topic)
     until(lambda: not alarm(leader), "health is content")
+
+
+def test_compacted_replicas_agree_after_their_records_were_rewritten(topic):
+    settings = {"scrub_interval_ms": 1000, "retention_check_interval_ms": 500}
+    config = {"cleanup.policy": "compact", "segment.ms": "500", "delete.retention.ms": "500", "min.cleanable.dirty.ratio": "0"}
+    with clusters.Cluster(3, settings=clusters.merged(clusters.UNHURRIED, clusters.SMALL_FILES, settings)) as cluster:
+        checker.create(cluster, topic, config=config)
+        producer = Producer({"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True, "linger.ms": 0})
+        for number in range(200):
+            producer.produce(topic, key=str(number % 10), value=None if number % 7 == 0 else str(number))
+            assert producer.flush(60) == 0
+
+        def first_index():
+            return int((described(cluster, topic).get("raft") or {}).get("first_index", 0))
+
+        until(lambda: first_index() > 100, "the leader has rewritten the records", 90, 0.5)
+        rewritten_ms = time.time() * 1000
+        until(lambda: (described(cluster, topic).get("scrubbed_at_ms") or 0) > rewritten_ms, "all replicas were the same", 90, 0.5)
+        assert "replicas_differ" not in events(cluster, topic)
