@@ -162,10 +162,13 @@ def test_the_advice_of_recover_metadata_works_after_older_snapshots_have_served_
         for node in cluster.nodes:
             node.start()
         wait_for_advice(three, "lost on nodes 1, 2,")
-        three.stop()
 
-        advice = mark(three, "recover-metadata", "--accept-loss", status=1)
-        assert "`chronik-server mark-restored --accept-loss` on each" in advice and "voters is left" not in advice
+        for node in three, one:
+            node.stop()
+            advice = mark(node, "recover-metadata", "--accept-loss", status=1)
+            assert "`chronik-server mark-restored --accept-loss` on each" in advice
+            node.start()
+            wait_for_advice(node, "lost on nodes 1, 2,")
         mark_and_start(cluster, "mark-restored")
         append(cluster, topic, "new")
         cluster.wait_settled()

@@ -13,7 +13,7 @@
 //! another node has; or change a file in a preview, because the operator may still complete the directory.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -232,7 +232,7 @@ impl Copy<'_> {
     ) -> Result<(), String> {
         let me = InitialVoter { id: self.identity.node_id, directory_id: self.identity.directory_id };
         let configured = configured_peers(self.config);
-        let (mut obstacle, mut newest) = (None, None);
+        let (mut obstacle, mut copies) = (None, BTreeMap::from([(me.id, self.end.last)]));
         // The commit index is stored lazily, so the image may lack a node that has just registered.
         for (id, peer) in configured.iter().filter(|(id, _)| lost.contains(id) && !image.registered(**id)) {
             let response = hello::query(self.peers.dialer(), &peer.raft, me)
@@ -278,14 +278,12 @@ impl Copy<'_> {
                         "node {id} does not answer at {address}, and may have a newer copy: start it, or declare it lost as well"
                     )));
                 }
-                (Some(response), false) if response.metadata > self.end.last => {
-                    newest = newest.max(Some((response.metadata, !response.awaits_renewal, Reverse(id))));
-                }
-                _ => {}
+                (Some(response), false) => copies.extend([(id, response.metadata)]),
+                (None, true) => {}
             }
         }
-        let newer = newest.map(|(_, is_intact, Reverse(id))| newer_copy(id, is_intact));
-        obstacle.or(newer).map_or(Ok(()), Err)
+        let voters = self.end.voter_sets.iter().flatten().map(|voter| voter.broker()).collect();
+        obstacle.map_or_else(|| check_copies(me.id, &copies, outdated, &voters), Err)
     }
 
     /// Bootstraps the metadata group again, and removes the lost nodes from the cluster.
@@ -322,16 +320,30 @@ fn not_lost(id: BrokerId, address: &str) -> String {
     format!("node {id} answers at {address}, so it is not lost: start the other nodes")
 }
 
-/// The advice if another node has the newest copy.
-fn newer_copy(id: BrokerId, is_intact: bool) -> String {
-    let there = format!("start this node, stop node {id}, and run this there");
-    if is_intact {
-        return format!("node {id} has a newer copy. If it is serving, start this node. Otherwise {there}");
+/// Checks that the other nodes can follow this node's copy. `copies` has the term and index of each node's last entry.
+fn check_copies(
+    me: BrokerId,
+    copies: &BTreeMap<BrokerId, (u64, u64)>,
+    outdated: &[BrokerId],
+    voters: &BTreeSet<BrokerId>,
+) -> Result<(), String> {
+    let is_intact = |id: &BrokerId| !outdated.contains(id);
+    let newest = copies.iter().max_by_key(|(id, last)| (**last, is_intact(id), Reverse(**id)));
+    let Some((id, last)) = newest else { return Ok(()) };
+    // Such a majority may have committed other entries than an intact node, which keeps its log in a recovery.
+    let may_have_forked = 2 * voters.iter().filter(|id| !is_intact(id)).count() > voters.len();
+    if may_have_forked && !is_intact(id) && copies.keys().any(is_intact) {
+        return Err(format!(
+            "node {id} has the newest copy but has lost writes, so the nodes may have different histories. Stop all \
+             nodes, run `chronik-server mark-restored --accept-loss` on each, and start them; see snapshots.md"
+        ));
     }
-    format!(
-        "node {id} has a newer copy, although it has lost writes. If nodes were restored from snapshots, stop all \
-         nodes, run `chronik-server mark-restored --accept-loss` on each, and start them. Otherwise {there}"
-    )
+    if Some(last) > copies.get(&me) {
+        return Err(format!(
+            "node {id} has a newer copy. If it is serving, start this node. Otherwise start this node, stop node {id}, and run this there"
+        ));
+    }
+    Ok(())
 }
 
 /// Checks whether the metadata may continue without the lost nodes and the votes of the outdated ones. `without` is the
@@ -401,6 +413,20 @@ mod tests {
         let with = |outdated| check(1, &[voters(&[1, 2, 3])], (&[], outdated), &image());
         assert!(with(&[1]).unwrap_err().contains("start nodes 2, 3"));
         assert_eq!((with(&[1, 2]), with(&[2, 3])), (Ok(()), Ok(())));
+    }
+
+    #[test]
+    fn the_advice_names_the_newest_copy_unless_the_histories_may_have_forked() {
+        let advice = |me, indexes: [u64; 3], outdated: &[BrokerId]| {
+            let copies = (1..).zip(indexes.map(|index| (1, index))).collect();
+            check_copies(me, &copies, outdated, &[1, 2, 3].into()).err()
+        };
+        assert!(advice(3, [6, 7, 5], &[1]).unwrap().contains("stop node 2,"));
+        assert!(advice(3, [6, 7, 5], &[1, 2, 3]).unwrap().contains("stop node 2,"));
+        assert_eq!([advice(3, [5, 5, 5], &[1, 2]), advice(2, [6, 7, 5], &[1, 2, 3])], [None, None]);
+        for me in 1..=3 {
+            assert!(advice(me, [6, 7, 5], &[1, 2]).unwrap().contains("mark-restored"));
+        }
     }
 
     #[test]
