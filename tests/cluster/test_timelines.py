@@ -253,7 +253,8 @@ def test_nodes_move_one_at_a_time_without_the_operator_and_all_at_once_with_one_
 
 
 @pytest.mark.parametrize("node_class", [clusters.Node, pytest.param(NodeWithoutFences, marks=pytest.mark.slow)])
-def test_a_running_primary_prevents_a_promotion_or_is_fenced_by_it(store, node_class):
+@session("backup unfence")
+def test_a_running_primary_prevents_a_promotion_or_is_fenced_by_it(store, node_class, tmp_path):
     def error():
         with wire.Connection(primary.bootstrap) as connection:
             return connection.produce("plain", 0, wire.record_batch([b"late"])).error
@@ -272,7 +273,9 @@ def test_a_running_primary_prevents_a_promotion_or_is_fenced_by_it(store, node_c
         primary.start()
         assert error() == POLICY_VIOLATION
         assert until(lambda: findings(primary).get("fenced"), "health reports the fence", SECONDS)["severity"] == "critical"
-        assert [ctl(primary, "backup", "unfence", "--yes")["changed"] for _ in range(2)] == [True, False]
+        with prompt(primary, tmp_path) as terminal:
+            screens = [terminal.run("chronikctl backup unfence --yes") for _ in range(2)]
+            keep("backup unfence", screens, literals(primary, tmp_path))
         until(lambda: error() == 0 and "fenced" not in findings(primary), "the primary accepts records", SECONDS)
 
 
