@@ -218,7 +218,8 @@ def test_a_copy_of_a_stopped_node_erases_nothing_of_its_original(store, mark):
 
 def move(cluster, node):
     """Moves the data directory of a stopped node."""
-    node.data = node.data.rename(node.data.with_name(node.data.name + "-moved"))
+    old = node.settings.get("data_dir", str(node.data))
+    node.settings = node.settings | {"data_dir": shutil.move(old, f"{old}-moved")}
     node.write_config(cluster.nodes)
 
 

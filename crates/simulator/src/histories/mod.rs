@@ -261,7 +261,7 @@ impl Scenario {
         self.world.pass(3..10)?;
         let at_ms = date_ms();
         self.world.pass(3..10)?;
-        let (ledger, promoted) = if self.world.random.random_ratio(1, 3) {
+        let (ledger, promoted) = if self.world.random.random_ratio(1, 4) {
             self.stages.push("fence".into());
             self.world.stop_faults();
             let pipeline = self.world.release_pipeline(Production);
@@ -278,7 +278,12 @@ impl Scenario {
             (ledger, self.world.call(SiteId::Standby, |session| operator::promote(session, false))?)
         };
         let ledger = ledger.fork(self.archived);
-        self.check_successor(SiteId::Standby, ledger.clone(), &promoted.obstacles)?;
+        if promoted.primary_was_active {
+            // The promotion has reported that it is incomplete.
+            self.world.destroy(SiteId::Standby);
+        } else {
+            self.check_successor(SiteId::Standby, ledger.clone(), &promoted.obstacles)?;
+        }
         self.stages.push("restore".into());
         self.check_restore(self.timeline.clone(), Extent::Latest, ledger.clone())?;
         self.stages.push("restore to a time".into());
