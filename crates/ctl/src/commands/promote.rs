@@ -97,7 +97,7 @@ fn render_promoted(
         hanging(&mut out, "Not taken over: ", obstacle, width);
     }
     if *primary_was_active {
-        let text = "the newest records of the primary, which may still be running. Its last transactions may be split";
+        let text = "the newest records of the primary, which may still be running. Its last transactions may be split or repeated";
         hanging(&mut out, "Not taken over: ", text, width);
     }
     if *fenced {
