@@ -175,9 +175,9 @@ mod tests {
             });
         }
         let held = |image: &MetadataImage| {
-            Vec::from_iter((0..=last).filter(|id| image.holds_transactional_id(&id.to_string())))
+            (0..=last).filter(|id| image.holds_transactional_id(&id.to_string())).collect::<Vec<_>>()
         };
-        assert_eq!(held(&image), Vec::from_iter(1..=last));
+        assert_eq!(held(&image), (1..=last).collect::<Vec<_>>());
         image.acknowledge_transactions(last - 1);
         assert_eq!(held(&image), [last]);
         let reported = image.transaction_checks().iter().filter(|it| it.is_reported(2 * LOSS_REPORTED_MS));

@@ -54,7 +54,6 @@ const SLEEPS: &[Exception] = &[
     ("broker/base/tasks/mod", "the interval of periodic tasks"),
     ("broker/base/tasks/mod", "the pause before a restart depends on how long the task ran"),
     ("broker/maintenance/erasure/disk", "pauses that doubled would delay the end of an erasure"),
-    ("broker/maintenance/scrub/mod", "limits the rate of reads"),
     ("broker/maintenance/scrub/mod", "a second period within the scrub's task"),
     ("broker/maintenance/verification", "limits the rate of reads"),
     ("broker/startup/readiness", "measures the sleep, to detect a paused process"),

@@ -89,7 +89,8 @@ async fn a_pass_hangs_if_a_step_never_ends_or_it_retries_without_end() {
         std::future::pending::<()>().await;
     });
     let (began, hung) = (Instant::now(), || {
-        Vec::from_iter(tasks.statuses().into_iter().filter(|it| it.hangs_for().is_some()).map(|it| it.name))
+        let hung = tasks.statuses().into_iter().filter(|it| it.hangs_for().is_some());
+        hung.map(|it| it.name).collect::<Vec<_>>()
     });
     for (time, expected) in [
         (MAX_STEP_DURATION, &[][..]),
