@@ -10,6 +10,7 @@ use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::preview::with_instant;
 use crate::support::table::{Column, number, prose, render, text};
 use crate::support::waiting::{follow, retried};
 use crate::support::{completion, time};
@@ -107,7 +108,7 @@ impl RestoreArgs {
             topics.map(|topic| topic.topic.clone()).collect()
         };
         let report = render_response(&self.common, "Restored", &restored, shown, names)?;
-        let report = time::with_instant(report, self.at, &self.change, &self.common);
+        let report = with_instant(report, self.at, &self.change, &self.common);
         let exit_code = interruption.unwrap_or(if restored.is_complete() { 0 } else { INCOMPLETE });
         Ok(Report { exit_code, ..report })
     }

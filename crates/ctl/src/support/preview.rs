@@ -12,6 +12,7 @@ use serde::Serialize;
 use super::call::{Call, render_response};
 use super::confirm::{ChangeArgs, Risk};
 use super::dependants::WithDependants;
+use super::time;
 
 /// The end of the output of a dry run.
 pub(crate) const DRY_RUN: &str = "\nNothing was changed: this was a dry run.\n";
@@ -51,6 +52,19 @@ pub(crate) async fn review(
         (what.to_owned(), text + &later_losses(&hazards))
     };
     call.pass_previewed(change, &what, if is_destructive { Risk::Destructive } else { Risk::Harmless }, &text)
+}
+
+/// Begins the output of a dry run with the instant that the flag for a time stands for.
+pub(crate) fn with_instant(
+    mut report: Report,
+    ms: Option<i64>,
+    change: &ChangeArgs,
+    common: &CommonArgs,
+) -> Report {
+    if let Some(ms) = ms.filter(|_| change.dry_run && common.output.is_for_people()) {
+        report.text.insert_str(0, &format!("Time: {} UTC\n\n", time::moment(ms)));
+    }
+    report
 }
 
 /// Explains why a change of settings is destructive although its dry run counts no records.

@@ -1,11 +1,8 @@
 //! Reads the times of flags with [`Time`], and prints times.
 
-use chronik_common::admin::command::{CommonArgs, Report};
 use chronik_common::now_ms;
 use chronik_util::time::{Form, Time};
 use jiff::Timestamp;
-
-use super::confirm::ChangeArgs;
 
 /// Renders a moment in UTC, such as `2026-11-28 08:00:01`.
 pub fn moment(ms: i64) -> String {
@@ -41,14 +38,6 @@ pub fn assumption(text: &str, ms: i64) -> Option<String> {
 /// Returns the end of a phrase, such as ` before 2026-11-28 08:00:01 UTC`; empty if there is no time.
 pub fn phrase(preposition: &str, ms: Option<i64>) -> String {
     ms.map(|ms| format!(" {preposition} {} UTC", moment(ms))).unwrap_or_default()
-}
-
-/// Begins the output of a dry run with the instant that the flag for a time stands for.
-pub fn with_instant(mut report: Report, ms: Option<i64>, change: &ChangeArgs, common: &CommonArgs) -> Report {
-    if let Some(ms) = ms.filter(|_| change.dry_run && common.output.is_for_people()) {
-        report.text.insert_str(0, &format!("Time: {} UTC\n\n", moment(ms)));
-    }
-    report
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use super::dead_letters::{self, DeadLetterArgs};
 use super::selection::SelectionArgs;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::preview::with_instant;
 use crate::support::records::scan::INCOMPLETE;
 use crate::support::table::{listed, prose, quantity, render, text};
 use crate::support::time;
@@ -47,7 +48,7 @@ impl RedeliverArgs {
         } else {
             self.redeliver(call).await?
         };
-        Ok(time::with_instant(report, self.selection.since, &self.change, &self.common))
+        Ok(with_instant(report, self.selection.since, &self.change, &self.common))
     }
 
     async fn redeliver(&self, call: &Call<'_>) -> Result<Report, CommandError> {

@@ -10,6 +10,7 @@ use crate::support::bulk::{BulkChange, Objects};
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::pattern::MatchArgs;
+use crate::support::preview::with_instant;
 use crate::support::{completion, time, undo};
 
 /// The arguments of `group reset-offsets`.
@@ -132,12 +133,7 @@ impl ResetArgs {
                 change,
                 common,
             };
-            return Ok(time::with_instant(
-                bulk.run(call, &client, send).await?,
-                self.to.to_time,
-                change,
-                common,
-            ));
+            return Ok(with_instant(bulk.run(call, &client, send).await?, self.to.to_time, change, common));
         };
         if call.decides(&self.change) {
             let plan = send(group, &request).await?;
@@ -147,7 +143,7 @@ impl ResetArgs {
         request.dry_run = self.change.dry_run;
         let reset = send(group, &request).await?;
         let report = offsets_report(&self.common, "OffsetsReset", &reset, request.dry_run)?;
-        let report = time::with_instant(report, self.to.to_time, &self.change, &self.common);
+        let report = with_instant(report, self.to.to_time, &self.change, &self.common);
         Ok(undo::with_hint(report, call, &client, &self.common))
     }
 }

@@ -9,6 +9,7 @@ use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::preview::with_instant;
 use crate::support::table::{Column, number, quantity, render, text};
 use crate::support::{completion, effect, time};
 
@@ -78,7 +79,7 @@ impl TrimArgs {
             done.map(|one| format!("{}-{}", self.topic, one.partition)).collect()
         };
         let report = render_response(&self.common, "TopicTrimmed", &trimmed, table, names)?;
-        let report = time::with_instant(report, self.before_time, &self.change, &self.common);
+        let report = with_instant(report, self.before_time, &self.change, &self.common);
         Ok(Report { exit_code: trimmed.partitions.iter().any(|one| one.error.is_some()).into(), ..report })
     }
 }
