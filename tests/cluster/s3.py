@@ -159,3 +159,10 @@ class Handler(BaseHTTPRequestHandler):
                     self.store.objects.pop(name, None)
             deleted = "".join(f"<Deleted><Key>{escape(name)}</Key></Deleted>" for name in names)
             self.answer(200, f"<DeleteResult>{deleted}</DeleteResult>".encode())
+
+    def do_DELETE(self):
+        """DeleteObject, which is the only deletion in Google Cloud Storage."""
+        if asked := self.serve():
+            with self.store.lock:
+                self.store.objects.pop(asked[0], None)
+            self.answer(204)
