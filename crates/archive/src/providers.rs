@@ -32,6 +32,11 @@ const GCS_ENDPOINT: &str = "https://storage.googleapis.com";
 /// The client of a store and, for S3, that of its versions.
 type Clients = (Arc<dyn ObjectStore>, Option<Arc<VersionLister>>);
 
+/// The environment's session token, if the configured key is the environment's. Another key may be another provider's.
+fn session_token(key_id: &str, variable: impl Fn(&str) -> Option<String>) -> Option<String> {
+    variable("SESSION_TOKEN").filter(|_| variable("ACCESS_KEY_ID").is_some_and(|own| own == key_id))
+}
+
 /// Returns the clients. No request is sent, but a directory is looked for, which may block the thread.
 pub(crate) fn clients(config: &ObjectStoreConfig) -> object_store::Result<Clients> {
     let ObjectStoreConfig { bucket, endpoint, .. } = config;
@@ -51,8 +56,8 @@ pub(crate) fn clients(config: &ObjectStoreConfig) -> object_store::Result<Client
             .with_http_connector(Connector)
             .with_retry(RETRIES);
         let Some((id, key)) = keys else { return builder };
-        // `AWS_SESSION_TOKEN` belongs to the environment's key, and may be for another provider than this store's.
-        let credential = AwsCredential { key_id: id.to_owned(), secret_key: key.to_owned(), token: None };
+        let token = session_token(id, variable).filter(|_| config.backend == StoreKind::S3);
+        let credential = AwsCredential { key_id: id.to_owned(), secret_key: key.to_owned(), token };
         builder.with_credentials(Arc::new(StaticCredentialProvider::new(credential)))
     };
     let store: Arc<dyn ObjectStore> = match config.backend {
@@ -211,5 +216,15 @@ mod tests {
         let error = builder.with_application_credentials(file.path().to_str().unwrap()).build().unwrap_err();
         let text = explain_google_credentials(error).to_string();
         assert!(text.contains("type external_account are not supported; set HMAC keys"), "{text}");
+    }
+
+    #[test]
+    fn a_session_token_is_sent_only_with_its_own_key() {
+        let is_sent = |key: Option<&str>| {
+            let variable =
+                |name: &str| if name == "SESSION_TOKEN" { Some("token") } else { key }.map(str::to_owned);
+            session_token("ASIA1", variable).is_some()
+        };
+        assert_eq!([Some("ASIA1"), Some("ASIA2"), None].map(is_sent), [true, false, false]);
     }
 }
