@@ -74,10 +74,11 @@ pub const FIRST_LEVEL: Level = 1;
 /// states in earlier files. Batches in dead-letter topics name their author, and lists of discarded records have an id.
 /// API keys can be bound to a Kafka principal.
 ///
-/// Level 20: the metadata records the decisions of an operator that risk or accept a loss.
+/// Level 20: the metadata records fences, accepted gaps of the archive, held transactional ids, evicted consumers and the
+/// ACLs that a link revokes. An erasure can be repeated, and no registration retires a directory that a partition needs.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 20 };
 
-/// The level from which the metadata records the decisions of an operator that risk or accept a loss.
+/// The level from which the metadata records fences, accepted gaps, holds and the other safeguards against a loss.
 pub const SAFEGUARD_LEVEL: Level = 20;
 /// The level from which a WAL checkpoint can refer to states in earlier files.
 pub const STATE_REFERENCE_LEVEL: Level = 19;
