@@ -218,7 +218,7 @@ NEED_A_CLUSTER_ACL = """
 NEED_AN_UNBOUND_KEY = """
     POST /admin/add-node, POST /admin/rebalance, POST /admin/remove-node, GET backup, GET backup/clusters, POST backup/resume,
     POST backup/timelines/{timeline}/abandon, GET backup/verify/{topic}/{partition}/{offset}, GET backup/verify-metadata,
-    GET can-stop, GET debug/bundle,
+    POST backup/unfence, GET can-stop, GET debug/bundle,
     GET debug/bundle/{id}, GET erasures/{topic}, POST erasures/{topic}, GET keys, POST keys, DELETE keys/{id},
     POST link-promotions, GET links, POST links, DELETE links/{link}, GET links/{link}, PATCH links/{link},
     POST links/{link}/compare, POST links/{link}/pause, POST links/{link}/reattach, POST links/{link}/resume,
