@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn tokens_need_an_issuer_and_keys_that_nobody_can_replace() {
+    fn tokens_need_an_issuer_and_keys_that_cannot_be_replaced() {
         let with = |url: &str, more: &str| {
             configured(&format!("[oauthbearer]\njwks_endpoint_url = \"{url}\"\n{more}"))
         };
