@@ -77,21 +77,18 @@ def wait_for_versions(cluster):
 
 
 def check_new_commands(cluster, new, old):
-    """The new chronikctl names an old node as the cause of what it cannot do."""
+    """The new chronikctl verifies the archive through both versions, and names an old node as the cause of what it cannot do."""
 
     def run(node, *words):
         command = [ctl_binary(), *words, "--admin", f"http://{node.at('admin')}"]
         done = subprocess.run(command, capture_output=True, text=True, timeout=120, env=node.environment())
         return done.returncode, " ".join((done.stdout + done.stderr).split())
 
-    def is_unknown(node):
-        exit_code, text = run(node, "backup", "verify", "plain")
-        return exit_code == 1 and "runs version 2.5 or earlier" in text
-
     lead(cluster, "plain", 0, old)
+    verify = ("backup", "verify", "plain")
     for node in (new, old):
-        until(lambda node=node: is_unknown(node), lambda node=node: str(run(node, "backup", "verify", "plain")), 60, 1)
-    for words in (("backup", "resume", "--dry-run"), ("key", "create", "team", "--role", "read", "--principal", "User:app")):
+        until(lambda node=node: run(node, *verify)[0] == 0, lambda node=node: str(run(node, *verify)), 60, 1)
+    for words in (("backup", "unfence", "--dry-run"), ("transaction", "acknowledge", "--dry-run")):
         exit_code, text = run(old, *words)
         assert exit_code == 1 and "may run an older version" in text, text
 
