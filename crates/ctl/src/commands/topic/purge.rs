@@ -109,7 +109,7 @@ fn describe(erasures: &TopicErasures, width: Option<u16>) -> String {
     }
     if erasures.has_archive && erasures.topics.iter().any(|topic| topic.state == ErasureState::Erased) {
         let caveat = "the nodes cannot see whether the object store keeps deleted objects by \
-                      replication or in snapshots. Check the bucket.";
+                      soft deletion, replication or snapshots. Check the bucket.";
         hanging(&mut out, "Note: ", caveat, width);
     }
     if erasures.name_in_use {
