@@ -34,6 +34,7 @@ use tracing::info;
 
 use super::Maintenance;
 use super::verification::VerifyRequest;
+use crate::base::tasks::Period;
 use chronik_cluster::leaders::transfer_targets;
 use chronik_cluster::view::raft_id;
 use chronik_metadata::{
@@ -52,7 +53,12 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) fn start_tasks(maintenance: &Arc<Maintenance>) {
     let tasks = &maintenance.context.tasks;
     tasks.every("corrupt leader transfer", LOOK_AT_LED, maintenance, Maintenance::hand_over_corrupt);
-    tasks.every_long("corrupt replica repair", CHECK_INTERVAL, maintenance, Maintenance::renew_corrupt);
+    tasks.every(
+        "corrupt replica repair",
+        Period::with_long_passes(CHECK_INTERVAL),
+        maintenance,
+        Maintenance::renew_corrupt,
+    );
     tasks.every("lost log release", CHECK_INTERVAL, maintenance, Maintenance::release_lost_logs);
 }
 

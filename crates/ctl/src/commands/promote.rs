@@ -10,12 +10,11 @@ use chronik_common::admin::units::count;
 use chronik_common::screen::hanging;
 use clap::Args;
 
+use crate::support::INCOMPLETE;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::validate;
 
-/// The exit code if the cluster is promoted, but may lack records or offsets, or does not accept all writes yet.
-const INCOMPLETE: u8 = 10;
 /// How long the command may take before it explains why.
 const NOTE_DELAY: Duration = Duration::from_secs(5);
 const WAITING: &str = "The promotion waits until the primary has been silent for 45 s.";

@@ -8,15 +8,13 @@ use chronik_common::screen::{hanging, line};
 use chronik_util::input::seconds;
 use clap::Args;
 
+use crate::support::INCOMPLETE;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::with_instant;
 use crate::support::table::{Column, number, prose, render, text};
 use crate::support::waiting::{follow, retried};
 use crate::support::{completion, time};
-
-/// The exit code if anything is left out.
-const INCOMPLETE: u8 = 10;
 
 /// The arguments of `restore`.
 #[derive(Debug, Clone, Args)]

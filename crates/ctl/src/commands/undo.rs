@@ -8,6 +8,7 @@ use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::screen::{hanging, width};
 use clap::Args;
 
+use crate::support::INCOMPLETE;
 use crate::support::bulk::{BulkChange, Objects};
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::ChangeArgs;
@@ -15,9 +16,6 @@ use crate::support::preview::{self, Preview};
 use crate::support::table::{Column, facts, known, prose, render, text};
 use crate::support::undo::with_hint;
 use crate::support::{completion, dependants, effect, time};
-
-/// The exit code if something is not as it was before the change, or may not be.
-const INCOMPLETE: u8 = 10;
 
 /// The arguments of `undo`.
 #[derive(Debug, Clone, Args)]

@@ -30,3 +30,6 @@ pub(crate) mod usage;
 pub(crate) mod user_rules;
 pub(crate) mod vitals;
 pub(crate) mod waiting;
+
+/// The exit code of a command whose result is incomplete, or may be.
+pub(crate) const INCOMPLETE: u8 = 10;

@@ -1,14 +1,14 @@
 //! Restores topics from the archive: one alongside existing topics, or all of a lost cluster.
 //!
-//! Here the topics are created, with what each partition is to get. Their leaders then restore the
+//! Here the [`topics`] are created, with what each partition is to get. Their leaders then restore the
 //! [`records`]. A retry after a failure restores what is missing: topics that exist are left as they are.
 //!
 //! Gaps that a listing shows stop the request before it changes anything. The leaders find corrupt records and stop there,
 //! so that an intact archive is read only once. Either way, the operator repeats the request to accept the [`losses`].
 //!
-//! Must never: change an existing topic other than [`placeholders`], change users or ACLs for a key
-//! without the role `admin`, or put records under other ACLs for a key that may not read them.
+//! Must never: change an existing topic other than [`placeholders`].
 
+mod access;
 mod epochs;
 pub(super) mod losses;
 pub(super) mod offsets;
@@ -16,57 +16,39 @@ mod placeholders;
 pub(super) mod records;
 pub(super) mod shares;
 pub(super) mod stops;
+mod topics;
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::build;
-use chronik_admin_types::v1::{AuditEntry, RestoreRequest, RestoreResult};
+use chronik_admin_types::v1::{RestoreRequest, RestoreResult};
 use chronik_common::{CommandLine, nearest};
-use futures::{StreamExt, TryStreamExt};
 use tracing::warn;
-use twox_hash::XxHash3_64;
-use uuid::{Builder, Uuid};
+use uuid::Uuid;
 
 use super::Archive;
-use super::transactions::{Plan, has_transactions, settled_end};
-use crate::base::errors::{
-    ErrorKind, ServiceError, conflict, failure, listed, shortened, unavailable, unknown,
-};
-use crate::data::group_config::{self, dead_letter_rights};
+use super::transactions::{Plan, has_transactions};
+use crate::base::errors::{ServiceError, conflict, listed, shortened, unavailable, unknown};
+use access::audit_entry;
 use chronik_admin::Requester;
-use chronik_archive::access::{self, Way};
 use chronik_archive::gaps::Depth;
-use chronik_archive::search::{Copies, Extent, Search};
+use chronik_archive::search::Search;
 use chronik_archive::settings::{self, Settings, TopicSettings};
 use chronik_archive::transactions::Dependencies;
-use chronik_archive::{Store, StoreError, group_settings, timelines};
-use chronik_cluster::ProposalError;
-use chronik_metadata::{
-    COMPACTED_COPY_LEVEL, CONSUMER_OFFSETS, CONSUMER_PROTOCOL_LEVEL, Command, MetadataError, RELINK_LEVEL,
-    Restoring, SHARE_GROUP_STATE_ID,
-};
+use chronik_archive::{Store, StoreError, timelines};
+use chronik_metadata::{CONSUMER_OFFSETS, Command, SHARE_GROUP_STATE_ID};
 use losses::{PlannedTopic, include_tiered};
 use offsets::{Committed, are_copies, committed};
+pub(super) use topics::Goal;
 
 /// How long the metadata may take for each topic.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// How many partitions are looked for at the same time.
 const AT_ONCE: usize = 16;
-/// The settings that let a topic's records expire.
-const RETENTION: [&str; 2] = ["retention.ms", "retention.bytes"];
 /// The obstacle of a restore whose losses are not accepted.
 const INCOMPLETE: &str = "the archive is incomplete";
-
-/// What a new topic does with an archived one.
-#[derive(Clone, Copy)]
-pub(super) enum Goal<'a> {
-    /// It gets the records once.
-    Restore(&'a Plan),
-    /// It follows the cluster that has these settings.
-    Follow(&'a Settings),
-}
 
 impl Archive {
     /// Restores topics. If that takes long, the response is `restore_running`, and the same request asks again.
@@ -296,132 +278,6 @@ impl Archive {
         }
     }
 
-    /// The id of a restored topic. Its first half follows from the request, so that a topic is recognized that the same request has
-    /// created before an interruption. The second half is random, so that no later topic shares its folder in the archive.
-    pub(super) fn new_id(&self, cluster: &str, from: &TopicSettings, name: &str, at_ms: Option<i64>) -> Uuid {
-        let request = XxHash3_64::oneshot(format!("{cluster} {} {name} {at_ms:?}", from.id).as_bytes());
-        let random = (self.context.new_id)().as_u64_pair().1;
-        let new = Builder::from_random_bytes(Uuid::from_u64_pair(request, random).into_bytes()).into_uuid();
-        let existing = self.context.metadata.image().topic(name).map(|topic| topic.id);
-        existing.filter(|id| id.as_u64_pair().0 == new.as_u64_pair().0).unwrap_or(new)
-    }
-
-    /// What each partition of the topic gets. One that follows gets what is there without a gap, since the rest may only be late,
-    /// and also the records that can be undeleted.
-    pub(super) async fn extents(
-        &self,
-        search: &Search,
-        cluster: &str,
-        topic: &TopicSettings,
-        goal: Goal<'_>,
-    ) -> Result<Vec<Restoring>, StoreError> {
-        let follows = matches!(goal, Goal::Follow(_));
-        let has_copies = self.context.metadata.image().level() >= COMPACTED_COPY_LEVEL;
-        let extent = async |partition| {
-            let log = search
-                .log(topic.id, partition, if has_copies { Copies::Best } else { Copies::Only(None) })
-                .await?;
-            let Extent { mut start, mut end, .. } = log.extent(&search.store).await?.unwrap_or_default();
-            let mut aborted = Vec::new();
-            match goal {
-                Goal::Restore(plan) => {
-                    end = end.min(plan.end((topic.id, partition))).max(start);
-                    aborted = plan.aborted((topic.id, partition));
-                }
-                Goal::Follow(settings) => {
-                    let kept = search.bounds(topic.id, partition).current_start().map(|start| start.kept);
-                    start = kept.filter(|kept| log.reaches(*kept) >= start).unwrap_or(start);
-                    end = log.reaches(start);
-                    if has_transactions(settings) {
-                        end = settled_end(&search.store, &log, end).await?.max(start);
-                    }
-                }
-            }
-            let missing = log.lacks(&(start..end));
-            let (cluster, topic, copy_ms) = (cluster.to_owned(), topic.id, log.copy.map(|copy| copy.ms));
-            let at_ms = search.at_ms.filter(|_| self.has_share_groups());
-            Ok(Restoring {
-                cluster,
-                topic,
-                partition,
-                start,
-                end,
-                missing,
-                follows,
-                copy_ms,
-                at_ms,
-                aborted,
-                accepted_below: 0,
-            })
-        };
-        futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await
-    }
-
-    /// Creates a topic that is to get records. Returns why it was not created.
-    pub(super) async fn create(
-        &self,
-        name: &str,
-        id: Uuid,
-        from: &TopicSettings,
-        partitions: Vec<Restoring>,
-        keeps_all: bool,
-        dry_run: bool,
-    ) -> Result<Option<String>, ServiceError> {
-        if self.context.metadata.image().erased_topics().contains(&from.id) {
-            return Ok(Some("its records were erased by chronikctl topic purge".to_owned()));
-        }
-        if let Some(source) = &from.inherits_from {
-            return Ok(Some(format!(
-                "its records were not yet copied to this timeline at that time; restore a later time, or one before \
-                 the fork with --cluster-id {source} --at TIME"
-            )));
-        }
-        let nodes = self.context.metadata.image().brokers().len() as i16;
-        let mut config = from.config.clone();
-        // An operator who compacted all topics by mistake wants their earlier records back.
-        if self.context.metadata.image().broker_settings().imposes_compaction(&config) {
-            config.insert("cleanup.policy".to_owned(), "delete".to_owned());
-        }
-        if keeps_all {
-            config.extend(RETENTION.map(|name| (name.to_owned(), "-1".to_owned())));
-        }
-        // Under another name it is an ordinary topic, which no link could continue.
-        let stays_linked = name == from.name && self.context.metadata.image().level() >= RELINK_LEVEL;
-        let command = Command::RestoreTopic {
-            name: name.to_owned(),
-            id,
-            replication_factor: from.replication_factor.min(nodes),
-            config,
-            partitions,
-            origin: from.origin.clone().filter(|_| stays_linked).map(Box::new),
-            unavailable: self.context.unavailable(),
-        };
-        let result = if dry_run {
-            (*self.context.metadata.image()).clone().apply(command).map(drop).map_err(ProposalError::Refused)
-        } else {
-            self.context.metadata.propose(command, TIMEOUT).await.map(drop)
-        };
-        match result {
-            Ok(()) => Ok(None),
-            Err(ProposalError::Refused(e @ MetadataError::TopicExists { .. })) => Ok(Some(e.to_string())),
-            Err(e) => Err(e.into()),
-        }
-    }
-
-    /// Rejects a key that may not read records, if ACLs protect those of the other `cluster` there or would here.
-    fn check_may_import(&self, cluster: &str, theirs: &Settings, by: &Requester) -> Result<(), ServiceError> {
-        if by.may_read_records() || (!self.context.config.acl.enabled && theirs.acls.is_empty()) {
-            return Ok(());
-        }
-        let detail = format!(
-            "restoring from cluster {cluster} requires the right records:read, which the key {} lacks, because other \
-             ACLs apply to the records here",
-            by.key_id
-        );
-        let hint = "an admin can create a key with it: chronikctl key create NAME --role operator --allow records:read";
-        Err(ServiceError::new(ErrorKind::Forbidden, "forbidden", detail, hint))
-    }
-
     /// Rejects following another cluster if that would replace anything here.
     async fn check_may_follow(&self, cluster: &str) -> Result<(), ServiceError> {
         let image = self.context.metadata.image();
@@ -477,85 +333,6 @@ impl Archive {
         }
         (set, warnings)
     }
-
-    /// The commands that add the settings that groups lack here; with `only`, for those of these groups that have none.
-    fn missing_group_settings(&self, settings: &Settings, only: Option<BTreeSet<&str>>) -> Vec<Command> {
-        let image = self.context.metadata.image();
-        let mut theirs =
-            settings.groups.clone().filter(|_| image.level() >= CONSUMER_PROTOCOL_LEVEL).unwrap_or_default();
-        if let Some(only) = only {
-            theirs.retain(|group, _| {
-                only.contains(group.as_str()) && !image.group_configs().contains_key(group)
-            });
-        }
-        group_settings::changes(image.group_configs(), &theirs, Way::Add)
-    }
-
-    /// A key without both rights to records may direct dead letters only to a topic that it is `restoring`. Takes the other
-    /// dead-letter settings out of the commands, and returns warnings.
-    fn withhold_dead_letters(
-        &self,
-        commands: &mut [Command],
-        restoring: &[&str],
-        by: &Requester,
-    ) -> Vec<String> {
-        let (image, mut warnings) = (self.context.metadata.image(), Vec::new());
-        if by.has_record_rights() || !self.context.config.acl.enabled {
-            return warnings;
-        }
-        for command in commands {
-            let Command::AlterGroupConfig { group, changes } = command else { continue };
-            let values = group_config::changed(image.group_configs().get(group), changes);
-            let Some(target) = dead_letter_rights::target(&values) else { continue };
-            let is_new = restoring.contains(&target) && image.topic(target).is_none();
-            if !is_new && changes.keys().any(|name| dead_letter_rights::is_setting(name)) {
-                changes.retain(|name, _| !dead_letter_rights::is_setting(name));
-                warnings.push(format!(
-                    "group {} does not get its dead-letter settings, because the key lacks records:read or records:write; \
-                     set them with a Kafka client that may write to {target}",
-                    chronik_link::shown(&*group)
-                ));
-            }
-        }
-        warnings
-    }
-
-    /// Adds the quotas that are missing here and, for an admin, the users and ACLs.
-    async fn restore_access(
-        &self,
-        settings: &Settings,
-        cluster: &str,
-        by: &Requester,
-    ) -> Result<(), ServiceError> {
-        let entry = audit_entry(cluster, by);
-        for command in access::changes(&self.context.metadata.image(), settings, Way::Add) {
-            if by.is_admin || matches!(command, Command::AlterQuotas { .. }) {
-                self.propose_audited(command, &entry).await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Proposes a command. Each user, ACL and quota that it changes gets a copy of `entry` in the audit log.
-    pub(super) async fn propose_audited(
-        &self,
-        command: Command,
-        entry: &AuditEntry,
-    ) -> Result<(), ProposalError> {
-        let note = |(action, object): (&str, String)| {
-            self.audit.note_entry(AuditEntry { action: action.to_owned(), object, ..entry.clone() })
-        };
-        let notes = access::audited(&self.context.metadata.image(), &command).into_iter().map(note).collect();
-        let done = self.context.metadata.propose(command, TIMEOUT).await.map(drop);
-        self.audit.end_all(notes, &done.clone().map_err(failure));
-        done
-    }
-}
-
-fn audit_entry(cluster: &str, by: &Requester) -> AuditEntry {
-    let (key_id, key_name) = (by.key_id.clone(), by.key_name.clone());
-    let reason = format!("restored from the archive of cluster {cluster}");
-    AuditEntry { key_id, key_name, reason, ..AuditEntry::default() }
 }
 
 /// The topics to restore: the one that is named, or all that are not the brokers' own.

@@ -94,6 +94,26 @@ impl Drop for RunningPass<'_> {
 #[derive(Clone)]
 pub(crate) struct Task(Arc<Mutex<TaskStatus>>);
 
+/// The timing of a periodic task. A plain duration is the pause before each [pass](Task::pass).
+#[derive(Clone, Copy)]
+pub(crate) struct Period {
+    interval: Duration,
+    max_duration: Duration,
+}
+
+impl Period {
+    /// The pause before each [long pass](Task::long_pass).
+    pub(crate) fn with_long_passes(interval: Duration) -> Self {
+        Self { interval, max_duration: Duration::MAX }
+    }
+}
+
+impl From<Duration> for Period {
+    fn from(interval: Duration) -> Self {
+        Self { interval, max_duration: MAX_PASS_DURATION }
+    }
+}
+
 /// The result of a pass of a periodic task.
 pub(crate) trait Outcome {
     fn into_result(self) -> Result<(), impl Display>;
@@ -122,45 +142,18 @@ impl Tasks {
         self.supervise(name, Box::new(move |task| run(service.clone(), task).boxed()));
     }
 
-    /// Runs a [pass](Task::pass) again and again, with a pause of `interval` before each.
+    /// Runs a [pass](Task::pass) again and again, with a pause before each.
     pub(crate) fn every<S, F>(
         &self,
         name: &str,
-        interval: Duration,
+        period: impl Into<Period>,
         service: &S,
         pass: impl Fn(S) -> F + Copy + Send + Sync + 'static,
     ) where
         S: Clone + Send + 'static,
         F: Future<Output: Outcome> + Send + 'static,
     {
-        self.repeat(name, interval, MAX_PASS_DURATION, service, pass);
-    }
-
-    /// Like [`Self::every`], for a [long pass](Task::long_pass).
-    pub(crate) fn every_long<S, F>(
-        &self,
-        name: &str,
-        interval: Duration,
-        service: &S,
-        pass: impl Fn(S) -> F + Copy + Send + Sync + 'static,
-    ) where
-        S: Clone + Send + 'static,
-        F: Future<Output: Outcome> + Send + 'static,
-    {
-        self.repeat(name, interval, Duration::MAX, service, pass);
-    }
-
-    fn repeat<S, F>(
-        &self,
-        name: &str,
-        interval: Duration,
-        max_duration: Duration,
-        service: &S,
-        pass: impl Fn(S) -> F + Copy + Send + Sync + 'static,
-    ) where
-        S: Clone + Send + 'static,
-        F: Future<Output: Outcome> + Send + 'static,
-    {
+        let Period { interval, max_duration } = period.into();
         self.spawn(name, service, move |service, task| async move {
             let mut pause = interval;
             loop {

@@ -80,9 +80,9 @@ async fn a_pass_hangs_if_a_step_never_ends_or_it_retries_without_end() {
         }
     }
     let tasks = Tasks::default();
-    tasks.every_long("blocked", SECOND, &(), |()| std::future::pending::<()>());
+    tasks.every("blocked", Period::with_long_passes(SECOND), &(), |()| std::future::pending::<()>());
     tasks.every("retrying", SECOND, &(), |()| steps());
-    tasks.every_long("working", SECOND, &(), |()| steps());
+    tasks.every("working", Period::with_long_passes(SECOND), &(), |()| steps());
     tasks.every("daily", Duration::from_hours(24), &(), async |()| {});
     tasks.spawn("waiting", &(), |(), task| async move {
         drop(tokio::time::timeout(SECOND, task.pass(steps())).await);

@@ -24,6 +24,7 @@ use serde::{Deserialize, Serialize};
 use tracing::{debug, info};
 
 use super::Maintenance;
+use crate::base::tasks::Period;
 use chronik_cluster::calls::{JsonCall, Method};
 use chronik_cluster::view::{raft_id, replica};
 use chronik_cluster::{expiry_ms, now_ms};
@@ -73,7 +74,9 @@ pub(super) fn start_tasks(maintenance: &Arc<Maintenance>) {
     let interval = maintenance.context.config.upkeep.retention_check_interval.min(CHECK_INTERVAL);
     let tasks = &maintenance.context.tasks;
     tasks.every("compaction requests", interval, maintenance, async |it| it.request_compactions().await);
-    tasks.every_long("compaction", interval.min(SOON), maintenance, async |it| it.clean_all().await);
+    tasks.every("compaction", Period::with_long_passes(interval.min(SOON)), maintenance, async |it| {
+        it.clean_all().await
+    });
 }
 
 /// Whether it is worth while to clean now.

@@ -11,12 +11,10 @@ use chronik_common::admin::units::{duration, grouped};
 use chronik_common::screen::{hanging, line};
 use clap::Subcommand;
 
+use crate::support::INCOMPLETE;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::{Column, known, number, render, text};
 use crate::support::time;
-
-/// The exit code if records are known to be missing from the archive.
-const INCOMPLETE: u8 = 10;
 
 /// `backup …`.
 #[derive(Debug, Clone, Subcommand)]

@@ -8,11 +8,11 @@ use chronik_common::screen::hanging;
 use clap::{Args, value_parser};
 
 use super::selection::SelectionArgs;
+use crate::support::INCOMPLETE;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::records::discarded::print_discarded;
 use crate::support::records::notify;
 use crate::support::records::print::PrintArgs;
-use crate::support::records::scan::INCOMPLETE;
 use crate::support::table::{Column, listed, number, quantity, render, text};
 use crate::support::time;
 

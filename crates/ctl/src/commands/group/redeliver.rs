@@ -8,10 +8,10 @@ use clap::Args;
 
 use super::dead_letters::{self, DeadLetterArgs};
 use super::selection::SelectionArgs;
+use crate::support::INCOMPLETE;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::with_instant;
-use crate::support::records::scan::INCOMPLETE;
 use crate::support::table::{listed, prose, quantity, render, text};
 use crate::support::time;
 

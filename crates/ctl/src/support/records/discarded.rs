@@ -8,8 +8,8 @@ use chronik_common::admin::units::count;
 
 use super::decode::{Parts, RecordDecoder};
 use super::print::{PrintArgs, Printer};
-use super::scan::INCOMPLETE;
 use super::{notify, stdout};
+use crate::support::INCOMPLETE;
 use crate::support::call::Call;
 
 pub(crate) async fn print_discarded(

@@ -20,9 +20,9 @@ use serde::Serialize;
 
 use super::offsets::DRY_RUN_NOTE;
 use super::selection::SelectionArgs;
+use crate::support::INCOMPLETE;
 use crate::support::call::{Call, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::records::scan::INCOMPLETE;
 use crate::support::table::listed;
 use crate::support::time;
 

@@ -29,10 +29,9 @@ use super::print::{PrintArgs, Printer};
 use super::range::RangeArgs;
 use super::summary::{self, NotRead, Summary, not_read_lines};
 use super::{INTERRUPTED, PARALLEL_REQUESTS, PAUSE, conditions, stdout};
+use crate::support::INCOMPLETE;
 use crate::support::call::Call;
 
-/// The exit code if a fault kept records from being read.
-pub(crate) const INCOMPLETE: u8 = 10;
 /// With `--follow`, a partition is reported once it has been unavailable for this long.
 const REPORT_AFTER: Duration = Duration::from_secs(3);
 /// How much output is collected before it is written, in bytes. Decoding can make a page many times larger.
