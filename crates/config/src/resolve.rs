@@ -20,7 +20,6 @@ pub(super) type Result<T, E = ConfigError> = std::result::Result<T, E>;
 /// Resolves every value.
 pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
     let formation = formation(&layer)?;
-    check_auto_join(&layer, &formation)?;
     let node_id = node_id(&layer, &formation)?;
     let (replication_factor, min_insync_replicas) = replication(&layer, &formation)?;
     let (election_timeout, heartbeat_interval) = timing(&layer)?;
@@ -120,21 +119,6 @@ fn formation(layer: &Layer) -> Result<Formation> {
             _ => Ok(Formation::Standalone),
         },
     }
-}
-
-/// Rejects a value of `auto_join` that the node would not follow.
-fn check_auto_join(layer: &Layer, formation: &Formation) -> Result<()> {
-    let Some(origin) = layer.declared.origin(&settings::AUTO_JOIN) else { return Ok(()) };
-    let (problem, remedy) = match (formation, layer.declared.get(&settings::AUTO_JOIN)) {
-        (Formation::Standalone, true) => {
-            ("a single node has no cluster to join", "set discovery.dns or list [[peers]], or remove this")
-        }
-        (Formation::Seeds(_), false) => {
-            ("a node with seeds always joins without add-node", "use [[peers]], or remove this")
-        }
-        _ => return Ok(()),
-    };
-    Err(ConfigError::new(Kind::NoEffect, origin, problem, remedy))
 }
 
 /// Checks that no two peers share an id or an address, and returns them in the order of their ids.

@@ -67,7 +67,8 @@ declare! {
     /// Require an API key or a token for `/metrics`, which names topics, groups and clients. See security.md.
     METRICS_REQUIRE_KEY: bool = ("metrics_require_key", "CHRONIK_METRICS_REQUIRE_KEY", Values::Boolean(false));
 
-    /// Join the cluster without `chronikctl add-node`.
+    /// Admit new nodes without `chronikctl add-node`. A cluster formed from `seed_nodes` does so unless this is
+    /// `false` or it has logins or ACLs.
     AUTO_JOIN: bool = ("auto_join", "CHRONIK_AUTO_JOIN", Values::Boolean(false));
 
     /// If the data directory is that of a removed node, exit with code 1. The next start moves its contents

@@ -25,6 +25,8 @@ pub struct Settings {
     pub has_small_buffers: bool,
     /// The newest feature level of the initial nodes, if they run an older version.
     pub old_level: Option<u32>,
+    /// Whether the nodes set `auto_join` and have a join secret.
+    pub admits_new_nodes: bool,
 }
 
 impl Default for Settings {
@@ -35,6 +37,7 @@ impl Default for Settings {
             wal_file_size: 1 << 20,
             has_small_buffers: false,
             old_level: None,
+            admits_new_nodes: true,
         }
     }
 }
@@ -54,9 +57,12 @@ impl Settings {
                 .or("CHRONIK_DISCOVERY_DNS", "nodes")
                 .or("CHRONIK_DISCOVERY_INITIAL_VOTERS", count.to_string())
                 .or("CHRONIK_ADVERTISE_HOST", "node")
-                .or("CHRONIK_AUTO_JOIN", "true")
-                .or("CHRONIK_JOIN_SECRET", "the secret of the simulation")
         });
+        if self.admits_new_nodes {
+            environment = environment
+                .or("CHRONIK_AUTO_JOIN", "true")
+                .or("CHRONIK_JOIN_SECRET", "the secret of the simulation");
+        }
         for (name, value) in &self.variables {
             environment = environment.or(name, value);
         }

@@ -44,7 +44,7 @@ pub use merged::{MergedReport, NodeReports};
 pub use messages::{
     ArchiveReport, ClocksBehindReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport,
     GapReport, LimitReport, LinkReadiness, LinkReport, NodeReport, NodeReportRequest, NoticeReport,
-    RaftGroupReport, ShareGroupReport, StuckGroupReport, TokenKeysReport, VolumeReport,
+    RaftGroupReport, RejectedNodeReport, ShareGroupReport, StuckGroupReport, TokenKeysReport, VolumeReport,
 };
 pub use rates::Rates;
 pub use since::Since;

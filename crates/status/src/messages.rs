@@ -195,6 +195,12 @@ pub struct NodeReport {
     /// Present while most clocks, including this node's, are far behind the lower bound of time.
     #[prost(message, optional, tag = "141")]
     pub clocks_behind: Option<ClocksBehindReport>,
+    /// The nodes whose join requests this one has rejected lately.
+    #[prost(message, repeated, tag = "240")]
+    pub rejected_nodes: Vec<RejectedNodeReport>,
+    /// If the node has bootstrapped its cluster alone: the members of other clusters that call it as theirs, in words.
+    #[prost(string, repeated, tag = "241")]
+    pub foreign_callers: Vec<String>,
     /// The automatic actions that the node has scheduled, runs or holds back.
     #[prost(message, repeated, tag = "60")]
     pub notices: Vec<NoticeReport>,
@@ -216,6 +222,17 @@ pub struct NodeReport {
     /// The groups that the node ceased to lead after version `since`.
     #[prost(uint64, repeated, tag = "17")]
     pub gone: Vec<u64>,
+}
+
+/// A node whose join request was rejected.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct RejectedNodeReport {
+    /// The id that it has stated.
+    #[prost(int32, tag = "1")]
+    pub id: i32,
+    /// Its address and the reason.
+    #[prost(string, tag = "2")]
+    pub description: String,
 }
 
 /// Most clocks are far behind a time that the cluster has reached.

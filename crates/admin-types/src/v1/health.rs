@@ -71,7 +71,7 @@ pub struct Finding {
     /// `disk_stalled`, `disk_slow`, `thread_blocked`, `wal_port_unreachable`, `raft_port_unreachable`,
     /// `commits_stuck`, `blocked_partitions`, `listener_missing`, `token_keys_missing`, `token_keys_stale`,
     /// `share_window_blocked`, `dead_letters_failing`, `dead_letters_uncovered`, `share_records_discarded`,
-    /// `dead_letter_topic_unusable`, `clocks_behind`, `node_not_serving`,
+    /// `dead_letter_topic_unusable`, `clocks_behind`, `node_not_serving`, `join_rejected`, `second_cluster`,
     /// `certificate_unusable`, `stuck_groups`, `inactive_groups`, `node_starting`, `node_not_reporting`,
     /// `task_failing`, `task_hung`, `node_panicked`, `rack_tolerance_reduced`, `no_fault_tolerance`, `too_few_racks`,
     /// `voter_unregistered`, `sorting_lags`, `invariant_violated`.

@@ -19,6 +19,7 @@ use crate::base::partitions::Partitions;
 use crate::base::resources::Resources;
 use crate::base::tasks::Tasks;
 use chronik_cluster::MetadataLog;
+use chronik_cluster::admission::Contacts;
 use chronik_cluster::automation::Automation;
 use chronik_cluster::calls::Caller;
 use chronik_cluster::live_config::LiveConfig;
@@ -61,6 +62,8 @@ pub(crate) struct Context {
     pub(crate) clocks_behind: parking_lot::Mutex<Option<ClocksBehindReport>>,
     /// The nodes that have bootstrapped the cluster.
     pub(crate) initial_voters: Vec<InitialVoter>,
+    /// The nodes that have contacted this one without belonging to its cluster.
+    pub(crate) contacts: Contacts,
     pub(crate) tasks: Tasks,
     pub(crate) new_id: NewId,
     pub(crate) host_name: HostName,

@@ -19,7 +19,7 @@ use super::watchers::follow_members;
 use super::{Host, StartError, bind_on, positions};
 use chronik_cluster::MetadataLog;
 use chronik_cluster::address_book::peer_address;
-use chronik_cluster::admission::JoinAdmission;
+use chronik_cluster::admission::{JoinAdmission, NodeRegistry};
 use chronik_cluster::announcer::Announcer;
 use chronik_cluster::calls::{Caller, Handlers};
 use chronik_cluster::identity::{DataDir, Identity};
@@ -31,7 +31,7 @@ use chronik_cluster::view::raft_id;
 use chronik_metadata::LEVELS;
 use chronik_raft::liveness::Liveness;
 use chronik_raft::transport::announce::Announcement;
-use chronik_raft::transport::hello::Announced;
+use chronik_raft::transport::hello::{Announced, InitialVoter};
 use chronik_raft::transport::server::{Parts, Service, serve, serve_network};
 use chronik_raft::transport::{Dialer, PeerAddress, Peers, Positions};
 use chronik_raft::{Group, GroupSpec, Groups, METADATA_GROUP, RaftNodeId, Timing};
@@ -50,7 +50,7 @@ pub(super) struct Member {
     pub(super) data_dir: DataDir,
     /// How this node introduces itself to other nodes.
     announced: Announced,
-    admission: Arc<JoinAdmission>,
+    pub(super) admission: Arc<JoinAdmission>,
     /// What this node uses to find the others and to prove its membership.
     me: JoiningNode,
 }
@@ -90,7 +90,10 @@ impl Member {
         };
         serve_peers(config, tls, &service, host, tasks).await?;
         let Entry { identity, members } = match known {
-            None => joining::enter(&storage.data_dir, &node, &config.formation, &announced).await?,
+            None => {
+                joining::enter(&storage.data_dir, &node, &config.formation, &announced, admission.contacts())
+                    .await?
+            }
             Some(ref identity @ Identity { snapshot_mark: Some(ref mark), .. }) => {
                 let inbox = admission.snapshot_reports();
                 let entry = storage
@@ -168,7 +171,12 @@ impl Member {
             start_metadata(groups, liveness, peers, &founders, identity, levels, None).await?;
         progress.set_metadata(&metadata);
         handlers.serve(&metadata, MetadataLog::propose_for_peer);
-        admission.open((metadata.clone(), liveness.clone()));
+        admission.open(NodeRegistry {
+            metadata: metadata.clone(),
+            liveness: liveness.clone(),
+            dialer: self.me.dialer.clone(),
+            me: InitialVoter { id: identity.node_id, directory_id: identity.directory_id },
+        });
         tasks.spawn(
             "peer connections",
             &(peers.clone(), metadata.clone(), admission.addresses().clone()),

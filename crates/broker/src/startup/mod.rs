@@ -189,7 +189,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
 
     let ports =
         Ports { tls: tls.shown(), node_tls: tls.nodes, readiness: readiness.clone(), ..Ports::default() };
-    let Member { identity, liveness, peers, groups, handlers, positions, data_dir, .. } = member;
+    let Member { identity, liveness, peers, groups, handlers, positions, data_dir, admission, .. } = member;
     let (partitions, caller) = (
         Partitions::new(config.node_id, groups.clone()),
         Caller::new(peers, liveness.clone(), handlers.clone()),
@@ -201,6 +201,11 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     handlers.serve_relayed(&caller, host.runtimes.serving());
     let Host { name: host_name, runtimes, new_id, keeps_state_files, store, dialer, resources, .. } = host;
     let live_config = LiveConfig::new(config.clone(), metadata.clone(), groups.clone());
+    let in_force = live_config.clone();
+    admission.configure(move || {
+        in_force.refresh();
+        in_force.get()
+    });
     let read_index = ReadIndex::new(metadata.clone(), groups.clone(), caller.clone());
     let context = Context {
         deleted_ranges: crate::base::deleted_ranges::DeletedRanges::default(),
@@ -216,6 +221,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         voter_selector: VoterSelector::default(),
         clocks_behind: parking_lot::Mutex::default(),
         initial_voters: identity.founders.clone(),
+        contacts: admission.contacts().clone(),
         tasks: tasks.clone(),
         new_id,
         host_name,

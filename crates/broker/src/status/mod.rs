@@ -10,6 +10,7 @@
 //! same (`raft/storage/dirty`).
 
 mod clients;
+mod contacts;
 mod finding_events;
 mod health_history;
 mod limits;
@@ -362,6 +363,8 @@ impl StatusService {
             archive: self.archive.report(),
             links: self.links.node_report(),
             clocks_behind: *self.context.clocks_behind.lock(),
+            rejected_nodes: self.rejected_nodes(),
+            foreign_callers: self.foreign_callers(),
             notices: self.notices(),
             failing_tasks: self.failing_tasks(),
             hung_tasks: self.hung_tasks(),

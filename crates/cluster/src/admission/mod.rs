@@ -6,15 +6,19 @@
 //! directory that a partition needs, or take a node for a member whose certificate is for another host than that member's.
 
 mod address_change;
+mod contacts;
+mod gate;
 mod renewal;
 mod replacement;
 mod snapshots;
+mod uninvited;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use chronik_config::NodeConfig;
 use chronik_tls::Certificate;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -25,13 +29,16 @@ use super::address_book::AddressBook;
 use super::join_secret::{JoinSecret, Request};
 use super::snapshots::{Report, ReportInbox};
 use super::{MetadataLog, ProposalError};
-use chronik_metadata::{BrokerId, Command, Endpoints, GroupId, MetadataError, MetadataImage, Outcome};
+use chronik_metadata::{BrokerId, Command, Endpoints, GroupId, MetadataImage, Outcome};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::transport::announce::{AnnounceOutcome, Announcement, Credentials};
-use chronik_raft::transport::hello::{Announced, Joined, Verdict};
+use chronik_raft::transport::hello::{self, Announced, InitialVoter, Joined, Verdict};
 use chronik_raft::transport::server::BoxFuture;
 use chronik_raft::transport::{Admission, Dialer, Standing};
 use chronik_util::HostPort;
+use gate::{Gate, JoiningNode};
+
+pub use contacts::Contacts;
 
 /// How long a registration may wait for a metadata leader before the joining node is asked to retry.
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(5);
@@ -50,28 +57,61 @@ pub trait Registry: Send + Sync + 'static {
     fn isr(&self, group: GroupId) -> Vec<BrokerId>;
     /// Proposes a command, and waits for its outcome.
     fn propose(&self, command: Command) -> BoxFuture<Result<Outcome, ProposalError>>;
+    /// Waits until the image has everything that was committed before the call.
+    fn catch_up(&self) -> BoxFuture<Result<(), ProposalError>>;
+    /// Checks that this data directory of the node responds at the Raft address. The error states what happened instead.
+    fn responds_at(&self, node: InitialVoter, raft: String) -> BoxFuture<Result<(), String>>;
 }
 
-impl Registry for (MetadataLog, Liveness) {
+/// Returns the configuration in force.
+type ConfigSource = Arc<dyn Fn() -> Arc<NodeConfig> + Send + Sync>;
+
+/// The [`Registry`] of a running node.
+pub struct NodeRegistry {
+    /// Its metadata.
+    pub metadata: MetadataLog,
+    /// Its view of the other nodes.
+    pub liveness: Liveness,
+    /// Opens its connections.
+    pub dialer: Dialer,
+    /// Its id and data directory.
+    pub me: InitialVoter,
+}
+
+impl Registry for NodeRegistry {
     fn image(&self) -> Arc<MetadataImage> {
-        self.0.image()
+        self.metadata.image()
     }
 
     fn is_alive(&self, broker: BrokerId) -> bool {
-        self.1.is_alive(broker)
+        self.liveness.is_alive(broker)
     }
 
     fn has_leader(&self) -> bool {
-        self.0.leader().is_some()
+        self.metadata.leader().is_some()
     }
 
     fn isr(&self, group: GroupId) -> Vec<BrokerId> {
-        self.1.leadership(group).map_or_else(Vec::new, |led| led.isr)
+        self.liveness.leadership(group).map_or_else(Vec::new, |led| led.isr)
     }
 
     fn propose(&self, command: Command) -> BoxFuture<Result<Outcome, ProposalError>> {
-        let log = self.0.clone();
+        let log = self.metadata.clone();
         Box::pin(async move { log.propose(command, REGISTRATION_TIMEOUT).await })
+    }
+
+    fn catch_up(&self) -> BoxFuture<Result<(), ProposalError>> {
+        let log = self.metadata.clone();
+        Box::pin(async move { log.catch_up(REGISTRATION_TIMEOUT).await })
+    }
+
+    fn responds_at(&self, node: InitialVoter, raft: String) -> BoxFuture<Result<(), String>> {
+        let (dialer, me) = (self.dialer.clone(), self.me);
+        Box::pin(async move {
+            let found = hello::query(&dialer, &raft, me).await.map_err(|e| e.to_string())?;
+            let is_same = (found.node_id, found.directory_id) == (node.id, node.directory_id);
+            if is_same { Ok(()) } else { Err("another process responds".into()) }
+        })
     }
 }
 
@@ -84,6 +124,8 @@ pub struct JoinAdmission {
     addresses: AddressBook,
     snapshot_reports: ReportInbox,
     registry: OnceLock<Arc<dyn Registry>>,
+    config: OnceLock<ConfigSource>,
+    contacts: Contacts,
     /// When a false claim to each node id was last logged.
     logged: Mutex<BTreeMap<BrokerId, Instant>>,
 }
@@ -91,8 +133,19 @@ pub struct JoinAdmission {
 impl JoinAdmission {
     /// Creates the admission check for a starting node, which neither rejects peers nor accepts joins.
     pub fn new(me: BrokerId, announced: Announced, secret: JoinSecret, dialer: Dialer) -> Self {
-        let (addresses, snapshot_reports, registry, logged) = Default::default();
-        Self { me, announced, secret, dialer, addresses, snapshot_reports, registry, logged }
+        let (addresses, snapshot_reports, registry, config, contacts, logged) = Default::default();
+        Self {
+            me,
+            announced,
+            secret,
+            dialer,
+            addresses,
+            snapshot_reports,
+            registry,
+            config,
+            contacts,
+            logged,
+        }
     }
 
     /// The addresses of the other nodes, with the changes that were accepted here.
@@ -100,23 +153,35 @@ impl JoinAdmission {
         &self.addresses
     }
 
-    /// Requires the join secret or a certificate if this node has a secret. If it has only TLS, a node without a
-    /// certificate needs an invitation.
-    fn authorize_join(
+    /// The nodes that have contacted this one without belonging to its cluster.
+    pub fn contacts(&self) -> &Contacts {
+        &self.contacts
+    }
+
+    /// Returns whether the node has the join secret or a certificate. If this node has a secret, it needs either.
+    fn authenticate(
         &self,
         node: BrokerId,
-        needs_invitation: bool,
+        registration: &[u8],
+        credentials: &Credentials,
+    ) -> Result<bool, String> {
+        match &credentials.certificate {
+            Some(certificate) => self.recognise(node, certificate).map(|()| true),
+            None if self.secret.verifies(Request::Join { registration }, &credentials.proof) => Ok(true),
+            None if self.secret.is_set() => Err(self.credentials_needed()),
+            None => Ok(false),
+        }
+    }
+
+    /// Requires the join secret or a certificate, if this node is configured with either.
+    fn authorize(
+        &self,
+        node: BrokerId,
         registration: &[u8],
         credentials: &Credentials,
     ) -> Result<(), String> {
-        match &credentials.certificate {
-            Some(certificate) => self.recognise(node, certificate),
-            None if self.secret.verifies(Request::Join { registration }, &credentials.proof) => Ok(()),
-            None if self.secret.is_set() || (self.dialer.uses_tls() && !needs_invitation) => {
-                Err(self.credentials_needed())
-            }
-            None => Ok(()),
-        }
+        let has_credentials = self.authenticate(node, registration, credentials)?;
+        if has_credentials || !self.dialer.uses_tls() { Ok(()) } else { Err(self.credentials_needed()) }
     }
 
     fn credentials_needed(&self) -> String {
@@ -146,12 +211,17 @@ impl JoinAdmission {
     pub fn open(&self, registry: impl Registry) {
         drop(self.registry.set(Arc::new(registry)));
     }
+
+    /// Starts deciding on uninvited nodes. `config` returns the configuration in force.
+    pub fn configure(&self, config: impl Fn() -> Arc<NodeConfig> + Send + Sync + 'static) {
+        drop(self.config.set(Arc::new(config)));
+    }
 }
 
 impl Admission for JoinAdmission {
     fn join(&self, registration: Bytes, cluster_id: String, credentials: Credentials) -> BoxFuture<Verdict> {
         if let Ok(report) = serde_json::from_slice::<Report>(&registration) {
-            let authorized = self.authorize_join(report.broker.id, false, &registration, &credentials);
+            let authorized = self.authorize(report.broker.id, &registration, &credentials);
             let verdict = authorized.map_or_else(Verdict::Refused, |()| self.respond_to_report(report));
             return Box::pin(std::future::ready(verdict));
         }
@@ -161,9 +231,8 @@ impl Admission for JoinAdmission {
             return Box::pin(std::future::ready(verdict));
         };
         if let Ok(command @ Command::RenewBroker { id, .. }) = serde_json::from_slice(&registration) {
-            let authorized = check_cluster(&cluster.id, &cluster_id).and_then(|()| {
-                self.authorize_join(id, false, &registration, &credentials).map_err(Verdict::Refused)
-            });
+            let authorized = check_cluster(&cluster.id, &cluster_id)
+                .and_then(|()| self.authorize(id, &registration, &credentials).map_err(Verdict::Refused));
             return match authorized {
                 Ok(()) => Box::pin(renewal::admit(
                     registry,
@@ -175,31 +244,36 @@ impl Admission for JoinAdmission {
                 Err(verdict) => Box::pin(std::future::ready(verdict)),
             };
         }
-        let me = self.me;
-        let newcomer = JoiningNode::read(&registration).and_then(|newcomer| {
-            check_cluster(&cluster.id, &cluster_id)?;
-            self.authorize_join(newcomer.id, newcomer.needs_invitation, &registration, &credentials)
-                .map_err(Verdict::Refused)?;
-            Ok(newcomer)
-        });
+        let node =
+            match check_cluster(&cluster.id, &cluster_id).and_then(|()| JoiningNode::read(&registration)) {
+                Ok(node) => node,
+                Err(verdict) => return Box::pin(std::future::ready(verdict)),
+            };
+        let gate = Gate {
+            me: self.me,
+            cluster,
+            registry,
+            config: self.config.get().cloned(),
+            contacts: self.contacts.clone(),
+            has_credentials: self.authenticate(node.id, &registration, &credentials),
+            credentials_needed: self.dialer.uses_tls().then(|| self.credentials_needed()),
+            node,
+        };
         let addresses = self.addresses.clone();
         Box::pin(async move {
-            let admitted = async {
-                let newcomer = newcomer?;
-                let image = registry.image();
-                newcomer.check_image(&image, &cluster.id, |b| b == me || registry.is_alive(b))?;
-                if image.broker(newcomer.id).is_some_and(|known| known.directory_id != newcomer.directory_id)
-                {
-                    replacement::check(&image, newcomer.id, &*registry)
-                        .map_err(|obstacle| Verdict::Later(obstacle.to_string()))?;
-                }
-                let incarnation = newcomer.register(&*registry, &cluster.id).await?;
-                let mut members = addresses.members(&registry.image());
-                members.remove(&newcomer.id);
-                Ok(Joined { cluster_id: cluster.id, incarnation, founders: cluster.founders, members })
+            let incarnation = match gate.admit().await {
+                Ok(incarnation) => incarnation,
+                Err(verdict) => return verdict,
             };
-            admitted.await.map_or_else(|verdict| verdict, Verdict::Joined)
+            let mut members = addresses.members(&gate.registry.image());
+            members.remove(&gate.node.id);
+            let (cluster_id, founders) = (gate.cluster.id, gate.cluster.founders);
+            Verdict::Joined(Joined { cluster_id, incarnation, founders, members })
         })
+    }
+
+    fn record_foreign_caller(&self, node: BrokerId, cluster_id: &str, raft: &str) {
+        self.contacts.record_caller(node, cluster_id, raft);
     }
 
     fn announce(
@@ -281,15 +355,6 @@ fn removed(node: BrokerId) -> String {
     )
 }
 
-/// A node that requests to join.
-struct JoiningNode {
-    id: BrokerId,
-    directory_id: Uuid,
-    endpoints: Endpoints,
-    needs_invitation: bool,
-    registration: Command,
-}
-
 /// A result whose error is any verdict but [`Verdict::Joined`].
 type Admissible<T> = Result<T, Verdict>;
 
@@ -300,79 +365,6 @@ fn check_cluster(ours: &str, meant: &str) -> Admissible<()> {
     Err(Verdict::Refused(format!(
         "it expects cluster {meant}, but the contacted node belongs to cluster {ours}: check the configured addresses"
     )))
-}
-
-impl JoiningNode {
-    fn read(registration: &[u8]) -> Admissible<Self> {
-        let command = serde_json::from_slice(registration)
-            .map_err(|e| Verdict::Refused(format!("its registration cannot be read: {e}")))?;
-        match &command {
-            Command::RegisterBroker { standing: chronik_metadata::Standing::InitialVoter, .. } => {
-                Err(Verdict::Refused("an initial voter cannot send a join request".into()))
-            }
-            Command::RegisterBroker { id, directory_id, endpoints, standing, .. } => Ok(Self {
-                id: *id,
-                directory_id: *directory_id,
-                endpoints: endpoints.clone(),
-                needs_invitation: *standing == chronik_metadata::Standing::Member,
-                registration: command,
-            }),
-            _ => Err(Verdict::Refused("the request is not a registration".into())),
-        }
-    }
-
-    /// Rejects a node that the metadata would reject anyway, which saves an entry in the log. Also rejects a
-    /// node that would replace one that is alive: that cannot be seen when the entry is applied. This image
-    /// may be behind.
-    fn check_image(
-        &self,
-        image: &MetadataImage,
-        cluster: &str,
-        is_alive: impl Fn(BrokerId) -> bool,
-    ) -> Admissible<()> {
-        let known = image.broker(self.id);
-        if image.is_retired(&self.directory_id) {
-            return Err(Verdict::Refused(removed(self.id)));
-        }
-        if known.is_none_or(|b| b.directory_id != self.directory_id) && is_alive(self.id) {
-            let at = known.map(|b| format!(" at {}", b.endpoints.raft)).unwrap_or_default();
-            return Err(Verdict::Refused(format!(
-                "node {} is running{at} with another data directory: stop it first, or give this node another node_id",
-                self.id
-            )));
-        }
-        if self.needs_invitation && known.is_none() && !image.invited().contains_key(&self.id) {
-            return Err(self.not_invited(cluster));
-        }
-        Ok(())
-    }
-
-    async fn register(&self, registry: &dyn Registry, cluster: &str) -> Admissible<u32> {
-        match registry.propose(self.registration.clone()).await {
-            Ok(Outcome::BrokerRegistered { incarnation }) => Ok(incarnation),
-            Ok(other) => Err(Verdict::Later(format!("unexpected response to a registration: {other:?}"))),
-            Err(ProposalError::Refused(MetadataError::NotInvited { .. })) => Err(self.not_invited(cluster)),
-            Err(ProposalError::Refused(MetadataError::DirectoryRetired { .. })) => {
-                Err(Verdict::Refused(removed(self.id)))
-            }
-            Err(ProposalError::Refused(e @ MetadataError::DirectoryNeeded { .. })) => {
-                Err(Verdict::Later(e.to_string()))
-            }
-            Err(ProposalError::Refused(e)) => Err(Verdict::Refused(e.to_string())),
-            Err(e @ (ProposalError::NoLeader(_) | ProposalError::TimedOut(_))) => {
-                Err(Verdict::Later(e.to_string()))
-            }
-        }
-    }
-
-    fn not_invited(&self, cluster: &str) -> Verdict {
-        let Endpoints { kafka, wal, raft, .. } = &self.endpoints;
-        Verdict::Later(format!(
-            "node {id} is not a member of cluster {cluster}: run `chronikctl add-node {id} --kafka {kafka} --wal {wal} \
-             --raft {raft}` on any node",
-            id = self.id
-        ))
-    }
 }
 
 #[cfg(test)]

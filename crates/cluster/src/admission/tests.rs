@@ -9,6 +9,7 @@ use tokio::sync::watch;
 
 use super::*;
 use crate::address_book::peer_address;
+use chronik_config::{Environment, Flags};
 use chronik_metadata::{Assignment, Broker, LEVELS, OperationKind};
 use chronik_raft::transport::hello::{Cluster, InitialVoter, Introduction};
 use chronik_raft::transport::{PeerAddress, PeerNetwork, PeerStream};
@@ -22,6 +23,10 @@ pub(crate) struct FakeRegistry {
     pub has_leader: AtomicBool,
     /// The in-sync replicas of every partition.
     pub isr: Mutex<Vec<BrokerId>>,
+    /// The directories that do not respond at any address that the cluster knows.
+    pub elsewhere: Mutex<BTreeSet<Uuid>>,
+    /// The commands that the image lacks until it catches up.
+    pub unapplied: Mutex<Vec<Command>>,
     /// Counts the proposals.
     pub proposed: watch::Sender<usize>,
     /// Counts how often the image was read.
@@ -36,6 +41,8 @@ impl FakeRegistry {
             alive: Mutex::default(),
             has_leader: AtomicBool::new(true),
             isr: Mutex::default(),
+            elsewhere: Mutex::default(),
+            unapplied: Mutex::default(),
             proposed: watch::Sender::new(0),
             looked: watch::Sender::new(0),
         };
@@ -98,6 +105,33 @@ impl Registry for Arc<FakeRegistry> {
         };
         Box::pin(std::future::ready(response))
     }
+
+    fn catch_up(&self) -> BoxFuture<Result<(), ProposalError>> {
+        for command in std::mem::take(&mut *self.unapplied.lock()) {
+            self.apply(command);
+        }
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn responds_at(&self, node: InitialVoter, _: String) -> BoxFuture<Result<(), String>> {
+        let is_elsewhere = self.elsewhere.lock().contains(&node.directory_id);
+        Box::pin(std::future::ready(if is_elsewhere { Err("Connection refused".into()) } else { Ok(()) }))
+    }
+}
+
+/// Gives a member the configuration of this file.
+pub(crate) fn configure(admission: &JoinAdmission, file: &str) {
+    let environment = Environment::default().or("CHRONIK_CONFIG_TOML", format!("threads = 1\n{file}"));
+    let config = Arc::new(chronik_config::load(&Flags::default(), &environment).unwrap());
+    admission.configure(move || config.clone());
+}
+
+/// Registers an initial voter again, with the single port of the `[cluster]` form.
+pub(crate) fn use_seed_form(registry: &FakeRegistry, node: InitialVoter) {
+    let mut command = registration(node.id, node.directory_id, chronik_metadata::Standing::InitialVoter);
+    let Command::RegisterBroker { endpoints, .. } = &mut command else { unreachable!() };
+    endpoints.wal = endpoints.raft.clone();
+    registry.apply(command);
 }
 
 pub(crate) fn endpoints(id: BrokerId) -> Endpoints {
@@ -149,9 +183,13 @@ impl Fixture {
     }
 
     fn with(secret: JoinSecret) -> Self {
-        let founders = [1, 2, 3].map(founder);
+        Self::configured(secret, &[1, 2, 3], "")
+    }
+
+    fn configured(secret: JoinSecret, founders: &[BrokerId], file: &str) -> Self {
+        let founders: Vec<_> = founders.iter().copied().map(founder).collect();
         let cluster =
-            Cluster { id: CLUSTER.into(), founders: founders.into(), formed: true, founding_level: 1 };
+            Cluster { id: CLUSTER.into(), founders: founders.clone(), formed: true, founding_level: 1 };
         let (directory_id, peers) = (founder(1).directory_id, vec![2, 3]);
         let announced = Announced::new(Introduction {
             directory_id,
@@ -165,6 +203,7 @@ impl Fixture {
         let registry = FakeRegistry::founded_by(&founders);
         let admission = JoinAdmission::new(1, announced, secret, Dialer::over(Arc::new(NoNetwork)));
         admission.open(registry.clone());
+        configure(&admission, file);
         Self { registry, admission }
     }
 
@@ -249,10 +288,82 @@ async fn an_uninvited_node_gets_the_command_that_invites_it_and_leaves_nothing_i
 }
 
 #[tokio::test]
-async fn a_node_with_seeds_needs_no_invitation() {
+async fn the_members_decide_on_an_uninvited_node_whatever_it_claims() {
+    const LOGIN: &str = "[[listeners]]\nname = 'default'\nsasl = ['SCRAM-SHA-512']\n";
+    const NO_AUTO_JOIN: Option<&str> = Some("because its members do not set auto_join");
+    const SECURED: Option<&str> = Some("because it has logins or ACLs");
+    let open_with_login = format!("auto_join = true\n{LOGIN}");
+    for (founders, has_seed_form, file, rejection) in [
+        (&[1, 2, 3][..], false, "", NO_AUTO_JOIN),
+        (&[1, 2, 3], true, "", NO_AUTO_JOIN),
+        (&[1, 2, 3], false, "auto_join = true", None),
+        (&[1], false, "", NO_AUTO_JOIN),
+        (&[1], true, "", None),
+        (&[1], true, "auto_join = false", NO_AUTO_JOIN),
+        (&[1], true, LOGIN, SECURED),
+        (&[1], true, "[acl]\nenabled = true\nsuper_users = ['User:admin']", SECURED),
+        (&[1], true, open_with_login.as_str(), None),
+    ] {
+        for claim in [chronik_metadata::Standing::SelfInvited, chronik_metadata::Standing::Member] {
+            let fixture = Fixture::configured(JoinSecret::default(), founders, file);
+            if has_seed_form {
+                use_seed_form(&fixture.registry, founder(1));
+            }
+            let verdict = fixture.verdict(&registration(4, OTHER_DIRECTORY, claim)).await;
+            if let Some(reason) = rejection {
+                is_put_off(&verdict, reason);
+            }
+            assert_eq!(fixture.registry.broker(4).is_some(), rejection.is_none(), "{file}: {verdict:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_rejected_node_is_reported_until_it_joins() {
     let fixture = Fixture::new();
-    let command = registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::SelfInvited);
-    assert_eq!(joined(fixture.verdict(&command).await).incarnation, 2);
+    let rejected = || fixture.admission.contacts().rejected(&fixture.registry.image());
+    fixture.member_verdict(4, OTHER_DIRECTORY).await;
+    assert!(matches!(&*rejected(), [(4, text)] if text.starts_with("at host4:3: node 4 is not a member")));
+    fixture.registry.invite(4);
+    joined(fixture.member_verdict(4, OTHER_DIRECTORY).await);
+    assert_eq!(rejected(), []);
+}
+
+#[tokio::test]
+async fn an_empty_directory_takes_a_known_id_only_at_its_address_even_with_auto_join() {
+    let fixture = Fixture::configured(JoinSecret::default(), &[1, 2, 3], "auto_join = true");
+    fixture.registry.invite(4);
+    // Its request states the right addresses, as that of a copied configuration does.
+    fixture.registry.elsewhere.lock().insert(OTHER_DIRECTORY);
+    let as_member = fixture.member_verdict(3, OTHER_DIRECTORY).await;
+    is_put_off(&as_member, "node 3 is a member at host3:3");
+    is_put_off(&as_member, "`chronikctl node replace 3 --with 5 --kafka host3:1");
+    is_put_off(&fixture.member_verdict(4, OTHER_DIRECTORY).await, "node 4 is invited at host4:3");
+    assert_eq!(fixture.proposals(), 0);
+}
+
+#[tokio::test]
+async fn the_secret_lets_an_empty_directory_take_a_members_id_elsewhere_but_is_no_invitation() {
+    let fixture = Fixture::with(JoinSecret::new(SECRET));
+    fixture.registry.elsewhere.lock().insert(OTHER_DIRECTORY);
+    let join = |id| {
+        let request =
+            serde_json::to_vec(&registration(id, OTHER_DIRECTORY, chronik_metadata::Standing::SelfInvited));
+        let registration = Bytes::from(request.unwrap());
+        let credentials = proof(SECRET, Request::Join { registration: &registration });
+        fixture.admission.join(registration, CLUSTER.into(), credentials)
+    };
+    is_put_off(&join(4).await, "chronikctl add-node 4");
+    joined(join(3).await);
+}
+
+#[tokio::test]
+async fn a_member_with_outdated_metadata_does_not_give_away_the_id_of_a_new_member() {
+    let fixture = Fixture::configured(JoinSecret::default(), &[1, 2, 3], "auto_join = true");
+    let genuine = registration(4, founder(4).directory_id, chronik_metadata::Standing::SelfInvited);
+    fixture.registry.unapplied.lock().push(genuine);
+    fixture.registry.elsewhere.lock().insert(OTHER_DIRECTORY);
+    is_put_off(&fixture.member_verdict(4, OTHER_DIRECTORY).await, "node 4 is a member at host4:3");
 }
 
 #[tokio::test]
@@ -448,6 +559,7 @@ async fn a_new_address_needs_a_proof_for_that_address_and_an_unchanged_one_needs
 #[tokio::test]
 async fn with_a_secret_a_join_needs_its_proof() {
     let fixture = Fixture::with(JoinSecret::new(SECRET));
+    fixture.registry.invite(4);
     let command = registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::SelfInvited);
     let registration = Bytes::from(serde_json::to_vec(&command).unwrap());
     let request = Request::Join { registration: &registration };

@@ -4,6 +4,7 @@
 //! Must never: leave a node with an identity that the others do not know of. The identity is durable before
 //! it is announced, and the directory id before any message is sent.
 
+mod first_seed;
 mod renewal;
 mod snapshots;
 
@@ -18,6 +19,7 @@ use tracing::info;
 use uuid::Uuid;
 
 use super::address_book::peer_address;
+use super::admission::Contacts;
 use super::bootstrap::{
     BootstrapError, Decision, HelloResponses, Undecided, decide_among_peers, decide_by_discovery,
     decide_by_seeds,
@@ -62,7 +64,7 @@ pub struct JoiningNode {
     pub dialer: Dialer,
     /// The DNS name by which it finds the others, instead of its configured peers.
     pub discovery: Option<Discovery>,
-    /// Whether it joins without an invitation.
+    /// Whether it sets `auto_join`. The members decide by their own setting.
     pub auto_join: bool,
     /// Proves that it may join.
     pub secret: JoinSecret,
@@ -125,6 +127,7 @@ pub async fn enter(
     newcomer: &JoiningNode,
     formation: &Formation,
     announced: &Announced,
+    contacts: &Contacts,
 ) -> Result<Entry, JoinError> {
     let entry = match (formation, &newcomer.discovery) {
         (_, Some(discovery)) => newcomer.enter_by_discovery(discovery).await?,
@@ -135,9 +138,10 @@ pub async fn enter(
         }
         (Formation::Seeds(seeds), None) if !seeds.is_empty() => {
             let addresses = seeds.iter().map(|s| (s.id, s.address.to_string())).collect();
-            newcomer.enter_by_seeds(&addresses).await?
+            newcomer.enter_by_seeds(&addresses, announced).await?
         }
-        (Formation::Standalone | Formation::Seeds(_), None) => {
+        (Formation::Seeds(_), None) => newcomer.enter_as_first_seed(announced, contacts).await?,
+        (Formation::Standalone, None) => {
             newcomer.bootstrap(vec![newcomer.as_initial_voter()], newcomer.levels.newest, BTreeMap::new())
         }
     };
@@ -224,9 +228,21 @@ impl JoiningNode {
         }
     }
 
-    async fn enter_by_seeds(&self, addresses: &PeerAddresses) -> Result<Entry, JoinError> {
+    async fn enter_by_seeds(
+        &self,
+        addresses: &PeerAddresses,
+        announced: &Announced,
+    ) -> Result<Entry, JoinError> {
         let cluster = self.poll_until_decided(addresses, decide_by_seeds).await?;
+        announced.respond_to(addresses.keys().copied());
         self.join(addresses, &cluster, Standing::SelfInvited).await
+    }
+
+    async fn query_all(&self, addresses: &PeerAddresses) -> HelloResponses {
+        let responses = addresses.iter().map(|(id, address)| async {
+            (*id, hello::query(&self.dialer, address, self.as_initial_voter()).await)
+        });
+        join_all(responses).await.into_iter().collect()
     }
 
     /// Polls all nodes until their responses allow a decision.
@@ -237,10 +253,7 @@ impl JoiningNode {
     ) -> Result<T, BootstrapError> {
         let mut backoff = Backoff::fixed(HELLO_PAUSE);
         loop {
-            let responses = addresses.iter().map(|(id, address)| async {
-                (*id, hello::query(&self.dialer, address, self.as_initial_voter()).await)
-            });
-            match decide(&join_all(responses).await.into_iter().collect()) {
+            match decide(&self.query_all(addresses).await) {
                 Ok(decision) => return Ok(decision),
                 Err(Undecided::Wait(reason)) => self.wait_reasons.log_once(self.id, &reason),
                 Err(Undecided::BootstrapError(e)) => return Err(e),

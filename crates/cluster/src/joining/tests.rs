@@ -10,8 +10,9 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::*;
 use crate::admission::JoinAdmission;
-use crate::admission::tests::{FakeRegistry, endpoints};
+use crate::admission::tests::{FakeRegistry, configure, endpoints, use_seed_form};
 use chronik_metadata::LEVELS;
+use chronik_raft::transport::Admission;
 use chronik_raft::transport::server::{Service, serve};
 use chronik_wal::disk::{Disk, LocalDisk};
 
@@ -101,11 +102,12 @@ impl Machines {
         };
         let listener = tokio::net::TcpListener::from_std(self.ports[&id].try_clone().unwrap()).unwrap();
         tokio::spawn(serve(listener, None, service, stop.clone().cancelled_owned()));
-        let (formation, says) = (formation.clone(), announced.clone());
+        let (formation, says, contacts) =
+            (formation.clone(), announced.clone(), admission.contacts().clone());
         let entering = tokio::spawn(async move {
             match known {
                 Some(identity) => Ok(Entry { identity, members: BTreeMap::new() }),
-                None => enter(&data_dir, &newcomer, &formation, &says).await,
+                None => enter(&data_dir, &newcomer, &formation, &says, &contacts).await,
             }
         });
         Node { announced, admission, entering, _stop: stop.drop_guard() }
@@ -362,8 +364,10 @@ async fn nodes_with_seeds_join_one_after_the_other_without_an_invitation() {
     let founder = first.enters().await.identity;
 
     let registry = FakeRegistry::founded_by(&founder.founders);
+    use_seed_form(&registry, founder.founders[0]);
     for node in [&first, &second, &third] {
         node.admission.open(registry.clone());
+        configure(&node.admission, "");
     }
     assert!(second.waits() && third.waits(), "nothing is committed yet");
     first.announced.formed();
@@ -372,6 +376,20 @@ async fn nodes_with_seeds_join_one_after_the_other_without_an_invitation() {
         assert_eq!((&identity.cluster_id, &identity.founders), (&founder.cluster_id, &founder.founders));
         assert!(!identity.is_initial_voter());
     }
+}
+
+#[tokio::test]
+async fn a_first_seed_node_with_a_new_disk_rejoins_the_cluster_that_calls_it() {
+    let machines = Machines::new([1, 2, 3]);
+    let (_registry, mut nodes) = machines.formed_cluster();
+    nodes.remove(0).die();
+    machines.wipe(1);
+    let mut first = machines.start(1, &Formation::Seeds(Vec::new()));
+    first.admission.record_foreign_caller(2, "c", &machines.address(2).to_string());
+    let identity = first.enters().await.identity;
+    assert_eq!(identity.cluster_id, "c");
+    assert!(!identity.is_initial_voter());
+    assert_eq!(first.announced.get().peers, [2], "node 2 can verify its address");
 }
 
 #[test]

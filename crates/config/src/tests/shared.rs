@@ -112,10 +112,10 @@ fn a_utf_16_file_is_rejected_by_its_encoding() {
 }
 
 #[test]
-fn auto_join_is_rejected_where_it_would_have_no_effect() {
+fn auto_join_is_accepted_in_every_form() {
     const SEEDS: &str = "[cluster]\nnode_id = 2\nnode_addr = \"b:9093\"\nseed_nodes = [\"1@a:9093\"]\n";
-    assert!(refusal("auto_join = true").contains("a single node has no cluster to join"));
-    assert!(refusal(&format!("auto_join = false\n{SEEDS}")).contains("always joins without add-node"));
+    assert!(from_file("auto_join = true").get(&settings::AUTO_JOIN));
+    assert!(from_file(&format!("auto_join = false\n{SEEDS}")).is_explicit(&settings::AUTO_JOIN));
     assert!(from_file(&format!("auto_join = true\n{SEEDS}")).get(&settings::AUTO_JOIN));
     assert!(loaded(&POD, &[("CHRONIK_AUTO_JOIN", "true")]).unwrap().get(&settings::AUTO_JOIN));
 }

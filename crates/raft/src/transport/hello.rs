@@ -53,7 +53,7 @@ pub struct Cluster {
 pub struct Introduction {
     /// Its data directory.
     pub directory_id: Uuid,
-    /// The nodes with which this node would bootstrap a cluster. While it has no cluster, it tells only them
+    /// The nodes with which this node would bootstrap a cluster, or which it joins. While it has no cluster, it tells only them
     /// the id of its data directory, so that no other node can bootstrap a cluster with it.
     pub peers: Vec<i32>,
     /// The feature levels of the metadata that it knows.
@@ -89,6 +89,17 @@ impl Announced {
             cluster: Some(cluster.clone()),
             is_marked: false,
             ..Introduction::clone(now)
+        });
+    }
+
+    /// Adds to [`Introduction::peers`] the nodes to which this one sends join requests. They verify its address with a
+    /// hello request.
+    pub fn respond_to(&self, nodes: impl IntoIterator<Item = i32>) {
+        let nodes: Vec<i32> = nodes.into_iter().collect();
+        self.0.rcu(|now| {
+            let added = nodes.iter().filter(|node| !now.peers.contains(node));
+            let peers = now.peers.iter().chain(added).copied().collect();
+            Introduction { peers, ..Introduction::clone(now) }
         });
     }
 

@@ -92,6 +92,9 @@ pub trait Admission: Send + Sync + 'static {
     /// Checks that the certificate belongs to that node; the error says why it does not. A node that is not
     /// known yet may have any certificate of the CA.
     fn recognise(&self, node: i32, certificate: &Certificate) -> Result<(), String>;
+    /// Records that a node has called this one by its id, as a member of a cluster to which it does not belong. `raft`
+    /// is the address that the caller advertises.
+    fn record_foreign_caller(&self, _node: i32, _cluster_id: &str, _raft: &str) {}
 }
 
 /// Whether a data directory may take part in the cluster.
@@ -259,6 +262,7 @@ impl Service {
     /// Checks the node that opens a stream of either kind.
     fn admit(&self, headers: &MetadataMap, certificate: Option<Certificate>) -> Result<Session, Status> {
         handshake::verify(headers).map_err(Status::unavailable)?;
+        self.record_foreign_caller(headers);
         let Sender { id: from, directory, address, class, protocol } = self.check(headers)?;
         self.check_certificate(from, certificate.as_ref())?;
         self.check_address(from, &address)?;
@@ -268,6 +272,18 @@ impl Service {
         }
         debug!(peer = from, %class, protocol, "incoming stream");
         Ok(Session { service: self.clone(), from, directory, address, class, certificate })
+    }
+
+    fn record_foreign_caller(&self, headers: &MetadataMap) {
+        let value = |key| handshake::value(headers, key);
+        let cluster_id = value(handshake::CLUSTER);
+        if self.announced.get().cluster.as_ref().is_none_or(|own| own.id != cluster_id)
+            && value(handshake::TO).parse() == Ok(self.me)
+            && let Ok(from) = value(handshake::FROM).parse()
+            && let Some((raft, _)) = value(handshake::ADDRESS).split_once(',')
+        {
+            self.admission.record_foreign_caller(from, cluster_id, raft);
+        }
     }
 
     async fn serve_direct(self, connection: Connection, headers: MetadataMap) -> io::Result<()> {

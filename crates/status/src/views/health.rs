@@ -19,6 +19,7 @@ use super::groups::about_groups;
 use super::leader_racks::about_leader_racks;
 use super::limits::about_limits;
 use super::links::about_links;
+use super::membership::about_membership;
 use super::partitions::name;
 use super::progress::about_progress;
 use super::raft::METADATA_NAME;
@@ -112,6 +113,8 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "certificate_unusable",
         "node_overloaded",
         "open_ports",
+        "join_rejected",
+        "second_cluster",
         "operation_blocked",
         "unread_records_expire",
         "replicas_differ",
@@ -395,6 +398,7 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     about_the_archive(findings, snapshot);
     about_free_space(findings, snapshot, &members().collect::<Vec<_>>());
     about_clocks(findings, snapshot);
+    about_membership(findings, snapshot);
     let expires_within =
         |n: &NodeView, ms: i64| n.certificate_expires_ms.is_some_and(|at| at < snapshot.taken_at_ms + ms);
     findings.add(

@@ -11,6 +11,7 @@ mod health;
 mod leader_racks;
 mod limits;
 mod links;
+mod membership;
 mod nodes;
 mod partitions;
 mod progress;

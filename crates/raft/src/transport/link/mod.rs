@@ -18,6 +18,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+pub use self::runner::RECONNECT_MAX;
 use self::runner::Runner;
 use super::lanes::{Flow, Lane};
 use super::meter::RpcMeter;

@@ -24,7 +24,8 @@ use crate::wire::envelope::Body;
 use crate::wire::{Envelope, Frame};
 
 const RECONNECT_MIN: Duration = Duration::from_millis(20);
-const RECONNECT_MAX: Duration = Duration::from_millis(500);
+/// The longest pause between two attempts to connect to a peer.
+pub const RECONNECT_MAX: Duration = Duration::from_millis(500);
 /// A gRPC stream is opened again if a ping waits for this many intervals in which nothing arrives. No checksum covers
 /// the sizes of gRPC and HTTP/2, and after a corrupt one the reader waits for bytes that never come.
 const STALL_INTERVALS: u32 = 8;

@@ -1,0 +1,44 @@
+//! Decides whether the members admit a node that has no invitation.
+//!
+//! Must never: depend on anything that the joining node states.
+
+use chronik_config::{KafkaListener, NodeConfig, settings};
+use chronik_metadata::{BrokerId, MetadataImage};
+use chronik_raft::transport::hello::InitialVoter;
+
+/// Why a cluster admits only invited nodes.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum Closed {
+    #[error("its members do not set auto_join = true")]
+    NoAutoJoin,
+    #[error("it has logins or ACLs, and its members do not set auto_join = true")]
+    AccessControl,
+}
+
+/// Checks that the cluster admits uninvited nodes. `config` is the configuration in force on a member.
+pub(super) fn check(config: &NodeConfig, is_formed_from_seeds: bool) -> Result<(), Closed> {
+    if config.get(&settings::AUTO_JOIN) {
+        Ok(())
+    } else if !is_formed_from_seeds || config.is_explicit(&settings::AUTO_JOIN) {
+        Err(Closed::NoAutoJoin)
+    } else if has_access_control(config) {
+        Err(Closed::AccessControl)
+    } else {
+        Ok(())
+    }
+}
+
+fn has_access_control(config: &NodeConfig) -> bool {
+    let has_login = |listener: &KafkaListener| {
+        !listener.sasl.is_empty() || listener.tls.as_ref().is_some_and(|tls| tls.client_ca_file.is_some())
+    };
+    config.acl.enabled || config.kafka_listeners().iter().any(has_login)
+}
+
+/// Whether a single node with `seed_nodes = []` has bootstrapped the cluster. Only that form of the configuration has
+/// one port for Raft and the WAL, so the metadata of every release shows it. Once that node is removed, the form of
+/// the member `me` counts.
+pub(super) fn is_formed_from_seeds(image: &MetadataImage, founders: &[InitialVoter], me: BrokerId) -> bool {
+    let first = founders.first().and_then(|first| image.broker(first.id)).or_else(|| image.broker(me));
+    founders.len() <= 1 && first.is_some_and(|first| first.endpoints.raft == first.endpoints.wal)
+}

@@ -1,0 +1,37 @@
+//! The findings about nodes that contact the cluster without belonging to it.
+
+use std::collections::BTreeMap;
+
+use chronik_admin_types::v1::Severity;
+
+use super::health::Findings;
+use crate::ClusterSnapshot;
+
+pub(super) fn about_membership(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    // Several members reject the same node.
+    let rejected = snapshot.reports.values().flat_map(|report| &report.node.rejected_nodes);
+    let rejected: BTreeMap<_, _> = rejected.map(|node| (node.id, &node.description)).collect();
+    findings.add(
+        "join_rejected",
+        Severity::Info,
+        rejected.iter().map(|(node, description)| format!("node {node}: {description}")).collect(),
+        |n| format!("{n} tried to join the cluster, and got no access"),
+        "node list",
+    );
+    let called = snapshot.reports.iter().filter(|(_, report)| !report.node.foreign_callers.is_empty());
+    findings.add(
+        "second_cluster",
+        Severity::Critical,
+        called
+            .map(|(node, report)| format!("node {node}: called by {}", report.node.foreign_callers.join(", ")))
+            .collect(),
+        |n| {
+            format!(
+                "{n} has bootstrapped this cluster, but another cluster counts it as a member. If it has lost its \
+                 disk, stop it, set its data directory aside, and start it with that cluster's nodes as its seeds \
+                 or peers. Otherwise remove it from that cluster"
+            )
+        },
+        "node list",
+    );
+}
