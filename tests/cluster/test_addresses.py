@@ -208,9 +208,9 @@ def test_a_paused_node_stops_when_it_finds_that_its_disk_has_moved(fresh_cluster
 
 
 def test_joining_and_moving_need_the_secret_and_scaling_down_moves_the_data_first(topic):
-    with clusters.Cluster(3, node_class=SecretNode) as cluster:
+    with clusters.Cluster(3, node_class=SecretNode, settings={"auto_join": True}) as cluster:
         load = fill(cluster, topic)
-        fourth = cluster.new_node(settings={"auto_join": True})
+        fourth = cluster.new_node()
         fourth.secret = "not the secret of this cluster"
         fourth.start()
         assert fourth.ended() == 1
@@ -228,7 +228,7 @@ def test_joining_and_moving_need_the_secret_and_scaling_down_moves_the_data_firs
         assert fourth.stop() == 0
         fourth.secret = SECRET
         cluster.start()
-        fifth = cluster.new_node(settings={"auto_join": True})
+        fifth = cluster.new_node()
         cluster.join(fifth)
 
         for removed in ([5, 4], []):

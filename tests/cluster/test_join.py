@@ -265,6 +265,12 @@ def test_the_directory_of_a_node_that_was_replaced_never_serves_again(fresh_clus
     fresh_cluster.forget(old)
     new = fresh_cluster.make_node(2)
     new.write_config([*fresh_cluster.nodes, new])
+    # At another address, it needs the cluster's secret.
+    for node in [*fresh_cluster.nodes, new]:
+        node.environment = lambda usual=node.environment: usual() | {"CHRONIK_JOIN_SECRET": "the secret of this cluster"}
+    for node in fresh_cluster.nodes:
+        node.stop()
+    fresh_cluster.start()
     fresh_cluster.join(new)
     fresh_cluster.wait_settled()
 

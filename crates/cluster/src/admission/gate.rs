@@ -85,7 +85,7 @@ impl Gate {
             }
             if member.directory_id != self.node.directory_id {
                 replacement::check(&image, id, &*self.registry)
-                    .map_err(|obstacle| Verdict::Later(obstacle.to_string()))?;
+                    .map_err(|obstacle| self.reject(Verdict::Later, obstacle.to_string()))?;
             }
             return Ok(Standing::Member);
         }

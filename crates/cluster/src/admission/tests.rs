@@ -388,6 +388,7 @@ async fn an_empty_directory_waits_until_the_loss_of_the_only_majority_is_accepte
         for part in ["mount it", "partition orders-0 has no majority", "`chronikctl recover --lost 3`"] {
             is_put_off(&verdict, part);
         }
+        assert!(fixture.admission.contacts().rejected(&fixture.registry.image())[0].1.contains("mount it"));
         assert_eq!(fixture.proposals(), 0);
 
         let lost = [founder(3).directory_id].into();

@@ -15,7 +15,7 @@ pub(super) fn about_membership(findings: &mut Findings, snapshot: &ClusterSnapsh
         "join_rejected",
         Severity::Info,
         rejected.iter().map(|(node, description)| format!("node {node}: {description}")).collect(),
-        |n| format!("{n} tried to join the cluster, and got no access"),
+        |n| format!("{n} with an empty data directory that the cluster has not admitted"),
         "node list",
     );
     let called = snapshot.reports.iter().filter(|(_, report)| !report.node.foreign_callers.is_empty());
