@@ -4,12 +4,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_metadata::timelines::owner_of;
 use chronik_metadata::{AdminKey, Command, FIRST_KEY, MetadataImage};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::access::{self, Way};
-use crate::settings::Settings;
+use crate::settings::{self, Settings};
+use crate::{Object, Store, StoreError};
 
 /// The part of the archived settings that only a rollback reads.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -34,6 +36,25 @@ impl Revocations {
 fn valid_keys(image: &MetadataImage) -> BTreeSet<String> {
     let first = (!image.admin_key().is_some_and(AdminKey::is_revoked)).then(|| FIRST_KEY.to_owned());
     image.keys().keys().cloned().chain(first).collect()
+}
+
+/// The last settings of the timelines in which the cluster has continued after `timeline`, oldest first. Other rollbacks
+/// have begun them, so the positions in their logs cannot be compared with that of a snapshot.
+pub async fn of_later_timelines(store: &Store, timeline: &str) -> Result<Vec<Settings>, StoreError> {
+    let own_ms = settings::newest(store, timeline, None).await?.map(|object| object.written_ms);
+    let mut later: Vec<Object> = Vec::new();
+    for name in store.folders("").await? {
+        if name != timeline && owner_of(&name) == owner_of(timeline) {
+            let newest = settings::newest(store, &name, None).await?;
+            later.extend(newest.filter(|object| Some(object.written_ms) > own_ms));
+        }
+    }
+    later.sort_by_key(|object| object.written_ms);
+    let mut all = Vec::new();
+    for object in later {
+        all.push(settings::read_object(store, object.name).await?);
+    }
+    Ok(all)
 }
 
 /// The commands that repeat the changes of the `archived` history on the metadata of a snapshot, whose log ends at
@@ -84,6 +105,20 @@ mod tests {
             image.apply(command).unwrap();
         }
         image
+    }
+
+    #[tokio::test]
+    async fn the_timelines_of_later_rollbacks_count_but_not_those_of_clones() {
+        let store = Store::in_memory();
+        for (position, timeline) in (0..).zip(["c.early", "c", "c.second", "c.clone-1", "other", "c.last"]) {
+            let revocations = Some(Revocations::of(&MetadataImage::new(), (position, 0)));
+            let object = Settings { revocations, ..Settings::default() }.encode().unwrap();
+            store.write(&crate::names::settings(timeline, 1, None), vec![object.into()]).await.unwrap();
+            // The store dates its objects in milliseconds.
+            std::thread::sleep(std::time::Duration::from_millis(2));
+        }
+        let later = of_later_timelines(&store, "c").await.unwrap().into_iter();
+        assert_eq!(later.map(|it| it.revocations.unwrap().position.0).collect::<Vec<_>>(), [2, 5]);
     }
 
     #[test]

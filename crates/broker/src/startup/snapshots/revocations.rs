@@ -38,7 +38,7 @@ pub(super) async fn repeat(
     let Some((timeline, marker)) = own_timeline(config, &snapshot.image) else { return Ok(false) };
     let (store, mut backoff) =
         (LazyStore::new(config.object_store.clone(), host.store.clone()), RETRY_BACKOFF);
-    let archived = loop {
+    let (archived, later) = loop {
         match read_settings(&store, timeline, &marker).await {
             Ok(archived) => break archived,
             Err(error) => {
@@ -53,22 +53,27 @@ pub(super) async fn repeat(
         }
         backoff.pause().await;
     };
-    let commands =
-        archived.and_then(|archived| revocations::to_repeat(&snapshot.image, snapshot.last, &archived));
-    let Some(commands) = commands else { return Ok(false) };
-    for command in commands {
-        Arc::make_mut(&mut snapshot.image).apply(command).map_err(StartError::Revocation)?;
+    let own = archived.map(|settings| (snapshot.last, settings));
+    let mut is_recorded = false;
+    for (position, settings) in own.into_iter().chain(later.into_iter().map(|settings| ((0, 0), settings))) {
+        let Some(commands) = revocations::to_repeat(&snapshot.image, position, &settings) else { continue };
+        for command in commands {
+            Arc::make_mut(&mut snapshot.image).apply(command).map_err(StartError::Revocation)?;
+        }
+        info!("repeated the later revocations and erasures from the archive");
+        is_recorded = true;
     }
-    info!("repeated the later revocations and erasures from the archive");
-    Ok(true)
+    Ok(is_recorded)
 }
 
+/// Reads the last settings of the timeline, and those of each later one.
 async fn read_settings(
     store: &LazyStore,
     timeline: &str,
     marker: &str,
-) -> Result<Option<Settings>, StoreError> {
+) -> Result<(Option<Settings>, Vec<Settings>), StoreError> {
     let store = store.store().await?.requiring(marker);
     store.check_marker().await?;
-    settings::read(&store, timeline, None).await
+    let own = settings::read(&store, timeline, None).await?;
+    Ok((own, revocations::of_later_timelines(&store, timeline).await?))
 }
