@@ -80,6 +80,8 @@ def test_a_restore_stops_at_corrupt_records_until_their_loss_is_accepted(archive
     assert exit_code == 10 and gap in text and archived.segment.name in text and "--accept-loss" in text, text
     until(lambda: "restore_stopped" in findings(archived.cluster), "health reports the gap")
     assert [stopped["topic"] for stopped in ctl(archived.cluster, "backup", "status", codes=[10])["stopped"]] == ["copy"]
+    exit_code, text = archived.ctl("topic", "consume", "copy")
+    assert exit_code != 0 and "its restore has not finished" in text, text
 
     accepted = archived.restore("--accept-loss", codes=[10])
     assert accepted["topics"] == [{"topic": "copy", "partitions": 1, "records": 0, "missing": 3}]

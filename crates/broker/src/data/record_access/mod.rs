@@ -18,7 +18,7 @@ use tokio::sync::Semaphore;
 use crate::base::context::Context;
 use crate::base::errors::{ServiceError, conflict, topic_named, unavailable};
 use crate::data::records::Records;
-use crate::data::topics::Topics;
+use crate::data::topics::{Topics, is_readable};
 use chronik_kafka::RecentUses;
 use chronik_metadata::{BrokerId, MetadataImage, RECORD_ACCESS_LEVEL, Topic, is_internal};
 use chronik_partition::LivePartition;
@@ -82,6 +82,10 @@ impl RecordAccess {
 
     /// Returns this node's replica if it is the confirmed leader, and so knows the high watermark.
     async fn led(&self, group: GroupId) -> Result<Arc<LivePartition>, String> {
+        let image = self.context.metadata.image();
+        if image.partition(group).is_some_and(|(_, _, partition)| !is_readable(&image, partition)) {
+            return Err("its restore has not finished: see chronikctl backup status".into());
+        }
         self.context.confirmed_leader(group).await.ok_or_else(|| "its leader is changing".into())
     }
 }
