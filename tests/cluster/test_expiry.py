@@ -98,6 +98,7 @@ def test_records_with_timestamps_in_seconds_age_from_their_arrival(topic):
         linking.append(one.bootstrap, topic, wire.record_batch([b"in seconds"], int(time.time())))
         wait_bounds(one, topic, (1, 2))
         expire_one_of_two(one, f"{topic}-witness")
+        assert linking.ctl(one, "topic", "trim", topic, "--before-time", "1h", "--yes")["records"] == 0
         assert linking.values(one, topic) == [(1, "in seconds")]
         set_retention(one, topic, 1)
         wait_bounds(one, topic, (2, 2))

@@ -7,6 +7,7 @@
 //! Must never: report a batch as expired if it, or a batch before it, is too young.
 
 use std::ops::{ControlFlow, Range};
+use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
 
@@ -16,6 +17,8 @@ use chronik_log::{BatchHeader, Control, Retention, WriteTimes, batches, write_ti
 
 /// The most bytes of the log that are read in one step.
 const STEP: usize = 1 << 20;
+/// How long a search for an operator may take.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(2);
 /// Retention, local retention, compaction and undeletion each look at one position of the log.
 const CACHED_HEADS: usize = 4;
 
@@ -98,6 +101,19 @@ impl LivePartition {
             |span: &&Span| span.end > below && span.write_time().is_some_and(|ms| !ages.has_expired(ms));
         let last = spans.iter().find(is_young).or(spans.last()).filter(|_| error.is_some());
         Expired { below, error, at_most: last.map_or(below, |span| span.end) }
+    }
+
+    /// The first offset that is not older than `since_ms`, if its batch has no usable timestamp. A search by timestamp passes it.
+    pub async fn first_undated_since(&self, since_ms: i64, now_ms: i64) -> Result<Option<i64>, ReadError> {
+        let ((start, end), now_ms) = (self.bounds(), now_ms.max(since_ms));
+        let retention = Retention { ms: Some(now_ms.abs_diff(since_ms)), bytes: None };
+        let Expired { below, error, .. } =
+            self.find_expired(start..end, retention, 0, now_ms, Instant::now() + SEARCH_TIMEOUT).await;
+        if let Some(error) = error {
+            return Err(error);
+        }
+        let head = if below < end { self.head(below).await? } else { None };
+        Ok(head.filter(|head| head.timestamp.is_none()).map(|_| below))
     }
 
     /// Advances `below` past the expired batches of these intervals.

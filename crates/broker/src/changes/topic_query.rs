@@ -21,6 +21,9 @@ pub(crate) enum Removal {
     Expired(BTreeMap<String, String>),
     /// The records before these offsets, by partition. Older versions do not understand this.
     Before(BTreeMap<i32, i64>),
+    /// All records before the first one that lacks a usable timestamp and may have arrived after this time, in ms since the
+    /// epoch. Nodes understand this from feature level 20 on.
+    ArrivedBefore(i64),
 }
 
 /// What one node asks of another about the topic of this id.

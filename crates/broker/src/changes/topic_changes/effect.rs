@@ -154,7 +154,7 @@ impl TopicChanges {
         let image = self.context.metadata.image();
         let Some(topic) = image.topic_by_id(&topic) else { return Vec::new() };
         let altered = match &going {
-            Removal::All | Removal::Before(_) => None,
+            Removal::All | Removal::Before(_) | Removal::ArrivedBefore(_) => None,
             Removal::Expired(config) => {
                 let (name, partitions) = (topic.name.clone(), Vec::new());
                 let Topic { id, internal, .. } = **topic;
@@ -176,6 +176,10 @@ impl TopicChanges {
                 (Removal::Before(offsets), _) => offsets
                     .get(&partition)
                     .map_or(log_start, |offset| high_watermark.min(*offset).max(log_start)),
+                (Removal::ArrivedBefore(ms), _) => match led.first_undated_since(*ms, now).await {
+                    Ok(offset) => offset.unwrap_or(high_watermark),
+                    Err(_) => continue,
+                },
                 (_, None) => high_watermark,
                 (_, Some(altered)) => self.context.expired(&led, altered, now).await,
             };

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chronik_admin_types::v1::{TrimTopicAnswer, TrimTopicRequest, TrimmedPartition};
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::{Failure, OffsetQuery, OffsetSpec, TopicInfo};
-use chronik_metadata::Topic;
+use chronik_metadata::{SAFEGUARD_LEVEL, Topic};
 use futures::{StreamExt, TryStreamExt, stream};
 use kafka_protocol::error::ResponseError;
 
@@ -91,8 +91,14 @@ impl TopicChanges {
         selected: &BTreeSet<i32>,
         before: Before,
     ) -> Result<Vec<TrimmedPartition>, ServiceError> {
-        // The high watermarks are read first, so that a record that arrives after the search is not deleted.
-        let logs = self.losses(topic, Removal::All).await.known;
+        let at_most = match before {
+            Before::Timestamp(ms) if self.context.metadata.image().level() >= SAFEGUARD_LEVEL => {
+                Removal::ArrivedBefore(ms)
+            }
+            _ => Removal::All,
+        };
+        // The limits are read first, so that a record that arrives after the search is not deleted.
+        let logs = self.losses(topic, at_most).await.known;
         let logs: BTreeMap<i32, Loss> = logs.into_iter().map(|log| (log.partition, log)).collect();
         let info = self.topics.topic_info(topic);
         let plan =
@@ -108,11 +114,10 @@ impl TopicChanges {
         before: Before,
     ) -> Result<TrimmedPartition, ServiceError> {
         let name = format!("{}-{partition}", topic.name);
-        let Loss { log_start, until: high_watermark, .. } = log.ok_or_else(|| leaderless(&name))?;
+        let Loss { log_start, until, .. } = log.ok_or_else(|| leaderless(&name))?;
         let to = match before {
-            Before::Offset(offset) if offset > high_watermark => {
-                let detail =
-                    format!("offset {offset} is beyond the high watermark of {name}, {high_watermark}");
+            Before::Offset(offset) if offset > until => {
+                let detail = format!("offset {offset} is beyond the high watermark of {name}, {until}");
                 let hint = "each partition has its own offsets: select partitions, or specify a time";
                 return Err(invalid("offset_out_of_range", detail, hint));
             }
@@ -124,7 +129,9 @@ impl TopicChanges {
                 let found = self.records.list_offset(&Pipeline::default(), topic, query).await;
                 let failed =
                     |error| unavailable("leaderless", format!("cannot search {name}: {error}"), TRY_AGAIN);
-                Some(found.map_err(failed)?.offset).filter(|offset| *offset >= 0).unwrap_or(high_watermark)
+                Some(found.map_err(failed)?.offset)
+                    .filter(|offset| (0..until).contains(offset))
+                    .unwrap_or(until)
             }
         };
         Ok(TrimmedPartition { partition, from: log_start, to: to.max(log_start), error: None })
