@@ -34,7 +34,7 @@ def archived_in(store, size=3):
 
 def backup(cluster):
     finished = cluster.nodes[0].ctl("backup", "status", "-o", "json")
-    assert finished.returncode == 0, finished.stderr
+    assert finished.returncode in (0, 10), finished.stderr
     return json.loads(finished.stdout)
 
 
@@ -101,6 +101,7 @@ def test_nobody_notices_a_store_that_fails_and_nothing_is_deleted_that_is_not_th
                 with store.failing(**fault):
                     with load.phase(str(fault)):
                         until(lambda: any(node["trouble"] for node in backup(cluster)["nodes"]), "the trouble is told")
+                        assert cluster.nodes[0].ctl("backup", "status").returncode == 10
                         until(lambda: any("chronik_archive_failing 1" in node.admin("/metrics") for node in cluster.nodes), "a metric")
                 until(lambda: store.uploads > uploads, "it goes on by itself")
         wait_archived(cluster, load)

@@ -69,6 +69,10 @@ impl Archive {
                         "if it belongs to no other cluster, not even a stopped original of this one, run chronikctl backup \
                          abandon {other} and repeat the purge"
                     )
+                } else if own.is_empty() {
+                    "purge the topic in that cluster too; if this cluster has replaced it, run chronikctl backup resume \
+                     --moved and repeat the purge"
+                        .to_owned()
                 } else {
                     "purge the topic in that cluster too".to_owned()
                 };

@@ -11,7 +11,7 @@ use chronik_archive::gc::expired::store_time_ms;
 use chronik_archive::timelines::{self, IN_USE_MS};
 use chronik_cluster::now_ms;
 use chronik_metadata::Command;
-use chronik_metadata::timelines::{Fork, TimelineChange};
+use chronik_metadata::timelines::{Fork, TimelineChange, cluster_id_of, owner_of};
 
 impl Archive {
     /// Resumes paused archiving: in the same timeline if the cluster has only moved, and otherwise in a new one.
@@ -25,6 +25,11 @@ impl Archive {
             checked.map_err(|e| lost(&e))?;
         }
         let role = match (fork, request.role) {
+            (None, Some(CopyRole::Moved)) if is_confirmed && owner_of(current) != cluster_id_of(current) => {
+                let detail = format!("this cluster already archives as a clone, in timeline {current}");
+                let hint = "it needs no further decision; delete the folder of the earlier timeline from the store yourself";
+                return Err(conflict("invalid_request", detail, hint));
+            }
             (None, _) if is_confirmed => return Ok(ChangedTimeline::new(current, false)),
             (Some(Fork::Clone), Some(CopyRole::Moved)) => {
                 return Err(conflict(

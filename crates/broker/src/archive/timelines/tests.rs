@@ -79,6 +79,7 @@ async fn a_clone_abandons_only_unused_timelines_of_its_own() {
     let before = objects(&node, &first).await;
     let own = resume(&node, Some(CopyRole::Clone)).await.unwrap().timeline;
     until("the clone archives", async || archive(&node).await).await;
+    assert_eq!(resume(&node, Some(CopyRole::Moved)).await.unwrap_err().code, "invalid_request");
 
     let (service, earlier) = (&node.node().archive, format!("{own}.1"));
     let settings = names::settings(&earlier, now_ms(), None);

@@ -66,8 +66,15 @@ async fn status(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandE
     };
     let report =
         render_response(common, "BackupStatus", &status, |width| render_status(&status, width), behind)?;
-    let is_complete = status.incomplete.is_empty() && status.stopped.is_empty();
-    Ok(Report { exit_code: if is_complete { 0 } else { INCOMPLETE }, ..report })
+    Ok(Report { exit_code: if is_intact(&status) { 0 } else { INCOMPLETE }, ..report })
+}
+
+/// Whether the archive lacks no tiered records, and nothing keeps archiving, a restore or a standby from continuing.
+fn is_intact(status: &BackupStatus) -> bool {
+    status.incomplete.is_empty()
+        && status.stopped.is_empty()
+        && status.nodes.iter().all(|node| node.trouble.is_none())
+        && status.following.as_ref().is_none_or(|following| following.trouble.is_empty())
 }
 
 async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
@@ -227,6 +234,13 @@ mod tests {
             let text = render_status(&status, None);
             assert!(text.contains(expected) && !text.contains("All records"), "{text}");
         }
+    }
+
+    #[test]
+    fn a_paused_archive_is_not_intact() {
+        let status =
+            |trouble| BackupStatus { nodes: vec![node(1, Some(0), trouble)], ..BackupStatus::default() };
+        assert!(is_intact(&status(None)) && !is_intact(&status(Some("archiving is paused"))));
     }
 
     #[test]
