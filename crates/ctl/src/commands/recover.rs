@@ -149,6 +149,14 @@ fn render_recovery(
             found.partitions.iter().any(|p| p.archived_end.is_some()),
             &next,
         );
+    } else if !lost.is_empty() {
+        let outcome =
+            if done { "This has removed" } else { "Nothing was changed. --accept-loss would remove" };
+        let nodes = ids(lost);
+        paragraph(
+            &mut out,
+            format_args!("{outcome} node(s) {nodes} from the cluster. Their disks cannot return."),
+        );
     }
     if !found.down.is_empty() {
         paragraph(&mut out, format_args!("Nodes that are down: {}. Start them.", ids(&found.down)));
@@ -242,6 +250,14 @@ mod tests {
         insta::assert_snapshot!(
             "recover_nothing",
             render_recovery(&RecoveryReport::default(), &[], false, next, None)
+        );
+    }
+
+    #[test]
+    fn a_removal_is_named_although_no_partition_is_recovered() {
+        let shown = |done| render_recovery(&RecoveryReport::default(), &[3], done, next, None);
+        assert!(
+            shown(false).contains("would remove node(s) 3") && shown(true).contains("has removed node(s) 3")
         );
     }
 

@@ -300,8 +300,8 @@ fn choose<'l>(
     group: GroupId,
     gives_up_damaged: bool,
 ) -> Result<&'l Log, String> {
-    const NOTHING: &str =
-        "no replica is left: delete the topic and create it again, or restore it from the archive";
+    const NOTHING: &str = "no replica is left: if the cluster has a backup, restore the topic under another name; otherwise copy its other \
+         partitions, and then delete the topic and create it again";
     // The node of a lost replica may have kept its log.
     let members = image.partition(group).into_iter().flat_map(|(_, _, partition)| partition.members());
     let mut holders = members.map(|r| r.broker).filter(|id| image.registered(*id));
