@@ -1,5 +1,7 @@
 """`backup verify` names corrupt and missing objects, and a restore skips their records only once the operator accepts that."""
 
+import shutil
+
 import checker
 import cluster as clusters
 import pytest
@@ -71,6 +73,24 @@ def test_tiered_records_without_a_segment_are_missing_although_a_shared_object_h
     assert "copy" not in archived.ctl("topic", "list", "-o", "name")[1].split()
 
 
+def test_an_archive_with_only_its_settings_does_not_pass_for_one_of_empty_topics(tmp_path, topic):
+    settings = {"object_store": {"backend": "local", "bucket": str(tmp_path)}}
+    with clusters.Cluster(1, settings=settings) as lost:
+        checker.create(lost, topic, 1, 1)
+        folder = tmp_path / lost.nodes[0].identity()["cluster_id"]
+        until(lambda: lost.nodes[0].ctl("restore", topic, "--as", "copy", "--dry-run").returncode == 0, "it is archived", SECONDS)
+        until(lambda: list(folder.glob("tail/*[0-9]")), "even a cluster without records writes a shared object", SECONDS)
+    with clusters.Cluster(1, settings=settings) as new:
+        assert "--cluster-id: see chronikctl backup list" in until(
+            lambda: (text := new.nodes[0].ctl("restore", topic).stderr) and "did not exist" in text and text,
+            "the new cluster has archived its settings",
+            SECONDS,
+        )
+        ctl(new, "restore", "--all", "--dry-run")
+        shutil.rmtree(folder / "tail")
+        assert ctl(new, "restore", "--all", codes=[10])["needs_acceptance"]
+
+
 def test_a_restore_stops_at_corrupt_records_until_their_loss_is_accepted(archived):
     flip_a_bit(archived.segment, VALUES[1])
     exit_code, text = archived.verify()
@@ -87,6 +107,8 @@ def test_a_restore_stops_at_corrupt_records_until_their_loss_is_accepted(archive
     assert accepted["topics"] == [{"topic": "copy", "partitions": 1, "records": 0, "missing": 3}]
     assert gap in accepted["warnings"][0]
     assert ctl(archived.cluster, "backup", "status")["restoring"] is None
+    repeated = archived.restore(codes=[10])
+    assert repeated["topics"] == accepted["topics"] and not repeated.get("needs_acceptance")
     skipped = "copy-0: the restore skipped 3 offsets between 0 and 2"
     until(lambda: skipped in archived.ctl("events", "-o", "json")[1], "the event names the offsets")
 

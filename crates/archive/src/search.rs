@@ -176,6 +176,11 @@ impl Search {
         &self.corrupt
     }
 
+    /// Whether there is neither a tail nor an index. A cluster that has archived anything has one of them.
+    pub fn lacks_history(&self) -> bool {
+        self.at_ms.is_none() && self.indexes.is_empty() && self.read.as_ref().is_some_and(HashSet::is_empty)
+    }
+
     /// The id of the cluster.
     pub fn cluster(&self) -> &str {
         &self.cluster

@@ -49,6 +49,8 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const AT_ONCE: usize = 16;
 /// The obstacle of a restore whose losses are not accepted.
 const INCOMPLETE: &str = "the archive is incomplete";
+const NO_HISTORY: &str = "the archive has no objects in tail/ and index/, so the newest records of any partition may be missing; \
+                          check that the bucket is a complete copy, and has no lifecycle rule that deletes them";
 
 impl Archive {
     /// Restores topics. If that takes long, the response is `restore_running`, and the same request asks again.
@@ -120,7 +122,14 @@ impl Archive {
                 topic.inherits_from = settings::inherits_from(&image, topic.id);
             }
         }
-        let chosen = choose(&settings, &cluster, topic.as_deref()).map_err(naming_earlier)?;
+        let chosen = match choose(&settings, &cluster, topic.as_deref()) {
+            Err(error) if image.timeline() == Some(&cluster) && self.has_other_clusters(&store).await => {
+                let hint = "for a topic of another cluster, add --cluster-id: see chronikctl backup list";
+                let remedy = format!("{}; {hint}", error.remedy);
+                return Err(naming_earlier(ServiceError { remedy, ..error }));
+            }
+            chosen => chosen.map_err(naming_earlier)?,
+        };
         // These records were uploaded before the search, so it must find them.
         let mut tiered = Vec::new();
         for from in &chosen {
@@ -132,6 +141,9 @@ impl Archive {
         let (mut with_offsets, mut report) =
             (BTreeSet::new(), build!(RestoreResult { cluster: cluster.clone() }));
         let mut gaps = Vec::from_iter(corruption_warning(&search));
+        if search.lacks_history() && !chosen.is_empty() && !follows && image.timeline() != Some(&cluster) {
+            gaps.push(NO_HISTORY.to_owned());
+        }
         let planned = self.plan(&search, &settings, &chosen, follows, &mut report.warnings, &mut gaps);
         let (plan, groups) = planned.await.map_err(|e| lost(&e))?;
         let goal = if follows { Goal::Follow(&settings) } else { Goal::Restore(&plan) };
@@ -142,7 +154,7 @@ impl Archive {
         gaps.extend(self.share_warning(&shares));
         let names: Vec<_> =
             chosen.iter().map(|from| new_name.as_ref().unwrap_or(&from.name).as_str()).collect();
-        let mut topics = Vec::new();
+        let (mut topics, mut unobstructed) = (Vec::new(), BTreeSet::new());
         for ((from, name), tiered) in chosen.iter().zip(&names).zip(&tiered) {
             let mut partitions = self.extents(&search, &cluster, from, goal).await.map_err(|e| lost(&e))?;
             for (partition, tiered) in partitions.iter_mut().zip(tiered) {
@@ -159,15 +171,22 @@ impl Archive {
             let depth = if leaders_check { Depth::Listing } else { Depth::Records };
             let planned =
                 self.plan_topic(&search, from, partitions, goal, depth).await.map_err(|e| lost(&e))?;
-            gaps.extend(planned.losses.iter().filter_map(|loss| loss.warning.clone()));
+            let losses: Vec<_> = planned.losses.iter().filter_map(|loss| loss.warning.clone()).collect();
+            // A topic whose restore has finished needs no further acceptance.
+            let is_finished = begun.is_some_and(|it| it.partitions.iter().all(|it| it.restoring.is_none()));
+            if is_finished || begun.is_some() && losses.is_empty() {
+                unobstructed.insert(*name);
+            }
+            if is_finished { &mut report.warnings } else { &mut gaps }.extend(losses);
             topics.push(planned);
         }
         report.needs_acceptance = !gaps.is_empty() && !accept_loss;
         report.warnings.append(&mut gaps);
         // A standby begins nevertheless, and waits at the gaps: their objects may only be late.
         if report.needs_acceptance && !follows {
-            let view =
-                |(planned, name): (&PlannedTopic, &&str)| planned.view(name, Some(INCOMPLETE.to_owned()));
+            let view = |(planned, name): (&PlannedTopic, &&str)| {
+                planned.view(name, (!unobstructed.contains(name)).then(|| INCOMPLETE.to_owned()))
+            };
             report.topics = topics.iter().zip(&names).map(view).collect();
             return Ok(report);
         }
@@ -245,6 +264,11 @@ impl Archive {
         }
         let groups = committed(search, settings, topics, &plan, gaps).await?;
         Ok((plan, groups))
+    }
+
+    async fn has_other_clusters(&self, store: &Store) -> bool {
+        let (all, image) = (timelines::restorable(store, None).await, self.context.metadata.image());
+        all.is_ok_and(|all| all.iter().any(|timeline| !image.shares_id_with(timeline)))
     }
 
     /// The cluster from whose archive is restored.
