@@ -8,7 +8,7 @@ use chronik_kafka::{Clients, Traffic};
 
 use crate::archive::Archive;
 use crate::base::audit::Audit;
-use crate::base::context::{Context, topic_defaults};
+use crate::base::context::Context;
 use crate::base::last_lines::LastLines;
 use crate::base::ports::Ports;
 use crate::changes::dependants::Dependants;
@@ -69,13 +69,13 @@ impl Node {
     ) -> Self {
         let (context, ports, clients, loads) =
             (Arc::new(context), Arc::new(ports), Arc::new(Clients::default()), Loads::default());
-        let (known, defaults) = (context.metadata.clone(), topic_defaults(&context.config));
+        let (known, config) = (context.metadata.clone(), context.live_config.clone());
         let (_, life) = (context.new_id)().as_u64_pair();
         let kept_in = keeps_state_files.then(|| context.config.data_dir.clone());
         let scrub_states = ScrubStates::open(context.groups.wal().disk(), &context.config.data_dir);
         let recorder = Recorder::open(context.id(), life as u32, kept_in.as_deref(), move |object| {
             let image = known.image();
-            values_of(&image, &defaults.at(&image, None), object)
+            values_of(&image, &config.topic_defaults().at(&image, None), object)
         });
         let recorder = Arc::new(recorder);
         let audit = Audit::new(recorder.clone());

@@ -52,7 +52,7 @@ use super::{MetadataLog, ProposalError, expiry_ms, now_ms};
 use chronik_config::settings;
 use chronik_metadata::{
     Broker, BrokerId, Command, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest, Operation,
-    OperationKind, OperationResult, OperationState, Partition, Replica, TopicDefaults,
+    OperationKind, OperationResult, OperationState, Partition, Replica,
 };
 use chronik_planner::{Goal, Plan};
 use chronik_raft::liveness::Liveness;
@@ -73,7 +73,6 @@ pub struct Controller {
     caller: Caller,
     loads: Loads,
     config: Arc<LiveConfig>,
-    defaults: TopicDefaults,
     auto_repair: AutoRepair,
     voters: VoterSelector,
     /// When leaders are spread by load.
@@ -121,7 +120,6 @@ impl Controller {
         caller: Caller,
         loads: Loads,
         config: Arc<LiveConfig>,
-        defaults: TopicDefaults,
         automation: Automation,
         voters: VoterSelector,
     ) -> Self {
@@ -133,7 +131,6 @@ impl Controller {
             caller,
             loads,
             config,
-            defaults,
             auto_repair: AutoRepair::new(automation),
             voters,
             balance_schedule: BalanceSchedule::new(None),
@@ -424,7 +421,7 @@ impl Controller {
 
     /// Returns a check of whether a partition rejects writes until it gets another replica.
     fn urgency<'a>(&self, image: &'a MetadataImage) -> impl Fn(GroupId) -> bool + use<'a> {
-        let (defaults, liveness) = (self.defaults.at(image, None), self.liveness.clone());
+        let (defaults, liveness) = (self.config.topic_defaults().at(image, None), self.liveness.clone());
         move |group| rejects_writes(image, &defaults, group, liveness.leadership(group))
     }
 

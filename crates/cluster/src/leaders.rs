@@ -232,7 +232,7 @@ impl Leaders {
 
 /// Whether leaderships are kept away from the broker.
 pub fn is_drained(image: &MetadataImage, broker: BrokerId) -> bool {
-    image.broker(broker).is_some_and(|b| b.drained)
+    image.broker(broker).is_some_and(chronik_metadata::Broker::avoids_leadership)
 }
 
 /// Whether the broker should lead: it is not drained, demoted or stopping, it is fit, and its disk has space for records.

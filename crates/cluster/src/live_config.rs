@@ -1,10 +1,12 @@
-//! The configuration in force on this node: the one that it started with, and over it the values that operators
-//! have set at run time. Those are in the metadata, so a node that restarts or joins gets them like any other change.
+//! The configuration in force on this node: the one that it started with, and over it the values that operators have
+//! set at run time and the cluster's policy. Those are in the metadata, so a node that restarts or joins gets them like
+//! any other change.
 
 use std::sync::Arc;
 
 use chronik_config::NodeConfig;
-use chronik_metadata::NodeSettings;
+use chronik_config::policy::{InForce, Report};
+use chronik_metadata::{BrokerId, DynamicDefaults, MetadataImage, NodeSettings, TopicDefaults};
 use chronik_raft::Groups;
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -15,19 +17,38 @@ use super::MetadataLog;
 /// A node's current configuration.
 pub struct LiveConfig {
     at_start: NodeConfig,
+    report: Report,
+    initial_voters: Vec<BrokerId>,
     metadata: MetadataLog,
     groups: Groups,
-    /// The values from which `current` was computed, whether the cluster is older than automatic repair, and whether
-    /// it has strict defaults. The lock orders concurrent refreshes.
-    applied: Mutex<(Arc<NodeSettings>, (bool, bool))>,
+    /// What `current` was computed from. The lock orders concurrent refreshes.
+    applied: Mutex<Sources>,
     current: watch::Sender<Arc<NodeConfig>>,
 }
 
+/// The parts of the metadata that a node's configuration depends on.
+#[derive(Default, PartialEq)]
+struct Sources {
+    settings: Arc<NodeSettings>,
+    predates_repair: bool,
+    is_strict: bool,
+    policy: Option<InForce>,
+}
+
 impl LiveConfig {
-    /// Applies the values that the metadata has now.
-    pub fn new(at_start: NodeConfig, metadata: MetadataLog, groups: Groups) -> Arc<Self> {
-        let current = watch::Sender::new(Arc::new(at_start.clone()));
-        let config = Self { at_start, metadata, groups, applied: Mutex::default(), current };
+    /// Applies the values that the metadata has now to the node's `own` configuration. Only now can the node inherit
+    /// an object store.
+    pub fn new(
+        own: NodeConfig,
+        initial_voters: Vec<BrokerId>,
+        metadata: MetadataLog,
+        groups: Groups,
+    ) -> Arc<Self> {
+        let report = own.policy_report();
+        let policy = metadata.image().policy_of(Some(own.node_id)).unwrap_or_default();
+        let at_start = own.with_inherited_store(&policy);
+        let (current, applied) = (watch::Sender::new(Arc::new(at_start.clone())), Mutex::default());
+        let config = Self { at_start, report, initial_voters, metadata, groups, applied, current };
         config.refresh();
         Arc::new(config)
     }
@@ -35,6 +56,28 @@ impl LiveConfig {
     /// The configuration in force.
     pub fn get(&self) -> Arc<NodeConfig> {
         self.current.borrow().clone()
+    }
+
+    /// The node's own configuration, with the object store that it has inherited.
+    pub fn at_start(&self) -> &NodeConfig {
+        &self.at_start
+    }
+
+    /// What the node's own configuration contributes to the policy.
+    pub fn report(&self) -> &Report {
+        &self.report
+    }
+
+    /// The defaults of topic settings in force, without Kafka's dynamic broker settings.
+    pub fn topic_defaults(&self) -> TopicDefaults {
+        let config = self.current.borrow();
+        TopicDefaults {
+            min_insync_replicas: config.min_insync_replicas,
+            max_message_bytes: config.message_max_bytes,
+            retention_ms: config.upkeep.log_retention_ms,
+            retention_bytes: config.upkeep.log_retention_bytes,
+            at_run_time: DynamicDefaults::NOTHING,
+        }
     }
 
     /// Returns a receiver of each later configuration.
@@ -45,23 +88,42 @@ impl LiveConfig {
     /// Applies the values that the metadata has now, if they have changed for this node.
     pub fn refresh(&self) {
         let mut applied = self.applied.lock();
-        let image = self.metadata.image();
-        let defaults @ (predates_repair, is_strict) =
-            (!image.repairs_by_default(), image.has_strict_defaults());
-        let (stored, me) = (image.node_settings().clone(), Some(self.at_start.node_id));
-        let (all, own) = (stored.of(None), stored.of(me));
-        if all == applied.0.of(None) && own == applied.0.of(me) && defaults == applied.1 {
+        let sources = self.sources(&self.metadata.image());
+        if sources == *applied {
             return;
         }
-        let (config, skipped) = self.at_start.with_live_values(all, own);
-        let config = if predates_repair { config.without_default_repair() } else { config };
-        let config = if is_strict { config.with_strict_defaults() } else { config };
-        info!(all_nodes = ?all, this_node = ?own, "applying live settings");
+        let (all, own) = (sources.settings.of(None), sources.settings.of(Some(self.at_start.node_id)));
+        let (mut config, skipped) = self.at_start.with_live_values(all, own);
+        if sources.predates_repair {
+            config = config.without_default_repair();
+        }
+        if sources.is_strict {
+            config = config.with_strict_defaults();
+        }
+        if let Some(policy) = &sources.policy {
+            config = config.with_policy(policy);
+        }
+        if config != *self.get() {
+            let policy = sources.policy.as_ref().map(|policy| &policy.values);
+            info!(all_nodes = ?all, this_node = ?own, ?policy, "applying live settings");
+            self.groups.set_catch_up_rate(config.upkeep.replica_move_rate.unwrap_or(0));
+            self.current.send_replace(Arc::new(config));
+        }
         for error in skipped {
             warn!("ignoring a live setting that another version has set: {error}");
         }
-        self.groups.set_catch_up_rate(config.upkeep.replica_move_rate.unwrap_or(0));
-        self.current.send_replace(Arc::new(config));
-        *applied = (stored, defaults);
+        *applied = sources;
+    }
+
+    fn sources(&self, image: &MetadataImage) -> Sources {
+        // While a cluster forms, its first topics must not get fewer replicas than the later ones.
+        let awaited = self.initial_voters.iter().filter(|id| image.has_never_registered(**id)).count();
+        let policy = image.policy_of(Some(self.at_start.node_id));
+        Sources {
+            settings: image.node_settings().clone(),
+            predates_repair: !image.repairs_by_default(),
+            is_strict: image.has_strict_defaults(),
+            policy: policy.map(|policy| InForce { nodes: policy.nodes + awaited, ..policy }),
+        }
     }
 }

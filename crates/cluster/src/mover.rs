@@ -28,10 +28,11 @@ use tracing::{debug, info, warn};
 
 use super::MetadataLog;
 use super::controller::{is_repair, newcomers, rejects_writes};
+use super::live_config::LiveConfig;
 use super::read_index::ReadIndex;
 use super::view::raft_id;
 use super::voters::VoterSelector;
-use chronik_metadata::{BrokerId, Command, MetadataImage, TopicDefaults, min_insync_replicas};
+use chronik_metadata::{BrokerId, Command, MetadataImage, min_insync_replicas};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::membership::{Goal, Members, Step, next_step};
 use chronik_raft::{ChangeError, Group, GroupId, Groups, Lag, METADATA_GROUP, RaftNodeId, Replication};
@@ -49,7 +50,7 @@ pub struct Mover {
     read_index: Arc<ReadIndex>,
     groups: Groups,
     liveness: Liveness,
-    defaults: TopicDefaults,
+    config: Arc<LiveConfig>,
     voters: VoterSelector,
     /// Chooses the moves to work on.
     scheduler: Mutex<MoveScheduler>,
@@ -85,7 +86,7 @@ impl Mover {
         read_index: Arc<ReadIndex>,
         groups: Groups,
         liveness: Liveness,
-        defaults: TopicDefaults,
+        config: Arc<LiveConfig>,
         voters: VoterSelector,
     ) -> Arc<Self> {
         let (scheduler, busy, catch_ups) = (Mutex::default(), Mutex::default(), Mutex::default());
@@ -94,7 +95,7 @@ impl Mover {
             read_index,
             groups,
             liveness,
-            defaults,
+            config,
             voters,
             scheduler,
             outages: Mutex::default(),
@@ -129,7 +130,7 @@ impl Mover {
 
     /// Exempts from the throttle the copies that writes wait for. Returns the partitions that reject writes.
     fn unthrottle_urgent(&self, image: &MetadataImage, moves: &[GroupId]) -> BTreeSet<GroupId> {
-        let defaults = self.defaults.at(image, None);
+        let defaults = self.config.topic_defaults().at(image, None);
         let is_blocked =
             |group: &GroupId| rejects_writes(image, &defaults, *group, self.liveness.leadership(*group));
         let urgent = self.outages.lock().update(moves.iter().copied().filter(is_blocked), Instant::now());
@@ -279,8 +280,8 @@ impl Mover {
     fn partition_plan(&self, image: &MetadataImage, group: GroupId) -> Option<Destination> {
         let (topic, _, partition) = image.partition(group)?;
         let target = partition.moving.as_ref()?.target.clone();
-        let min_in_sync =
-            min_insync_replicas(topic, partition, &self.defaults.at(image, None)).unsigned_abs() as usize;
+        let min_in_sync = min_insync_replicas(topic, partition, &self.config.topic_defaults().at(image, None))
+            .unsigned_abs() as usize;
         Some(Destination {
             voters: target.iter().copied().map(raft_id).collect(),
             learners: partition.read_replicas.iter().copied().map(raft_id).collect(),

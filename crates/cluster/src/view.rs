@@ -50,7 +50,7 @@ pub fn brokers(
 ) -> Vec<chronik_planner::Broker> {
     let broker = |b: &chronik_metadata::Broker| {
         let Condition { alive, full } = condition(b.id);
-        let (id, rack, draining, drained) = (b.id, b.rack.clone(), b.draining, b.drained);
+        let (id, rack, draining, drained) = (b.id, b.rack.clone(), b.draining, b.avoids_leadership());
         chronik_planner::Broker { id, rack, alive, draining, drained, full, capacity: None }
     };
     image.brokers().values().map(broker).collect()

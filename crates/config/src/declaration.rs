@@ -213,6 +213,11 @@ impl DeclaredValues {
         self.0.insert(setting.name, value);
     }
 
+    /// Restores the default of a setting.
+    pub fn remove(&mut self, name: &str) {
+        self.0.remove(name);
+    }
+
     /// Merges these values over `lower`, which supplies those that are not set here.
     pub fn over(self, mut lower: Self) -> Self {
         lower.0.extend(self.0);

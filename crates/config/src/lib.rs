@@ -4,7 +4,7 @@
 //! result is one [`NodeConfig`] in which every value is resolved, or one [`ConfigError`] that names the
 //! place, the mistake and the remedy. A key that would have no effect is rejected, never silently accepted.
 //! A variable that would have no effect is one of the [`NodeConfig::warnings`].
-//! Some settings can be overridden while the node runs: see [`live`].
+//! Some settings can be overridden while the node runs: see [`live`]. Some belong to the cluster: see [`policy`].
 //!
 //! Only [`load`] reads files, and only [`Environment::of_process`] reads the environment; everything else
 //! is pure.
@@ -34,6 +34,7 @@ mod object_store;
 mod oidc;
 mod outside;
 mod placeholders;
+pub mod policy;
 mod principal_mapping;
 #[cfg(test)]
 mod reference;

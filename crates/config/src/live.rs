@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use chronik_util::nearest;
 
-use super::declaration::{Declaration, DeclaredValues, Value};
+use super::declaration::{Declaration, DeclaredValues, Value, Values};
 use super::layer::Located;
-use super::{ConfigError, Environment, KafkaListener, Key, NodeConfig, TlsFiles, maintenance, settings};
+use super::{ConfigError, Environment, KafkaListener, Key, NodeConfig, maintenance, policy, settings};
 
 /// The longest name or value that an error message quotes, in characters.
 const MAX_QUOTED: usize = 100;
@@ -17,6 +17,18 @@ const MAX_QUOTED: usize = 100;
 const OPTIONAL_TABLES: [&str; 4] = ["admin_tls.", "node_tls.", "oauthbearer.", "object_store."];
 /// The other settings that a node shows only if they are set.
 const OPTIONAL_KEYS: [&str; 3] = ["cluster.seed_nodes", "listeners", "peers"];
+
+/// The [cluster-wide settings](policy::Setting::is_live) that can be changed at run time. The policy applies their values.
+const CLUSTER_WIDE: &[Declaration] = &[
+    settings::OFFSETS_RETENTION_MINUTES.0,
+    Declaration {
+        name: "replication_factor",
+        variable: "CHRONIK_REPLICATION_FACTOR",
+        values: Values::Integer { min: 1, max: 255, default: policy::USUAL_REPLICATION_FACTOR as i64 },
+        is_live: false,
+        description: "",
+    },
+];
 
 /// Why a value cannot be set at run time.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -47,7 +59,7 @@ pub enum LiveError {
 
 /// Returns the sorted names of the settings that can be changed at run time.
 pub fn names() -> Vec<&'static str> {
-    let mut names: Vec<_> = declarations().map(|setting| setting.name).collect();
+    let mut names: Vec<_> = declarations().chain(CLUSTER_WIDE).map(|setting| setting.name).collect();
     names.sort_unstable();
     names
 }
@@ -98,7 +110,7 @@ impl NodeConfig {
     }
 
     fn live_setting(&self, name: &str) -> Result<&'static Declaration, LiveError> {
-        if let Some(setting) = declarations().find(|setting| setting.name == name) {
+        if let Some(setting) = declarations().chain(CLUSTER_WIDE).find(|setting| setting.name == name) {
             return Ok(setting);
         }
         let (name, view) = (shortened(name, MAX_QUOTED), self.view());
@@ -124,12 +136,7 @@ impl NodeConfig {
     /// that are older than this rule do not follow it.
     #[must_use]
     pub fn with_strict_defaults(self) -> Self {
-        let requires_login = |listener: &KafkaListener| {
-            let requires_certificate =
-                |tls: &TlsFiles| tls.client_ca_file.is_some() && !tls.client_cert_optional;
-            !listener.sasl.is_empty() || listener.tls.as_ref().is_some_and(requires_certificate)
-        };
-        if !self.kafka_listeners().iter().all(requires_login) {
+        if !self.kafka_listeners().iter().all(KafkaListener::requires_login) {
             return self;
         }
         let config = self.off_by_default(&settings::AUTO_CREATE_TOPICS, "default with a login");
@@ -155,7 +162,7 @@ impl NodeConfig {
     ) -> (Self, Vec<LiveError>) {
         let (mut config, mut skipped) = (self.clone(), Vec::new());
         for (values, scope) in [(all, "all nodes".to_owned()), (own, format!("node {}", self.node_id))] {
-            for (name, text) in values {
+            for (name, text) in values.iter().filter(|(name, _)| policy::Setting::named(name).is_none()) {
                 match self.live_setting(name).and_then(|setting| Ok((setting, read(setting, text)?))) {
                     Ok((setting, value)) => {
                         config.origins.declared.set(setting, value);
@@ -165,7 +172,7 @@ impl NodeConfig {
                 }
             }
         }
-        if !config.origins.live.is_empty() {
+        if config.origins.declared != self.origins.declared {
             config.upkeep = maintenance::resolve(&config.origins.declared);
             config.num_partitions = config.get(&settings::NUM_PARTITIONS);
             config.auto_create_topics = config.get(&settings::AUTO_CREATE_TOPICS);
@@ -176,7 +183,6 @@ impl NodeConfig {
 
 #[cfg(test)]
 mod tests {
-    use super::super::declaration::Values;
     use super::super::{Flags, Origins, load};
     use super::*;
 

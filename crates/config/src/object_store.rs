@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::error::{ConfigError, ConfigErrorKind as Kind};
 use super::layer::{Located, Origin, Setting};
 use super::outside::{Environment, boolean, whole_number};
+use super::policy::StoreAccess;
 use super::section::{Section, parse};
 use super::shown::at;
 
@@ -103,7 +104,7 @@ pub struct ObjectStoreConfig {
 }
 
 /// The settings of one source, before defaults are applied.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct ObjectStoreSettings {
     backend: Setting<StoreKind>,
     bucket: Setting<String>,
@@ -194,6 +195,33 @@ impl ObjectStoreSettings {
             cache_bytes: self.cache_bytes.or(lower.cache_bytes),
             keep_deleted_ms: self.keep_deleted_ms.or(lower.keep_deleted_ms),
         }
+    }
+
+    /// Returns which means of reaching a store these settings have.
+    pub(super) fn access(&self) -> StoreAccess {
+        StoreAccess {
+            endpoint: self.endpoint.is_some() || self.aws_endpoint.is_some(),
+            keys: self.access_key.is_some() && self.secret_key.is_some(),
+        }
+    }
+
+    /// Resolves a store at another node's location, with the address and the credentials of these settings.
+    pub(super) fn at(
+        &self,
+        backend: StoreKind,
+        bucket: &str,
+        prefix: Option<&str>,
+        region: &str,
+    ) -> Option<ObjectStoreConfig> {
+        let text = |text: &str| Located::new(text.to_owned(), Origin::Nowhere);
+        let settings = Self {
+            backend: Some(Located::new(backend, Origin::Nowhere)),
+            bucket: Some(text(bucket)),
+            prefix: prefix.map(text),
+            region: Some(text(region)),
+            ..self.clone()
+        };
+        settings.resolve().ok().flatten()
     }
 
     pub(super) fn secret_origin(&self) -> Option<&Origin> {

@@ -10,10 +10,9 @@ use super::addresses::{check_advertised, check_listeners, is_everywhere};
 use super::error::{ConfigError, ConfigErrorKind as Kind};
 use super::layer::{Layer, Located, Origin, Setting};
 use super::log_format::LogFormat;
+use super::policy::USUAL_REPLICATION_FACTOR;
 use super::shown::Origins;
 use super::{Formation, NodeConfig, Peer, addresses, discovery, listener, settings};
-
-const USUAL_REPLICATION_FACTOR: i16 = 3;
 
 pub(super) type Result<T, E = ConfigError> = std::result::Result<T, E>;
 
@@ -21,7 +20,7 @@ pub(super) type Result<T, E = ConfigError> = std::result::Result<T, E>;
 pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
     let formation = formation(&layer)?;
     let node_id = node_id(&layer, &formation)?;
-    let (replication_factor, min_insync_replicas) = replication(&layer, &formation)?;
+    let (usual_factor, replication_factor, min_insync_replicas) = replication(&layer, &formation)?;
     let (election_timeout, heartbeat_interval) = timing(&layer)?;
     let (bind, advertise) = addresses::resolve(&layer, &formation, node_id)?;
     let (kafka_protection, further_listeners) = listener::listeners(&layer, &advertise.kafka)?;
@@ -33,6 +32,8 @@ pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
     let data_dir = value(&layer.data_dir, PathBuf::from("./data"));
     let declared = &layer.declared;
     let mut origins = Origins::of(&layer);
+    origins.usual_replication_factor = usual_factor;
+    origins.store_settings = layer.object_store.clone();
     let (oauthbearer, acl) = (layer.oauthbearer.resolve(), layer.acl.resolve()?);
     origins.oidc = layer.oidc.map(|oidc| oidc.resolve(oauthbearer.as_ref(), &acl)).transpose()?;
     Ok(NodeConfig {
@@ -201,8 +202,8 @@ fn node_id(layer: &Layer, formation: &Formation) -> Result<i32> {
     }
 }
 
-/// Resolves the replication factor and `min.insync.replicas`, whose default is a majority.
-fn replication(layer: &Layer, formation: &Formation) -> Result<(i16, i32)> {
+/// Resolves the default replication factor, the one that applies, and `min.insync.replicas`, whose default is a majority.
+fn replication(layer: &Layer, formation: &Formation) -> Result<(i16, i16, i32)> {
     let nodes = match formation {
         Formation::Standalone => Some(1),
         Formation::Peers(peers) => layer.peers.is_some().then_some(peers.len() as i16),
@@ -229,7 +230,7 @@ fn replication(layer: &Layer, formation: &Formation) -> Result<(i16, i32)> {
             format!("{min_insync} in-sync replicas are required but the replication factor is {factor}");
         return contradiction(&set.origin, problem, format!("set it to {factor} or less"));
     }
-    Ok((factor, min_insync))
+    Ok((usual, factor, min_insync))
 }
 
 fn timing(layer: &Layer) -> Result<(Duration, Duration)> {

@@ -9,6 +9,7 @@ use super::declaration::{DeclaredValues, Values};
 use super::layer::{Layer, Setting};
 use super::listener::ListenerSettings;
 use super::oidc::{OidcConfig, OidcSettings};
+use super::policy::{self, Logins};
 use super::{
     Formation, NodeConfig, NodeTlsConfig, OAuthBearerConfig, ObjectStoreConfig, Origin, Protection, TlsFiles,
     TrustedProxies, listener, settings,
@@ -28,6 +29,11 @@ pub struct Origins {
     /// By the name of the listener.
     pub(super) proxies: BTreeMap<String, TrustedProxies>,
     pub(super) oidc: Option<OidcConfig>,
+    /// The replication factor that the node has if none is set.
+    pub(super) usual_replication_factor: i16,
+    /// They supply the address and the credentials of an inherited store.
+    pub(super) store_settings: super::object_store::ObjectStoreSettings,
+    pub(super) required_logins: Logins,
     pub(super) exposed_secret: Option<super::ConfigError>,
 }
 
@@ -101,6 +107,11 @@ impl NodeConfig {
         entries.push(ConfigEntry { secret: true, ..self.entry("admin_api_key", None) });
         if self.object_store.is_some() {
             entries.push(ConfigEntry { secret: true, ..self.entry("object_store.secret_key", None) });
+        }
+        if self.required_logins() != Logins::None {
+            let value = policy::Value::Logins(self.required_logins()).to_string();
+            let entry = self.entry(policy::Setting::RequiredLogins.name(), Some(value));
+            entries.push(ConfigEntry { origin: policy::INHERITED.to_owned(), ..entry });
         }
         entries.sort_by(|a, b| a.name.cmp(&b.name));
         ConfigView { node_id: self.node_id, entries }

@@ -227,6 +227,11 @@ pub trait OffsetStore: StateLog + Catalog {
     /// Brings the topics up to date. Returns `false` if this node may have missed a change.
     fn confirm_topics(&self) -> impl Future<Output = bool> + Send;
 
+    /// How long unused offsets are kept now, if that can differ from the coordinator's configuration.
+    fn offsets_retention(&self) -> Option<std::time::Duration> {
+        None
+    }
+
     /// The format of new offset records, which every node must be able to read.
     fn offset_format(&self) -> OffsetFormat {
         OffsetFormat::Version3

@@ -2,8 +2,9 @@
 //!
 //! Must never: know whether a broker is alive. Liveness is observed, not agreed on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_config::policy::Setting;
 use chronik_util::{DEFAULT_LISTENER, HostPort, VersionRange};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -75,9 +76,17 @@ pub struct Broker {
     /// operator takes it back, even if the broker restarts in between.
     #[serde(default)]
     pub drained: bool,
+    /// The cluster-wide settings that it cannot follow.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unmet_policy: BTreeSet<Setting>,
 }
 
 impl Broker {
+    /// Whether leaderships are kept away from it: it is drained, or cannot follow the cluster's policy.
+    pub fn avoids_leadership(&self) -> bool {
+        self.drained || !self.unmet_policy.is_empty()
+    }
+
     /// Its replica of the metadata.
     pub fn metadata_replica(&self) -> Replica {
         Replica { broker: self.id, incarnation: self.metadata_incarnation.unwrap_or(self.incarnation) }

@@ -442,7 +442,17 @@ pub enum Command {
         /// Values by the setting's name; `None` removes a value.
         changes: BTreeMap<String, Option<String>>,
     },
-    /// Sets and removes run-time values of node settings.
+    /// Records what a broker's own configuration contributes to the cluster's policy.
+    ReportPolicy {
+        /// Which one.
+        id: BrokerId,
+        /// Its values.
+        report: chronik_config::policy::Report,
+        /// The settings in force that it cannot follow.
+        unmet: BTreeSet<chronik_config::policy::Setting>,
+    },
+    /// Sets and removes run-time values of node settings. Removing a cluster-wide setting that has no such value
+    /// confirms the change that waits for it.
     AlterNodeSettings {
         /// The node; `None`: all nodes.
         node: Option<BrokerId>,
@@ -545,6 +555,8 @@ pub enum Outcome {
     },
     /// The broker's listeners are as described.
     ListenersSet,
+    /// The broker's report is part of the policy.
+    PolicyReported,
     /// The broker may register, or has already.
     BrokerInvited,
     /// The broker has no invitation (any more).

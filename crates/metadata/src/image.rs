@@ -135,6 +135,7 @@ pub struct MetadataImage {
     pub(super) links: Arc<Links>,
     pub(super) repairs: Arc<Repairs>,
     pub(super) has_strict_defaults: bool,
+    pub(super) policy: Arc<crate::Policy>,
     pub(super) deleted: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
     pub(super) tombstones: Arc<Vec<TopicTombstone>>,
     pub(super) kept_groups: KeptGroups,
@@ -571,6 +572,8 @@ impl PartialEq for MetadataImage {
             && self.group_configs == other.group_configs
             && self.client_metrics == other.client_metrics
             && self.node_settings == other.node_settings
+            && self.has_strict_defaults == other.has_strict_defaults
+            && self.policy == other.policy
             && self.brokers == other.brokers
             && self.invited == other.invited
             && self.retired == other.retired

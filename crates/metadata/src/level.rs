@@ -76,6 +76,7 @@ pub const FIRST_LEVEL: Level = 1;
 ///
 /// Level 20: the metadata records fences, accepted gaps of the archive, held transactional ids, evicted consumers and the
 /// ACLs that a link revokes. An erasure can be repeated, and no registration retires a directory that a partition needs.
+/// The cluster has one policy ([`Command::ReportPolicy`]).
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 20 };
 
 /// The level from which the metadata records fences, accepted gaps, holds and the other safeguards against a loss.
@@ -310,6 +311,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::RecordTransactionCheck { check } if check.needs_acknowledgement => SAFEGUARD_LEVEL,
         Command::RecordUnknownOutcome { group: _, outcome: _ }
         | Command::RecordEvictions { changes: _ }
+        | Command::ReportPolicy { id: _, report: _, unmet: _ }
         | Command::AcceptGaps { partitions: _ }
         | Command::ChangeTimelines { change: TimelineChange::Fence(_) | TimelineChange::Lift(_), .. }
         | Command::AcknowledgeTransactions { until_ms: _ } => SAFEGUARD_LEVEL,

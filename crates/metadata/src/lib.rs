@@ -28,6 +28,7 @@ mod node_settings;
 mod operation;
 mod partition;
 mod placement;
+mod policy;
 mod producer_ids;
 mod racks;
 mod read_replicas;
@@ -71,6 +72,7 @@ pub use partition::{
     Restoring, brokers_of,
 };
 pub use placement::{Candidate, Load, place};
+pub use policy::{Divergence, Policy};
 pub use producer_ids::ProducerIdRange;
 pub use racks::RackLayout;
 pub use read_replicas::ReadReplicaRequest;

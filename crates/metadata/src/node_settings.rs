@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chronik_config::policy::Setting;
 use serde::{Deserialize, Serialize};
 
 use super::broker::BrokerId;
@@ -67,6 +68,9 @@ impl MetadataImage {
         }
         let previous = self.node_settings.of(node).clone();
         let mut values = previous.clone();
+        let without_value =
+            changes.iter().filter(|(name, value)| value.is_none() && !previous.contains_key(*name));
+        let confirmed: Vec<_> = without_value.filter_map(|(name, _)| Setting::named(name)).collect();
         for (name, value) in changes {
             match value {
                 Some(value) => values.insert(name, value),
@@ -78,6 +82,9 @@ impl MetadataImage {
             return Err(MetadataError::LimitReached { reason });
         }
         Arc::make_mut(&mut self.node_settings).replace(node, values);
+        for setting in confirmed.into_iter().filter(|_| node.is_none()) {
+            Arc::make_mut(&mut self.policy).confirm(setting);
+        }
         Ok(Outcome::NodeSettingsAltered { previous })
     }
 }

@@ -24,6 +24,7 @@ use super::link::Links;
 use super::node_settings::NodeSettings;
 use super::operation::Operation;
 use super::partition::GroupId;
+use super::policy::Policy;
 use super::repair::Repairs;
 use super::snapshot_recovery::SnapshotRecovery;
 use super::timelines::Timelines;
@@ -82,6 +83,8 @@ struct SerializeView<'a> {
     repairs: &'a Repairs,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     has_strict_defaults: bool,
+    #[serde(skip_serializing_if = "Policy::is_empty")]
+    policy: &'a Policy,
     topics: Vec<&'a Topic>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     deleted: Vec<&'a DeletedTopic>,
@@ -148,6 +151,8 @@ struct Read {
     repairs: Repairs,
     #[serde(default)]
     has_strict_defaults: bool,
+    #[serde(default)]
+    policy: Policy,
     topics: Vec<Topic>,
     #[serde(default)]
     deleted: Vec<DeletedTopic>,
@@ -210,6 +215,7 @@ impl Serialize for MetadataImage {
             timelines: &self.timelines,
             repairs: &self.repairs,
             has_strict_defaults: self.has_strict_defaults,
+            policy: &self.policy,
             topics: self.topics().map(AsRef::as_ref).collect(),
             tombstones: &self.tombstones,
             deleted: self.deleted.values().map(AsRef::as_ref).collect(),
@@ -256,6 +262,7 @@ impl TryFrom<Read> for MetadataImage {
         image.timelines = read.timelines;
         image.repairs = Arc::new(read.repairs);
         image.has_strict_defaults = read.has_strict_defaults;
+        image.policy = Arc::new(read.policy);
         image.brokers = Arc::new(read.brokers.into_iter().map(|b| (b.id, b)).collect());
         image.invited = Arc::new(read.invited);
         image.retired = Arc::new(read.retired);

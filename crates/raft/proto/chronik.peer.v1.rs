@@ -83,6 +83,9 @@ pub struct JoinRequest {
     /// The Raft address that the node advertises; empty if it states none.
     #[prost(string, tag = "6")]
     pub raft: ::prost::alloc::string::String,
+    /// What the node's configuration contributes to the cluster's policy, as JSON.
+    #[prost(bytes = "bytes", tag = "7")]
+    pub policy: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AnnounceRequest {

@@ -13,7 +13,7 @@ pub const DESTRUCTIVE_HEADER: &str = "x-chronik-destructive";
 /// The hazards of a change. A change is destructive if it has any.
 pub type Hazards = BTreeSet<Hazard>;
 
-/// A way in which a change can remove records or committed offsets, now or later, or lower their redundancy.
+/// A way in which a change can remove records or committed offsets, now or later, lower their redundancy, or expose them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -40,6 +40,10 @@ pub enum Hazard {
     FewerReplicas,
     /// A lower `min.insync.replicas` lets a topic accept writes with fewer replicas in sync.
     LowerMinIsr,
+    /// Clients get access that the cluster's policy has denied them.
+    WeakerSecurity,
+    /// The cluster stops archiving, and cannot read tiered records.
+    NoArchive,
     /// A hazard that only a newer version knows.
     #[serde(other)]
     Other,

@@ -69,6 +69,7 @@ pub struct Finding {
     /// `repair_scheduled`, `repair_running`, `repair_waiting`,
     /// `volume_failed`, `volume_unmounted`, `volume_stalled`, `volume_read_only`, `wal_volume_failed`,
     /// `disk_stalled`, `disk_slow`, `thread_blocked`, `wal_port_unreachable`, `raft_port_unreachable`,
+    /// `policy_differs`, `policy_unconfirmed`, `policy_unmet`,
     /// `commits_stuck`, `blocked_partitions`, `listener_missing`, `token_keys_missing`, `token_keys_stale`,
     /// `share_window_blocked`, `dead_letters_failing`, `dead_letters_uncovered`, `share_records_discarded`,
     /// `dead_letter_topic_unusable`, `clocks_behind`, `node_not_serving`, `join_rejected`, `second_cluster`,

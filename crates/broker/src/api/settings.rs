@@ -17,8 +17,7 @@ impl SettingsStore for Node {
         let (context, topics) = (self.context.clone(), self.topic_changes.clone());
         Box::pin(async move {
             let altered = node_settings::alter(&context, request).await.map_err(problem)?;
-            let changes =
-                altered.changes.iter().map(|value| (value.name.clone(), value.new.clone())).collect();
+            let changes = node_settings::topic_defaults_of(&context, &altered.changes);
             let effect = if altered.dry_run {
                 topics.effect_of_defaults(altered.node_id, changes).await
             } else {

@@ -85,6 +85,11 @@ impl Archive {
         Ok(store)
     }
 
+    /// Whether this node has found the cluster's archive in its store since the start. If not, it tries again.
+    pub(crate) async fn reaches_own_store(&self) -> bool {
+        self.own_store().await.is_ok() || self.identity.state.lock().accepted.is_some()
+    }
+
     /// Drops the upload progress if `error` shows that the marker is missing. That pauses retention until the
     /// marker is back and the objects have been listed again.
     pub(super) fn note_foreign(&self, error: &StoreError) {

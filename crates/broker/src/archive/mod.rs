@@ -227,7 +227,8 @@ impl Archive {
     /// all of them are in segments.
     pub(crate) fn may_delete(&self, group: GroupId, wanted: i64) -> i64 {
         if self.context.config.object_store.is_none() {
-            return wanted;
+            // The next leader that has the cluster's store archives the records.
+            return if self.context.policy_has_store() { 0 } else { wanted };
         }
         let image = self.context.metadata.image();
         // What comes from an archive is there already.

@@ -27,8 +27,8 @@ use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::voters::VoterSelector;
 use chronik_log::Retention;
 use chronik_metadata::{
-    BrokerId, DynamicDefaults, MetadataImage, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL,
-    brokers_of, is_tiered, local_retention_bytes, local_retention_ms,
+    BrokerId, MetadataImage, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL, brokers_of, is_tiered,
+    local_retention_bytes, local_retention_ms,
 };
 use chronik_partition::LivePartition;
 use chronik_raft::liveness::{Leadership, Liveness};
@@ -45,7 +45,8 @@ pub type NewId = Arc<dyn Fn() -> Uuid + Send + Sync>;
 
 /// The parts of a node that all of its services share.
 pub(crate) struct Context {
-    /// The configuration at the start. Settings that can change at run time are read from `live_config`.
+    /// The configuration at the start. Settings that can change at run time or belong to the cluster are read from
+    /// `live_config`.
     pub(crate) config: NodeConfig,
     pub(crate) live_config: Arc<LiveConfig>,
     pub(crate) metadata: MetadataLog,
@@ -84,6 +85,16 @@ impl Context {
         // The flag is cleared after the metadata has recorded the fence, so it is read first.
         self.has_unrecorded_fence.load(Ordering::Acquire)
             || !self.metadata.image().timelines().fences().is_empty()
+    }
+
+    /// Whether a listener of this node has to stay closed, because the cluster's policy requires a login on it.
+    pub(crate) fn has_closed_listener(&self) -> bool {
+        self.live_config.report().meets < self.live_config.get().required_logins()
+    }
+
+    /// Whether the cluster's policy requires this node to archive.
+    pub(crate) fn policy_has_store(&self) -> bool {
+        self.metadata.image().policy_of(Some(self.id())).is_some_and(|policy| policy.store().is_some())
     }
 
     /// The voters of the metadata group.
@@ -230,7 +241,7 @@ impl Context {
 
     /// The values of the settings that a topic does not set itself.
     pub(crate) fn topic_defaults(&self) -> TopicDefaults {
-        topic_defaults(&self.config).at(&self.metadata.image(), Some(self.id()))
+        self.live_config.topic_defaults().at(&self.metadata.image(), Some(self.id()))
     }
 
     /// What stays on the brokers' disks of a topic whose old records are in the object store alone; `None` for all others.
@@ -268,15 +279,4 @@ impl Context {
 /// The Raft groups of a topic, by partition.
 pub(crate) fn groups_of(topic: &Topic) -> BTreeMap<i32, GroupId> {
     (0..).zip(&topic.partitions).map(|(index, partition)| (index, partition.group)).collect()
-}
-
-/// The values of the settings that a topic does not set itself, from the configuration of this node.
-pub(crate) fn topic_defaults(config: &NodeConfig) -> TopicDefaults {
-    TopicDefaults {
-        min_insync_replicas: config.min_insync_replicas,
-        max_message_bytes: config.message_max_bytes,
-        retention_ms: config.upkeep.log_retention_ms,
-        retention_bytes: config.upkeep.log_retention_bytes,
-        at_run_time: DynamicDefaults::NOTHING,
-    }
 }

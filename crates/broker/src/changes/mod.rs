@@ -2,6 +2,7 @@
 
 pub(crate) mod dependants;
 pub(crate) mod node_settings;
+pub(crate) mod policy;
 pub(crate) mod topic_changes;
 pub(crate) mod topic_query;
 pub(crate) mod undo;

@@ -10,11 +10,14 @@ use chronik_admin_types::v1::{
 };
 use chronik_common::config::live::{self, LiveError};
 use chronik_common::nearest;
+use chronik_config::policy::Setting;
+use chronik_history::destructive;
 use chronik_metadata::{
     Command, MetadataImage, Outcome, THROTTLES, default_names, defaulted_by, describe_defaults,
 };
 use tokio::time::Instant;
 
+use super::policy;
 use crate::base::context::Context;
 use crate::base::errors::{ErrorKind, ServiceError, TIMEOUT, invalid};
 
@@ -45,40 +48,63 @@ pub(crate) fn list(context: &Context) -> LiveSettings {
     LiveSettings { settings, changeable: changeable.map(str::to_owned).collect() }
 }
 
+/// Translates changes into those of Kafka's dynamic broker settings that have the same effect on topics.
+pub(crate) fn topic_defaults_of(context: &Context, changes: &[ChangedValue]) -> Changes {
+    let image = context.metadata.image();
+    let translate = |ChangedValue { name, new, .. }: &ChangedValue| {
+        let Some((_, kafka)) = TOPIC_DEFAULTS.iter().find(|(ours, _)| ours == name) else {
+            return defaulted_by(name).map(|_| (name.clone(), new.clone()));
+        };
+        let is_overridden = image.broker_settings().of(None).contains_key(*kafka);
+        (!is_overridden).then(|| ((*kafka).to_owned(), new.clone()))
+    };
+    changes.iter().filter_map(translate).collect()
+}
+
 /// Changes values, and waits until this node has applied them.
 pub(crate) async fn alter(
     context: &Context,
     request: AlterSettingsRequest,
 ) -> Result<SettingsReport, ServiceError> {
     let AlterSettingsRequest { node_id, settings, dry_run, reason: _ } = request;
+    let mut confirmed = BTreeMap::new();
     let (previous, values) = if settings.keys().any(|name| defaulted_by(name).is_some()) {
         alter_topic_defaults(context, node_id, settings, dry_run).await?
     } else {
-        alter_node_settings(context, node_id, settings, dry_run).await?
+        alter_node_settings(context, node_id, settings, dry_run, &mut confirmed).await?
     };
     let mut overridden_by = list(context).settings;
     overridden_by.retain(|own| node_id.is_none() && own.node_id.is_some() && values.contains_key(&own.name));
-    let changes =
-        values.into_iter().map(|(name, new)| ChangedValue { old: previous.get(&name).cloned(), name, new });
+    let changes = values.into_iter().map(|(name, new)| {
+        confirmed.remove(&name).unwrap_or_else(|| ChangedValue {
+            old: previous.get(&name).cloned(),
+            name,
+            new,
+        })
+    });
     let changes = changes.filter(|value| value.old != value.new).collect();
     Ok(build!(SettingsReport { node_id, dry_run, changes, overridden_by }))
 }
 
-/// Returns the previous values of the scope, and the changes in their canonical form.
+/// Returns the previous values of the scope, and the changes in their canonical form. `confirmed` gets the changes of
+/// the policy that have waited for this request.
 async fn alter_node_settings(
     context: &Context,
     node_id: Option<i32>,
     settings: Changes,
     dry_run: bool,
+    confirmed: &mut BTreeMap<String, ChangedValue>,
 ) -> Result<(Values, Changes), ServiceError> {
+    let metadata = &context.metadata;
+    let has_policy = settings.keys().any(|name| Setting::named(name).is_some());
+    let before = if has_policy { context.current_image().await? } else { metadata.image() };
     let values = validate(context, node_id, settings)?;
     let command = Command::AlterNodeSettings { node: node_id, changes: values.clone() };
-    let metadata = &context.metadata;
-    let outcome = if dry_run {
-        (*metadata.image()).clone().apply(command)?
-    } else {
-        context.propose_tracked(command, TIMEOUT).await?
-    };
+    let mut after = (*before).clone();
+    let planned = after.apply(command.clone());
+    destructive::report(policy::hazards(&before, &after));
+    *confirmed = policy::confirmed(&before, &after);
+    let outcome = if dry_run { planned? } else { context.propose_tracked(command, TIMEOUT).await? };
     let Outcome::NodeSettingsAltered { previous } = outcome else {
         let message = "the metadata returned the outcome of another command";
         return Err(ServiceError::new(
@@ -91,6 +117,10 @@ async fn alter_node_settings(
     if !dry_run {
         let is_applied = |image: &MetadataImage| has_all(image.node_settings().of(node_id), &values);
         metadata.wait_for(Instant::now() + TIMEOUT, is_applied).await;
+        if has_policy {
+            // A confirmation leaves no value to wait for.
+            drop(context.current_image().await);
+        }
         context.live_config.refresh();
     }
     Ok((previous, values))
@@ -136,13 +166,18 @@ fn validate(context: &Context, node: Option<i32>, mut settings: Changes) -> Resu
     }
     let image = context.metadata.image();
     for (name, value) in &mut settings {
+        let of_cluster = Setting::named(name);
         let checked = match value {
             Some(text) => context.config.live_value(name, text).map(|canonical| *text = canonical),
             // A value that another version has set can always be removed.
             None if image.node_settings().of(node).contains_key(name) => Ok(()),
+            None if of_cluster.is_some() => Ok(()),
             None => context.config.check_live(name),
         };
         checked.map_err(|error| rejection(context, &error))?;
+        if let Some(setting) = of_cluster {
+            policy::check(&image, node, setting, value.as_deref())?;
+        }
     }
     Ok(settings)
 }

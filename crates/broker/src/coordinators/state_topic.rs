@@ -13,9 +13,9 @@ use uuid::Uuid;
 use crate::base::context::Context;
 use crate::base::partitions::Partitions;
 use crate::data::group_config;
+use chronik_cluster::live_config::LiveConfig;
 use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::{MetadataLog, now_ms};
-use chronik_common::config::NodeConfig;
 use chronik_coordinator::records::OffsetFormat;
 use chronik_coordinator::{
     Catalog, GroupSettings, KnownTopic, LogRecovery, Logged, OffsetStore, StateLog, StateRecord,
@@ -32,7 +32,7 @@ pub struct StateTopic {
     metadata: MetadataLog,
     read_index: Arc<ReadIndex>,
     partitions: Partitions,
-    config: Arc<NodeConfig>,
+    config: Arc<LiveConfig>,
 }
 
 /// How many bytes are read at a time when a partition is loaded.
@@ -51,7 +51,7 @@ impl StateTopic {
             metadata: context.metadata.clone(),
             read_index: context.read_index.clone(),
             partitions: context.partitions.clone(),
-            config: Arc::new(context.config.clone()),
+            config: context.live_config.clone(),
         }
     }
 
@@ -129,15 +129,15 @@ impl Catalog for StateTopic {
     }
 
     fn group_settings(&self, group: &str) -> GroupSettings {
-        group_config::consumer_timing(&self.config, &self.metadata.image(), group)
+        group_config::consumer_timing(self.config.at_start(), &self.metadata.image(), group)
     }
 
     fn share_group_settings(&self, group: &str) -> GroupSettings {
-        group_config::share_timing(&self.config, &self.metadata.image(), group)
+        group_config::share_timing(self.config.at_start(), &self.metadata.image(), group)
     }
 
     fn streams_group_settings(&self, group: &str) -> chronik_coordinator::StreamsSettings {
-        group_config::streams_settings(&self.config, &self.metadata.image(), group)
+        group_config::streams_settings(self.config.at_start(), &self.metadata.image(), group)
     }
 }
 
@@ -157,6 +157,10 @@ impl OffsetStore for StateTopic {
 
     fn elected_term(&self, partition: u32) -> Option<u64> {
         self.restored_partition(partition)?.group()?.leads()
+    }
+
+    fn offsets_retention(&self) -> Option<Duration> {
+        Some(self.config.get().offsets_retention)
     }
 
     fn offset_format(&self) -> OffsetFormat {
@@ -206,7 +210,7 @@ impl StateLog for StateTopic {
 
     async fn let_begin(&self, partition: u32, offset: i64) -> Result<(), i16> {
         let partition = self.partition(partition).ok_or_else(not_coordinator)?;
-        if self.config.object_store.is_some() {
+        if self.config.at_start().object_store.is_some() {
             let partition = Arc::downgrade(&partition);
             tokio::spawn(async move {
                 tokio::time::sleep(SUPERSEDED_MAX_AGE).await;

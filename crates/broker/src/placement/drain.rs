@@ -38,8 +38,9 @@ impl Placement {
             return Err(MetadataError::UnknownBroker { id: node, known }.into());
         }
         let leadership = |group| self.context.leadership(group);
-        let may_lead =
-            |b: BrokerId| self.context.liveness.is_alive(b) && image.broker(b).is_some_and(|b| !b.drained);
+        let may_lead = |b: BrokerId| {
+            self.context.liveness.is_alive(b) && image.broker(b).is_some_and(|b| !b.avoids_leadership())
+        };
         let relief = if drained {
             relief(&image, node, leadership, may_lead)
         } else {

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::watchers::{follow_leadership, follow_metadata};
 use crate::base::audit::COUNTING_INTERVAL;
-use crate::base::context::{Context, topic_defaults};
+use crate::base::context::Context;
 use crate::base::tasks::Task;
 use crate::coordinators::groups::{ConsumerGroups, GroupWatcher, UNATTENDED_POLL_INTERVAL};
 use crate::coordinators::share_partitions::SharePartitions;
@@ -25,7 +25,7 @@ use crate::placement::Placement;
 
 /// `serving` is the runtime that serves clients.
 pub(super) fn start_tasks(node: &Node, serving: &Handle) {
-    let Context { config, metadata, read_index, groups, liveness, tasks, .. } = &*node.context;
+    let Context { live_config, metadata, read_index, groups, liveness, tasks, .. } = &*node.context;
     let context = Arc::downgrade(&node.context);
     node.context.partitions.set_share_policies(Box::new(move |group| {
         let context = context.upgrade()?;
@@ -33,9 +33,10 @@ pub(super) fn start_tasks(node: &Node, serving: &Handle) {
     }));
     SharePartitions::new(node.context.clone()).enable_lock_transfers();
     tasks.spawn("live settings", &node.context, follow_settings);
-    let (defaults, voters) = (topic_defaults(config), node.context.voter_selector.clone());
+    tasks.spawn("policy report", node, super::policy::keep_reported);
+    let (config, voters) = (live_config.clone(), node.context.voter_selector.clone());
     let mover =
-        Mover::new(metadata.clone(), read_index.clone(), groups.clone(), liveness.clone(), defaults, voters);
+        Mover::new(metadata.clone(), read_index.clone(), groups.clone(), liveness.clone(), config, voters);
     tasks.every("replica moves", mover::TICK_INTERVAL, &mover, async |mover| mover.tick());
     tasks.spawn("controller", node, run_controller);
     tasks.spawn("leadership transfers", &node.context, transfer_leaderships);
@@ -92,7 +93,6 @@ async fn run_controller(node: Node, task: Task) {
         caller.clone(),
         node.maintenance.loads().clone(),
         live_config.clone(),
-        topic_defaults(&node.context.config),
         automation.clone(),
         node.context.voter_selector.clone(),
     );

@@ -17,6 +17,7 @@ mod listen;
 mod member;
 mod metadata_recovery;
 mod peer_states;
+mod policy;
 mod port_tls;
 mod positions;
 mod progress;
@@ -200,7 +201,8 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     }
     handlers.serve_relayed(&caller, host.runtimes.serving());
     let Host { name: host_name, runtimes, new_id, keeps_state_files, store, dialer, resources, .. } = host;
-    let live_config = LiveConfig::new(config.clone(), metadata.clone(), groups.clone());
+    let initial_voters = identity.founders.iter().map(|voter| voter.id).collect();
+    let live_config = LiveConfig::new(config, initial_voters, metadata.clone(), groups.clone());
     let in_force = live_config.clone();
     admission.configure(move || {
         in_force.refresh();
@@ -209,7 +211,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     let read_index = ReadIndex::new(metadata.clone(), groups.clone(), caller.clone());
     let context = Context {
         deleted_ranges: crate::base::deleted_ranges::DeletedRanges::default(),
-        config,
+        config: live_config.at_start().clone(),
         live_config,
         metadata,
         read_index,
@@ -305,13 +307,20 @@ async fn serve_clients(
     let mut open = Vec::new();
     for (listener, tls) in listeners {
         let socket = bind_on(serving, listener.bind.clone(), "Kafka clients").await?;
+        let meets = listener.meets();
         let KafkaListener { name, principal_mapping, sasl, .. } = listener;
         let proxies = config.trusted_proxies(&name);
-        open.push(Listener { name: name.into(), socket, tls, principal_mapping, sasl, proxies });
+        open.push((Listener { name: name.into(), socket, tls, principal_mapping, sasl, proxies }, meets));
     }
-    for listener in open {
-        let name = format!("Kafka listener {}", listener.name);
-        node.context.tasks.essential(&name, serving, |_, stop| server.clone().serve(listener, stop));
+    for (listener, meets) in open {
+        let (name, server) = (format!("Kafka listener {}", listener.name), server.clone());
+        let config = node.context.live_config.changes();
+        node.context.tasks.essential(&name, serving, |_, stop| async move {
+            let allowed = policy::reject_until_allowed(&listener.socket, meets, config);
+            if stop.run_until_cancelled(allowed).await.is_some() {
+                server.serve(listener, stop).await;
+            }
+        });
     }
     Ok(())
 }

@@ -64,6 +64,7 @@ async fn next_fault(context: &Context) -> &'static str {
 fn fault(context: &Context) -> Option<&'static str> {
     let (me, liveness) = (context.id(), &context.liveness);
     match (liveness.impairment(me), liveness.room(me)) {
+        _ if context.has_closed_listener() => Some("a listener lacks the login that the cluster requires"),
         (Some(Impairment::DiskStalled), _) => Some("the disk is stalled"),
         (Some(Impairment::ThreadBlocked), _) => Some("a thread is blocked"),
         (Some(Impairment::SegmentsUnreadable), _) => Some("the segment volume cannot be read"),

@@ -55,7 +55,9 @@ pub(super) fn joining_node(
         rack: config.rack.clone(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         levels: known_levels(config),
-        dialer: dialer.with_sender(peer_address(&endpoints(config))),
+        dialer: dialer
+            .with_sender(peer_address(&endpoints(config)))
+            .with_policy(config.policy_report().encode().into()),
         discovery: config.discovery().map(|name| Discovery {
             name,
             initial_voters,
@@ -101,12 +103,7 @@ pub(super) async fn register(
     while !metadata.wait_for(Instant::now() + REGISTRATION_PATIENCE, applied).await {
         warn!("waiting for this node's registration to appear in the metadata");
     }
-    if config.acl.enabled {
-        // After a restart this node may see its earlier registration, while the access control lists have changed since.
-        while let Err(error) = metadata.catch_up(REGISTRATION_PATIENCE).await {
-            warn!("waiting for the newest access control lists: {error}");
-        }
-    }
+    super::policy::report_at_start(config, metadata).await;
     if config.admin_api_key.is_none() {
         let drawn = AdminKey::new(Uuid::new_v4().simple().to_string());
         if let Outcome::AdminKey { key } =

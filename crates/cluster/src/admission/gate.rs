@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use chronik_config::NODE_IDS;
+use chronik_config::policy::Report;
 use chronik_metadata::{BrokerId, Command, Endpoints, MetadataError, MetadataImage, Outcome, Standing};
 use chronik_raft::transport::hello::{Cluster, InitialVoter, Verdict};
 use uuid::Uuid;
@@ -57,6 +58,8 @@ pub(super) struct Gate {
     pub config: Option<ConfigSource>,
     pub contacts: Contacts,
     pub node: JoiningNode,
+    /// What the node's configuration contributes to the cluster's policy.
+    pub policy: Report,
     /// Whether the node has the join secret or a node certificate, or why its request is rejected.
     pub has_credentials: Result<bool, String>,
     /// The rejection of an uninvited node without credentials, if the cluster has any.
@@ -68,9 +71,16 @@ impl Gate {
     pub async fn admit(&self) -> Admissible<u32> {
         // Catching up writes to the log, which a node that keeps being rejected must not cause.
         self.check().await?;
+        self.check_policy()?;
         self.registry.catch_up().await.map_err(|e| Verdict::Later(e.to_string()))?;
         let standing = self.check().await?;
+        self.check_policy()?;
         self.register(standing).await
+    }
+
+    fn check_policy(&self) -> Admissible<()> {
+        let policy = self.registry.image().policy_of(Some(self.node.id)).unwrap_or_default();
+        policy.admit(&self.policy).map_err(|why| self.reject(Verdict::Refused, why))
     }
 
     /// Returns what entitles the node to register. The image may be behind.

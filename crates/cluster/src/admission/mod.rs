@@ -255,6 +255,7 @@ impl Admission for JoinAdmission {
             registry,
             config: self.config.get().cloned(),
             contacts: self.contacts.clone(),
+            policy: chronik_config::policy::Report::decode(&credentials.policy),
             has_credentials: self.authenticate(node.id, &registration, &credentials),
             credentials_needed: self.dialer.uses_tls().then(|| self.credentials_needed()),
             node,

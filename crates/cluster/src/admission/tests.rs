@@ -602,3 +602,22 @@ async fn a_renewal_from_another_address_than_the_registered_one_is_deferred() {
     assert_eq!(fixture.proposals(), 0);
     assert!(joined(from("host2:3").await).incarnation > 1);
 }
+
+#[tokio::test]
+async fn a_node_with_weaker_security_is_rejected_before_it_is_registered() {
+    let fixture = Fixture::new();
+    let environment = Environment::default()
+        .or("CHRONIK_CONFIG_TOML", "listeners = [{ name = 'default', sasl = ['SCRAM-SHA-512'] }]");
+    let report = chronik_config::load(&Flags::default(), &environment).unwrap().policy_report();
+    fixture.registry.apply(Command::RaiseLevel { level: LEVELS.newest });
+    for id in 1..=3 {
+        fixture.registry.apply(Command::ReportPolicy { id, report: report.clone(), unmet: BTreeSet::new() });
+    }
+    fixture.registry.invite(4);
+    is_refused(&fixture.member_verdict(4, OTHER_DIRECTORY).await, "requires a login");
+    assert_eq!(fixture.proposals(), 0);
+
+    let request = serde_json::to_vec(&registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::Member));
+    let credentials = Credentials { policy: report.encode().into(), ..Credentials::default() };
+    joined(fixture.admission.join(request.unwrap().into(), CLUSTER.into(), credentials).await);
+}

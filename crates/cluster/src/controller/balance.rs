@@ -55,7 +55,9 @@ impl Controller {
         let knows = |id| up_for(id).is_some_and(|up| self.balance_schedule.knows_its_load(up));
         let mut brokers = image.brokers().values();
         image.moves().next().is_none()
-            && brokers.all(|b| !b.draining && !b.drained && !self.liveness.is_demoted(b.id) && knows(b.id))
+            && brokers.all(|b| {
+                !b.draining && !b.avoids_leadership() && !self.liveness.is_demoted(b.id) && knows(b.id)
+            })
     }
 }
 

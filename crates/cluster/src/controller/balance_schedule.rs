@@ -95,6 +95,7 @@ mod tests {
             alive: true,
             draining: false,
             drained: false,
+            unmet_policy: [].into(),
             full: false,
             capacity: None,
         };

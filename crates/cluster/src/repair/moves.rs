@@ -54,7 +54,16 @@ fn hosts(task: &Task, facts: &Facts, sizes: &Sizes) -> BTreeMap<BrokerId, Host> 
         };
         let is_eligible = is_ready && disk.is_some() && !broker.draining;
         let (used, limit) = disk.map_or((0, 0), |disk| (disk.fixed, disk.share(percent)));
-        (broker.id, Host { rack: broker.rack.clone(), is_eligible, is_drained: broker.drained, used, limit })
+        (
+            broker.id,
+            Host {
+                rack: broker.rack.clone(),
+                is_eligible,
+                is_drained: broker.avoids_leadership(),
+                used,
+                limit,
+            },
+        )
     };
     let mut hosts: BTreeMap<_, _> = facts.image.brokers().values().map(host).collect();
     for partition in facts.partitions() {

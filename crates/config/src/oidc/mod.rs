@@ -26,7 +26,7 @@ pub struct OidcConfig {
     /// The first that matches applies.
     grants: Vec<Grant>,
     kafka_audiences: Vec<String>,
-    super_users: Vec<String>,
+    pub(super) super_users: Vec<String>,
 }
 
 /// The `[oidc]` settings, before they are compared with the other tables.

@@ -64,7 +64,6 @@ pub async fn run<S: OffsetStore>(
     };
     let mut append: Option<Append> = None;
     let mut late_at = Instant::now();
-    let retention_ms = i64::try_from(config.offsets_retention.as_millis()).unwrap_or(i64::MAX);
     loop {
         shard.offset_format = store.offset_format();
         if append.is_none() {
@@ -106,7 +105,8 @@ pub async fn run<S: OffsetStore>(
                 if !leads() {
                     break;
                 }
-                shard.forget_expired(retention_ms);
+                let retention = store.offsets_retention().unwrap_or(config.offsets_retention);
+                shard.forget_expired(i64::try_from(retention.as_millis()).unwrap_or(i64::MAX));
                 expire_at = Instant::now() + config.retention_check_interval;
             }
             () = sleep_until(wake_at) => {

@@ -76,6 +76,10 @@ pub(crate) fn later_losses(hazards: &Hazards) -> String {
             Some("\nCompaction will delete superseded records or tombstones earlier than before.\n")
         }
         Hazard::LowerMinIsr => Some("\nWrites will be accepted with fewer replicas in sync than before.\n"),
+        Hazard::WeakerSecurity => Some("\nClients will get access that they do not have now.\n"),
+        Hazard::NoArchive => {
+            Some("\nAfter their next restart, the nodes will neither archive nor read tiered records.\n")
+        }
         _ => None,
     };
     hazards.iter().filter_map(explain).collect()

@@ -57,6 +57,7 @@ impl MetadataImage {
                 broker.drained = known.drained;
                 if known.directory_id == broker.directory_id {
                     broker.listeners.clone_from(&known.listeners);
+                    broker.unmet_policy.clone_from(&known.unmet_policy);
                     broker.metadata_incarnation = known.metadata_incarnation;
                     known.incarnation
                 } else if standing == Standing::InitialVoter {
@@ -159,6 +160,7 @@ impl MetadataImage {
         if let Some(broker) = Arc::make_mut(&mut self.brokers).remove(&id) {
             Arc::make_mut(&mut self.broker_settings).forget(id);
             self.set_repair_phase(id, None);
+            self.replace_report(id, None, false);
             Arc::make_mut(&mut self.node_settings).replace(Some(id), BTreeMap::new());
             Arc::make_mut(&mut self.retired).insert(broker.directory_id, id);
         }
@@ -180,7 +182,7 @@ impl MetadataImage {
         Ok(Outcome::DrainedSet)
     }
 
-    pub(super) fn unknown_broker(&self, id: BrokerId) -> MetadataError {
+    pub(crate) fn unknown_broker(&self, id: BrokerId) -> MetadataError {
         MetadataError::UnknownBroker { id, known: self.brokers.keys().copied().collect() }
     }
 

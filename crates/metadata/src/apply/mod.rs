@@ -16,7 +16,7 @@ mod settings;
 mod topics;
 mod users;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chronik_util::invariant;
@@ -84,6 +84,7 @@ impl MetadataImage {
                     levels,
                     draining: false,
                     drained: false,
+                    unmet_policy: BTreeSet::new(),
                 };
                 self.register_broker(broker, standing)
             }
@@ -91,6 +92,7 @@ impl MetadataImage {
                 self.renew_broker(id, directory_id, replaces, renewal)
             }
             Command::SetListeners { id, listeners } => self.set_listeners(id, listeners),
+            Command::ReportPolicy { id, report, unmet } => self.report_policy(id, report, unmet),
             Command::InviteBroker { id, endpoints } => self.invite_broker(id, endpoints),
             Command::CancelInvitation { id } => Ok(self.cancel_invitation(id)),
             Command::RemoveBroker { id } => self.remove_broker(id),

@@ -21,6 +21,7 @@ mod moves;
 mod node_settings;
 mod operations;
 mod placement;
+mod policy;
 mod quotas;
 mod read_replicas;
 mod recovery;

@@ -25,6 +25,8 @@ pub struct Credentials {
     pub proof: Bytes,
     /// The Raft address that its join request states, if any.
     pub raft: Option<String>,
+    /// The settings that its join request states for the cluster's policy; empty if it states none.
+    pub policy: Bytes,
 }
 
 /// A member's statement of where it listens.

@@ -36,6 +36,8 @@ pub struct Dialer {
     network: Option<Arc<dyn PeerNetwork>>,
     /// The addresses that this node advertises. Its streams state them.
     pub(super) sender: Option<PeerAddress>,
+    /// The settings that this node's join requests state for the cluster's policy.
+    pub(super) policy: bytes::Bytes,
     /// The position of this node's WAL, which its streams state too, and those of its peers.
     pub(crate) positions: Option<Positions>,
     /// The name for which certificates must be valid, instead of the host that is dialled.
@@ -74,6 +76,12 @@ impl Dialer {
     /// Whether TLS between nodes is configured.
     pub fn uses_tls(&self) -> bool {
         self.tls.is_some()
+    }
+
+    /// Returns the same dialer for a node whose join requests state these settings.
+    #[must_use]
+    pub fn with_policy(self, policy: bytes::Bytes) -> Self {
+        Self { policy, ..self }
     }
 
     /// Undoes [`Self::with_sender`].

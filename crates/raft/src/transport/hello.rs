@@ -243,6 +243,7 @@ pub async fn join(
         cluster_id: cluster_id.to_owned(),
         proof,
         raft: dialer.sender.as_ref().map(|sender| sender.raft.clone()).unwrap_or_default(),
+        policy: dialer.policy.clone(),
     };
     let mut client = client(dialer, address).await?;
     let reply = within(JOIN_TIMEOUT, async { Ok(client.join(request).await?.into_inner()) });

@@ -209,7 +209,7 @@ impl Peer for Service {
 
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinReply>, Status> {
         let certificate = listener::certificate(&request);
-        let JoinRequest { registration, protocol, oldest_protocol, cluster_id, proof, raft } =
+        let JoinRequest { registration, protocol, oldest_protocol, cluster_id, proof, raft, policy } =
             request.into_inner();
         let speaks = handshake::spoken(oldest_protocol, protocol);
         if PROTOCOLS.common(speaks).is_none() {
@@ -220,14 +220,15 @@ impl Peer for Service {
             return Ok(Response::new(verdict.into()));
         }
         let credentials =
-            Credentials { certificate, proof, raft: Some(raft).filter(|raft| !raft.is_empty()) };
+            Credentials { certificate, proof, raft: Some(raft).filter(|raft| !raft.is_empty()), policy };
         let verdict = self.admission.join(registration, cluster_id, credentials).await;
         Ok(Response::new(verdict.into()))
     }
 
     async fn announce(&self, request: Request<AnnounceRequest>) -> Result<Response<AnnounceReply>, Status> {
         let certificate = listener::certificate(&request);
-        let credentials = Credentials { certificate, proof: request.get_ref().proof.clone(), raft: None };
+        let credentials =
+            Credentials { certificate, proof: request.get_ref().proof.clone(), ..Credentials::default() };
         let announcement = Announcement::try_from(request.into_inner())?;
         self.check_cluster(&announcement.cluster_id)?;
         let outcome = self.admission.clone().announce(announcement, credentials).await;

@@ -21,6 +21,7 @@ use super::limits::about_limits;
 use super::links::about_links;
 use super::membership::about_membership;
 use super::partitions::name;
+use super::policy::about_policy;
 use super::progress::about_progress;
 use super::raft::METADATA_NAME;
 use super::read_replicas::about_read_replicas;
@@ -58,6 +59,7 @@ pub fn health(
     about_missing_reports(&mut findings, snapshot);
     about_tasks(&mut findings, snapshot);
     about_access(&mut findings, snapshot);
+    about_policy(&mut findings, snapshot);
     about_groups(&mut findings, snapshot);
     about_transactions(&mut findings, snapshot);
     about_clients(&mut findings, snapshot);

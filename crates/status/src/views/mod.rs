@@ -14,6 +14,7 @@ mod links;
 mod membership;
 mod nodes;
 mod partitions;
+mod policy;
 mod progress;
 mod raft;
 mod read_replicas;

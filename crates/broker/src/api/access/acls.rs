@@ -26,7 +26,7 @@ impl AclStore for Node {
         KnownAcls {
             applied: settings.is_some(),
             super_users: settings
-                .map_or_else(Vec::new, |settings| settings.super_users.iter().cloned().collect()),
+                .map_or_else(Vec::new, |settings| settings.super_users.into_iter().collect()),
             acls: selected().take(MAX_CHANGES).cloned().map(AclEntry::from).collect(),
             count: selected().count() as u64,
         }
@@ -37,7 +37,7 @@ impl AclStore for Node {
             return build!(AclDecision { allowed: true, reason: AclReason::NotApplied });
         };
         let image = self.context.metadata.image();
-        let found = chronik_acl::explain(settings, image.acls().iter(), who, operation, kind, name);
+        let found = chronik_acl::explain(&settings, image.acls().iter(), who, operation, kind, name);
         let entries =
             |all: Vec<&Binding>| all.into_iter().take(MAX_LISTED).cloned().map(AclEntry::from).collect();
         build!(AclDecision {

@@ -16,7 +16,8 @@ impl TokenChecker for Node {
     fn check_token(&self, token: String) -> BoxFuture<'static, Result<(Person, Duration), TokenError>> {
         let access = self.access.clone();
         Box::pin(async move {
-            let configured = access.admin_tokens.as_ref().zip(OidcConfig::of(&access.context.config));
+            let in_force = access.context.live_config.get();
+            let configured = access.admin_tokens.as_ref().zip(OidcConfig::of(&in_force));
             let (tokens, config) = configured.ok_or(TokenError::NotConfigured)?;
             let (holder, claims) =
                 tokens.verify(&token, REFRESH_TIMEOUT).await.map_err(|error| match error {

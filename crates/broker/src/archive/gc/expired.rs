@@ -56,7 +56,8 @@ impl Archive {
     pub(in crate::archive) async fn clean(&self, now_ms: i64) -> Result<usize, StoreError> {
         let store = self.own_store().await?;
         let image = self.context.metadata.image();
-        let (Some(cluster), Some(config)) = (image.timeline(), &self.context.config.object_store) else {
+        let in_force = self.context.live_config.get();
+        let (Some(cluster), Some(config)) = (image.timeline(), &in_force.object_store) else {
             return Ok(0);
         };
         let until_ms = now_ms.saturating_sub(millis(config.keep_deleted));

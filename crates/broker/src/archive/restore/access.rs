@@ -26,7 +26,7 @@ impl Archive {
         theirs: &Settings,
         by: &Requester,
     ) -> Result<(), ServiceError> {
-        if by.may_read_records() || (!self.context.config.acl.enabled && theirs.acls.is_empty()) {
+        if by.may_read_records() || (!self.context.live_config.get().acl.enabled && theirs.acls.is_empty()) {
             return Ok(());
         }
         let detail = format!(
@@ -64,7 +64,7 @@ impl Archive {
         by: &Requester,
     ) -> Vec<String> {
         let (image, mut warnings) = (self.context.metadata.image(), Vec::new());
-        if by.has_record_rights() || !self.context.config.acl.enabled {
+        if by.has_record_rights() || !self.context.live_config.get().acl.enabled {
             return warnings;
         }
         for command in commands {

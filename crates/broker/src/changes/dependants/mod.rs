@@ -124,8 +124,7 @@ impl Dependants {
         let (mut dependants, mut unknown_because) = self.of_users(&snapshot, users).await;
         dependants.extend(topics::dependants(&self.context.topic_defaults(), &snapshot, &topics));
         if let Some(settings) = acl_settings {
-            let change =
-                acls::AclChange { settings: settings.clone(), created: created_acls, deleted: deleted_acls };
+            let change = acls::AclChange { settings, created: created_acls, deleted: deleted_acls };
             let (of_acls, unknown) = change.dependants(self.context.clone(), snapshot.clone()).await;
             dependants.extend(of_acls);
             unknown_because.extend(unknown);

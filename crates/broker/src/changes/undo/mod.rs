@@ -91,6 +91,8 @@ impl Undo {
         let command = Command::Revert { revision: revision.clone() };
         let mut reverted = (*image).clone();
         reverted.apply(command.clone())?;
+        let of_policy = super::policy::hazards(&image, &reverted);
+        destructive::report(of_policy.iter().copied());
         // The change may affect topics for which its entry has no marks, such as those that were created later.
         let defaults = self.context.topic_defaults();
         for (id, hazards) in destructive::between(&reverted, &image, &revision.subject, &defaults) {
@@ -108,6 +110,7 @@ impl Undo {
             plan.destructive |=
                 self.context.classify(&command).values().any(|it| it.contains(&Hazard::Compaction));
         }
+        plan.destructive |= !of_policy.is_empty();
         if !dry_run {
             self.context.propose_tracked(command, TIMEOUT).await?;
             self.context

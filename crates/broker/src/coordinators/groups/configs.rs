@@ -88,7 +88,7 @@ impl ConsumerGroups {
             group_config::validated(&self.context.config, &image, &group, config).map_err(rejected)?;
         let bound = AclView::current().map(|view| (view, changes.clone()));
         if dead_letter_rights::disown(before, &mut changes)
-            && self.context.config.acl.enabled
+            && self.context.live_config.get().acl.enabled
             && !has_record_rights
         {
             let cause = "with ACLs, a key needs records:read and records:write to configure dead letters";

@@ -81,6 +81,7 @@ impl ConsumerGroups {
         records: Arc<Records>,
         traffic: Arc<Traffic>,
     ) -> Self {
+        let offsets_retention = context.live_config.get().offsets_retention;
         let config = CoordinatorConfig {
             initial_rebalance_delay: context.config.group_initial_rebalance_delay,
             min_session_timeout: context.config.get(&settings::GROUP_MIN_SESSION_TIMEOUT),
@@ -89,10 +90,10 @@ impl ConsumerGroups {
             consumer_group_max_size: context.config.get(&settings::GROUP_CONSUMER_MAX_SIZE),
             share_group_max_size: context.config.get(&settings::GROUP_SHARE_MAX_SIZE),
             offset_metadata_max_bytes: context.config.get(&settings::OFFSET_METADATA_MAX_BYTES),
-            offsets_retention: context.config.offsets_retention,
+            offsets_retention,
             retention_check_interval: CoordinatorConfig::default()
                 .retention_check_interval
-                .min(context.config.offsets_retention / 2),
+                .min(offsets_retention / 2),
             members_max_bytes: context.resources.group_members(),
             offsets_max_bytes: context.resources.committed_offsets(),
             ..CoordinatorConfig::default()

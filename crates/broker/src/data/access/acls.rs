@@ -27,26 +27,25 @@ use chronik_metadata::{
 /// How long the metadata may take to commit a change, and this node to apply it.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The authorizer for the newest lists; `None` if access control lists are disabled.
-pub(crate) struct Acls(Option<Applied>);
-
-struct Applied {
-    settings: Settings,
+/// The authorizer for the settings in force and the newest lists.
+pub(crate) struct Acls {
     newest: RwLock<BuiltAuthorizer>,
     /// Held while a new authorizer is built.
     making: Mutex<()>,
 }
 
-/// An authorizer, and the lists that it was made from.
+/// An authorizer, and the settings and lists that it was made from.
 struct BuiltAuthorizer {
+    config: AclConfig,
     from: Arc<AclEntries>,
-    authorizer: Arc<Authorizer>,
+    /// `None` if access control lists are disabled.
+    authorizer: Option<Arc<Authorizer>>,
 }
 
 impl BuiltAuthorizer {
-    fn new(settings: &Settings, from: &Arc<AclEntries>) -> Self {
-        let authorizer = Arc::new(Authorizer::new(settings.clone(), from.iter()));
-        Self { from: from.clone(), authorizer }
+    fn new(config: &AclConfig, from: &Arc<AclEntries>) -> Self {
+        let authorizer = settings_of(config).map(|settings| Arc::new(Authorizer::new(settings, from.iter())));
+        Self { config: config.clone(), from: from.clone(), authorizer }
     }
 
     fn is_of(&self, image: &MetadataImage) -> bool {
@@ -54,65 +53,69 @@ impl BuiltAuthorizer {
     }
 }
 
+fn settings_of(config: &AclConfig) -> Option<Settings> {
+    config.enabled.then(|| Settings {
+        super_users: config.super_users.iter().cloned().collect(),
+        allow_everyone_if_no_acl_found: config.allow_everyone_if_no_acl_found,
+        guarded_topic: Some(CLUSTER_HISTORY.to_owned()),
+    })
+}
+
 impl Acls {
     /// Builds the authorizer from the lists in `image`, which must be the newest metadata.
     pub(crate) fn new(config: &AclConfig, image: &MetadataImage) -> Self {
-        if !config.enabled {
-            return Self(None);
-        }
-        let settings = Settings {
-            super_users: config.super_users.iter().cloned().collect(),
-            allow_everyone_if_no_acl_found: config.allow_everyone_if_no_acl_found,
-            guarded_topic: Some(CLUSTER_HISTORY.to_owned()),
-        };
-        let newest = RwLock::new(BuiltAuthorizer::new(&settings, image.acls()));
-        Self(Some(Applied { settings, newest, making: Mutex::default() }))
+        Self { newest: RwLock::new(BuiltAuthorizer::new(config, image.acls())), making: Mutex::default() }
     }
 
-    /// Returns the authorizer. After the lists have changed, the first caller builds a new one; concurrent callers get the
-    /// previous one, as if the new metadata had arrived a moment later.
-    fn authorizer(&self, image: impl Fn() -> Arc<MetadataImage>) -> Option<Arc<Authorizer>> {
-        let applied = self.0.as_ref()?;
-        let newest = applied.newest.read();
-        if newest.is_of(&image()) {
-            return Some(newest.authorizer.clone());
+    /// Returns the authorizer for `config`. After the lists have changed, the first caller builds a new one; concurrent
+    /// callers get the previous one, as if the new metadata had arrived a moment later.
+    fn authorizer(
+        &self,
+        config: &AclConfig,
+        image: impl Fn() -> Arc<MetadataImage>,
+    ) -> Option<Arc<Authorizer>> {
+        if !config.enabled {
+            return None;
+        }
+        let newest = self.newest.read();
+        let previous = newest.authorizer.clone().filter(|_| newest.config == *config);
+        if previous.is_some() && newest.is_of(&image()) {
+            return previous;
         }
         drop(newest);
-        if let Some(_making) = applied.making.try_lock() {
-            applied.make(&image);
-        }
-        Some(applied.newest.read().authorizer.clone())
-    }
-
-    /// Returns once the authorizer is up to date with the newest lists.
-    fn refresh(&self, image: impl Fn() -> Arc<MetadataImage>) {
-        if let Some(applied) = &self.0 {
-            let _making = applied.making.lock();
-            applied.make(&image);
+        match self.making.try_lock() {
+            Some(_making) => self.make(config, &image),
+            None => previous.or_else(|| self.refresh(config, image)),
         }
     }
-}
 
-impl Applied {
-    /// Builds a new authorizer if the lists have changed. The caller must hold `making`, so that older lists never replace newer
-    /// ones.
-    fn make(&self, image: &impl Fn() -> Arc<MetadataImage>) {
+    /// Returns the authorizer once it is up to date with the newest lists.
+    fn refresh(&self, config: &AclConfig, image: impl Fn() -> Arc<MetadataImage>) -> Option<Arc<Authorizer>> {
+        let _making = self.making.lock();
+        self.make(config, &image)
+    }
+
+    /// Builds a new authorizer if the settings or the lists have changed. The caller must hold `making`, so that older
+    /// lists never replace newer ones.
+    fn make(&self, config: &AclConfig, image: &impl Fn() -> Arc<MetadataImage>) -> Option<Arc<Authorizer>> {
         let image = image();
-        if !self.newest.read().is_of(&image) {
-            let made = BuiltAuthorizer::new(&self.settings, image.acls());
+        let is_current = |newest: &BuiltAuthorizer| newest.config == *config && newest.is_of(&image);
+        if !is_current(&self.newest.read()) {
+            let made = BuiltAuthorizer::new(config, image.acls());
             *self.newest.write() = made;
         }
+        self.newest.read().authorizer.clone()
     }
 }
 
 impl Access {
     /// The authorizer's settings; `None` if ACLs are disabled.
-    pub(crate) fn acl_settings(&self) -> Option<&Settings> {
-        self.acls.0.as_ref().map(|applied| &applied.settings)
+    pub(crate) fn acl_settings(&self) -> Option<Settings> {
+        settings_of(&self.context.live_config.get().acl)
     }
 
     pub(crate) fn acl_authorizer(&self) -> Option<Arc<Authorizer>> {
-        self.acls.authorizer(|| self.context.metadata.image())
+        self.acls.authorizer(&self.context.live_config.get().acl, || self.context.metadata.image())
     }
 
     /// The entries that the filter selects.
@@ -200,7 +203,8 @@ impl Access {
         self.context.propose_tracked(command, TIMEOUT).await?;
         self.context.metadata.wait_for(Instant::now() + TIMEOUT, is_known).await;
         let access = self.clone();
-        blocking::compute(move || access.acls.refresh(|| access.context.metadata.image())).await;
+        let config = self.context.live_config.get();
+        blocking::compute(move || access.acls.refresh(&config.acl, || access.context.metadata.image())).await;
         Ok(())
     }
 }
@@ -273,9 +277,15 @@ mod tests {
     }
 
     #[test]
-    fn there_is_no_authorizer_unless_the_lists_are_applied() {
-        let acls = Acls::new(&AclConfig::default(), &metadata([]));
-        assert!(acls.authorizer(|| metadata([])).is_none());
+    fn the_authorizer_follows_the_settings_in_force() {
+        let (image, off) = (metadata([]), AclConfig::default());
+        let acls = Acls::new(&off, &image);
+        let on = AclConfig { enabled: true, ..AclConfig::default() };
+        let with_alice = AclConfig { super_users: vec!["User:alice".to_owned()], ..on.clone() };
+        for (config, expected) in [(&off, None), (&on, Some(false)), (&with_alice, Some(true)), (&off, None)]
+        {
+            assert_eq!(acls.authorizer(config, || image.clone()).map(|it| may_read(&it, "a")), expected);
+        }
     }
 
     #[test]
@@ -283,16 +293,16 @@ mod tests {
         let config = AclConfig { enabled: true, ..AclConfig::default() };
         let before = metadata(["a".to_owned()]);
         let acls = Acls::new(&config, &before);
-        let first = acls.authorizer(|| before.clone()).unwrap();
+        let first = acls.authorizer(&config, || before.clone()).unwrap();
         assert!(may_read(&first, "a") && !may_read(&first, "b"));
 
         let mut unchanged = (*before).clone();
         unchanged.apply(Command::AllocateProducerIds { count: 1 }).unwrap();
         let unchanged = Arc::new(unchanged);
-        assert!(Arc::ptr_eq(&first, &acls.authorizer(|| unchanged.clone()).unwrap()));
+        assert!(Arc::ptr_eq(&first, &acls.authorizer(&config, || unchanged.clone()).unwrap()));
 
         let after = metadata(["b".to_owned()]);
-        let second = acls.authorizer(|| after.clone()).unwrap();
+        let second = acls.authorizer(&config, || after.clone()).unwrap();
         assert!(!may_read(&second, "a") && may_read(&second, "b"));
     }
 
@@ -301,12 +311,10 @@ mod tests {
         let config = AclConfig { enabled: true, ..AclConfig::default() };
         let (before, after) = (metadata([]), metadata(["a".to_owned()]));
         let acls = Acls::new(&config, &before);
-        let applied = acls.0.as_ref().unwrap();
-        let making = applied.making.lock();
-        assert!(!may_read(&acls.authorizer(|| after.clone()).unwrap(), "a"));
+        let making = acls.making.lock();
+        assert!(!may_read(&acls.authorizer(&config, || after.clone()).unwrap(), "a"));
         drop(making);
-        acls.refresh(|| after.clone());
-        assert!(may_read(&applied.newest.read().authorizer, "a"));
+        assert!(may_read(&acls.refresh(&config, || after.clone()).unwrap(), "a"));
     }
 
     #[test]

@@ -36,7 +36,7 @@ pub(crate) struct Access {
 
 impl Access {
     pub(crate) fn new(context: Arc<Context>, audit: Audit) -> Self {
-        let acls = Acls::new(&context.config.acl, &context.metadata.image());
+        let acls = Acls::new(&context.live_config.get().acl, &context.metadata.image());
         let tokens = context.config.oauthbearer.clone().map(|config| Arc::new(Tokens::new(config)));
         let admin_tokens =
             OidcConfig::of(&context.config).map(|oidc| Arc::new(Tokens::new(oidc.tokens.clone())));

@@ -180,7 +180,7 @@ impl History {
 
     /// Creates the topic if this node is the metadata leader and all nodes are new enough to know what the topic is for.
     async fn create_history(&self) {
-        let (metadata, wanted) = (&self.context.metadata, self.context.config.replication_factor);
+        let (metadata, wanted) = (&self.context.metadata, self.context.live_config.get().replication_factor);
         let image = metadata.image();
         if metadata.leader() != Some(self.context.id()) || image.level() < HISTORY_LEVEL {
             return;

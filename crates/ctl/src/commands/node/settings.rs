@@ -7,8 +7,8 @@ use chronik_admin_types::v1::{
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::{AdminClient, units};
-use chronik_common::config::live;
 use chronik_common::screen::{hanging, width};
+use chronik_config::{live, policy};
 use chronik_metadata::{built_in, default_names, defaulted_by};
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 
@@ -55,6 +55,7 @@ pub(crate) async fn alter(
         )));
     }
     let has_defaults = settings.keys().any(|name| defaulted_by(name).is_some());
+    let has_policy = settings.keys().any(|name| policy::Setting::named(name).is_some());
     let client = call.client(common)?;
     let reason = change.intent.reason.clone();
     let mut request = AlterSettingsRequest { node_id, settings, dry_run: true, reason };
@@ -68,7 +69,7 @@ pub(crate) async fn alter(
             || effect::starts_compaction(&plan.changes);
         Ok(Preview { text: render_change(&plan, width()), deletes_records, needs_consent: false })
     };
-    if has_defaults || call.is_protected() {
+    if has_defaults || has_policy || call.is_protected() {
         preview::review(call, &client, &change, &what, dry_run).await?;
     } else {
         call.pass(&change, &what, Risk::Harmless)?;
