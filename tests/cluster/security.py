@@ -12,6 +12,8 @@ SECURE, LOGIN, CERTIFIED = "secure", "login", "certified"
 PASSWORD = "correct horse battery staple"
 SCRAM = ("SCRAM-SHA-256", "SCRAM-SHA-512")
 MECHANISMS = (*SCRAM, "PLAIN")
+# In a new cluster, a login would turn them on.
+WITHOUT_ACLS = {"acl": {"enabled": False}}
 
 
 class Authority:
@@ -51,7 +53,7 @@ class LoginNode(Node):
 
     def __init__(self, node_id, directory):
         super().__init__(node_id, directory)
-        self.settings = {"listeners": [{"name": LOGIN, "bind": self.at(LOGIN), "sasl": list(SCRAM)}]}
+        self.settings = WITHOUT_ACLS | {"listeners": [{"name": LOGIN, "bind": self.at(LOGIN), "sasl": list(SCRAM)}]}
 
 
 class GuardedNode(Node):
@@ -67,7 +69,7 @@ class GuardedNode(Node):
         own = self.authority.directory / f"node{node_id}"
         files = {"cert_file": f"{own}.pem", "key_file": f"{own}.key"}
         people = {"client_ca_file": self.authority.file, "principal_mapping_rules": "RULE:^CN=(.*?),OU=people$/$1/, DEFAULT"}
-        self.settings = {
+        self.settings = WITHOUT_ACLS | {
             "oauthbearer": {
                 "jwks_endpoint_url": self.issuer.file.as_uri(),
                 "expected_issuer": tokens.ISSUER,

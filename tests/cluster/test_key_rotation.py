@@ -24,7 +24,7 @@ class CertifiedNode(Node):
         self.cert("create", "--host", "localhost", "--client", "alice")
         files = {"cert_file": "server.pem", "key_file": "server.key", "client_ca_file": "ca.pem"}
         tls = {setting: str(self.tls / "localhost" / name) for setting, name in files.items()}
-        self.settings = {"listeners": [{"name": LISTENER, "bind": self.at(LISTENER), "tls": tls}]}
+        self.settings = {"acl": {"enabled": False}, "listeners": [{"name": LISTENER, "bind": self.at(LISTENER), "tls": tls}]}
 
     def cert(self, *arguments):
         subprocess.run([ctl_binary(), "cert", *arguments, "--dir", self.tls], check=True, capture_output=True, timeout=30)

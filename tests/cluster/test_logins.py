@@ -33,6 +33,7 @@ class RsaNode(Node):
             self.authority.certify("node")
         files = {"cert_file": str(cert), "key_file": str(key)}
         self.settings = {
+            "acl": {"enabled": False},
             "node_tls": files | {"ca_file": self.authority.file},
             "listeners": [{"name": SECURE, "bind": self.at(SECURE), "tls": files, "sasl": ["SCRAM-SHA-512"]}],
         }

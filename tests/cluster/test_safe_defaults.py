@@ -115,7 +115,7 @@ def test_only_a_new_cluster_with_a_login_creates_no_topics_automatically(created
             return super().environment() | {"CHRONIK_NEWEST_FEATURE_LEVEL": self.level}
 
     settings = {"listeners": [{"name": "default", "sasl": ["SCRAM-SHA-512"]}], "feature_level_after_ms": 0}
-    with clusters.Cluster(1, Node, clusters.UNHURRIED | settings) as cluster:
+    with clusters.Cluster(1, Node, clusters.UNHURRIED | settings | {"acl": {"enabled": False}}) as cluster:
         (node,) = cluster.nodes
         node.stop()
         node.level = "20"

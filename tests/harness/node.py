@@ -88,13 +88,13 @@ class Node(Server):
 
     def write_config(self, peers):
         """The flat form of the configuration, with the admin port moved to a free one."""
-        replicas = min(3, len(peers))
+        # Fewer nodes have the defaults, so that the files of a growing cluster do not disagree.
+        replication = {"replication_factor": 3, "min_insync_replicas": 2} if len(peers) >= 3 else {}
         common = {
             "enabled": True,
             "node_id": self.id,
             "data_dir": str(self.data),
-            "replication_factor": replicas,
-            "min_insync_replicas": min(2, replicas),
+            **replication,
             "peers": [{"id": peer.id} | {service: peer.at(service) for service in PEER_SERVICES} for peer in peers],
             "bind": {"admin": self.at("admin")},
         }

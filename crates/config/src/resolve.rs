@@ -33,7 +33,7 @@ pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
     let declared = &layer.declared;
     let mut origins = Origins::of(&layer);
     origins.usual_replication_factor = usual_factor;
-    origins.store_settings = layer.object_store.clone();
+    origins.store_settings.as_mut().clone_from(&layer.object_store);
     let (oauthbearer, acl) = (layer.oauthbearer.resolve(), layer.acl.resolve()?);
     origins.oidc = layer.oidc.map(|oidc| oidc.resolve(oauthbearer.as_ref(), &acl)).transpose()?;
     Ok(NodeConfig {

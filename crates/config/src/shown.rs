@@ -32,7 +32,7 @@ pub struct Origins {
     /// The replication factor that the node has if none is set.
     pub(super) usual_replication_factor: i16,
     /// They supply the address and the credentials of an inherited store.
-    pub(super) store_settings: super::object_store::ObjectStoreSettings,
+    pub(super) store_settings: Box<super::object_store::ObjectStoreSettings>,
     pub(super) required_logins: Logins,
     pub(super) exposed_secret: Option<super::ConfigError>,
 }

@@ -131,11 +131,12 @@ impl Policy {
         if self.proposals(setting).is_empty() {
             return (value != default).then_some(Divergence::Removed);
         }
-        let is_kept = |broker| self.kept.get(&setting).is_some_and(|kept| kept.contains_key(broker));
+        let is_kept =
+            |broker: BrokerId| self.kept.get(&setting).is_some_and(|kept| kept.contains_key(&broker));
         let differs = |(broker, own): &(&BrokerId, Option<Value>)| match own {
             // Brokers may reach one store under different names. Its marker shows whether it is the same.
             Some(_) => setting != Setting::ObjectStore && *own != value,
-            None => is_kept(*broker) && default != value,
+            None => is_kept(**broker) && default != value,
         };
         let own = self.reports.keys().map(|broker| (broker, self.own(*broker, setting).cloned()));
         let brokers: BTreeMap<_, _> = own.filter(differs).map(|(broker, own)| (*broker, own)).collect();
@@ -221,7 +222,9 @@ impl MetadataImage {
         let previous = match report {
             Some(report) => policy.reports.insert(id, report),
             None => {
-                policy.kept.values_mut().for_each(|kept| drop(kept.remove(&id)));
+                for kept in policy.kept.values_mut() {
+                    kept.remove(&id);
+                }
                 policy.reports.remove(&id)
             }
         };

@@ -85,7 +85,7 @@ pub(super) async fn keep_reported(node: Node, task: Task) {
         let unmet: BTreeSet<_> =
             unmet.into_iter().filter_map(|(it, is_unmet)| is_unmet.then_some(it)).collect();
         if unmet != logged {
-            match Vec::from_iter(unmet.iter().map(|setting| setting.name())).join(" and ").as_str() {
+            match unmet.iter().map(|setting| setting.name()).collect::<Vec<_>>().join(" and ").as_str() {
                 "" => info!("this node follows the cluster's policy again"),
                 names => warn!("this node cannot follow the cluster's {names}: see chronikctl health"),
             }

@@ -338,7 +338,9 @@ impl fmt::Display for Value {
         match self {
             Self::Flag(flag) => flag.fmt(f),
             Self::Number(number) => number.fmt(f),
-            Self::Principals(names) => write!(f, "[{}]", Vec::from_iter(names.iter().cloned()).join(", ")),
+            Self::Principals(names) => {
+                write!(f, "[{}]", names.iter().cloned().collect::<Vec<_>>().join(", "))
+            }
             Self::Logins(Logins::None) => f.write_str("none"),
             Self::Logins(Logins::Remote) => f.write_str("remote"),
             Self::Logins(Logins::All) => f.write_str("all"),

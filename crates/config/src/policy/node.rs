@@ -133,7 +133,7 @@ impl NodeConfig {
     fn set_policy_value(&mut self, setting: Setting, value: Value) {
         match (setting, value) {
             (Setting::AutoJoin, Value::Flag(flag)) => {
-                self.declare(setting, declaration::Value::Boolean(flag))
+                self.declare(setting, declaration::Value::Boolean(flag));
             }
             (Setting::AclEnabled, Value::Flag(flag)) => self.acl.enabled = flag,
             (Setting::AllowEveryone, Value::Flag(flag)) => self.acl.allow_everyone_if_no_acl_found = flag,
@@ -165,10 +165,10 @@ impl NodeConfig {
                 self.offsets_retention = Duration::from_secs(limit.unwrap_or(u64::MAX).saturating_mul(60));
             }
             (Setting::ReplicationFactor, _) => {
-                self.replication_factor = number.try_into().unwrap_or(i16::MAX)
+                self.replication_factor = number.try_into().unwrap_or(i16::MAX);
             }
             (Setting::MinInsyncReplicas, _) => {
-                self.min_insync_replicas = number.try_into().unwrap_or(i32::MAX)
+                self.min_insync_replicas = number.try_into().unwrap_or(i32::MAX);
             }
             (Setting::KeepDeleted, Some(store)) => {
                 store.keep_deleted = Duration::from_millis(limit.unwrap_or(u64::MAX));

@@ -87,7 +87,7 @@ fn every_setting_is_either_local_or_cluster_wide() {
 #[test]
 fn a_node_without_a_cluster_wide_setting_inherits_it_or_is_rejected() {
     let plain = node("");
-    assert_eq!(Vec::from_iter(plain.policy_report().values.into_keys()), [Setting::RequiredLogins]);
+    assert_eq!(plain.policy_report().values.into_keys().collect::<Vec<_>>(), [Setting::RequiredLogins]);
     for setting in Setting::ALL {
         let (member, policy) = (node(&example(setting)), policy_of(&example(setting)));
         assert_ne!(member.policy_value(setting), plain.policy_value(setting), "{setting:?}");

@@ -70,6 +70,7 @@ final class Node {
             Files.createDirectories(directory);
             if (clientService != Service.KAFKA) {
                 String security = clientService == Service.SASL ? "sasl = ['PLAIN']" : Certificates.export(properties, directory);
+                settings.putIfAbsent("acl.enabled", "false");
                 settings.put("listeners", "[{ name = 'secure', bind = '127.0.0.1:%d', advertise = %s, %s }]"
                     .formatted(clientPort(), address(clientService), security));
             }
