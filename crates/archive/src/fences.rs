@@ -60,6 +60,11 @@ impl Primary {
         for timeline in &self.timelines {
             store.write(&names::fence(timeline, fence), Vec::new()).await?;
         }
+        self.unread_fence(store).await
+    }
+
+    /// Why the primary may not read a fence in this store.
+    pub async fn unread_fence(&self, store: &Store) -> Result<Option<UnreadFence>, StoreError> {
         let Some(claim) = self.newest_claim.as_ref().filter(|claim| claim.size > 0) else {
             return Ok(Some(UnreadFence::OldVersion));
         };

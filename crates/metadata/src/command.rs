@@ -356,10 +356,18 @@ pub enum Command {
         /// The id of the other cluster, from whose archive this one gets everything; `None`: it is promoted.
         cluster: Option<String>,
     },
-    /// Promotes a standby whose partitions must abort some of their last transactions. No effect on another cluster.
+    /// Keeps a standby from copying while its promotion examines the archive. No effect on another cluster.
+    SuspendFollowing {
+        /// When the standby continues, unless it has been promoted.
+        until_ms: i64,
+    },
+    /// Promotes a standby whose partitions must abort or leave out some of their last transactions. No effect on another cluster.
     Promote {
         /// The transactions, by partition.
         aborted: Vec<(GroupId, Vec<crate::AbortedAfter>)>,
+        /// The partitions' [greatest ends](crate::Restoring::max_end).
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        max_ends: Vec<(GroupId, i64)>,
     },
     /// Changes a cluster link, or one of its topics.
     Link {

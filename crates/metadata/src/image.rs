@@ -132,6 +132,7 @@ pub struct MetadataImage {
     pub(super) archive_id: Option<String>,
     pub(super) timelines: Timelines,
     pub(super) following: Option<String>,
+    pub(super) suspended_until_ms: Option<i64>,
     pub(super) links: Arc<Links>,
     pub(super) repairs: Arc<Repairs>,
     pub(super) has_strict_defaults: bool,
@@ -174,6 +175,11 @@ impl MetadataImage {
     /// The id of the cluster whose standby this one is. What that one archives is taken over here.
     pub fn following(&self) -> Option<&str> {
         self.following.as_deref()
+    }
+
+    /// Whether a promotion keeps this standby from copying.
+    pub fn is_following_suspended(&self, now_ms: i64) -> bool {
+        self.suspended_until_ms.is_some_and(|until_ms| now_ms < until_ms)
     }
 
     /// The id of the marker object by which nodes recognize the store that has this cluster's archive.

@@ -309,14 +309,16 @@ pub fn level_of(command: &Command) -> Level {
         Command::RemoveInitialVoter { id: _, directory_id: _ } => PLACEMENT_LEVEL,
         Command::SetArchiveId { id: _ } => ARCHIVE_ID_LEVEL,
         Command::RecordTransactionCheck { check } if check.needs_acknowledgement => SAFEGUARD_LEVEL,
+        Command::Promote { max_ends, .. } if !max_ends.is_empty() => SAFEGUARD_LEVEL,
         Command::RecordUnknownOutcome { group: _, outcome: _ }
         | Command::RecordEvictions { changes: _ }
         | Command::ReportPolicy { id: _, report: _, unmet: _ }
         | Command::AcceptGaps { partitions: _ }
+        | Command::SuspendFollowing { until_ms: _ }
         | Command::ChangeTimelines { change: TimelineChange::Fence(_) | TimelineChange::Lift(_), .. }
         | Command::AcknowledgeTransactions { until_ms: _ } => SAFEGUARD_LEVEL,
         Command::ChangeTimelines { current: _, change: _ }
-        | Command::Promote { aborted: _ }
+        | Command::Promote { aborted: _, max_ends: _ }
         | Command::RecordTransactionCheck { check: _ } => TIMELINE_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,

@@ -91,6 +91,9 @@ pub struct Restoring {
     /// The operator has accepted the loss of the missing and corrupt records below this offset.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub accepted_below: i64,
+    /// The offset up to which a promotion has examined the transactions. The primary may archive more, which is not copied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_end: Option<i64>,
 }
 
 /// The last transactions of a producer, whose commit markers a restore replaces with abort markers.

@@ -74,6 +74,8 @@ struct SerializeView<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     following: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    suspended_until_ms: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     archive_id: Option<&'a str>,
     #[serde(skip_serializing_if = "Links::is_empty")]
     links: &'a Links,
@@ -141,6 +143,8 @@ struct Read {
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(default)]
     following: Option<String>,
+    #[serde(default)]
+    suspended_until_ms: Option<i64>,
     #[serde(default)]
     archive_id: Option<String>,
     #[serde(default)]
@@ -211,6 +215,7 @@ impl Serialize for MetadataImage {
             recovered_from: self.recovered_from,
             archive_id: self.archive_id(),
             following: self.following(),
+            suspended_until_ms: self.suspended_until_ms,
             links: &self.links,
             timelines: &self.timelines,
             repairs: &self.repairs,
@@ -258,6 +263,7 @@ impl TryFrom<Read> for MetadataImage {
         image.recovered_from = read.recovered_from;
         image.archive_id = read.archive_id;
         image.following = read.following;
+        image.suspended_until_ms = read.suspended_until_ms;
         image.links = Arc::new(read.links);
         image.timelines = read.timelines;
         image.repairs = Arc::new(read.repairs);

@@ -73,6 +73,7 @@ impl Archive {
                 follows: false,
                 copy_ms: None,
                 accepted_below: 0,
+                max_end: None,
                 aborted: Vec::new(),
                 at_ms: None,
             };

@@ -87,7 +87,8 @@ fn render_promoted(
     hanging(&mut out, "", &text, width);
     if *waiting > 0 {
         let waiting = format!(
-            "{} are still receiving their last records: see chronikctl backup status.",
+            "{} are still receiving their last records: see chronikctl backup status. If the store is lost, repeat \
+             the command with --without-archive.",
             count(*waiting, "partition")
         );
         hanging(&mut out, "", &waiting, width);
@@ -96,7 +97,7 @@ fn render_promoted(
         hanging(&mut out, "Not taken over: ", obstacle, width);
     }
     if *primary_was_active {
-        let text = "the newest records of the primary, which may still be running. Its last transactions may be split or repeated";
+        let text = "the newest records of the primary, which may still be running";
         hanging(&mut out, "Not taken over: ", text, width);
     }
     if *fenced {

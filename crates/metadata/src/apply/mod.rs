@@ -141,9 +141,13 @@ impl MetadataImage {
             }
             Command::RecordEvictions { changes } => Ok(self.record_evictions(changes)),
             Command::AcknowledgeTransactions { until_ms } => Ok(self.acknowledge_transactions(until_ms)),
-            Command::Promote { aborted } => Ok(self.promote_standby(aborted)),
+            Command::Promote { aborted, max_ends } => Ok(self.promote_standby(aborted, max_ends)),
+            Command::SuspendFollowing { until_ms } => {
+                self.suspended_until_ms = self.following.as_ref().map(|_| until_ms);
+                Ok(Outcome::FollowingChanged)
+            }
             Command::Follow { cluster } => {
-                self.following = cluster;
+                (self.following, self.suspended_until_ms) = (cluster, None);
                 Ok(Outcome::FollowingChanged)
             }
             Command::CreatePartitions { topic, total, replicas, unavailable } => {

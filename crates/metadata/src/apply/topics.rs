@@ -146,29 +146,33 @@ impl MetadataImage {
         Ok(Outcome::TopicCreated(topic))
     }
 
-    pub(super) fn promote_standby(&mut self, aborted: Vec<(GroupId, Vec<crate::AbortedAfter>)>) -> Outcome {
+    pub(super) fn promote_standby(
+        &mut self,
+        aborted: Vec<(GroupId, Vec<crate::AbortedAfter>)>,
+        max_ends: Vec<(GroupId, i64)>,
+    ) -> Outcome {
         if self.following.take().is_some() {
-            let changed = |(group, aborted)| {
-                let mut partition = self.partition(group)?.2.clone();
-                partition.restoring.as_mut()?.aborted = aborted;
-                Some(partition)
-            };
-            let changed: Vec<_> = aborted.into_iter().filter_map(changed).collect();
-            self.put_partitions(changed);
+            self.suspended_until_ms = None;
+            self.change_restores(aborted, |from, aborted| from.aborted = aborted);
+            self.change_restores(max_ends, |from, end| from.max_end = Some(end));
         }
         Outcome::FollowingChanged
     }
 
     pub(super) fn accept_gaps(&mut self, partitions: Vec<(GroupId, i64)>) -> Outcome {
-        let changed = |(group, below): (GroupId, i64)| {
+        self.change_restores(partitions, |from, below| from.accepted_below = from.accepted_below.max(below));
+        Outcome::PartitionRestored
+    }
+
+    /// Skips the partitions that are not being restored.
+    fn change_restores<T>(&mut self, values: Vec<(GroupId, T)>, change: impl Fn(&mut Restoring, T)) {
+        let changed = |(group, value): (GroupId, T)| {
             let mut partition = self.partition(group)?.2.clone();
-            let from = partition.restoring.as_mut()?;
-            from.accepted_below = from.accepted_below.max(below);
+            change(partition.restoring.as_mut()?, value);
             Some(partition)
         };
-        let changed: Vec<_> = partitions.into_iter().filter_map(changed).collect();
+        let changed: Vec<_> = values.into_iter().filter_map(changed).collect();
         self.put_partitions(changed);
-        Outcome::PartitionRestored
     }
 
     pub(super) fn finish_restore(&mut self, group: GroupId) -> Outcome {
@@ -400,6 +404,7 @@ impl MetadataImage {
                 end: 0,
                 missing: 0,
                 accepted_below: 0,
+                max_end: None,
                 ..from
             });
             partition

@@ -157,6 +157,7 @@ fn restore(link: Uuid) -> Command {
         end: 5,
         copy_ms: None,
         accepted_below: 0,
+        max_end: None,
         aborted: Vec::new(),
         at_ms: None,
         missing: 0,

@@ -170,6 +170,7 @@ fn the_first_reused_offset_is_recorded_once_all_nodes_can_store_it() {
             follows: false,
             copy_ms: None,
             accepted_below: 0,
+            max_end: None,
             aborted: Vec::new(),
             at_ms: None,
         });

@@ -14,6 +14,7 @@ fn restore(name: &str, id: u128, bounds: &[(i64, i64)]) -> Command {
             end,
             copy_ms: None,
             accepted_below: 0,
+            max_end: None,
             aborted: Vec::new(),
             at_ms: None,
             missing: 0,
@@ -121,4 +122,23 @@ fn the_first_archive_id_stays() {
     }
     let snapshot: MetadataImage = serde_json::from_slice(&serde_json::to_vec(&image).unwrap()).unwrap();
     assert_eq!(snapshot.archive_id(), Some("first"));
+}
+
+#[test]
+fn a_promotion_suspends_a_standby_and_limits_its_partitions() {
+    let (mut image, suspend) = (newest(), Command::SuspendFollowing { until_ms: 5 });
+    image.apply(Command::Follow { cluster: Some("lost".into()) }).unwrap();
+    image.apply(restore("a", 1, &[(0, 3)])).unwrap();
+    image.apply(suspend.clone()).unwrap();
+    let snapshot: MetadataImage = serde_json::from_slice(&serde_json::to_vec(&image).unwrap()).unwrap();
+    assert_eq!([4, 5].map(|now_ms| snapshot.is_following_suspended(now_ms)), [true, false]);
+
+    let group = image.topic("a").unwrap().partitions[0].group;
+    let promote = |end| Command::Promote { aborted: Vec::new(), max_ends: vec![(group, end)] };
+    assert_eq!([level_of(&suspend), level_of(&promote(7))], [crate::SAFEGUARD_LEVEL; 2]);
+    for command in [promote(7), suspend, promote(9)] {
+        image.apply(command).unwrap();
+        assert_eq!(image.partition(group).unwrap().2.restoring.as_ref().unwrap().max_end, Some(7));
+        assert!(!image.is_following_suspended(0));
+    }
 }

@@ -278,12 +278,7 @@ impl Scenario {
             (ledger, self.world.call(SiteId::Standby, |session| operator::promote(session, false))?)
         };
         let ledger = ledger.fork(self.archived);
-        if promoted.primary_was_active {
-            // The promotion has reported that it is incomplete.
-            self.world.destroy(SiteId::Standby);
-        } else {
-            self.check_successor(SiteId::Standby, ledger.clone(), &promoted.obstacles)?;
-        }
+        self.check_successor(SiteId::Standby, ledger.clone(), &promoted.obstacles)?;
         self.stages.push("restore".into());
         self.check_restore(self.timeline.clone(), Extent::Latest, ledger.clone())?;
         self.stages.push("restore to a time".into());

@@ -127,7 +127,7 @@ pub(super) fn include_tiered(from: &mut Restoring, tiered: &ArchivedOffsets) {
 
 impl Archive {
     /// Whether the leaders of restored partitions stop at gaps, and the metadata can record their acceptance.
-    pub(super) fn stops_at_gaps(&self) -> bool {
+    pub(in crate::archive) fn stops_at_gaps(&self) -> bool {
         self.context.metadata.image().level() >= SAFEGUARD_LEVEL
     }
 
@@ -172,7 +172,10 @@ impl Archive {
     }
 
     /// Lets these partitions skip their gaps up to these offsets.
-    pub(super) async fn accept_gaps(&self, mut partitions: Vec<(GroupId, i64)>) -> Result<(), ServiceError> {
+    pub(in crate::archive) async fn accept_gaps(
+        &self,
+        mut partitions: Vec<(GroupId, i64)>,
+    ) -> Result<(), ServiceError> {
         partitions.retain(|(_, below)| *below > 0);
         if !partitions.is_empty() {
             self.context.metadata.propose(Command::AcceptGaps { partitions }, TIMEOUT).await?;

@@ -89,6 +89,7 @@ impl Archive {
                 at_ms,
                 aborted,
                 accepted_below: 0,
+                max_end: None,
             })
         };
         futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await

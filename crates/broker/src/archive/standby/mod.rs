@@ -7,6 +7,9 @@
 //!
 //! Offsets that groups have committed there are taken over every few minutes, and when the cluster is promoted.
 //!
+//! The primary may keep archiving during a promotion. So the promotion suspends the copying, then examines the archive once,
+//! and lets each partition copy only what it has examined.
+//!
 //! Must never: continue following once the cluster is promoted, or store an offset beyond the records that it will have.
 
 pub(super) mod log_start;
@@ -36,7 +39,9 @@ use chronik_archive::search::{Copies, Search};
 use chronik_archive::settings::{self, TopicSettings};
 use chronik_archive::standby::followed;
 use chronik_archive::transactions::Dependencies;
-use chronik_metadata::{Command, MetadataImage, SHARE_GROUP_STATE_ID};
+use chronik_cluster::now_ms;
+use chronik_metadata::{Command, MetadataImage, Restoring, SAFEGUARD_LEVEL, SHARE_GROUP_STATE_ID};
+use chronik_raft::GroupId;
 
 /// How long the metadata may take.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
@@ -44,6 +49,11 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 const SETTLES_WITHIN: Duration = Duration::from_mins(1);
 /// How often that is looked at.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// For how long a promotion suspends the copying, and how often it renews that. The standby continues if the promotion fails.
+const SUSPENSION_MS: i64 = 60_000;
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(10);
+const UNSUSPENDED: &str =
+    "the primary's last transactions may be split or repeated, because this cluster is not fully upgraded";
 const UNCHECKED_TRANSACTIONS: &str = "the last records and offsets in the archive; transactions of the last seconds may be \
     incomplete, and groups may process up to five minutes of input again";
 
@@ -56,7 +66,7 @@ impl Archive {
 
     /// Checks that this cluster is a standby, that the archive can be read if it is needed, and that the primary is silent.
     pub(crate) async fn check_promotion(&self, request: &PromoteRequest) -> Result<(), ServiceError> {
-        let cluster = self.followed_cluster()?;
+        let cluster = self.followed_cluster(request)?;
         if !request.without_archive {
             let read = async { settings::read(&self.store().await?, &cluster, None).await };
             read.await.map_err(|e| archive_lost(&e))?;
@@ -64,30 +74,41 @@ impl Archive {
         self.check_primary(&cluster, request, true).await.map(drop)
     }
 
-    fn followed_cluster(&self) -> Result<String, ServiceError> {
-        self.context.metadata.image().following().map(ToOwned::to_owned).ok_or_else(|| {
+    /// A promotion can be repeated without the archive while partitions wait for their last records.
+    fn followed_cluster(&self, request: &PromoteRequest) -> Result<String, ServiceError> {
+        let image = self.context.metadata.image();
+        let awaited =
+            followers(&image).next().filter(|_| request.without_archive).map(|(_, from)| &*from.cluster);
+        image.following().or(awaited).map(ToOwned::to_owned).ok_or_else(|| {
             let hint = "chronikctl restore --all --follow makes a new cluster the standby of another one";
             conflict("not_a_standby", "this cluster is not a standby", hint)
         })
     }
 
     async fn carry_out_promotion(self: Arc<Self>, request: PromoteRequest) -> Result<Promoted, ServiceError> {
-        let cluster = self.followed_cluster()?;
+        let cluster = self.followed_cluster(&request)?;
         let primary = self.check_primary(&cluster, &request, false).await?;
-        let (mut groups, mut plan, mut obstacles) = (0, Plan::default(), Vec::new());
-        if request.without_archive {
+        let can_suspend = self.context.metadata.image().level() >= SAFEGUARD_LEVEL;
+        let mut obstacles = Vec::new();
+        let (groups, plan) = if request.without_archive {
             obstacles.push(UNCHECKED_TRANSACTIONS.to_owned());
+            (0, Plan::default())
         } else {
-            let lost = |e: StoreError| archive_lost(&e);
-            obstacles = self.follow_topics(&cluster, &mut None).await.map_err(lost)?;
-            (groups, plan) = self.follow_offsets(&cluster, true, &mut obstacles).await.map_err(lost)?;
-            obstacles.extend(self.successor_warning(&cluster).await.map_err(lost)?);
-            groups += self.count_share_groups(&cluster, &mut obstacles).await.map_err(lost)?;
-        }
+            let examine = Box::pin(self.take_over(&cluster, &mut obstacles));
+            let examined = if can_suspend { self.while_suspended(examine).await? } else { examine.await };
+            examined.map_err(|e| archive_lost(&e))?
+        };
         // After the promotion, a repeated request could not make up for a fence that a crash has prevented.
         let fencing = self.fence_primary(&cluster, primary).await;
+        if fencing.was_active && !can_suspend {
+            obstacles.push(UNSUSPENDED.to_owned());
+        }
         let end = promotion(&self.context.metadata.image(), &plan);
         self.context.metadata.propose(end, METADATA_TIMEOUT).await?;
+        if request.without_archive && self.stops_at_gaps() {
+            let all = followers(&self.context.metadata.image()).map(|(group, _)| (group, i64::MAX)).collect();
+            self.accept_gaps(all).await?;
+        }
         info!(cluster, "this cluster was promoted and is no longer a standby");
         let deadline = Instant::now() + SETTLES_WITHIN;
         let mut waiting = still_restored(&self.context.metadata.image());
@@ -104,6 +125,42 @@ impl Archive {
             fence_error: fencing.error,
             primary_was_active: fencing.was_active,
         })
+    }
+
+    /// Takes over the last settings and offsets. Returns the number of groups, and the plan for the last records.
+    async fn take_over(&self, cluster: &str, obstacles: &mut Vec<String>) -> Result<(u64, Plan), StoreError> {
+        obstacles.extend(self.follow_topics(cluster, &mut None).await?);
+        let (groups, plan) = self.follow_offsets(cluster, true, obstacles).await?;
+        obstacles.extend(self.successor_warning(cluster).await?);
+        Ok((groups + self.count_share_groups(cluster, obstacles).await?, plan))
+    }
+
+    /// Runs `work` while no partition copies what is archived after its beginning.
+    async fn while_suspended<T>(&self, work: impl Future<Output = T>) -> Result<T, ServiceError> {
+        let suspend = || {
+            let command = Command::SuspendFollowing { until_ms: now_ms() + SUSPENSION_MS };
+            self.context.metadata.propose(command, METADATA_TIMEOUT)
+        };
+        suspend().await?;
+        let renew = async {
+            loop {
+                tokio::time::sleep(RENEWAL_INTERVAL).await;
+                if let Err(error) = suspend().await {
+                    return error;
+                }
+            }
+        };
+        tokio::select! {
+            biased;
+            error = renew => Err(error.into()),
+            result = work => Ok(result),
+        }
+    }
+
+    /// Whether this cluster is the standby of that one, and no promotion has begun.
+    fn may_copy(&self, cluster: &str) -> bool {
+        let image = self.context.metadata.image();
+        image.following() == Some(cluster) && !image.is_following_suspended(now_ms())
     }
 
     /// Gives the groups here the offsets that they have committed there, as far as the records will be here.
@@ -132,13 +189,14 @@ impl Archive {
             obstacles.extend(losses.into_iter().filter_map(|(_, loss)| loss.warning));
         }
         let groups = committed(&search, &settings, &topics, &plan, obstacles).await?;
-        let (ends, mut count) = (self.ends(&search, &topics, &groups, is_promotion).await?, 0);
+        let (ends, mut count) =
+            (self.ends(&search, &topics, &groups, is_promotion.then_some(&plan)).await?, 0);
         for (group, offsets) in &groups {
             let limited = offsets.iter().filter_map(|(at, (offset, metadata, _))| {
                 Some((at.0.clone(), at.1, *offset.min(ends.get(at)?), metadata.clone()))
             });
             let here: Vec<_> = limited.collect();
-            if !self.follows(cluster) {
+            if !self.follows(cluster) || !is_promotion && !self.may_copy(cluster) {
                 break;
             }
             if self.put_offsets(group, here.clone(), are_copies(offsets), true).await {
@@ -171,7 +229,7 @@ impl Archive {
         search: &Search,
         topics: &[&TopicSettings],
         groups: &'g Committed,
-        is_promotion: bool,
+        promotion: Option<&Plan>,
     ) -> Result<BTreeMap<&'g (String, i32), i64>, StoreError> {
         let mut greatest: BTreeMap<_, i64> = BTreeMap::new();
         for (at, (offset, ..)) in groups.values().flatten() {
@@ -187,11 +245,12 @@ impl Archive {
             let copied = own(at).and_then(|own| logs.get(&own.group)).map(|log| log.end);
             let mut end = planned.max(copied.unwrap_or(0));
             if offset > end
-                && is_promotion
+                && let Some(plan) = promotion
                 && let Some(from) = topics.iter().find(|from| from.name == at.0)
             {
                 // The end that tails and indexes name does not count: the objects with those records may be lost.
-                end = end.max(search.log(from.id, at.1, Copies::Best).await?.end().unwrap_or(0));
+                let archived = search.log(from.id, at.1, Copies::Best).await?.end().unwrap_or(0);
+                end = end.max(archived.min(plan.end((from.id, at.1))));
             } else if offset > end && copied.is_none() {
                 // The offsets of the last round stay until the leader responds.
                 continue;
@@ -202,14 +261,28 @@ impl Archive {
     }
 }
 
+/// The partitions that follow another cluster, or still get its last records.
+fn followers(image: &MetadataImage) -> impl Iterator<Item = (GroupId, &Restoring)> {
+    let all =
+        image.restores().filter_map(|group| Some((group, image.partition(group)?.2.restoring.as_ref()?)));
+    all.filter(|(_, from)| from.follows)
+}
+
 /// The command that promotes the cluster.
 fn promotion(image: &MetadataImage, plan: &Plan) -> Command {
-    let of_partition = |group| {
-        let from = image.partition(group)?.2.restoring.as_ref()?;
-        Some((group, plan.aborted((from.topic, from.partition)))).filter(|(_, aborted)| !aborted.is_empty())
-    };
-    let aborted: Vec<_> = image.restores().filter_map(of_partition).collect();
-    if aborted.is_empty() { Command::Follow { cluster: None } } else { Command::Promote { aborted } }
+    let (mut aborted, mut max_ends) = (Vec::new(), Vec::new());
+    for (group, from) in followers(image) {
+        let key = (from.topic, from.partition);
+        aborted.extend(Some((group, plan.aborted(key))).filter(|(_, all)| !all.is_empty()));
+        max_ends.extend(
+            plan.examined_end(key).filter(|_| image.level() >= SAFEGUARD_LEVEL).map(|end| (group, end)),
+        );
+    }
+    if aborted.is_empty() && max_ends.is_empty() {
+        Command::Follow { cluster: None }
+    } else {
+        Command::Promote { aborted, max_ends }
+    }
 }
 
 fn archive_lost(error: &StoreError) -> ServiceError {

@@ -13,7 +13,7 @@ use super::archive_lost;
 use crate::archive::Archive;
 use crate::base::errors::{ServiceError, conflict};
 use chronik_archive::StoreError;
-use chronik_archive::fences::Primary;
+use chronik_archive::fences::{Primary, UnreadFence};
 use chronik_archive::gc::expired::store_time_ms;
 use chronik_archive::timelines::IN_USE_MS;
 use chronik_metadata::timelines::{Fence, Fork};
@@ -121,6 +121,8 @@ impl Archive {
             let primary = Primary::find(&store, followed).await?;
             // It may have started while this cluster was reading the last records.
             was_active |= silent_since_ms < Some(primary.last_write_ms);
+            // In a replica of its bucket, a running primary looks silent if the replication lags.
+            was_active |= matches!(primary.unread_fence(&store).await, Ok(Some(UnreadFence::OtherStore(_))));
             self.check_not_a_copy().await?;
             let standby = image.cluster_id().unwrap_or_default().to_owned();
             primary.fence(&store, &Fence { standby, id: (self.context.new_id)().as_fields().0 }).await

@@ -116,7 +116,10 @@ impl Archive {
         let cut = self.whole_transactions(cluster, followed).await;
         let round =
             self.follow_round(cluster, &mut followed.known, cut.as_ref().ok().and_then(Option::as_ref));
-        let mut errors = round.await.unwrap_or_else(|e| vec![e.to_string()]);
+        let mut errors = match round.await {
+            Err(RestoreError::Over) => return,
+            result => result.unwrap_or_else(|e| vec![e.to_string()]),
+        };
         errors.extend(cut.err().map(|e| e.to_string()));
         if errors.is_empty() && followed.transactions.is_none() && followed.is_withheld() {
             followed.last = None;
@@ -158,9 +161,6 @@ impl Archive {
         known: &mut Option<StandbyPartition>,
         cut: Option<&Cut>,
     ) -> Result<Vec<String>, RestoreError> {
-        // A promoted cluster must learn of its promotion before it copies another record.
-        let newest = self.context.metadata.catch_up(METADATA_TIMEOUT).await;
-        newest.map_err(|e| RestoreError::Metadata(e.to_string()))?;
         let followers = self.led_from_archive(|from, end, follows| follows && end >= from.end);
         let led = followers.iter().map(|one| (one.partition.id(), one.term)).collect();
         if known.as_ref().is_none_or(|known| known.led != led) {
@@ -178,6 +178,12 @@ impl Archive {
         search
             .refresh(|topic, partition| topic == SHARE_GROUP_STATE_ID || wanted.contains(&(topic, partition)))
             .await?;
+        // If no promotion has begun by now, a later one finds all that this round copies.
+        let newest = self.context.metadata.catch_up(METADATA_TIMEOUT).await;
+        newest.map_err(|e| RestoreError::Metadata(e.to_string()))?;
+        if !self.may_copy(cluster) {
+            return Err(RestoreError::Over);
+        }
         let read = shares.read(search).await;
         let shares = &*shares;
         let has_no_start = |one: &&LedPartition| {
@@ -249,6 +255,10 @@ impl Archive {
             }
             _turn = turns.acquire().await.ok();
             log = search.log(from.topic, from.partition, Copies::Only(None)).await?;
+            // This listing may be later than that of a promotion.
+            if !self.may_copy(&from.cluster) {
+                return Ok(());
+            }
             look.at = Some(Instant::now());
         }
         // Records that were deleted before they were archived take up their offsets too.

@@ -267,3 +267,58 @@ async fn a_standby_names_a_gap_and_skips_it_only_once_that_is_accepted() {
     assert_eq!(archived.report().unwrap().gaps, []);
     standby.stop().await;
 }
+
+#[tokio::test]
+async fn a_promoted_partition_lacks_what_was_archived_after_the_promotion_had_examined_it() {
+    let regions = Regions { lead: tempfile::tempdir().unwrap(), standby: tempfile::tempdir().unwrap() };
+    let lead = TestNode::start(archived_in(regions.lead.path())).await;
+    let orders = lead.topic("orders", "-1").await;
+    let append = async || {
+        lead.append(orders, 1).await;
+        until("it is archived", async || {
+            archive(&lead).await && lead.node().archive.behind_since_ms().is_none()
+        })
+        .await;
+        regions.copy();
+    };
+    append().await;
+    let standby = TestNode::start(archived_in(regions.standby.path())).await;
+    let (archived, metadata) = (&standby.node().archive, &standby.node().context.metadata);
+    let cluster = lead.node().context.metadata.image().cluster_id().map(ToOwned::to_owned);
+    let request = RestoreRequest { cluster, follow: true, ..RestoreRequest::default() };
+    archived.clone().restore(request, chronik_admin::Requester::default()).await.unwrap();
+    follows(&regions, &standby, &lead, "orders", orders).await;
+    let follower = standby.partition(own(&standby, "orders").unwrap());
+
+    let examine = async {
+        append().await;
+        append().await;
+        archived.follow_records(&mut super::records::Followed::default()).await;
+        follower.bounds()
+    };
+    assert_eq!(archived.while_suspended(Box::pin(examine)).await.unwrap(), (0, 1));
+    let promote = Command::Promote { aborted: Vec::new(), max_ends: vec![(follower.id(), 2)] };
+    metadata.propose(promote, TEST_TIMEOUT).await.unwrap();
+    until("it accepts writes", async || metadata.image().restores().next().is_none()).await;
+    assert_eq!(follower.bounds(), (0, 2));
+    standby.stop().await;
+    lead.stop().await;
+}
+
+#[tokio::test]
+async fn a_primary_that_is_silent_in_a_replicated_store_may_be_running() {
+    let regions = Regions { lead: tempfile::tempdir().unwrap(), standby: tempfile::tempdir().unwrap() };
+    let lead = TestNode::start(archived_in(regions.lead.path())).await;
+    lead.append(lead.topic("orders", "-1").await, 1).await;
+    until("it is archived", async || archive(&lead).await && lead.node().archive.behind_since_ms().is_none())
+        .await;
+    let cluster = lead.node().context.metadata.image().cluster_id().unwrap().to_owned();
+    lead.stop().await;
+    regions.copy();
+    for (store, may_be_running) in [(&regions.lead, false), (&regions.standby, true)] {
+        let standby = TestNode::start(archived_in(store.path())).await;
+        let silent = super::primary::PrimaryState::Silent(i64::MAX);
+        assert_eq!(standby.node().archive.fence_primary(&cluster, silent).await.was_active, may_be_running);
+        standby.stop().await;
+    }
+}

@@ -35,7 +35,8 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
         tick.tick().await;
         let image = archive.context.metadata.image();
         let leads = archive.context.metadata.leader() == Some(archive.context.id());
-        let Some(cluster) = image.actively_following().filter(|_| leads) else {
+        let Some(cluster) = image.actively_following().filter(|cluster| leads && archive.may_copy(cluster))
+        else {
             (seen, compared) = (None, None);
             archive.standby_errors.lock().remove(TOPICS);
             continue;

@@ -49,7 +49,12 @@ impl Plan {
 
     /// The offset up to which the plan covers a partition. A running cluster may have archived more since.
     pub(super) fn end(&self, key: PartitionKey) -> i64 {
-        self.survey.end(key).unwrap_or(i64::MAX)
+        self.examined_end(key).unwrap_or(i64::MAX)
+    }
+
+    /// Like [`Self::end`]; `None` if the partition has no transactions of the archived cluster.
+    pub(super) fn examined_end(&self, key: PartitionKey) -> Option<i64> {
+        self.survey.end(key)
     }
 
     /// The transactional ids of these producers; `None` if there are none.

@@ -40,7 +40,7 @@ use chronik_partition::{AppendError, DeleteError, LivePartition, ShareError};
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long to wait after a failure.
 const PAUSE: Duration = Duration::from_secs(10);
-/// How long a partition of a promoted cluster waits for its last records from an archive that may be lost.
+/// How long a promotion without the archive still tries to read the last records from it.
 const LAST_RECORDS_WITHIN: Duration = Duration::from_secs(20);
 /// How many partitions are restored at the same time. Each holds one object.
 const AT_ONCE: usize = 3;
@@ -152,7 +152,7 @@ impl Archive {
     }
 
     /// Fails unless all of them have their records now. `silent` is since when the store has not answered.
-    /// After a while, partitions of a promoted cluster continue with what they have.
+    /// After a while, the partitions of a promotion without the archive continue with what they have.
     async fn restore_all_records(
         &self,
         wanted: Vec<LedPartition>,
@@ -176,7 +176,9 @@ impl Archive {
                     warn!(cluster, "cannot restore partitions; retrying: {e}");
                     errors.push(format!("cannot read the archive of cluster {cluster}: {e}"));
                     if silent.get_or_insert_with(Instant::now).elapsed() >= LAST_RECORDS_WITHIN {
-                        for one in wanted.iter().filter(|one| one.is_promoted()) {
+                        let is_accepted =
+                            |one: &LedPartition| one.from.accepted_below == i64::MAX || !self.stops_at_gaps();
+                        for one in wanted.iter().filter(|one| one.is_promoted() && is_accepted(one)) {
                             self.go_on_without(one).await;
                         }
                     }
@@ -257,7 +259,8 @@ impl Archive {
             }
             i64::MAX
         };
-        let end = log.end().filter(|_| one.is_promoted()).map_or(from.end, |end| end.max(from.end));
+        let last = log.end().filter(|_| one.is_promoted()).map(|end| end.min(from.max_end.unwrap_or(end)));
+        let end = last.map_or(from.end, |last| last.max(from.end));
         self.copy(&search.store, &log, one, at..end, skips_below, CommitRule::Abort(&from.aborted)).await?;
         Self::complete(one).await?;
         if from.follows
@@ -479,87 +482,4 @@ impl Run {
 }
 
 #[cfg(test)]
-mod tests {
-    use chronik_log::{BatchBuilder, ProducerEpoch};
-    use chronik_metadata::link::{Link, LinkedTopic};
-    use uuid::Uuid;
-
-    use super::*;
-    use crate::archive::tests::{archived_in, until};
-    use crate::test_node::TestNode;
-
-    /// The first five offsets of a partition that no archive has.
-    fn source() -> Restoring {
-        Restoring {
-            cluster: "lost".into(),
-            topic: Uuid::from_u128(7),
-            partition: 0,
-            start: 0,
-            end: 5,
-            missing: 0,
-            follows: false,
-            copy_ms: None,
-            accepted_below: 0,
-            at_ms: None,
-            aborted: Vec::new(),
-        }
-    }
-
-    #[tokio::test]
-    async fn a_link_does_not_continue_transactions_that_are_open_at_a_narrow_gap() {
-        let alone = TestNode::start(|_| {}).await;
-        let (metadata, link) = (&alone.node().context.metadata, Uuid::from_u128(100));
-        let paused = Link { id: link, name: "old".into(), is_paused: true, ..Link::default() };
-        metadata.propose(LinkChange::Create(paused).into(), TIMEOUT).await.unwrap();
-        // Two transactions are open at a gap of one offset, and at one of two.
-        for (end, is_stopped) in [(3, true), (4, false)] {
-            let (name, id) = (format!("orders-{end}"), Uuid::from_u128(200 + end as u128));
-            let add = LinkChange::AddTopic {
-                name: name.clone(),
-                id,
-                partitions: 1,
-                replication_factor: 1,
-                linked: LinkedTopic { link, ..LinkedTopic::default() },
-                unavailable: BTreeSet::new(),
-            };
-            metadata.propose(add.into(), TIMEOUT).await.unwrap();
-            until("it is led", async || alone.find(id).is_some_and(|it| it.ready_term().is_some())).await;
-            let partition = alone.partition(id);
-            let term = partition.ready_term().unwrap();
-            let open = [8, 9].map(|id| {
-                let mut batch = BatchBuilder::transactional(ProducerEpoch { id, epoch: 0 }, 0);
-                batch.push(1, None, None);
-                batch.finish().unwrap()
-            });
-            partition.restore(term, 0, vec![open.into()]).await.unwrap();
-            partition.skip_to(term, end).await.unwrap();
-            let led = LedPartition { partition, term, name, from: source(), is_standby: false };
-            alone.node().archive.finish(&led).await.unwrap();
-            assert_eq!(metadata.image().linked(&id).unwrap().is_stopped(0), is_stopped);
-        }
-        alone.stop().await;
-    }
-
-    #[tokio::test]
-    async fn the_task_names_a_partition_that_cannot_be_restored_and_the_cause() {
-        let dir = tempfile::tempdir().unwrap();
-        let alone = TestNode::start(archived_in(dir.path())).await;
-        let context = &alone.node().context;
-        let restore = Command::RestoreTopic {
-            name: "orders".into(),
-            // As in a recovery, the records are the topic's own.
-            id: source().topic,
-            replication_factor: 1,
-            config: BTreeMap::new(),
-            partitions: vec![source()],
-            origin: None,
-            unavailable: BTreeSet::new(),
-        };
-        context.metadata.propose(restore, TIMEOUT).await.unwrap();
-        let expected = format!("cannot restore orders-0: {}", RestoreError::Gone(5));
-        let is_reported =
-            async || context.tasks.statuses().iter().any(|it| it.last_error.as_ref() == Some(&expected));
-        until("the cause is reported", is_reported).await;
-        alone.stop().await;
-    }
-}
+mod tests;
