@@ -128,15 +128,16 @@ pub(super) async fn run(links: Arc<Links>, link: Arc<Link>, task: Task) {
     let copier = Arc::new(Copier { links, link, remote, state: Mutex::default() });
     let mut fetchers: BTreeMap<i32, AbortOnDropHandle<()>> = BTreeMap::new();
     loop {
-        copier.update_slots().await;
+        task.pass(copier.update_slots()).await;
         copier.limit_unarchived();
-        copier.open_cursors().await;
+        task.long_pass(copier.open_cursors()).await;
         fetchers.retain(|_, fetcher| !fetcher.is_finished());
         for broker in copier.source_brokers() {
-            let start = || AbortOnDropHandle::new(tokio::spawn(fetcher::run(copier.clone(), broker)));
+            let start =
+                || AbortOnDropHandle::new(tokio::spawn(fetcher::run(copier.clone(), broker, task.clone())));
             fetchers.entry(broker).or_insert_with(start);
         }
-        copier.record_faults().await;
+        task.pass(copier.record_faults()).await;
         task.succeed();
         sleep(CHECK_INTERVAL).await;
     }

@@ -14,6 +14,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::append::Append;
 use super::copier::{Copier, Led, Open};
+use crate::base::tasks::Task;
 
 /// The most bytes in the responses that a node has asked one source for, and the least for each of its brokers.
 const MAX_BYTES: usize = 16 << 20;
@@ -31,18 +32,18 @@ const AT_ONCE: usize = 256;
 type RequestedPartition = (Arc<Led>, u64);
 
 /// Runs until no open cursor is at this broker.
-pub(super) async fn run(copier: Arc<Copier>, broker: i32) {
+pub(super) async fn run(copier: Arc<Copier>, broker: i32, task: Task) {
     let (mut appends, mut not_before) = (Vec::new(), Instant::now());
     loop {
         let (requested, positions, max_bytes) = copier.positions(broker);
-        let appending = copier.append_all(std::mem::take(&mut appends));
+        let appending = task.pass(copier.append_all(std::mem::take(&mut appends)));
         if requested.is_empty() {
             return appending.await;
         }
         let fetching = async {
             sleep_until(not_before).await;
             let options = FetchOptions { max_bytes, wait: WAIT, read_committed: false };
-            (Instant::now(), copier.remote.source.fetch(broker, &positions, options).await)
+            (Instant::now(), task.long_pass(copier.remote.source.fetch(broker, &positions, options)).await)
         };
         let ((sent, response), ()) = tokio::join!(fetching, appending);
         let results = response.unwrap_or_else(|error| vec![Some(Err(error)); requested.len()]);

@@ -51,7 +51,7 @@ pub(super) async fn run(links: Arc<Links>, id: Uuid, task: Task) {
         let began = Instant::now();
         // What was found stays true while the source cannot be asked.
         let mut round = Round { written: before.written, ..Round::default() };
-        if let Err(error) = links.follow(&link, &mut round).await {
+        if let Err(error) = task.long_pass(links.follow(&link, &mut round)).await {
             round = Round { errors: vec![error], not_copied: before.not_copied, ..round };
         }
         // With many groups on a slow line, the rounds leave half of the time to the records.

@@ -30,7 +30,9 @@ pub(super) async fn run(links: Arc<Links>, link: Uuid, task: Task) {
             continue;
         }
         let candidates = Candidates { image, link, topics, is_whole_link: true };
-        let blockers = links.examine(&candidates, Purpose::Health, IDLE, &Gauge::default()).await.blockers;
+        let gauge = Gauge::default();
+        let blockers =
+            task.long_pass(links.examine(&candidates, Purpose::Health, IDLE, &gauge)).await.blockers;
         let first_blocker = blockers.first().cloned().unwrap_or_default();
         let readiness = LinkReadiness { blockers: blockers.len() as u64, first_blocker, age_ms: 0 };
         links.readiness.lock().insert(link, (readiness, Instant::now()));

@@ -38,7 +38,8 @@ pub(super) async fn run(links: Arc<Links>, task: Task) {
             continue;
         }
         let sealing = stream::iter(unsealed).map(|group| links.seal(group)).buffer_unordered(AT_ONCE);
-        let sealed: Vec<GroupId> = sealing.collect::<Vec<_>>().await.into_iter().flatten().collect();
+        let sealed: Vec<GroupId> =
+            task.pass(sealing.collect::<Vec<_>>()).await.into_iter().flatten().collect();
         if !sealed.is_empty() && links.propose(LinkChange::Sealed(sealed)).await.is_ok() {
             // Otherwise the same partitions would be sealed again.
             drop(links.current_image().await);

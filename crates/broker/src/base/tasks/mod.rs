@@ -61,7 +61,8 @@ pub(crate) struct TaskStatus {
     streak: Option<(Instant, u64)>,
     /// Whether the failures since the last success are a health finding.
     pub(crate) keeps_failing: bool,
-    pass: Option<Pass>,
+    /// The running passes, by number.
+    passes: BTreeMap<u64, Pass>,
 }
 
 /// A pass that is running.
@@ -72,21 +73,42 @@ struct Pass {
     last_polled: Instant,
 }
 
-impl TaskStatus {
-    /// For how long the running pass has hung, if it does.
-    pub(crate) fn hangs_for(&self) -> Option<Duration> {
-        let Pass { began, max_duration, last_polled } = self.pass?;
-        let overdue = Some(began.elapsed()).filter(|it| *it >= max_duration);
-        overdue.or(Some(last_polled.elapsed()).filter(|it| *it >= MAX_STEP_DURATION))
+impl Pass {
+    fn hangs_for(&self) -> Option<Duration> {
+        let overdue = Some(self.began.elapsed()).filter(|it| *it >= self.max_duration);
+        overdue.or(Some(self.last_polled.elapsed()).filter(|it| *it >= MAX_STEP_DURATION))
     }
 }
 
-/// Records the end of a pass, also after a panic or a cancellation.
-struct RunningPass<'t>(&'t Task);
+impl TaskStatus {
+    /// For how long a running pass has hung, if one does.
+    pub(crate) fn hangs_for(&self) -> Option<Duration> {
+        self.passes.values().filter_map(Pass::hangs_for).max()
+    }
+}
+
+/// Lists a pass until it ends, also by a panic or a cancellation.
+struct RunningPass<'t> {
+    task: &'t Task,
+    number: u64,
+}
+
+impl<'t> RunningPass<'t> {
+    fn begin(task: &'t Task, max_duration: Duration) -> Self {
+        let (mut status, began) = (task.0.lock(), Instant::now());
+        let number = status.passes.last_key_value().map_or(0, |(last, _)| last + 1);
+        status.passes.insert(number, Pass { began, max_duration, last_polled: began });
+        Self { task, number }
+    }
+
+    fn record_poll(&self) {
+        self.task.0.lock().passes.entry(self.number).and_modify(|pass| pass.last_polled = Instant::now());
+    }
+}
 
 impl Drop for RunningPass<'_> {
     fn drop(&mut self) {
-        self.0.0.lock().pass = None;
+        self.task.0.lock().passes.remove(&self.number);
     }
 }
 
@@ -237,7 +259,7 @@ impl Tasks {
 }
 
 impl Task {
-    /// Runs a pass, which must neither wait for long nor retry without end. A task runs one at a time.
+    /// Runs a pass, which must neither wait for long nor retry without end. A task may run several at a time.
     pub(crate) fn pass<F: Future>(&self, work: F) -> impl Future<Output = F::Output> {
         self.watch(MAX_PASS_DURATION, Box::pin(work))
     }
@@ -248,9 +270,9 @@ impl Task {
     }
 
     async fn watch<F: Future>(&self, max_duration: Duration, mut work: Pin<Box<F>>) -> F::Output {
-        let (began, _running) = (Instant::now(), RunningPass(self));
+        let running = RunningPass::begin(self, max_duration);
         poll_fn(|context| {
-            self.0.lock().pass = Some(Pass { began, max_duration, last_polled: Instant::now() });
+            running.record_poll();
             work.as_mut().poll(context)
         })
         .await

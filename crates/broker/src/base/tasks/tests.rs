@@ -103,3 +103,23 @@ async fn a_pass_hangs_if_a_step_never_ends_or_it_retries_without_end() {
         assert_eq!(hung(), expected, "after {time:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn passes_that_complete_do_not_hide_a_hung_one_of_the_same_task() {
+    let tasks = Tasks::default();
+    tasks.spawn("fetchers", &(), |(), task| async move {
+        let working = async {
+            loop {
+                task.pass(sleep(SECOND)).await;
+            }
+        };
+        let blocked = tokio::time::timeout(2 * MAX_STEP_DURATION, task.pass(std::future::pending::<()>()));
+        let mut both: futures::stream::FuturesUnordered<_> =
+            [working.boxed(), blocked.map(drop).boxed()].into_iter().collect();
+        while futures::StreamExt::next(&mut both).await.is_some() {}
+    });
+    for hangs in [true, false] {
+        sleep(MAX_STEP_DURATION + SECOND).await;
+        assert_eq!(tasks.statuses()[0].hangs_for().is_some(), hangs);
+    }
+}

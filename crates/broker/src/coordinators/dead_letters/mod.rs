@@ -59,7 +59,7 @@ pub(crate) async fn run(writer: Writer, errors: Arc<DeadLetterErrors>, task: Tas
             }
             ids = marked.take() => for id in ids {
                 if active.insert(id) {
-                    drains.push(drain(&writer, &errors, &permits, id));
+                    drains.push(drain(&writer, &errors, &permits, &task, id));
                 } else {
                     marked_again.insert(id);
                 }
@@ -69,11 +69,19 @@ pub(crate) async fn run(writer: Writer, errors: Arc<DeadLetterErrors>, task: Tas
 }
 
 /// Writes the dead letters of a partition until none is left or this node does not lead it. Returns `id`.
-async fn drain(writer: &Writer, errors: &DeadLetterErrors, permits: &Semaphore, id: GroupId) -> GroupId {
+async fn drain(
+    writer: &Writer,
+    errors: &DeadLetterErrors,
+    permits: &Semaphore,
+    task: &Task,
+    id: GroupId,
+) -> GroupId {
     let mut backoff = Backoff::fixed(RETRY_INTERVAL);
     loop {
         let permit = permits.acquire().await;
-        let Some(Round { has_progress, failures }) = round(writer, errors, id).await else { break };
+        let Some(Round { has_progress, failures }) = task.long_pass(round(writer, errors, id)).await else {
+            break;
+        };
         drop(permit);
         errors.0.lock().insert(id, failures);
         if !has_progress {
