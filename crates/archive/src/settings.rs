@@ -96,7 +96,7 @@ impl Settings {
 
     /// `None` if the object is corrupt.
     fn decode(object: &[u8]) -> Option<Self> {
-        if object.starts_with(CHECKSUM_FIELD.as_bytes()) {
+        if has_checksum(object) {
             let (checksum, fields) = object.split_at(object.iter().position(|byte| *byte == b',')? + 1);
             if checksum != checksum_field(fields).as_bytes() {
                 return None;
@@ -104,6 +104,10 @@ impl Settings {
         }
         serde_json::from_slice(object).ok()
     }
+}
+
+fn has_checksum(object: &[u8]) -> bool {
+    object.starts_with(CHECKSUM_FIELD.as_bytes())
 }
 
 /// The bytes of an object that precede its other `fields`.
@@ -134,6 +138,14 @@ pub async fn read(store: &Store, cluster: &str, at_ms: Option<i64>) -> Result<Op
 /// Reads the settings in an object.
 pub async fn read_object(store: &Store, name: String) -> Result<Settings, StoreError> {
     Settings::decode(&store.read_all(&name).await?).ok_or(StoreError::Corrupt(name))
+}
+
+/// Fails if an object is corrupt. Returns whether a checksum proves that it is not.
+pub(crate) async fn verify_object(store: &Store, name: &str) -> Result<bool, StoreError> {
+    let object = store.read_all(name).await?;
+    Settings::decode(&object)
+        .map(|_| has_checksum(&object))
+        .ok_or_else(|| StoreError::Corrupt(name.to_owned()))
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::{StreamExt, stream};
 use tokio::time::Instant;
 
 use crate::compare::{Comparison, LiveLog, compare};
@@ -60,6 +60,8 @@ pub struct MetadataReadBack {
     pub lacks_settings: bool,
     /// The corrupt objects.
     pub damaged: Vec<String>,
+    /// The number of settings objects that can be read, but have no checksum.
+    pub without_checksum: u64,
     /// The name after which to continue; absent at the end.
     pub last: Option<String>,
 }
@@ -153,21 +155,22 @@ pub async fn read_back_metadata(
     objects.retain(|object| *object.name > *after);
     objects.sort_by(|a, b| a.name.cmp(&b.name));
     let check = async |object: Object| {
-        let read = if object.name.starts_with(&folder) {
-            settings::read_object(store, object.name.clone()).await.map(drop)
+        let has_checksum = if object.name.starts_with(&folder) {
+            settings::verify_object(store, &object.name).await
         } else {
-            store.footer(&object).await.map(drop)
+            store.footer(&object).await.map(|_| true)
         };
-        match read {
-            // The object may have expired after it was listed.
-            Ok(()) | Err(StoreError::Missing(_)) => Ok((object.name, false)),
-            Err(StoreError::Corrupt(_)) => Ok((object.name, true)),
-            Err(error) => Err(error),
-        }
+        (object.name, has_checksum)
     };
     let mut checks = stream::iter(objects).map(check).buffered(AT_ONCE);
-    while let Some((name, is_corrupt)) = checks.try_next().await? {
-        verified.damaged.extend(is_corrupt.then(|| name.clone()));
+    while let Some((name, has_checksum)) = checks.next().await {
+        match has_checksum {
+            // The object may have expired after it was listed.
+            Ok(true) | Err(StoreError::Missing(_)) => {}
+            Ok(false) => verified.without_checksum += 1,
+            Err(StoreError::Corrupt(_)) => verified.damaged.push(name.clone()),
+            Err(error) => return Err(error),
+        }
         if began.elapsed() >= READS_FOR {
             return Ok(MetadataReadBack { last: Some(name), ..verified });
         }
@@ -222,5 +225,15 @@ mod tests {
             next = verified.last;
         }
         assert_eq!((responses.concat(), responses.len()), (corrupt, 5));
+    }
+
+    #[tokio::test]
+    async fn settings_without_a_checksum_are_counted() {
+        let (store, settings) = (Store::in_memory(), Settings::default());
+        for (ms, object) in [(1, serde_json::to_vec(&settings)), (2, settings.encode())] {
+            store.write(&names::settings("c", ms, None), vec![object.unwrap().into()]).await.unwrap();
+        }
+        let verified = read_back_metadata(&store, "c", "").await.unwrap();
+        assert_eq!((verified.without_checksum, verified.damaged.len()), (1, 0));
     }
 }

@@ -191,6 +191,9 @@ pub struct MetadataVerification {
     pub lacks_settings: bool,
     /// The corrupt objects.
     pub damaged: Vec<String>,
+    /// The number of settings objects without a checksum, which versions up to 2.5 wrote. A flipped bit can go unnoticed there.
+    #[serde(default)]
+    pub without_checksum: u64,
     /// The value of `after` with which to continue; absent at the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last: Option<String>,
@@ -291,6 +294,9 @@ pub struct RestoreResult {
     /// incomplete.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
+    /// How the restored topics differ from the archived ones because this cluster is smaller.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
     /// Whether the restore waits for a request with `accept_loss`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_acceptance: bool,

@@ -167,9 +167,9 @@ impl Archive {
         let Some(cluster) = image.following().or(image.timeline()) else {
             return Ok(build!(MetadataVerification { lacks_settings: true }));
         };
-        let MetadataReadBack { lacks_settings, damaged, last } =
+        let MetadataReadBack { lacks_settings, damaged, without_checksum, last } =
             read_back_metadata(&store, cluster, after).await.map_err(|e| lost(&e))?;
-        Ok(build!(MetadataVerification { lacks_settings, damaged, last }))
+        Ok(build!(MetadataVerification { lacks_settings, damaged, without_checksum, last }))
     }
 
     /// The log of a partition. The tails are read once for all partitions of a topic that are verified one after the other.

@@ -91,6 +91,9 @@ impl RestoreArgs {
         }
         let shown = |width| {
             let mut out = render_restored(&restored, &request, width);
+            for note in &restored.notes {
+                hanging(&mut out, "Note: ", note, width);
+            }
             for warning in &restored.warnings {
                 hanging(&mut out, "Warning: ", warning, width);
             }

@@ -180,6 +180,14 @@ impl Archive {
             if is_finished { &mut report.warnings } else { &mut gaps }.extend(losses);
             topics.push(planned);
         }
+        let mut lowered = Vec::new();
+        for (from, name) in chosen.iter().zip(&names) {
+            let (archived, factor) = (from.replication_factor, self.replication_factor(from)?);
+            lowered.extend((factor < archived).then(|| format!("{name} ({factor} instead of {archived})")));
+        }
+        report.notes.extend(
+            listed(lowered).map(|all| format!("this cluster has too few nodes for all replicas of {all}")),
+        );
         report.needs_acceptance = !gaps.is_empty() && !accept_loss;
         report.warnings.append(&mut gaps);
         // A standby begins nevertheless, and waits at the gaps: their objects may only be late.

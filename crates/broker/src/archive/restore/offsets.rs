@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::settings::{Settings, TopicSettings};
+use chronik_archive::transactions::MAX_LAG_MS;
 use chronik_archive::{Store, StoreError};
 use chronik_coordinator::records::{CommittedOffset, Key};
 use chronik_coordinator::{Logged, StateRecord, is_copy};
@@ -27,6 +28,8 @@ const STORED_WITHIN: Duration = Duration::from_secs(10);
 const MAX_LISTED: usize = 100;
 const INCOMPLETE: &str = "a part of __consumer_offsets is missing or corrupt in the archive, so consumer groups may have \
     wrong offsets or none; check them with chronikctl group describe before their consumers start";
+const REWRITTEN: &str = "a group coordinator had just rewritten its log, so groups may keep the offsets of an aborted \
+    transaction; compare them with the output before their consumers start";
 
 /// The offsets of each group.
 pub(in crate::archive) type Committed = BTreeMap<String, GroupOffsets>;
@@ -143,6 +146,12 @@ pub(in crate::archive) async fn repeats_aborted(
     Ok(replay.has_repeated)
 }
 
+/// Whether a rewrite that began at `rewritten_ms` may repeat offsets of these transactions, although the originals were
+/// deleted at `deleted_ms`. Versions up to 2.5 deleted them at once. A serial is the time at which its transaction began.
+fn may_hide_aborted(aborted: &[AbortedAfter], rewritten_ms: i64, deleted_ms: i64) -> bool {
+    deleted_ms - rewritten_ms < MAX_LAG_MS / 2 && aborted.iter().any(|after| after.serial <= rewritten_ms)
+}
+
 /// Reads what groups had committed for these topics, at the time of the search. Adds a warning if the archive
 /// has lost a part of the log.
 pub(in crate::archive) async fn committed(
@@ -175,7 +184,7 @@ pub(in crate::archive) async fn committed(
             }
         }
     };
-    let mut is_incomplete = false;
+    let (mut is_incomplete, mut is_rewritten) = (false, false);
     for partition in 0..offsets.partitions {
         let log = search.log(offsets.id, partition, Copies::Only(None)).await?;
         let Some(extent) = log.extent(&search.store).await? else { continue };
@@ -183,11 +192,15 @@ pub(in crate::archive) async fn committed(
         let (mut at, mut replay) = (extent.start, Replay::default());
         let (aborted, end) =
             (plan.aborted((offsets.id, partition)), extent.end.min(plan.end((offsets.id, partition))));
+        let start = search.bounds(offsets.id, partition).start.filter(|start| start.offset > 0);
         while let Some(found) = log.read(&search.store, at).await?.filter(|_| at < end) {
             for (header, batch) in found.batches().into_iter().filter(|(header, _)| header.base_offset < end)
             {
                 if is_aborted(&aborted, &header, &batch) {
                     replay.revoke(header.producer_id);
+                }
+                if let Some(start) = start.filter(|start| start.offset == header.base_offset) {
+                    is_rewritten |= may_hide_aborted(&aborted, header.max_timestamp, start.ms);
                 }
                 replay.batch(header.base_offset, &batch, &mut apply);
             }
@@ -196,6 +209,7 @@ pub(in crate::archive) async fn committed(
         }
     }
     warnings.extend(is_incomplete.then(|| INCOMPLETE.to_owned()));
+    warnings.extend(is_rewritten.then(|| REWRITTEN.to_owned()));
     all.retain(|_, of_group| !of_group.is_empty());
     Ok(all)
 }
@@ -247,5 +261,14 @@ mod tests {
         replay.batch(2, &offset(BatchBuilder::new(), "3"), &mut apply);
         assert_eq!(applied, ["3"]);
         assert!(replay.has_repeated);
+    }
+
+    #[test]
+    fn only_a_late_rewrite_whose_originals_were_deleted_at_once_may_hide_an_aborted_transaction() {
+        let aborted = [AbortedAfter { producer_id: 1, serial: 1000 }];
+        assert!(may_hide_aborted(&aborted, 1500, 1600));
+        assert!(!may_hide_aborted(&aborted, 1500, 1500 + MAX_LAG_MS));
+        assert!(!may_hide_aborted(&aborted, 900, 1600));
+        assert!(!may_hide_aborted(&[], 1500, 1600));
     }
 }

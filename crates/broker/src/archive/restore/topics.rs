@@ -1,5 +1,6 @@
 //! Creates the topics of a restore or a standby, each partition with the records that it is to get.
 
+use chronik_admin_types::units::count;
 use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Extent, Search};
 use chronik_archive::settings::{Settings, TopicSettings};
@@ -12,7 +13,7 @@ use uuid::{Builder, Uuid};
 use super::{AT_ONCE, TIMEOUT};
 use crate::archive::Archive;
 use crate::archive::transactions::{Plan, has_transactions, settled_end};
-use crate::base::errors::ServiceError;
+use crate::base::errors::{ServiceError, conflict};
 
 /// The settings that let a topic's records expire.
 const RETENTION: [&str; 2] = ["retention.ms", "retention.bytes"];
@@ -95,6 +96,23 @@ impl Archive {
         futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await
     }
 
+    /// The replication factor of a restored topic. A smaller cluster lowers it, but not below its own default: the
+    /// other nodes may only be late.
+    pub(super) fn replication_factor(&self, from: &TopicSettings) -> Result<i16, ServiceError> {
+        let nodes = self.context.metadata.image().brokers().len() as i16;
+        let needed = from.replication_factor.min(self.context.live_config.get().replication_factor);
+        if nodes < needed {
+            let detail = format!(
+                "topic {} needs {needed} replicas, and the cluster has {}",
+                from.name,
+                count(nodes as u64, "node")
+            );
+            let hint = "start the other nodes, or lower the setting replication_factor";
+            return Err(conflict("too_few_nodes", detail, hint));
+        }
+        Ok(from.replication_factor.min(nodes))
+    }
+
     /// Creates a topic that is to get records. Returns why it was not created.
     pub(in crate::archive) async fn create(
         &self,
@@ -114,7 +132,7 @@ impl Archive {
                  the fork with --cluster-id {source} --at TIME"
             )));
         }
-        let nodes = self.context.metadata.image().brokers().len() as i16;
+        let replication_factor = self.replication_factor(from)?;
         let mut config = from.config.clone();
         // An operator who compacted all topics by mistake wants their earlier records back.
         if self.context.metadata.image().broker_settings().imposes_compaction(&config) {
@@ -128,7 +146,7 @@ impl Archive {
         let command = Command::RestoreTopic {
             name: name.to_owned(),
             id,
-            replication_factor: from.replication_factor.min(nodes),
+            replication_factor,
             config,
             partitions,
             origin: from.origin.clone().filter(|_| stays_linked).map(Box::new),
@@ -143,6 +161,31 @@ impl Archive {
             Ok(()) => Ok(None),
             Err(ProposalError::Refused(e @ MetadataError::TopicExists { .. })) => Ok(Some(e.to_string())),
             Err(e) => Err(e.into()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_node::TestNode;
+
+    #[tokio::test]
+    async fn the_replication_factor_is_not_lowered_below_the_default() {
+        for (default, expected) in [(1, Ok(1)), (3, Err("too_few_nodes"))] {
+            let alone = TestNode::start(|config| config.replication_factor = default).await;
+            let from = TopicSettings {
+                name: "orders".into(),
+                id: Uuid::from_u128(7),
+                internal: false,
+                partitions: 1,
+                replication_factor: 3,
+                config: [].into(),
+                origin: None,
+                inherits_from: None,
+            };
+            assert_eq!(alone.node().archive.replication_factor(&from).map_err(|error| error.code), expected);
+            alone.stop().await;
         }
     }
 }

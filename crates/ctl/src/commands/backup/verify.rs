@@ -58,6 +58,7 @@ struct VerifiedTopic {
 struct VerifiedMetadata {
     lacks_settings: bool,
     damaged: Vec<String>,
+    without_checksum: u64,
 }
 
 /// The response for a part of a partition.
@@ -150,6 +151,7 @@ async fn verify_metadata(client: &AdminClient) -> Result<Option<VerifiedMetadata
         };
         verified.lacks_settings = step.lacks_settings;
         verified.damaged.extend(step.damaged);
+        verified.without_checksum += step.without_checksum;
         next = step.last;
     }
     Ok(Some(verified))
@@ -179,10 +181,14 @@ impl Verified {
         self.metadata.is_none() || self.topics.iter().any(|topic| topic.found.comparison_error.is_some())
     }
 
+    fn without_checksum(&self) -> u64 {
+        self.metadata.as_ref().map_or(0, |it| it.without_checksum)
+    }
+
     fn exit_code(&self) -> u8 {
         if self.is_bad() || self.is_empty() {
             BLOCKED
-        } else if self.is_unknown() {
+        } else if self.is_unknown() || self.without_checksum() > 0 {
             UNKNOWN
         } else {
             0
@@ -198,6 +204,8 @@ impl Verified {
             "Nothing was verified: the archive has no intact record of these topics."
         } else if self.is_unknown() {
             "Repeat the command when all nodes are upgraded and all partitions have leaders."
+        } else if self.without_checksum() > 0 {
+            "Until these objects expire, check the preview of a restore to their time."
         } else {
             "Records of the last minute may not be archived yet."
         }
@@ -242,6 +250,15 @@ impl Verified {
                 hanging(&mut out, "unknown: ", &format!("the settings were not verified: {OLD_NODE}"), width);
             }
             Some(it) if it.lacks_settings => line(&mut out, format_args!("missing: the cluster's settings")),
+            Some(it) if it.without_checksum > 0 => {
+                let objects = count(it.without_checksum, "settings object");
+                hanging(
+                    &mut out,
+                    "unknown: ",
+                    &format!("version 2.5 or earlier wrote {objects} without a checksum"),
+                    width,
+                );
+            }
             Some(_) => {}
         }
         out.push('\n');
@@ -282,5 +299,12 @@ mod tests {
         let exit_codes = results.each_ref().map(Verified::exit_code);
         assert_eq!(exit_codes, [0, UNKNOWN, UNKNOWN, BLOCKED, BLOCKED, BLOCKED, BLOCKED]);
         insta::assert_snapshot!("verified", results.map(|it| it.render(Some(80))).join("\n"));
+    }
+
+    #[test]
+    fn settings_without_a_checksum_are_not_verified() {
+        let old = verified(|_, metadata| metadata.get_or_insert_default().without_checksum = 2);
+        assert_eq!(old.exit_code(), UNKNOWN);
+        assert!(old.render(None).contains("unknown: version 2.5 or earlier wrote 2 settings objects"));
     }
 }

@@ -11,6 +11,7 @@ use chronik_common::screen::visible;
 use chronik_login::{LoginError, Logout, Prompt, Provider};
 use clap::Args;
 
+use crate::support::INCOMPLETE;
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::contexts::{Contexts, File, InUse, choose, make_absolute, overlay, unknown};
@@ -147,14 +148,18 @@ pub(super) async fn end_login(
     call: &Call<'_>,
     file: &File,
     name: &str,
-    report: Report,
+    mut report: Report,
 ) -> Result<Report, CommandError> {
     match file.login(name).log_out().await.map_err(failed)? {
         Logout::NotLoggedIn => return Ok(report),
         Logout::Complete => {}
-        Logout::NotRevoked(error) => call.session.console.note(&visible(&format!(
-            "Warning: the token is deleted here, but not revoked: {error}; end the session at the provider"
-        ))),
+        Logout::NotRevoked(error) => {
+            let text = format!(
+                "The token is deleted here, but not revoked: {error}; end the session at the provider"
+            );
+            call.session.console.note(&visible(&text));
+            report.exit_code = INCOMPLETE;
+        }
     }
     Ok(Report { text: format!("{}Logged out of context \"{}\".\n", report.text, visible(name)), ..report })
 }
