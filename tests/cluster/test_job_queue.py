@@ -208,8 +208,10 @@ def test_the_backlog_a_skip_and_a_copy_count_records(node):
         work(member, 3, lambda record: ACCEPT if record.offset() else RELEASE)
     put(*[producer.commit_transaction, producer.abort_transaction] * 4)
     until(lambda: queue.describe()["lag"] == 5, "the backlog has one delayed job and four committed ones")
-    assert json.loads(queue.ctl("group", "copy-offsets", "counted", "copy", "--dry-run", "-o", "json"))["repeated"] == 2
-    assert "gets 2 records that the source has finished" in queue.ctl("group", "copy-offsets", "counted", "copy", "--dry-run")
+    copy = ("group", "copy-offsets", "counted", "copy", "--dry-run")
+    assert json.loads(queue.node.ctl(*copy, "-o", "json").stdout)["repeated"] == 2
+    preview = queue.node.ctl(*copy)
+    assert preview.returncode == 10 and "gets 2 records that the source has finished" in preview.stdout
     queue.ctl("group", "skip", "counted", "counted-0", "--through", "20", "--yes")
     assert (queue.discarded(), queue.describe()["lag"]) == (5, 0)
     assert "5 records" in queue.ctl("group", "redeliver", "counted", "--yes")

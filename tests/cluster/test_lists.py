@@ -61,7 +61,8 @@ def test_a_truncated_list_names_the_period_that_continues_it(node):
             ids |= page
             period = done.stderr.partition("raise --limit, or use ")[2]
         assert ids == {entry["id"] for entry in whole[field]}
-    assert "Only 1 of" in run(node, "raft list --limit 1 -o name").stderr
+    cut = node.ctl("raft", "list", "--limit", "1", "-o", "name")
+    assert cut.returncode == 10 and "Only 1 of" in cut.stderr
 
 
 def test_lists_take_patterns_and_an_order(node):

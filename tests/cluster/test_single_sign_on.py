@@ -144,6 +144,11 @@ def test_a_person_logs_in_is_named_in_the_audit_log_and_logs_out(cluster, provid
     code, output = desk.run("node", "list")
     assert code == 4 and "invalid_grant" in output, output
 
+    desk.file.touch(0o600)
+    desk.file.write_text(re.sub(r'("revocation_endpoint": )"[^"]*"', r"\1null", copy))
+    code, output = desk.run("context", "logout")
+    assert code == 10 and "not revoked" in output and not desk.file.exists(), output
+
 
 @session("context login", "context logout")
 def test_a_login_and_a_logout_at_a_terminal(tmp_path, cluster, provider):

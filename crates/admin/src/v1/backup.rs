@@ -31,7 +31,7 @@ pub trait BackupAdmin {
     /// Reads back the archived settings, indexes and footers of shared objects whose names sort `after` this one.
     fn verify_backup_metadata(&self, after: String) -> ResponseFuture<MetadataVerification>;
     /// Restores topics from the archive. Problems: `unknown_cluster`, `unknown_topic` (404), `no_archive`, `feature_level_too_low`
-    /// (409), `archive_unavailable` (503).
+    /// (409), `archive_unavailable`, `too_few_nodes` (503).
     ///
     /// Users and ACLs are restored only for an admin. If either cluster has ACLs, the topics of another timeline need
     /// the right to read records: `forbidden` (403).

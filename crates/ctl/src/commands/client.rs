@@ -121,7 +121,7 @@ impl ClientCommand {
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let client = call.client(&args.common)?;
         let list = client.list_connections(&query).await?;
-        truncation::warn_of_omitted_names(call, &args.common, list.connections.len(), list.total);
+        let exit_code = truncation::check_names(call, &args.common, list.connections.len(), list.total);
         let traffic = if has_traffic {
             Excerpt::fetch(&client, &args.common, traffic_query).await
         } else {
@@ -150,6 +150,7 @@ impl ClientCommand {
             |width| table(&list, width) + &traffic.render(width) + &recent(width).unwrap_or_default(),
             names,
         )
+        .map(|report| Report { exit_code, ..report })
     }
 }
 

@@ -64,7 +64,8 @@ impl HealthArgs {
         )?;
         let (named, total) =
             health.findings.iter().fold((0, 0), |sum, it| (sum.0 + it.objects.len(), sum.1 + it.count));
-        truncation::warn_of_omitted_names(call, &self.common, named, total);
+        // The exit code is the verdict, however many objects are named.
+        truncation::check_names(call, &self.common, named, total);
         Ok(Report { exit_code: exit_code(health), ..report })
     }
 

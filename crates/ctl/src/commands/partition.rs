@@ -240,7 +240,7 @@ impl ListArgs {
             worst_first(&mut found.partitions);
         }
         call.warn_if_stale(&client);
-        truncation::warn_of_omitted_names(call, &self.common, found.partitions.len(), found.total);
+        let exit_code = truncation::check_names(call, &self.common, found.partitions.len(), found.total);
         let table = |width| {
             let partitions = match (&*found.partitions, self.is_for_all()) {
                 ([], true) => {
@@ -261,6 +261,7 @@ impl ListArgs {
         };
         let names = || found.partitions.iter().map(|p| format!("{}-{}", p.topic, p.partition)).collect();
         render_response(&self.common, "Partitions", &found, table, names)
+            .map(|report| Report { exit_code, ..report })
     }
 }
 

@@ -91,7 +91,7 @@ impl ListArgs {
             groups.groups.sort_by_key(|group| (group.name != "__metadata", Reverse(worst(group))));
         }
         let down = down_nodes(&client, &self.common).await?;
-        truncation::warn_of_omitted_names(call, &self.common, groups.groups.len(), groups.total);
+        let exit_code = truncation::check_names(call, &self.common, groups.groups.len(), groups.total);
         call.warn_if_stale(&client);
         if groups.unknown_groups.len() >= self.limit as usize {
             call.session.console.note("The unreported partitions are counted only up to --limit.");
@@ -105,6 +105,7 @@ impl ListArgs {
             _ => list(&groups, &down, width),
         };
         render_response(&self.common, "RaftGroups", &groups, table, names)
+            .map(|report| Report { exit_code, ..report })
     }
 }
 

@@ -5,6 +5,7 @@ use chronik_common::admin::command::{CommonArgs, Output, Report};
 use chronik_common::admin::units::grouped;
 use chronik_common::screen::{hanging, width};
 
+use super::INCOMPLETE;
 use super::call::Call;
 use super::period::Period;
 
@@ -54,15 +55,13 @@ pub fn with_note(mut report: Report, note: Option<String>, call: &Call<'_>, comm
     report
 }
 
-/// Warns if `-o name` prints a part of a list. The other formats include the total.
-pub fn warn_of_omitted_names(call: &Call<'_>, common: &CommonArgs, shown: usize, total: u64) {
-    if common.output == Output::Name && (shown as u64) < total {
-        call.session.console.note(&format!(
-            "Only {} of {} are shown.",
-            grouped(shown as u64),
-            grouped(total)
-        ));
+/// Reports if `-o name` prints a part of a list, and returns the exit code. The other formats include the total.
+pub fn check_names(call: &Call<'_>, common: &CommonArgs, shown: usize, total: u64) -> u8 {
+    if common.output != Output::Name || shown as u64 >= total {
+        return 0;
     }
+    call.session.console.note(&format!("Only {} of {} are shown.", grouped(shown as u64), grouped(total)));
+    INCOMPLETE
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use uuid::{Builder, Uuid};
 use super::{AT_ONCE, TIMEOUT};
 use crate::archive::Archive;
 use crate::archive::transactions::{Plan, has_transactions, settled_end};
-use crate::base::errors::{ServiceError, conflict};
+use crate::base::errors::{ServiceError, unavailable};
 
 /// The settings that let a topic's records expire.
 const RETENTION: [&str; 2] = ["retention.ms", "retention.bytes"];
@@ -108,7 +108,7 @@ impl Archive {
                 count(nodes as u64, "node")
             );
             let hint = "start the other nodes, or lower the setting replication_factor";
-            return Err(conflict("too_few_nodes", detail, hint));
+            return Err(unavailable("too_few_nodes", detail, hint));
         }
         Ok(from.replication_factor.min(nodes))
     }

@@ -174,7 +174,7 @@ impl ListArgs {
         if self.sort == Some(Sort::Principal) {
             acls.acls.sort_by(|a, b| a.principal.cmp(&b.principal));
         }
-        truncation::warn_of_omitted_names(call, &self.common, acls.acls.len(), acls.count);
+        let exit_code = truncation::check_names(call, &self.common, acls.acls.len(), acls.count);
         rule_warnings::print(
             call,
             acls.acls.iter().flat_map(|entry| rule_warnings::of_acl(&entry.clone().into())),
@@ -185,6 +185,7 @@ impl ListArgs {
             _ => listed(&acls, self.sort, width),
         };
         render_response(&self.common, "Acls", &acls, table, || names(&acls.acls))
+            .map(|report| Report { exit_code, ..report })
     }
 }
 

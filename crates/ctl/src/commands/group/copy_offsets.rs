@@ -9,7 +9,7 @@ use clap::Args;
 use super::offsets::{DRY_RUN_NOTE, names, new_offsets};
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::{completion, undo};
+use crate::support::{INCOMPLETE, completion, undo};
 
 /// The arguments of `group copy-offsets`.
 #[derive(Debug, Clone, Args)]
@@ -61,7 +61,8 @@ impl CopyArgs {
         let note = if request.dry_run { DRY_RUN_NOTE } else { "" };
         let text = |width| describe(&copied, request.dry_run, width) + note;
         let report = render_response(&self.common, "OffsetsCopied", &copied, text, || names(&copied))?;
-        Ok(undo::with_hint(report, call, &client, &self.common))
+        let exit_code = if copied.repeated > Some(0) { INCOMPLETE } else { 0 };
+        Ok(undo::with_hint(Report { exit_code, ..report }, call, &client, &self.common))
     }
 }
 
