@@ -100,7 +100,14 @@ async fn loss(
     }
     let gaps = gaps::find(search, key, &log, offsets, depth).await?;
     let (Some(last), Some(all)) = (gaps.last(), listed(gaps.iter().map(Gap::to_string))) else {
-        return Ok(Loss::default());
+        // The partition has records whose tombstones the copy may no longer have.
+        let misses_deletions = from.follows
+            && *first > from.start
+            && log.copy.is_some_and(|copy| Some(copy.ms) != from.copy_ms && copy.tombstones > *first);
+        let warning = misses_deletions.then(|| {
+            format!("the records of {name} from offset {first} on were compacted before they were copied, so deleted keys may remain")
+        });
+        return Ok(Loss { warning, ..Loss::default() });
     };
     let mut warning = format!("the archive has lost records of {name}: {all}");
     if let Some(plan) = plan
@@ -217,5 +224,46 @@ impl Archive {
         }
         let warnings = losses.into_iter().filter_map(|(_, loss)| loss.warning).collect();
         Ok(build!(RestoreResult { cluster, warnings }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_archive::{CompactedCopy, Moment, ObjectBuilder, Run, names};
+    use uuid::Uuid;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_standby_that_has_missed_tombstones_is_not_complete() {
+        let (store, topic, mut object) = (Store::in_memory(), Uuid::from_u128(7), ObjectBuilder::default());
+        let copy = CompactedCopy { term: 1, ms: 1, start: 0, end: 9, cleaned: 9, tombstones: 5 };
+        let mut write = async |name: String, first, end| {
+            let moments = vec![Moment(1, end)];
+            let run = Run {
+                topic,
+                partition: 0,
+                term: 1,
+                first,
+                end,
+                log_start: 0,
+                moments,
+                at: 0,
+                bytes: 0,
+                crc: 0,
+            };
+            object.push(run, vec![crate::test_node::one_record(1)]);
+            store.write(&name, std::mem::take(&mut object).finish().0).await.unwrap();
+        };
+        write(names::copy_part("c", topic, 0, &copy, 0, 9), 0, 9).await;
+        write(names::segment("c", topic, 0, 1, 9, 10), 9, 10).await;
+        let search = Search::begin(store.clone(), "c", &[topic].into(), None).await.unwrap();
+        let from = serde_json::json!({ "cluster": "c", "topic": topic, "partition": 0, "start": 0, "end": 0, "follows": true });
+        for (first, is_named) in [(0, false), (4, true), (5, false)] {
+            let demand =
+                Demand { name: "users-0".into(), from: serde_json::from_value(from.clone()).unwrap(), first };
+            let found = loss(&search, &demand, Depth::Listing, None).await.unwrap();
+            assert_eq!(found.warning.is_some(), is_named, "{first}: {:?}", found.warning);
+        }
     }
 }
