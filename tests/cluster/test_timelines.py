@@ -266,6 +266,8 @@ def test_a_running_primary_prevents_a_promotion_or_is_fenced_by_it(store, node_c
         until(lambda: node.ctl("restore", "--all", "--follow", "--yes").returncode == 0, "the standby follows", SECONDS, 0.5)
         refused = node.ctl("promote", "--yes")
         assert refused.returncode == 1 and "--force" in refused.stderr and error() == 0
+        preview = node.ctl("promote", "--force", "--dry-run")
+        assert preview.returncode == 10 and "so it may be running" in preview.stderr, preview
         promoted = ctl(standby, "promote", "--force", "--yes", codes=[10])
         assert promoted["fenced"] and promoted["primary_was_active"]
         until(lambda: error() == POLICY_VIOLATION, "the primary reads the fence", SECONDS, 0.2)

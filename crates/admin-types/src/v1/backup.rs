@@ -335,6 +335,9 @@ pub struct PromoteRequest {
     /// Promote at once, even if the primary has written to the archive in the last 45 s.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub force: bool,
+    /// Skip the records that are missing or corrupt in the archive. Otherwise they cause the problem `archive_incomplete`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accept_loss: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,

@@ -42,7 +42,7 @@ pub trait BackupAdmin {
     fn abandon_timeline(&self, name: String, request: TimelineRequest) -> ResponseFuture<ChangedTimeline>;
     /// Lifts the fences of promoted standbys.
     fn lift_fence(&self, request: TimelineRequest) -> ResponseFuture<ChangedTimeline>;
-    /// Promotes a standby. Problems: `not_a_standby`, `primary_active` (409).
+    /// Promotes a standby. Problems: `not_a_standby`, `primary_active`, `archive_incomplete` (409).
     fn promote(&self, request: PromoteRequest) -> ResponseFuture<Promoted>;
 }
 

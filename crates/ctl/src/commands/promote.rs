@@ -4,10 +4,10 @@ use std::pin::pin;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{PromoteRequest, Promoted};
-use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::screen::hanging;
+use chronik_common::admin::{AdminClient, AdminError, Proposal};
+use chronik_common::screen::{hanging, visible};
 use clap::Args;
 
 use crate::support::INCOMPLETE;
@@ -31,6 +31,10 @@ pub struct PromoteArgs {
     #[arg(long)]
     pub force: bool,
 
+    /// Promote even if records are missing or corrupt in the archive. They are skipped permanently
+    #[arg(long)]
+    pub accept_loss: bool,
+
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
@@ -48,10 +52,16 @@ impl PromoteArgs {
         let request = PromoteRequest {
             without_archive: self.without_archive,
             force: self.force,
+            accept_loss: self.accept_loss,
             reason: self.change.intent.reason,
         };
         if self.change.dry_run {
-            return validate(&client, &self.common, effect, Proposal::Promote(&request)).await;
+            let report = validate(&client, &self.common, effect, Proposal::Promote(&request)).await?;
+            let losses = overridden(&client, &request).await?;
+            for loss in &losses {
+                call.session.console.note(&visible(&format!("Warning: {loss}.")));
+            }
+            return Ok(Report { exit_code: if losses.is_empty() { 0 } else { INCOMPLETE }, ..report });
         }
         let mut promotion = pin!(client.promote(&request));
         let promoted = if let Ok(result) = tokio::time::timeout(NOTE_DELAY, &mut promotion).await {
@@ -67,6 +77,26 @@ impl PromoteArgs {
             render_response(&self.common, "Promoted", &promoted, shown, || vec![promoted.cluster.clone()])?;
         Ok(Report { exit_code: exit_code(&promoted, self.without_archive), ..report })
     }
+}
+
+/// The losses that only the request's flags permit.
+async fn overridden(client: &AdminClient, request: &PromoteRequest) -> Result<Vec<String>, AdminError> {
+    let unforced = PromoteRequest { force: false, ..request.clone() };
+    let unaccepted = PromoteRequest { accept_loss: false, ..request.clone() };
+    let mut losses = Vec::new();
+    for stricter in [unforced, unaccepted].iter().filter(|it| *it != request) {
+        match client.dry_run(Proposal::Promote(stricter)).await {
+            Err(AdminError::Refused { problem, .. }) if problem.code == "primary_active" => losses.push(format!(
+                "{}, so it may be running. It would be fenced, and its newest records would not be taken over",
+                problem.detail
+            )),
+            Err(AdminError::Refused { problem, .. }) if problem.code == "archive_incomplete" => {
+                losses.push(problem.detail.clone());
+            }
+            other => other?,
+        }
+    }
+    Ok(losses)
 }
 
 /// `--without-archive` accepts the loss of what only the archive has.

@@ -33,7 +33,7 @@ use super::restore::offsets::{Committed, are_copies, committed};
 use super::restore::shares::ArchivedShares;
 use super::restore::{corruption_warning, searched};
 use super::transactions::Plan;
-use crate::base::errors::{ServiceError, conflict, unavailable};
+use crate::base::errors::{ServiceError, conflict, listed, unavailable};
 use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Search};
 use chronik_archive::settings::{self, TopicSettings};
@@ -71,7 +71,30 @@ impl Archive {
             let read = async { settings::read(&self.store().await?, &cluster, None).await };
             read.await.map_err(|e| archive_lost(&e))?;
         }
-        self.check_primary(&cluster, request, true).await.map(drop)
+        self.check_primary(&cluster, request, true).await?;
+        self.check_losses(&cluster, request).await
+    }
+
+    /// Fails if the promotion would skip records whose loss is not accepted. The archive may still be repaired.
+    async fn check_losses(&self, cluster: &str, request: &PromoteRequest) -> Result<(), ServiceError> {
+        if request.accept_loss || request.without_archive {
+            return Ok(());
+        }
+        let find = async {
+            let mut search = Search::new(self.store().await?, cluster);
+            search.refresh(|_, _| true).await?;
+            self.standby_losses(&search, None).await
+        };
+        let losses = Box::pin(find).await.map_err(|e| archive_lost(&e))?;
+        let image = self.context.metadata.image();
+        let accepted: BTreeMap<_, _> =
+            followers(&image).map(|(group, from)| (group, from.accepted_below)).collect();
+        let is_accepted = |group: &GroupId, end: i64| end > 0 && accepted.get(group) >= Some(&end);
+        let new = losses.into_iter().filter(|(group, loss)| !is_accepted(group, loss.end));
+        let hint =
+            r#"see "Repair the archive" in backup.md, or add --accept-loss to promote without these records"#;
+        listed(new.filter_map(|(_, loss)| loss.warning))
+            .map_or(Ok(()), |all| Err(conflict("archive_incomplete", all, hint)))
     }
 
     /// A promotion can be repeated without the archive while partitions wait for their last records.
@@ -88,6 +111,7 @@ impl Archive {
     async fn carry_out_promotion(self: Arc<Self>, request: PromoteRequest) -> Result<Promoted, ServiceError> {
         let cluster = self.followed_cluster(&request)?;
         let primary = self.check_primary(&cluster, &request, false).await?;
+        self.check_losses(&cluster, &request).await?;
         let can_suspend = self.context.metadata.image().level() >= SAFEGUARD_LEVEL;
         let mut obstacles = Vec::new();
         let (groups, plan) = if request.without_archive {

@@ -261,8 +261,17 @@ async fn a_standby_names_a_gap_and_skips_it_only_once_that_is_accepted() {
     assert_eq!(follower.bounds(), (0, 1));
     let verified = archived.verify("orders", 0, 0).await.unwrap();
     assert_eq!((verified.records, verified.missing), (2, 1), "it verifies the archive that it follows");
+    let forced = PromoteRequest { force: true, ..PromoteRequest::default() };
+    let preview = archived.check_promotion(&forced).await.unwrap_err();
+    let rejected = archived.clone().promote(forced.clone()).await.unwrap_err();
+    assert_eq!(
+        [preview, rejected].map(|it| (it.code, it.message == gap[0])),
+        [("archive_incomplete", true); 2]
+    );
+    archived.check_promotion(&PromoteRequest { accept_loss: true, ..forced.clone() }).await.unwrap();
 
     assert_eq!(follow(true).await, gap);
+    archived.check_promotion(&forced).await.unwrap();
     until("it continues", async || follower.bounds() == (0, 3)).await;
     assert_eq!(archived.report().unwrap().gaps, []);
     standby.stop().await;
