@@ -1,5 +1,5 @@
 # An example: a cluster of three nodes. A node's admin port is 10000 plus its id unless it is set otherwise.
-# GET /metrics needs no key unless metrics_require_key is set: let only Prometheus and operators reach the admin port.
+# Let only Prometheus and operators reach the admin port.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -10,7 +10,7 @@ rule_files:
 scrape_configs:
   # The alerts and the dashboard select the nodes by this job name.
   - job_name: chronik
-    # With metrics_require_key, send an API key with the role read:
+    # With ACLs, only an API key gets the names of topics, groups and clients. Send one with the role read:
     # authorization:
     #   credentials_file: /etc/prometheus/chronik.key
     static_configs:

@@ -109,7 +109,7 @@ def test_deleting_a_user_names_its_clients_and_groups(one):
             ("group", "reports", "User:reports", "User:reports"),
             ("client", "reports-app", "User:reports", "User:reports"),
         ]
-        assert "reports-app on 127.0.0.1 (User:reports) would fail at its next login" in run(one, "user delete reports --yes")[1]
+        assert "reports-app on 127.0.0.1 (User:reports) would be disconnected" in run(one, "user delete reports --yes")[1]
 
 
 def test_only_an_admin_sees_the_dependants_of_users_and_acls(one):

@@ -31,6 +31,7 @@ FAULTS = [
     ("CertificateExpiring", "chronik_admin_certificate_expiry_timestamp_seconds", f"{15 * 86400}x30", f"{13 * 86400}x30"),
     ("FollowerBehind", "chronik_raft_follower_lag_ms", "59000x30", "61000x30"),
     ("LeadershipUnsteady", "chronik_raft_current_term", "1x25 2x5", RISING),
+    ("LeadershipUnsteady", "chronik_raft_recent_term_changes", "5x30", "6x30"),
     ("GroupBehind", "chronik_consumer_group_lag_seconds", "899x30", "901x30"),
     ("UnreadRecordsExpire", "chronik_consumer_group_expiring_records", ZERO, ONE),
     ("PeerUnreachable", "chronik_raft_rpc_errors_total", "0+10x30", RISING),

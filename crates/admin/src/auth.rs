@@ -153,6 +153,22 @@ pub(super) async fn require_key(
     }
 }
 
+/// Middleware for the metrics, which need a key only if the node demands one. With ACLs, a key decides which names they
+/// have, so a wrong one is rejected: the reader would otherwise not notice that it gets only totals.
+pub(super) async fn accept_key(
+    State(state): State<(Authenticator, Arc<DeclaredAccess>)>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let backend = &state.0.backend;
+    let is_key_used = offered(request.headers()).is_some() && backend.acl_authorizer().is_some();
+    if is_key_used || backend.metrics_require_key() {
+        require_key(State(state), request, next).await
+    } else {
+        next.run(request).await
+    }
+}
+
 /// Rejects a key whose role does not suffice.
 pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), ApiError> {
     if principal.role >= needed {
@@ -175,6 +191,9 @@ pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), ApiError>
 
 /// Whether the key or token of an open stream is still valid. If so, the stream counts as a use of the key.
 pub(super) fn renew(backend: &dyn AdminBackend, principal: &Principal, host: &str) -> bool {
+    if binding::allow_use(backend, principal.kafka_principal.as_deref()).is_err() {
+        return false;
+    }
     if let Some(at_ms) = principal.token_expires_at_ms {
         return now_ms() < at_ms;
     }

@@ -17,7 +17,7 @@ use chronik_util::now_ms;
 
 use super::api_error::ApiError;
 use super::forward::{self, Call};
-use super::metrics::metrics_text;
+use super::metrics::{Audience, metrics_text};
 use super::rejected_requests::Counts;
 use super::route::{Backend, Route};
 
@@ -55,11 +55,12 @@ async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Js
     let mut problems = Vec::new();
     let operations = backend.operations().await.map_err(|problem| problems.push(problem)).ok();
     let storage = backend.storage().await.map_err(|problem| problems.push(problem)).ok();
-    let metrics = metrics_text(refused.measured(&*backend).await, None).await.unwrap_or_else(|error| {
-        let hint = "report this as a bug in Chronik";
-        problems.push(Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint));
-        String::new()
-    });
+    let metrics =
+        metrics_text(refused.measured(&*backend).await, Audience::Unlimited).await.unwrap_or_else(|error| {
+            let hint = "report this as a bug in Chronik";
+            problems.push(Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint));
+            String::new()
+        });
     let changes = Wanted {
         since_ms: None,
         until_ms: None,

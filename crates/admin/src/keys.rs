@@ -54,7 +54,7 @@ pub struct StoredKey {
 
 impl StoredKey {
     /// Whether it has expired. If the cluster's time is in doubt, the later one counts.
-    pub(super) fn has_expired(&self) -> bool {
+    pub fn has_expired(&self) -> bool {
         self.expires_at_ms.is_some_and(|at_ms| at_ms <= now_ms())
     }
 }
@@ -106,7 +106,7 @@ pub(super) fn by_secret(lookup: impl FnOnce(&str) -> Option<StoredKey>, offered:
 }
 
 /// Returns the key of this id if it may log in at the Kafka port: `secret` is its secret, and it has not expired. A
-/// bound key may not, because it would be another principal there, without the limits of its role.
+/// bound key may not, because it would be another principal there, to which other ACLs apply.
 pub fn key_with_secret<K: KeyStore + ?Sized>(keys: &K, id: &str, secret: &str) -> Option<StoredKey> {
     proven_key(keys.key(id)?, secret).filter(|key| !key.has_expired() && key.principal.is_none())
 }

@@ -75,7 +75,7 @@ pub use keys::{FirstKey, KeyStore, StoredKey, key_with_secret};
 pub use metrics::{
     ArchiveMetrics, DiskActivity, FAMILIES, Family, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, Kind,
     LinkMetrics, MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics,
-    TaskMetrics, VolumeMetrics, WalMetrics, render_metrics,
+    TaskMetrics, Total, VolumeMetrics, WalMetrics, render_metrics,
 };
 pub use probes::Readiness;
 pub use quotas::QuotaStore;

@@ -12,7 +12,7 @@ use chronik_util::nearest;
 
 use super::access::DeclaredAccess;
 use super::api_error::ApiError;
-use super::auth::{Authenticator, require_key};
+use super::auth::{Authenticator, accept_key, require_key};
 use super::idempotency::once;
 use super::openapi::AllRoutes;
 use super::records::{self, RecordRequests};
@@ -52,11 +52,9 @@ pub(super) fn router(backend: Arc<dyn AdminBackend>, authenticator: Authenticato
     let rejected = authenticator.refused();
     let record_requests = Arc::new(RecordRequests::new(authenticator.access_log()));
     let mut all = routes();
-    if backend.metrics_require_key() {
-        all.iter_mut()
-            .filter(|route| route.path == METRICS.path)
-            .for_each(|route| route.access = Access::Read);
-    }
+    let metrics = all.extract_if(.., |route| route.path == METRICS.path);
+    let metrics: Vec<_> = metrics.map(|route| Route { access: Access::Read, ..route }).collect();
+    let for_metrics = (authenticator.clone(), Arc::new(DeclaredAccess::new(&metrics)));
     let (open, keyed): (_, Vec<_>) = all.into_iter().partition(|route| route.access == Access::Open);
     let declared = Arc::new(DeclaredAccess::new(&keyed));
     let (confirmed, others) = keyed.into_iter().partition(stale_metadata::applies_to);
@@ -66,6 +64,7 @@ pub(super) fn router(backend: Arc<dyn AdminBackend>, authenticator: Authenticato
         .route_layer(middleware::from_fn(super::change_headers::set))
         .route_layer(middleware::from_fn_with_state((Arc::default(), backend.clone()), once))
         .route_layer(middleware::from_fn_with_state((authenticator, declared), require_key))
+        .merge(serving(metrics).route_layer(middleware::from_fn_with_state(for_metrics, accept_key)))
         .merge(serving(open))
         .layer(Extension(rejected))
         .layer(Extension(record_requests))

@@ -10,7 +10,8 @@ use chronik_admin_types::{Health, Members, Problem, Status, StorageReport};
 
 use super::api_error::ApiError;
 use super::bound::{self, AclView};
-use super::metrics::metrics_text;
+use super::caller::Principal;
+use super::metrics::{Audience, metrics_text};
 use super::rejected_requests::Counts;
 use super::route::{Backend, Route};
 
@@ -30,7 +31,7 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Members of the metadata group.")
             .handler(members),
         Route::text("cluster", &METRICS, "application/openmetrics-text")
-            .summary("Metrics of this node. With the setting metrics_require_key, they need the role read.")
+            .summary("Metrics of this node. With ACLs, a request without a key gets totals in place of names. With the setting metrics_require_key, it is rejected.")
             .handler(metrics),
         Route::read("nodes", &STORAGE)
             .summary("What this node's WAL holds, and why.")
@@ -58,12 +59,20 @@ async fn storage(State(backend): Backend) -> Result<Json<StorageReport>, ApiErro
     Ok(Json(backend.storage().await?))
 }
 
-async fn metrics(State(backend): Backend, Extension(rejected): Counts) -> Result<Response, ApiError> {
+async fn metrics(
+    State(backend): Backend,
+    Extension(rejected): Counts,
+    caller: Option<Extension<Principal>>,
+) -> Result<Response, ApiError> {
+    let audience = match AclView::current() {
+        Some(view) => Audience::Bound(view),
+        None if caller.is_none() && backend.acl_authorizer().is_some() => Audience::Anonymous,
+        None => Audience::Unlimited,
+    };
     let broken = |error: &dyn std::error::Error| {
         let hint = "report this as a bug in Chronik";
         ApiError::from(Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint))
     };
-    let text =
-        metrics_text(rejected.measured(&*backend).await, AclView::current()).await.map_err(|e| broken(&e))?;
+    let text = metrics_text(rejected.measured(&*backend).await, audience).await.map_err(|e| broken(&e))?;
     Ok(([(CONTENT_TYPE, OPENMETRICS)], text).into_response())
 }

@@ -9,7 +9,7 @@ use std::fmt::Write;
 use std::fs;
 use std::path::PathBuf;
 
-use chronik_admin::{FAMILIES, Family};
+use chronik_admin::{FAMILIES, Family, Total};
 use serde_json::Value;
 
 /// Labels that Prometheus adds.
@@ -23,18 +23,26 @@ fn reference() -> String {
     let mut text = String::from(
         "# Metrics\n\n\
          Generated from the broker's table by `UPDATE=1 cargo test -p chronik-broker --test metrics`.\n\n\
-         Every node serves `GET /metrics` on its admin port, in OpenMetrics text. It needs no key unless \
-         [`metrics_require_key`](../setup/security.md#protecting-the-metrics) is set. A family that \
+         Every node serves `GET /metrics` on its admin port, in OpenMetrics text. With ACLs, a request \
+         [without a key](../setup/security.md#protecting-the-metrics) gets the total in the column \"Without a key\", \
+         with `(hidden)` in place of each name. A family that \
          the node has not measured is absent. Every node reports the cluster-wide values, so take their \
          `max`, not their `sum`. Each replica reports its partition's term and offsets; only the leader \
          reports in-sync replicas and lag.\n\n\
          A histogram is queried as `NAME_bucket`, `NAME_sum` and `NAME_count`. A dashboard, alerts and an example for \
          Prometheus are in `deploy/`.\n\n\
-         | Name | Type | Labels | Meaning |\n|---|---|---|---|\n",
+         | Name | Type | Labels | Without a key | Meaning |\n|---|---|---|---|---|\n",
     );
-    for Family { name, kind, labels, help } in FAMILIES {
+    for family @ Family { name, kind, labels, help } in FAMILIES {
+        let total = match family.total() {
+            Some(Total::Sum) => "sum",
+            Some(Total::Max) => "maximum",
+            Some(Total::Min) => "minimum",
+            None if family.has_names() => "absent",
+            None => "",
+        };
         let labels: Vec<_> = labels.iter().map(|label| format!("`{label}`")).collect();
-        writeln!(text, "| `{name}` | {kind} | {} | {help} |", labels.join(", ")).unwrap();
+        writeln!(text, "| `{name}` | {kind} | {} | {total} | {help} |", labels.join(", ")).unwrap();
     }
     text
 }
@@ -155,7 +163,7 @@ fn check(expr: &str, used_labels: &[&str]) -> Result<BTreeSet<&'static str>, Str
     }
     for grouping in ["by (", "without (", "on (", "ignoring ("] {
         for list in between(expr, grouping, ")") {
-            are_all_in(list.split(',').map(str::trim), &known, expr)?;
+            are_all_in(list.split_terminator(',').map(str::trim), &known, expr)?;
         }
     }
     are_all_in(used_labels.iter().copied(), &known, expr)?;

@@ -73,6 +73,9 @@ pub(crate) enum Closed {
     /// The SASL session had expired when the client sent another request (KIP-368).
     #[error("the SASL session has expired")]
     Overstayed,
+    /// The secret of the login was deleted, changed or revoked, or has expired.
+    #[error("the password or key of the login is no longer valid")]
+    Revoked,
     /// Writing to the socket failed.
     #[error("cannot write: {0}")]
     Write(io::Error),
@@ -141,6 +144,7 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
     let mut hung_up = false;
     // Set while a large request starts on another thread. The next request is read after that.
     let mut starting: Option<Started> = None;
+    let mut has_fetched = false;
 
     loop {
         let reading = ending.is_none();
@@ -173,7 +177,7 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
         }
         let closed = tokio::select! {
             biased;
-            () = shutdown.cancelled(), if reading => Some(Closed::Shutdown),
+            () = shutdown.cancelled(), if reading => Some(cancellation(session, has_fetched)?),
             happened = write_or_hang_up(&mut outbox, writing, socket, &session.account), if !outbox.is_empty() || !hung_up => {
                 match happened {
                     Ok(ConnectionEvent::Wrote) => {}
@@ -210,6 +214,7 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
                     Ok(Some(_)) if until.is_some_and(|until| until < Instant::now()) => Some(Closed::Overstayed),
                     Ok(Some((Received { incoming, bytes, mut held }, back))) => {
                         reader = Some(back);
+                        has_fetched |= matches!(incoming.api(), ApiKey::Fetch | ApiKey::ShareFetch);
                         let arrived = traffic.arrived(incoming.api(), bytes);
                         let started = if incoming.is_large() {
                             let (response, started) = offload::start(session, incoming, held);
@@ -250,6 +255,19 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
             deadline = Instant::now() + limits.drain_timeout;
         }
         ending = ending.or(closed);
+    }
+}
+
+/// Returns why a cancelled connection ends once its running requests have completed. A client that changes its
+/// own password thereby learns the result.
+///
+/// # Errors
+/// If the connection must end at once: a revoked consumer gets no further records.
+fn cancellation<B: Backend>(session: &Session<B>, has_fetched: bool) -> Result<Closed, Closed> {
+    match (session.revocation.is_revoked(), has_fetched) {
+        (false, _) => Ok(Closed::Shutdown),
+        (true, false) => Ok(Closed::Revoked),
+        (true, true) => Err(Closed::Revoked),
     }
 }
 

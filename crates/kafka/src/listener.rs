@@ -28,11 +28,12 @@ use super::{
     login::{
         self, Authenticator, LoggedIn,
         pending::{PendingLogin, PendingLogins},
+        revocation::{ActiveLogins, Revocation},
     },
     proxy_protocol::{self, HeaderError},
     request::Incoming,
     schema::Malformed,
-    session::{ANONYMOUS, Session},
+    session::{ANONYMOUS, Session, SessionClient},
     socket::Socket,
     throttle::Throttle,
     traffic::Traffic,
@@ -131,6 +132,7 @@ pub struct Server<B> {
     budget: Arc<Budget>,
     connections: Arc<Semaphore>,
     logins: Arc<PendingLogins>,
+    active_logins: Arc<ActiveLogins>,
     traffic: Arc<Traffic>,
     /// What clients have used of their quotas.
     meters: Arc<Meters>,
@@ -149,6 +151,7 @@ impl<B: Backend> Server<B> {
             node,
             budget,
             logins: PendingLogins::new(Arc::clone(&connections), limits.idle_timeout),
+            active_logins: Arc::default(),
             connections,
             limits,
             traffic,
@@ -161,6 +164,12 @@ impl<B: Backend> Server<B> {
     pub async fn serve(self: Arc<Self>, listener: Listener, shutdown: CancellationToken) {
         let listener = Arc::new(listener);
         let mut open = JoinSet::new();
+        if !listener.sasl.is_empty() {
+            let (server, shutdown) = (Arc::clone(&self), shutdown.clone());
+            open.spawn(async move {
+                shutdown.run_until_cancelled(server.active_logins.watch(&*server.node)).await;
+            });
+        }
         loop {
             let accepted = tokio::select! {
                 () = shutdown.cancelled() => break,
@@ -360,12 +369,13 @@ impl<B: Backend> Server<B> {
         let UnauthenticatedClient { peer, account, certificate, pending, shutdown } = accepted;
         let Limits { max_request_bytes, frame_timeout, .. } = self.limits;
         let mut reader = FrameReader::new(reading, max_request_bytes, frame_timeout, Arc::clone(&account));
+        let revocation = Revocation::new(shutdown.clone());
         let mut login = None;
         if !listener.sasl.is_empty() {
             login = Some(tokio::select! {
                 () = shutdown.cancelled() => return Err(Closed::Shutdown),
                 closed = pending.overdue(Some(&*account)) => return Err(closed),
-                logged_in = self.log_in(listener, &mut reader, writing, socket, &pending.ticket, None) => logged_in?,
+                logged_in = self.log_in(listener, &mut reader, writing, (socket, &revocation), &pending.ticket, None) => logged_in?,
             });
         }
         drop(pending);
@@ -379,7 +389,9 @@ impl<B: Backend> Server<B> {
         };
         let (node, stats) = (Arc::clone(&self.node), Arc::clone(&socket.stats));
         let throttle = Throttle::new(Arc::clone(&self.meters), Arc::clone(&self.traffic), Arc::clone(&stats));
-        let session = Arc::new(Session::new(node, stats, &user, peer, account, shutdown, throttle));
+        let key = login.as_ref().and_then(|login| login.key);
+        let client = SessionClient { user: &user, key, peer, revocation: Arc::clone(&revocation) };
+        let session = Arc::new(Session::new(node, stats, client, account, shutdown, throttle));
         socket.stats.set_principal(&session.identity.principal);
         loop {
             // Taken now, so that the client's next login goes before those of clients that connect later.
@@ -399,7 +411,7 @@ impl<B: Backend> Server<B> {
             reader = back;
             let again = login.map(|login| (handshake, login));
             let time = self.limits.idle_timeout;
-            let log_in = self.log_in(listener, &mut reader, writing, socket, &ticket, again);
+            let log_in = self.log_in(listener, &mut reader, writing, (socket, &revocation), &ticket, again);
             let logged_in = session.shutdown.run_until_cancelled(timeout(time, log_in)).await;
             login = Some(logged_in.ok_or(Closed::Shutdown)?.map_err(|_| Closed::NoLogIn(time))??);
         }
@@ -411,7 +423,7 @@ impl<B: Backend> Server<B> {
         listener: &Listener<impl Sync>,
         reader: &mut FrameReader<R>,
         writing: &mut W,
-        socket: &Socket,
+        (socket, revocation): (&Socket, &Arc<Revocation>),
         ticket: &Ticket,
         again: Option<(Incoming, LoggedIn)>,
     ) -> Result<LoggedIn, Closed> {
@@ -421,6 +433,8 @@ impl<B: Backend> Server<B> {
             ticket,
             lifetime: self.limits.max_reauth,
             stats: &socket.stats,
+            active: &self.active_logins,
+            revocation,
         };
         reader.allow(login::MAX_FRAME);
         // Boxed, so that the connection's own future does not reserve memory for authentication.

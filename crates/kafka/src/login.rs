@@ -12,11 +12,12 @@
 
 mod exchange;
 pub(crate) mod pending;
+pub(crate) mod revocation;
 
-use std::{fmt, io, slice, time::Duration};
+use std::{fmt, io, slice, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use chronik_sasl::{MAX_TOKEN_MESSAGE_BYTES, Mechanism};
+use chronik_sasl::{MAX_TOKEN_MESSAGE_BYTES, Mechanism, SaslError};
 use chronik_util::login_queue::Ticket;
 use kafka_protocol::{
     error::ResponseError,
@@ -32,7 +33,7 @@ use tokio::{
 };
 
 use super::{
-    api,
+    KeyRights, api,
     backend::Backend,
     connection::Closed,
     connection_stats::ConnectionStats,
@@ -42,6 +43,7 @@ use super::{
     response::Response,
 };
 use exchange::{Exchange, Step};
+use revocation::{ActiveLogin, ActiveLogins, Revocation};
 
 /// The largest frame of a client that has not logged in, in bytes. A token comes on top of that.
 pub(crate) const MAX_FRAME: usize = 64 * 1024;
@@ -92,6 +94,8 @@ pub(crate) struct Authenticator<'a, U> {
     pub(crate) lifetime: Option<Duration>,
     /// Counts the requests of the connection.
     pub(crate) stats: &'a ConnectionStats,
+    pub(crate) active: &'a Arc<ActiveLogins>,
+    pub(crate) revocation: &'a Arc<Revocation>,
 }
 
 /// A client that has logged in.
@@ -101,7 +105,10 @@ pub(crate) struct LoggedIn {
     mechanism: Mechanism,
     /// When the SASL session expires; `None`: it lasts as long as the connection.
     pub(crate) until: Option<Instant>,
+    /// The limits of its API key, if it has logged in with one.
+    pub(crate) key: Option<KeyRights>,
     _in_use: Option<OpenLogin>,
+    _active: Option<ActiveLogin>,
 }
 
 /// Serves a client until it has authenticated. On re-authentication, `again` has its `SaslHandshake` and its
@@ -143,11 +150,17 @@ pub(crate) async fn log_in<U: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unp
                 exchange = next;
                 reply(writer, envelope, message, Duration::ZERO).await?;
             }
-            Ok(Step::Done { user, message, lifetime, secret }) => {
-                if let Some(LoggedIn { user: was, .. }) = before
-                    && was != user
+            Ok(Step::Done { user, message, lifetime, secret, key }) => {
+                if let Some(LoggedIn { user: was, key: was_key, .. }) = &before
+                    && (was, was_key) != (&user, &key)
                 {
                     let why = format!("this connection belongs to the user {was:?}");
+                    return Err(reject(writer, envelope, AuthenticationFailed::new(Some(user), why)).await);
+                }
+                let Authenticator { active, users, revocation, .. } = *authenticator;
+                let active = secret.as_ref().and_then(|secret| active.add(users, secret, revocation));
+                if secret.is_some() && active.is_none() {
+                    let why = SaslError::InvalidCredentials(mechanism).to_string();
                     return Err(reject(writer, envelope, AuthenticationFailed::new(Some(user), why)).await);
                 }
                 let lifetime = [authenticator.lifetime, lifetime].into_iter().flatten().min();
@@ -158,7 +171,7 @@ pub(crate) async fn log_in<U: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unp
                     authenticator.users.clients().uses().open(ClientLogin { secret, client_id, host })
                 });
                 reply(writer, envelope, message, lifetime.unwrap_or_default()).await?;
-                return Ok(LoggedIn { user, mechanism, until, _in_use: in_use });
+                return Ok(LoggedIn { user, mechanism, until, key, _in_use: in_use, _active: active });
             }
             Err(rejected) => return Err(reject(writer, envelope, rejected).await),
         }

@@ -15,11 +15,13 @@ use tokio::{sync::oneshot, time::Instant};
 use tokio_util::sync::CancellationToken;
 
 use super::{
+    KeyRights,
     api::FetchSession,
     backend::{Backend, Client, Identity},
     budget::Account,
     clients::{RecordedTopics, UsageRecorder},
     connection_stats::ConnectionStats,
+    login::revocation::Revocation,
     request::Request,
     share_sessions::OpenedSessions,
     throttle::{Quota, Throttle},
@@ -29,6 +31,14 @@ use super::{
 pub(crate) const ANONYMOUS: &str = "ANONYMOUS";
 /// How many leader or coordinator look-ups a client may send to an isolated node before it is disconnected.
 const MAX_LOOKUPS_WHILE_ISOLATED: u32 = 3;
+
+/// The client of a connection, once it is identified.
+pub(crate) struct SessionClient<'a> {
+    pub(crate) user: &'a str,
+    pub(crate) key: Option<KeyRights>,
+    pub(crate) peer: SocketAddr,
+    pub(crate) revocation: Arc<Revocation>,
+}
 
 /// One connection as its handlers see it.
 #[derive(Debug)]
@@ -47,6 +57,10 @@ pub(crate) struct Session<B: Backend> {
     pub(crate) throttle: Arc<Throttle>,
     /// The client's principal and host, which stay the same until the connection ends.
     pub(crate) identity: Identity,
+    /// The limits of the client's API key, if it has logged in with one.
+    pub(crate) key: Option<KeyRights>,
+    /// Whether `shutdown` was cancelled because the client's password or key is no longer valid.
+    pub(crate) revocation: Arc<Revocation>,
     pub(crate) fetches: Arc<FetchSession<B::Watch>>,
     pub(crate) share_sessions: OpenedSessions,
     last_turn: Mutex<Option<oneshot::Receiver<()>>>,
@@ -81,12 +95,11 @@ impl PreviousTurn {
 }
 
 impl<B: Backend> Session<B> {
-    /// Creates the session of `user` on the connection that `stats` describes.
+    /// Creates the session of a client on the connection that `stats` describes.
     pub(crate) fn new(
         node: Arc<B>,
         stats: Arc<ConnectionStats>,
-        user: &str,
-        peer: SocketAddr,
+        SessionClient { user, key, peer, revocation }: SessionClient<'_>,
         account: Arc<Account>,
         shutdown: CancellationToken,
         throttle: Throttle,
@@ -106,6 +119,8 @@ impl<B: Backend> Session<B> {
             shutdown,
             throttle,
             identity,
+            key,
+            revocation,
             fetches: Arc::default(),
             share_sessions: OpenedSessions::default(),
             last_turn,

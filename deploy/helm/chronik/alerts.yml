@@ -1,4 +1,5 @@
 # Alerts for Chronik. docs/reference/metrics.md describes every metric; the `next` annotation is the first step to take.
+# With ACLs and without a key, they fire from totals, and say (hidden) in place of the names of topics, groups and clients.
 groups:
   - name: chronik
     rules:
@@ -138,12 +139,12 @@ groups:
           next: "chronikctl health; check that node's disk and network"
 
       - alert: ChronikLeadershipUnsteady
-        expr: max by (topic, partition) (changes(chronik_raft_current_term[15m])) > 5
+        expr: max by (topic, partition) (changes(chronik_raft_current_term[15m])) > 5 or on () max(chronik_raft_recent_term_changes) > 5
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.topic }}-{{ $labels.partition }} changed its term {{ $value }} times in 15 minutes"
+          summary: "{{ if $labels.topic }}{{ $labels.topic }}-{{ $labels.partition }}{{ else }}a partition{{ end }} changed its term {{ $value }} times in 15 minutes"
           next: "chronikctl health; check the CPU usage and the network of its nodes"
 
       - alert: ChronikGroupBehind
@@ -153,7 +154,7 @@ groups:
           severity: warning
         annotations:
           summary: "group {{ $labels.group }} has a time lag of {{ $value | humanizeDuration }} in {{ $labels.topic }}"
-          next: "chronikctl group describe {{ $labels.group }}; it names the partition that the group is stuck on"
+          next: "chronikctl group list; chronikctl group describe {{ $labels.group }} names the partition that the group is stuck on"
 
       - alert: ChronikUnreadRecordsExpire
         expr: max by (group, topic) (chronik_consumer_group_expiring_records) > 0

@@ -113,7 +113,7 @@ serviceMonitor:
   enabled: false
   interval: 15s
   labels: {}
-  # For nodes with metrics_require_key: a Secret whose entry api-key is an API key with the role read.
+  # A Secret whose entry api-key is an API key with the role read. With ACLs, Prometheus gets only totals without it.
   keySecret: ""
 
 prometheusRule:

@@ -82,7 +82,7 @@ impl AclView {
 
     /// Takes over the node's current ACLs, and returns whether they have changed.
     pub(crate) fn renew(&mut self, backend: &dyn AdminBackend) -> bool {
-        // A node enforces ACLs from its start until its end.
+        // If ACLs are no longer enforced, the last ones apply until `auth::renew` ends the stream.
         let newer = backend.acl_authorizer().filter(|newest| !Arc::ptr_eq(newest, &self.authorizer));
         newer.map(|newer| self.authorizer = newer).is_some()
     }

@@ -274,6 +274,8 @@ families! {
         "Records that a share group has discarded; the cause is rejected, delivery_limit, skipped or retention";
     PARTITIONS_OMITTED: Gauge "chronik_partition_metrics_omitted" [],
         "Partitions on this node that are omitted from the per-partition metrics, which cover at most 2000";
+    TERM_CHANGES: Gauge "chronik_raft_recent_term_changes" [],
+        "The most changes of term that scrapes have found in one partition on this node in the last 15 minutes";
     TERM: Gauge "chronik_raft_current_term" ["topic", "partition"], "Raft term";
     HIGH_WATERMARK: Gauge "chronik_high_watermark" ["topic", "partition"], "High watermark: the end offset visible to consumers";
     LOG_START: Gauge "chronik_log_start_offset" ["topic", "partition"], "Log start offset: the first offset that consumers can read";

@@ -10,18 +10,17 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::registry::Registry;
 
+use super::audience::Audience;
 use super::definitions::{self as table, Family};
 use super::sheet::{Histogram, Number, Sheet};
 use super::snapshot::{FollowerLag, FsyncTimes, GroupLag, LinkMetrics, MetricsSnapshot, PartitionMetrics};
-use crate::AclView;
 
 /// Renders a snapshot as `OpenMetrics` text on a blocking thread, because thousands of partitions take milliseconds.
-/// With a view, it has only the series that the view allows.
 ///
 /// # Errors
 /// Formatting failed, which writing to memory does not do.
-pub async fn metrics_text(snapshot: MetricsSnapshot, view: Option<AclView>) -> Result<String, fmt::Error> {
-    chronik_util::blocking::run(move || render(Visible(snapshot, view))).await.unwrap_or(Err(fmt::Error))
+pub async fn metrics_text(snapshot: MetricsSnapshot, audience: Audience) -> Result<String, fmt::Error> {
+    chronik_util::blocking::run(move || render(Visible(snapshot, audience))).await.unwrap_or(Err(fmt::Error))
 }
 
 /// Renders a snapshot as `OpenMetrics` text.
@@ -29,7 +28,7 @@ pub async fn metrics_text(snapshot: MetricsSnapshot, view: Option<AclView>) -> R
 /// # Errors
 /// Formatting failed, which writing to memory does not do.
 pub fn render_metrics(snapshot: MetricsSnapshot) -> Result<String, fmt::Error> {
-    render(Visible(snapshot, None))
+    render(Visible(snapshot, Audience::Unlimited))
 }
 
 fn render(visible: Visible) -> Result<String, fmt::Error> {
@@ -40,9 +39,9 @@ fn render(visible: Visible) -> Result<String, fmt::Error> {
     Ok(text)
 }
 
-/// A snapshot, and the view of a bound caller.
+/// A snapshot, and its reader.
 #[derive(Debug)]
-struct Visible(MetricsSnapshot, Option<AclView>);
+struct Visible(MetricsSnapshot, Audience);
 
 impl Collector for Visible {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
@@ -301,6 +300,7 @@ impl MetricsSnapshot {
 
     fn partitions(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
         sheet.one(&table::PARTITIONS_OMITTED, self.partitions_omitted)?;
+        sheet.one(&table::TERM_CHANGES, self.term_changes)?;
         self.per_partition(sheet, &table::TERM, |p| p.term)?;
         self.per_partition(sheet, &table::HIGH_WATERMARK, |p| p.high_watermark?.try_into().ok())?;
         self.per_partition(sheet, &table::LOG_START, |p| p.log_start_offset?.try_into().ok())?;

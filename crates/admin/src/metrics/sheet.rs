@@ -1,25 +1,14 @@
 //! Writes metric families as `OpenMetrics` text. Families without a value are left out.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::fmt;
 
+use chronik_admin_types::v1::HIDDEN_NAME;
 use chronik_util::screen::visible_lines;
 use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet};
 
+use super::audience::{Audience, Total, is_public};
 use super::definitions::{Family, Kind};
-use crate::AclView;
-
-/// Whether a bound caller sees a series with this label. Client ids and links belong to no principal, and a label
-/// that is not listed is hidden.
-fn is_visible(view: &AclView, label: &str, value: &str) -> bool {
-    match label {
-        "topic" => view.sees_topic(value),
-        "group" => view.sees_group(value),
-        "activity" | "api" | "cause" | "code" | "follower" | "from_rack" | "kind" | "limit" | "operation"
-        | "partition" | "peer" | "severity" | "state" | "status" | "to_rack" | "volume" => true,
-        _ => false,
-    }
-}
 
 /// A histogram in the unit that the metric's name says.
 pub(super) struct Histogram {
@@ -30,9 +19,51 @@ pub(super) struct Histogram {
 }
 
 /// A value of a metric. Whole numbers are written without rounding.
+#[derive(Clone, Copy)]
 pub(super) enum Number {
     Whole(u64),
     Real(f64),
+}
+
+impl Number {
+    #[expect(clippy::cast_precision_loss, reason = "Prometheus stores every value as such a number")]
+    fn real(self) -> f64 {
+        match self {
+            Self::Whole(value) => value as f64,
+            Self::Real(value) => value,
+        }
+    }
+
+    fn combined(self, other: Self, total: Total) -> Self {
+        match (total, self, other) {
+            (Total::Sum, Self::Whole(a), Self::Whole(b)) => Self::Whole(a.saturating_add(b)),
+            (Total::Sum, ..) => Self::Real(self.real() + other.real()),
+            (Total::Max, ..) if other.real() > self.real() => other,
+            (Total::Min, ..) if other.real() < self.real() => other,
+            _ => self,
+        }
+    }
+}
+
+/// Hides the names in the labels, and combines the series that then have the same labels.
+fn totals<const N: usize>(
+    family: &Family,
+    total: Total,
+    values: impl Iterator<Item = ([String; N], Number)>,
+) -> BTreeMap<[String; N], Number> {
+    let mut totals = BTreeMap::<_, Number>::new();
+    for (mut labels, value) in values {
+        for (_, name) in family.labels.iter().zip(&mut labels).filter(|(label, _)| !is_public(label)) {
+            HIDDEN_NAME.clone_into(name);
+        }
+        totals.entry(labels).and_modify(|so_far| *so_far = so_far.combined(value, total)).or_insert(value);
+    }
+    totals
+}
+
+/// Whether the audience sees the series with these labels.
+fn is_visible(audience: &Audience, family: &Family, labels: &[String]) -> bool {
+    family.labels.iter().zip(labels).all(|(label, value)| audience.sees(label, value))
 }
 
 impl From<u64> for Number {
@@ -48,7 +79,7 @@ impl From<f64> for Number {
 }
 
 /// Writes metric families. Label values must be in the order in which the family names its labels.
-pub(super) struct Sheet<'a>(pub DescriptorEncoder<'a>, pub Option<AclView>);
+pub(super) struct Sheet<'a>(pub DescriptorEncoder<'a>, pub Audience);
 
 impl Sheet<'_> {
     /// Writes a family with a single value.
@@ -62,7 +93,12 @@ impl Sheet<'_> {
         family: &Family,
         values: impl IntoIterator<Item = ([String; N], impl Into<Number>)>,
     ) -> fmt::Result {
-        self.write(family, values, |metric, value| match (family.kind, value.into()) {
+        let (audience, values) = (&self.1, values.into_iter().map(|(labels, value)| (labels, value.into())));
+        let values: Vec<([String; N], Number)> = match (audience, family.total()) {
+            (Audience::Anonymous, Some(total)) => totals(family, total, values).into_iter().collect(),
+            _ => values.filter(|(labels, _)| is_visible(audience, family, labels)).collect(),
+        };
+        self.write(family, values, |metric, value| match (family.kind, value) {
             (Kind::Counter, Number::Whole(value)) => {
                 metric.encode_counter::<NoLabelSet, _, u64>(&value, None)
             }
@@ -78,6 +114,8 @@ impl Sheet<'_> {
         family: &Family,
         values: impl IntoIterator<Item = ([String; N], Histogram)>,
     ) -> fmt::Result {
+        let audience = self.1.clone();
+        let values = values.into_iter().filter(|(labels, _)| is_visible(&audience, family, labels));
         self.write(family, values, |metric, Histogram { sum, count, buckets }| {
             metric.encode_histogram::<NoLabelSet>(sum, count, &buckets, None)
         })
@@ -89,17 +127,11 @@ impl Sheet<'_> {
         values: impl IntoIterator<Item = ([String; N], V)>,
         put: impl Fn(&mut MetricEncoder<'_>, V) -> fmt::Result,
     ) -> fmt::Result {
-        let Self(descriptors, view) = self;
-        let is_shown = |(labels, _): &([String; N], V)| {
-            let mut labels = family.labels.iter().zip(labels);
-            view.as_ref().is_none_or(|view| labels.all(|(label, value)| is_visible(view, label, value)))
-        };
-        let mut values = values.into_iter().filter(is_shown).peekable();
+        let mut values = values.into_iter().peekable();
         if values.peek().is_none() {
             return Ok(());
         }
-        let mut encoder =
-            descriptors.encode_descriptor(family.stem(), family.help, None, family.kind.into())?;
+        let mut encoder = self.0.encode_descriptor(family.stem(), family.help, None, family.kind.into())?;
         let mut escaped = HashSet::new();
         for (labels, value) in values {
             // The encoder escapes only quotes, backslashes and line feeds.

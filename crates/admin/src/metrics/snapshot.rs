@@ -107,6 +107,8 @@ pub struct MetricsSnapshot {
     pub process: Option<ProcessMetrics>,
     /// Partitions with a replica on this node that are left out of `partitions`.
     pub partitions_omitted: Option<u64>,
+    /// The most recent changes of term of one of `partitions`.
+    pub term_changes: Option<u64>,
     /// Partitions with a replica on this node.
     pub partitions: Vec<PartitionMetrics>,
 }

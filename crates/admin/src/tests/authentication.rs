@@ -171,6 +171,13 @@ async fn a_stream_ends_when_its_token_expires() {
 }
 
 #[tokio::test]
+async fn with_acls_the_metrics_reject_a_wrong_key_and_need_none() {
+    let served = served().await;
+    assert_eq!(served.request("GET", "/metrics", &[]).await.status, 200);
+    assert_eq!(served.request("GET", "/metrics", &[("Authorization", "Bearer wrong")]).await.status, 401);
+}
+
+#[tokio::test]
 async fn protected_metrics_need_a_key_and_probes_do_not() {
     let node = Arc::new(FakeNode::default());
     node.access.metrics_require_key.store(true, Ordering::SeqCst);

@@ -3,6 +3,7 @@
 use chronik_util::LatencyHistogram;
 
 use super::*;
+use crate::metrics::{Audience, Total, metrics_text};
 use chronik_kafka::TrafficReport;
 use chronik_kafka::telemetry::{Figure, Figures, FiguresByClient};
 use chronik_vitals::{ClientTotals, Counters, Totals};
@@ -170,6 +171,7 @@ fn everything() -> MetricsSnapshot {
             memory_total_bytes: Some(47),
         }),
         partitions_omitted: Some(29),
+        term_changes: Some(6),
         partitions: vec![PartitionMetrics {
             topic: "a\"b".into(),
             partition: 0,
@@ -301,4 +303,81 @@ fn every_family_has_the_labels_of_the_table() {
             assert!(family.labels.iter().all(|label| found.contains(&format!("{label}=\""))), "{found}");
         }
     }
+}
+
+/// Everything, with a second group that belongs to `User:a`.
+async fn text_for(audience: Audience) -> String {
+    let mut snapshot = everything();
+    snapshot.tasks[0].name = "link old records".into();
+    snapshot.client_totals = client_totals(&["shop", "till"]);
+    snapshot.group_lags.push(GroupLag {
+        share: None,
+        group: "a.group".into(),
+        topic: "a.topic".into(),
+        records: Some(50),
+        age: Some(Duration::from_secs(1)),
+        expiring: Some(0),
+    });
+    metrics_text(snapshot, audience).await.unwrap()
+}
+
+fn values_of<'t>(text: &'t str, label: &str) -> std::collections::BTreeSet<&'t str> {
+    let key = format!("{label}=\"");
+    text.match_indices(&key).filter_map(|(at, _)| text[at + key.len()..].split('"').next()).collect()
+}
+
+#[tokio::test]
+async fn a_reader_without_a_key_gets_totals_and_no_names() {
+    let text = text_for(Audience::Anonymous).await;
+    for label in ["topic", "partition", "group", "client_id", "link", "task"] {
+        assert_eq!(values_of(&text, label), ["(hidden)"].into(), "{label}");
+    }
+    for line in [
+        r#"chronik_consumer_group_lag_seconds{group="(hidden)",topic="(hidden)"} 42.5"#,
+        r#"chronik_consumer_group_lag_records{group="(hidden)",topic="(hidden)"} 50"#,
+        r#"chronik_client_errors_total{client_id="(hidden)",error="MESSAGE_TOO_LARGE"} 2"#,
+        "chronik_cluster_nodes 3",
+    ] {
+        assert!(text.lines().any(|l| l == line), "{line} is not in\n{text}");
+    }
+}
+
+#[tokio::test]
+async fn a_bound_reader_gets_only_its_own_names() {
+    let text = text_for(Audience::Bound(crate::bound::testing::view())).await;
+    assert_eq!(values_of(&text, "group"), ["a.group"].into());
+    assert_eq!(values_of(&text, "topic"), ["a.topic"].into());
+    assert!(["client_id", "link", "task"].iter().all(|label| values_of(&text, label).is_empty()));
+}
+
+/// An alert fires if a series exceeds a threshold. The largest value does that with it, and so does the sum if the
+/// threshold is 0.
+#[tokio::test]
+async fn every_alert_fires_from_the_totals() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/prometheus/alerts.yml");
+    let (alerts, text) = (std::fs::read_to_string(path).unwrap(), text_for(Audience::Anonymous).await);
+    let is_served = |condition: &str| {
+        let words: Vec<_> = condition.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').collect();
+        let mut families =
+            FAMILIES.iter().filter(|it| it.series().iter().any(|name| words.contains(&&**name)));
+        let threshold = condition.rsplit_once(" > ").map(|(_, threshold)| threshold);
+        families.all(|family| {
+            let is_equivalent = match family.total() {
+                Some(Total::Max) => threshold.is_some() && !condition.contains("changes("),
+                Some(Total::Sum) => threshold == Some("0"),
+                Some(Total::Min) => condition.contains(" < "),
+                None => !family.has_names(),
+            };
+            is_equivalent && text.lines().any(|line| line.starts_with(family.name))
+        })
+    };
+    let expressions: Vec<_> = alerts.lines().filter_map(|line| line.trim().strip_prefix("expr: ")).collect();
+    assert_eq!(expressions.len(), alerts.matches("- alert: ").count());
+    for expression in expressions {
+        // The part after `or on ()` stands in for the part before it.
+        let needed = expression.rsplit(" or on () ").next().unwrap();
+        assert!(needed.split(" or ").all(is_served), "{expression}");
+    }
+    assert!(!is_served("max(changes(chronik_raft_current_term[15m])) > 5"));
+    assert!(!is_served("chronik_link_lag_records > 1000"));
 }

@@ -39,6 +39,10 @@ impl Backend for Node {
         Arc::new(self.topics.cluster_info(listener))
     }
 
+    fn is_internal_topic(name: &str) -> bool {
+        chronik_metadata::is_internal(name)
+    }
+
     fn broker_id(&self) -> i32 {
         self.context.id()
     }

@@ -61,6 +61,8 @@ impl StatusService {
         let wal = self.context.groups.wal().stats();
         let disk = self.context.groups.wal().disk_space().ok();
         let (partitions, omitted) = self.partition_metrics(&image);
+        let terms = partitions.iter().filter_map(|it| Some(((it.topic.clone(), it.partition), it.term?)));
+        let term_changes = self.term_changes.lock().record(tokio::time::Instant::now(), terms);
         let cluster = self.local_cluster_snapshot();
         let client_totals = self.ports.traffic.update_vitals().totals().clone();
         let tolerance = polled.map(views::fault_tolerance).unwrap_or_default();
@@ -115,6 +117,7 @@ impl StatusService {
             certificate_expires: self.ports.certificate_expires_ms().map(|at| at / 1000),
             process: process_metrics(),
             partitions_omitted: Some(omitted),
+            term_changes: Some(term_changes),
             partitions,
             ..MetricsSnapshot::default()
         }

@@ -21,6 +21,7 @@ mod quorum;
 mod storage;
 mod summary;
 mod tasks;
+mod term_changes;
 mod traffic;
 mod visible_clients;
 mod volumes;
@@ -125,6 +126,7 @@ pub(crate) struct StatusService {
     past: health_history::Memory,
     bursts: parking_lot::Mutex<Bursts>,
     traffic: parking_lot::Mutex<traffic::TrafficState>,
+    term_changes: parking_lot::Mutex<term_changes::TermChanges>,
 }
 
 impl StatusService {
@@ -158,6 +160,7 @@ impl StatusService {
             last_look,
             past,
             bursts: parking_lot::Mutex::default(),
+            term_changes: parking_lot::Mutex::default(),
             traffic: parking_lot::Mutex::default(),
         }
     }

@@ -32,7 +32,7 @@ pub enum KeyCommand {
     Describe(DescribeArgs),
     /// Create a key, and print its secret once
     Create(CreateArgs),
-    /// Revoke a key, with immediate effect
+    /// Revoke a key at once, and end its connections and streams
     Revoke(RevokeArgs),
 }
 
@@ -293,7 +293,7 @@ impl RevokeArgs {
                 call.session.console.note(clients.trim_start());
             }
         }
-        let effect = format!("revoke key {}", self.id);
+        let effect = format!("revoke key {} and end its sessions", self.id);
         call.pass(&self.change, &effect, Risk::Destructive)?;
         let request = RevokeKeyRequest { reason: self.change.intent.reason };
         if self.change.dry_run {

@@ -36,9 +36,9 @@ pub enum UserCommand {
     Describe(DescribeArgs),
     /// Create a user, and print the generated password
     Create(CreateArgs),
-    /// Change the password of a user; open connections stay
+    /// Change the password of a user; connections with the old one end, unless --keep-old keeps it
     Password(PasswordArgs),
-    /// Delete a user; its open connections, ACLs and quotas stay
+    /// Delete a user and end its connections; its ACLs and quotas stay
     Delete(DeleteArgs),
 }
 
@@ -333,7 +333,7 @@ impl DeleteArgs {
         let rules = UserRules::fetch(&client, name).await.ok();
         let text = |width| {
             format!(
-                "User {} is deleted. Open connections stay.\n{}",
+                "User {} is deleted, and its connections end.\n{}",
                 visible(name),
                 remaining(rules.as_ref(), width)
             )

@@ -10,6 +10,7 @@ pub(crate) mod confirm;
 pub(crate) mod contexts;
 pub(crate) mod dependants;
 pub(crate) mod effect;
+pub(crate) mod enforcement;
 pub(crate) mod help;
 pub(crate) mod input;
 pub(crate) mod kafka;

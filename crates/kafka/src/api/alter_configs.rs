@@ -136,6 +136,22 @@ fn alter<B: Backend>(
     altered.map(respond).boxed()
 }
 
+/// Whether a change of a group's settings names a dead-letter topic, or has records copied to it.
+fn directs_records(change: &ConfigChange) -> bool {
+    let directs = |name: &str, value: &str| match name {
+        "errors.deadletterqueue.topic.name" => !value.is_empty(),
+        "errors.deadletterqueue.copy.record.enable" => !value.eq_ignore_ascii_case("false"),
+        _ => false,
+    };
+    match change {
+        ConfigChange::Replace(values) => values.iter().any(|(name, value)| directs(name, value)),
+        ConfigChange::Incremental(operations) => operations.iter().any(|(name, operation)| match operation {
+            ConfigOp::Set(value) | ConfigOp::Append(value) => directs(name, value),
+            ConfigOp::Delete | ConfigOp::Subtract(_) => false,
+        }),
+    }
+}
+
 /// Returns the change that the node shall make, or `None` if there is nothing to do. As in Kafka, every
 /// client learns that the form of its request is wrong. Other errors are only for clients that may alter the
 /// configuration.
@@ -157,6 +173,13 @@ fn to_make(
         _ => {}
     }
     let change = change?;
+    if matches!(resource, ConfigResource::Group(_))
+        && directs_records(&change)
+        && !rights.key_may_direct_records()
+    {
+        let message = "with ACLs, a key needs records:read and records:write to configure dead letters";
+        return Err(Failure::new(ResponseError::GroupAuthorizationFailed, message));
+    }
     let nothing = matches!(&change, ConfigChange::Incremental(operations) if operations.is_empty());
     Ok((!nothing).then_some(AlterConfig { resource, change }))
 }

@@ -129,7 +129,7 @@ fn begin<B: Backend>(
     noted: &mut RecordedTopics,
 ) -> Result<Pending, Malformed> {
     let envelope = request.envelope;
-    let rights = Rights::of(session);
+    let rights = Rights::of(session, envelope.api());
     if let Access::Cluster(operation) = envelope.served.access
         && !rights.may_cluster(operation)
     {

@@ -59,7 +59,7 @@ pub use share::{
 };
 pub use share_groups::{ShareGroupApi, SharePosition};
 pub use transactions::{Addition, InTransaction, ProducerInfo, TransactionApi, TransactionInfo};
-pub use users::Users;
+pub use users::{KeyLogin, Users};
 pub use view::{BrokerInfo, ClusterInfo, Identity, PartitionInfo, Settings, TopicInfo};
 
 /// A Kafka error, with a message for those response versions that can carry one.
@@ -176,6 +176,9 @@ pub trait Backend:
         batches: Vec<ProduceBatch>,
         options: ProduceOptions,
     ) -> impl Future<Output = Vec<ProduceOutcome>> + Send + 'static;
+
+    /// Whether the brokers themselves write the topic of this name.
+    fn is_internal_topic(name: &str) -> bool;
 
     /// The id of this broker.
     fn broker_id(&self) -> i32;

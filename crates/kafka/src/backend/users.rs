@@ -3,8 +3,19 @@
 use chronik_sasl::{
     SaslError, ScramCredential, ScramMechanism, UnknownUsers, UserChange, oauthbearer::Holder,
 };
+use tokio::sync::watch;
 
 use super::{Failure, Identity};
+use crate::KeyRights;
+
+/// An API key that may log in.
+#[derive(Debug, Clone, Copy)]
+pub struct KeyLogin {
+    /// What it may do.
+    pub rights: KeyRights,
+    /// When it expires, in milliseconds since 1970; `None` if it never does.
+    pub expires_at_ms: Option<i64>,
+}
 
 /// The users of the cluster.
 pub trait Users {
@@ -14,11 +25,14 @@ pub trait Users {
     /// Returns the substitute for the credentials of users who do not exist.
     fn unknown_users(&self) -> UnknownUsers;
 
-    /// Whether `id` is an API key and `secret` is its secret. API keys log in by PLAIN.
-    fn is_key(&self, id: &str, secret: &str) -> bool;
+    /// Returns the API key `id` if `secret` is its secret. API keys log in by PLAIN.
+    fn key_login(&self, id: &str, secret: &str) -> Option<KeyLogin>;
 
-    /// When an API key expires, in milliseconds since 1970; `None` if it never does.
-    fn key_expiry_ms(&self, id: &str) -> Option<i64>;
+    /// Whether an API key exists and has not expired.
+    fn is_key_valid(&self, id: &str) -> bool;
+
+    /// Signals that passwords or keys may have changed.
+    fn credential_changes(&self) -> watch::Receiver<u64>;
 
     /// Returns the user that a bearer token belongs to. May wait a few seconds for the issuer's new keys.
     ///

@@ -11,7 +11,11 @@ use chronik_sasl::{
 use chronik_util::{login_queue::Ticket, now_ms};
 
 use super::{
-    super::{backend::Users, recent_uses::LoginSecret},
+    super::{
+        KeyRights,
+        backend::{KeyLogin, Users},
+        recent_uses::LoginSecret,
+    },
     AuthenticationFailed,
 };
 
@@ -37,6 +41,8 @@ pub(super) enum Step {
         lifetime: Option<Duration>,
         /// The secret that the client has proven, unless it is a token.
         secret: Option<LoginSecret>,
+        /// The limits of the client's API key, if it has logged in with one.
+        key: Option<KeyRights>,
     },
 }
 
@@ -81,13 +87,12 @@ async fn by_password<U: Users>(
 ) -> Result<Step, AuthenticationFailed> {
     let login = plain::Login::parse(message).map_err(|error| rejected(None, &error))?;
     let user = login.user().to_owned();
-    // Read first: a key that is revoked in between must not get an unlimited session.
-    let expiry_ms = users.key_expiry_ms(&user);
-    if users.is_key(&user, login.password()) {
+    if let Some(KeyLogin { rights, expires_at_ms }) = users.key_login(&user, login.password()) {
         // Clients take a lifetime of 0 for an unlimited one.
         let left = |at_ms: i64| Duration::from_millis(at_ms.saturating_sub(now_ms()).max(1).unsigned_abs());
         let secret = Some(LoginSecret::Key(user.clone()));
-        return Ok(Step::Done { user, message: String::new(), lifetime: expiry_ms.map(left), secret });
+        let lifetime = expires_at_ms.map(left);
+        return Ok(Step::Done { user, message: String::new(), lifetime, secret, key: Some(rights) });
     }
     let credential = ScramMechanism::ALL.into_iter().find_map(|mechanism| users.credential(&user, mechanism));
     let unknown_users = users.unknown_users();
@@ -101,13 +106,13 @@ async fn by_token<U: Users>(users: &U, message: &[u8]) -> Result<Step, Authentic
     let login = oauthbearer::Login::parse(message).map_err(|error| rejected(None, &error))?;
     let Holder { name, left } = users.holder(login.token()).await.map_err(|error| rejected(None, &error))?;
     login.acts_as(&name).map_err(|error| rejected(Some(&name), &error))?;
-    Ok(Step::Done { user: name, message: String::new(), lifetime: Some(left), secret: None })
+    Ok(Step::Done { user: name, message: String::new(), lifetime: Some(left), secret: None, key: None })
 }
 
 /// A successful authentication by password, which sets no time limit.
 fn done(user: String, message: String, password: PasswordId) -> Step {
     let secret = Some(LoginSecret::Password(user.clone(), password));
-    Step::Done { user, message, lifetime: None, secret }
+    Step::Done { user, message, lifetime: None, secret, key: None }
 }
 
 fn rejected(user: Option<&str>, why: &SaslError) -> AuthenticationFailed {

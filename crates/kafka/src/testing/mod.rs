@@ -30,14 +30,15 @@ use self::{
     samples::SAMPLES,
 };
 use crate::{
-    api,
+    KeyRights, api,
     budget::Budget,
     clients::RecordedTopics,
     frame::FrameReader,
+    login::revocation::Revocation,
     request::Incoming,
     response::Response,
     schema::Malformed,
-    session::{ANONYMOUS, Session},
+    session::{ANONYMOUS, Session, SessionClient},
     throttle::Throttle,
 };
 
@@ -49,13 +50,19 @@ pub(crate) struct Conversation {
 
 impl Conversation {
     pub(crate) fn with(node: Arc<Fake>) -> Self {
+        Self::with_key(node, None)
+    }
+
+    pub(crate) fn with_key(node: Arc<Fake>, key: Option<KeyRights>) -> Self {
         let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, 1));
         let shutdown = CancellationToken::new();
         shutdown.cancel();
         let account = Arc::new(Budget::new(64 << 20, 64 << 20, 1)).open(peer.ip()).unwrap();
         let stats = Arc::new(crate::ConnectionStats::new(DEFAULT_LISTENER.into(), peer));
         let throttle = Throttle::new(Arc::default(), Arc::default(), Arc::clone(&stats));
-        let session = Session::new(Arc::new(Node(node)), stats, ANONYMOUS, peer, account, shutdown, throttle);
+        let client =
+            SessionClient { user: ANONYMOUS, key, peer, revocation: Revocation::new(shutdown.clone()) };
+        let session = Session::new(Arc::new(Node(node)), stats, client, account, shutdown, throttle);
         Self { session: Arc::new(session), noted: RecordedTopics::default() }
     }
 

@@ -54,6 +54,8 @@ impl Authenticator {
             ticket: &self.queue.ticket(),
             lifetime: None,
             stats: &crate::ConnectionStats::new("test".into(), (Ipv4Addr::LOCALHOST, 1).into()),
+            active: &Arc::default(),
+            revocation: &login::revocation::Revocation::new(tokio_util::sync::CancellationToken::new()),
         };
         let log_in = log_in(&mut reader, &mut writing, &authenticator, None);
         matches!(timeout(LOGIN_TIMEOUT, log_in).await, Ok(Ok(_)))

@@ -20,7 +20,7 @@ pub(crate) fn count(node: &impl Backend, stats: &ConnectionStats, closed: &Close
             message = Some(failed.why.clone());
             ResponseError::SaslAuthenticationFailed
         }
-        Closed::Nameless(_) | Closed::Unreadable | Closed::Overstayed => {
+        Closed::Nameless(_) | Closed::Unreadable | Closed::Overstayed | Closed::Revoked => {
             ResponseError::SaslAuthenticationFailed
         }
         // A load balancer's probe ends the handshake with another kind of error.

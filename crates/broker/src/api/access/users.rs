@@ -5,13 +5,15 @@ use std::time::Duration;
 use chronik_admin_types::v1::UserView;
 use chronik_common::blocking::compute;
 use chronik_common::now_ms;
+use tokio::sync::watch;
 
 use crate::Node;
 use crate::api::problem::problem;
 use crate::base::errors::{ServiceError, failure, invalid};
 use crate::data::access::users::TIMEOUT;
 use chronik_admin::{ResponseFuture, UserStore, key_with_secret};
-use chronik_kafka::backend::{Failure, Identity, Users};
+use chronik_kafka::KeyRights;
+use chronik_kafka::backend::{Failure, Identity, KeyLogin, Users};
 use chronik_metadata::HidingKey;
 use chronik_sasl::oauthbearer::Holder;
 use chronik_sasl::{
@@ -30,12 +32,17 @@ impl Users for Node {
         UnknownUsers::new(image.hiding_key().map_or(&[0; 32], HidingKey::reveal))
     }
 
-    fn is_key(&self, id: &str, secret: &str) -> bool {
-        key_with_secret(self, id, secret).is_some()
+    fn key_login(&self, id: &str, secret: &str) -> Option<KeyLogin> {
+        let key = key_with_secret(self, id, secret)?;
+        Some(KeyLogin { rights: KeyRights::new(key.view.role, &key.allow), expires_at_ms: key.expires_at_ms })
     }
 
-    fn key_expiry_ms(&self, id: &str) -> Option<i64> {
-        self.context.metadata.image().keys().get(id)?.expires_at_ms
+    fn is_key_valid(&self, id: &str) -> bool {
+        super::keys::stored_key(&self.context.metadata.image(), id).is_some_and(|key| !key.has_expired())
+    }
+
+    fn credential_changes(&self) -> watch::Receiver<u64> {
+        self.context.metadata.changes()
     }
 
     async fn holder(&self, token: &str) -> Result<Holder, SaslError> {

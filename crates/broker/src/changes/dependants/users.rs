@@ -61,7 +61,7 @@ impl Dependants {
         if !deleted.is_empty() {
             let members = group_principals(snapshot, self.access.acl_authorizer().as_deref());
             let members = members.iter().filter(|member| deleted.contains(member.who.principal));
-            let consequence = "lose its members at their next login";
+            let consequence = "lose its members at once";
             all.extend(members.map(|it| it.dependant(ResourceType::User, it.who.principal, consequence)));
         }
         (all, unknown)
@@ -73,8 +73,8 @@ fn clients(user: &str, change: UserChange, report: &UsageList) -> Vec<Dependant>
     let (principal, keeps_current) =
         (format!("User:{user}"), change == UserChange::Password { keeps_current: true });
     let failure = match change {
-        UserChange::Deletion => "would fail at its next login",
-        UserChange::Password { .. } => "would fail at its next login unless it has a later password",
+        UserChange::Deletion => "would be disconnected, and could not log in again",
+        UserChange::Password { .. } => "would be disconnected, and needs a later password to log in again",
     };
     let dependant = |client: &SecretClient| {
         let age = duration(seconds_between(client.last_use_ms, report.now_ms));

@@ -21,6 +21,7 @@ use serde::Serialize;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::dependants::{self, WithDependants};
+use crate::support::enforcement::PrepareArgs;
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, prose, render, text, word};
 use crate::support::{rule_warnings, truncation, undo};
@@ -32,7 +33,7 @@ pub enum AclCommand {
     List(ListArgs),
     /// Show whether a principal may do an operation, and by which rule; exits with 10 if it may not
     Check(check::CheckArgs),
-    /// Create ACL entries that allow or deny operations
+    /// Create ACL entries that allow or deny operations; exits with 10 if ACLs are not enforced
     Create(CreateArgs),
     /// Delete the entries that "create" adds with the same arguments; fewer arguments match more entries
     Delete(DeleteArgs),
@@ -87,6 +88,10 @@ pub struct CreateArgs {
     /// What to create.
     #[command(flatten)]
     pub entries: EntryArgs,
+
+    /// Whether the entries are only prepared.
+    #[command(flatten)]
+    pub prepare: PrepareArgs,
 
     /// Dry-run and confirmation options.
     #[command(flatten)]
@@ -207,17 +212,15 @@ impl CreateArgs {
             client.dry_run(Proposal::CreateAcls(&request)).await?;
             rule_warnings::print(call, warnings);
             let acls = ChangedAcls { acls: request.acls };
-            return planned(&self.common, "AclsPlanned", &acls, "To be created", Some(&affected));
+            let report = planned(&self.common, "AclsPlanned", &acls, "To be created", Some(&affected))?;
+            return Ok(Report { exit_code: self.prepare.exit_code(call, &client).await, ..report });
         }
         let created = client.create_acls(&request).await?;
         rule_warnings::print(call, warnings);
         dependants::warn(call, &self.change, &affected);
-        Ok(undo::with_hint(
-            changed(&self.common, "AclsCreated", &created, "Created")?,
-            call,
-            &client,
-            &self.common,
-        ))
+        let report = changed(&self.common, "AclsCreated", &created, "Created")?;
+        let report = undo::with_hint(report, call, &client, &self.common);
+        Ok(Report { exit_code: self.prepare.exit_code(call, &client).await, ..report })
     }
 }
 

@@ -34,6 +34,7 @@ use self::state::{KIND, Section, Topic};
 use self::syntax::Format;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::enforcement::PrepareArgs;
 use crate::support::{dependants, rule_warnings};
 
 /// The largest file, in bytes.
@@ -106,6 +107,10 @@ pub struct ApplyArgs {
     #[command(flatten)]
     pub source: FileArgs,
 
+    /// Whether the file's ACLs are only prepared.
+    #[command(flatten)]
+    pub prepare: PrepareArgs,
+
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
@@ -157,7 +162,7 @@ impl DiffArgs {
 
 impl ApplyArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let Self { source, change, common } = self;
+        let Self { source, prepare, change, common } = self;
         let file = source.read()?;
         if source.prune && source.cluster_id.is_none() && file.state.cluster_id.is_none() {
             return Err(usage(&format!(
@@ -183,8 +188,10 @@ impl ApplyArgs {
         if !plan.blockers.is_empty() {
             return show(&common, kind, &plan, if change.dry_run { DIFFERS } else { 1 });
         }
+        let has_acls = file.state.acls.as_ref().is_some_and(|acls| !acls.is_empty());
+        let enforcement = async || if has_acls { prepare.exit_code(call, &client).await } else { 0 };
         if change.dry_run || plan.is_empty() {
-            return show(&common, kind, &plan, 0);
+            return show(&common, kind, &plan, enforcement().await);
         }
 
         let console = call.session.console;
@@ -223,6 +230,7 @@ impl ApplyArgs {
         };
         let report = render_response(&common, kind, &plan, |width| render::result(&plan, width), names)
             .inspect_err(|_| passwords.print_withheld())?;
+        let exit_code = if exit_code == 0 { enforcement().await } else { exit_code };
         Ok(Report { exit_code, ..report })
     }
 }

@@ -22,7 +22,7 @@ use uuid::Uuid;
 
 pub(crate) use self::node::Node;
 use self::{acls::Acls, admin::Admin};
-use crate::{AuditCounter, Clients, ShareSessions, backend::*};
+use crate::{AuditCounter, Clients, KeyRights, ShareSessions, backend::*};
 
 pub(crate) const TOPIC_ID: Uuid = Uuid::from_u128(0x1234);
 /// A partition of "topic" that another broker leads.
@@ -37,6 +37,9 @@ pub(crate) struct Fake {
     settings: Settings,
     admin: Mutex<Admin>,
     users: Mutex<users::Credentials>,
+    /// The rights of the API key `k1`; `None` once it is revoked.
+    key: Mutex<Option<KeyRights>>,
+    credential_changes: watch::Sender<u64>,
     acls: Mutex<Acls>,
     /// What the access control lists rejected.
     pub(crate) audit_counter: Arc<AuditCounter>,
@@ -134,6 +137,8 @@ impl Fake {
             settings,
             admin: Mutex::default(),
             users: Mutex::default(),
+            key: Mutex::new(Some(KeyRights::new(chronik_util::Role::Admin, &[].into()))),
+            credential_changes: watch::Sender::new(0),
             acls: Mutex::default(),
             audit_counter: Arc::default(),
             clients: Clients::default(),

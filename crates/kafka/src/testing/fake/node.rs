@@ -220,6 +220,10 @@ impl Backend for Node {
         ready(batches.into_iter().map(append).collect())
     }
 
+    fn is_internal_topic(name: &str) -> bool {
+        name.starts_with("__")
+    }
+
     fn broker_id(&self) -> i32 {
         1
     }

@@ -6,9 +6,13 @@ use chronik_sasl::{
     MIN_ITERATIONS, SaslError, ScramCredential, ScramMechanism, UnknownUsers, UserChange, oauthbearer::Holder,
 };
 use futures::future::ready;
+use tokio::sync::watch;
 
 use super::{Fake, node::Node};
-use crate::backend::{Failure, Identity, Users};
+use crate::{
+    KeyRights,
+    backend::{Failure, Identity, KeyLogin, Users},
+};
 
 /// What is kept of each user's passwords.
 pub(crate) type Credentials = BTreeMap<(String, ScramMechanism), ScramCredential>;
@@ -19,6 +23,26 @@ impl Fake {
         let salt = b"1omfro7zwmumr3umxudzyj6scf".to_vec();
         let credential = ScramCredential::from_password(mechanism, password, salt, MIN_ITERATIONS).unwrap();
         self.users.lock().insert((user.to_owned(), mechanism), credential);
+        self.credential_changes.send_replace(0);
+    }
+
+    /// Replaces or removes a credential.
+    pub(crate) fn change_credential(
+        &self,
+        user: &str,
+        mechanism: ScramMechanism,
+        change: impl FnOnce(ScramCredential) -> Option<ScramCredential>,
+    ) {
+        let (mut users, id) = (self.users.lock(), (user.to_owned(), mechanism));
+        let changed = users.remove(&id).and_then(change);
+        users.extend(changed.map(|credential| (id, credential)));
+        self.credential_changes.send_replace(0);
+    }
+
+    /// Gives the API key `k1` other rights, or revokes it.
+    pub(crate) fn set_key(&self, rights: Option<KeyRights>) {
+        *self.key.lock() = rights;
+        self.credential_changes.send_replace(0);
     }
 }
 
@@ -31,12 +55,17 @@ impl Users for Node {
         UnknownUsers::new(&[7; 32])
     }
 
-    fn is_key(&self, id: &str, secret: &str) -> bool {
-        (id, secret) == ("k1", "secret")
+    fn key_login(&self, id: &str, secret: &str) -> Option<KeyLogin> {
+        let rights = self.0.key.lock().filter(|_| (id, secret) == ("k1", "secret"))?;
+        Some(KeyLogin { rights, expires_at_ms: None })
     }
 
-    fn key_expiry_ms(&self, _id: &str) -> Option<i64> {
-        None
+    fn is_key_valid(&self, id: &str) -> bool {
+        id == "k1" && self.0.key.lock().is_some()
+    }
+
+    fn credential_changes(&self) -> watch::Receiver<u64> {
+        self.0.credential_changes.subscribe()
     }
 
     async fn holder(&self, token: &str) -> Result<Holder, SaslError> {
