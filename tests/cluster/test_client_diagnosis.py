@@ -5,7 +5,6 @@ import json
 import shlex
 import socket
 import struct
-import urllib.request
 
 import applications
 import cluster as clusters
@@ -124,8 +123,7 @@ def codes(node, seconds):
 
 
 def metrics(node):
-    with urllib.request.urlopen(f"http://{node.at('admin')}/metrics", timeout=SECONDS) as response:
-        return response.read().decode()
+    return node.admin("/metrics", timeout=SECONDS)
 
 
 def until_none(remaining, what):

@@ -87,7 +87,7 @@ def run(cluster, home, command, text="", **variables):
 
 @pytest.mark.smoke
 def test_an_export_recreates_the_state_on_an_empty_cluster(node, tmp_path):
-    ctl(node, f"apply -f {write(tmp_path, SHOP)}")
+    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare")
     original = state(node)
     assert original["topics"] == {
         "orders": (2, {"retention.ms": "-1"}),
@@ -106,20 +106,20 @@ def test_an_export_recreates_the_state_on_an_empty_cluster(node, tmp_path):
         assert state(target)["topics"] == {}
         here = f"--prune --cluster-id={cluster_id(target)}"
         assert len(ctl_json(target, f"diff -f {files[0]} {here}", DIFFERS)["changes"]) == 7
-        applied = ctl_json(target, f"apply -f {files[0]} {here}")["changes"]
+        applied = ctl_json(target, f"apply -f {files[0]} {here} --prepare")["changes"]
         assert {change["status"] for change in applied} == {"done"}
         assert [change["name"] for change in applied if change.get("password")] == ["alice"]
         assert state(target) == original
         for file in files:
             assert ctl_json(target, f"diff -f {file} {here}")["changes"] == []
-        assert ctl_json(target, f"apply -f {files[1]} {here}")["changes"] == []
+        assert ctl_json(target, f"apply -f {files[1]} {here} --prepare")["changes"] == []
 
         admin, orders = AdminClient({"bootstrap.servers": other.bootstrap}), ConfigResource("topic", "orders")
         assert admin.describe_configs([orders])[orders].result(30)["retention.ms"].value == "-1"
 
 
 def test_records_and_objects_are_deleted_only_when_confirmed(single, node, tmp_path):
-    ctl(node, f"apply -f {write(tmp_path, SHOP)}")
+    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare")
     before = state(node)
     single.wait_in_sync("orders")
     with wire.Connection(node.address) as connection:
@@ -162,7 +162,7 @@ def test_compaction_starts_only_when_confirmed(node, tmp_path):
 def held_apply(single, tmp_path, held_method, *flags):
     """Starts an apply that creates bob and then deletes the rest, through a proxy that withholds a response about users."""
     (node,) = single.nodes
-    ctl(node, f"apply -f {write(tmp_path, SHOP)}")
+    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare")
     held, released = threading.Event(), threading.Event()
 
     class Proxy(http.server.BaseHTTPRequestHandler):
@@ -259,7 +259,7 @@ def test_the_settings_of_groups_are_exported_compared_and_pruned(node, tmp_path)
 
 @session("export", "diff", "apply")
 def test_a_file_is_applied_in_a_terminal(single, node, tmp_path):
-    ctl(node, f"apply -f {write(tmp_path, SHOP)}")
+    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare")
     single.wait_in_sync("payments.v1")
     # The dry run knows a partition's records only once its leader serves it.
     until(

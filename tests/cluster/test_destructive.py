@@ -149,7 +149,7 @@ def test_a_dry_run_changes_nothing_and_fails_like_its_change(three):
         "quota set --user alice producer_byte_rate=6",
         "quota delete --user alice",
         "quota delete --user alice producer_byte_rate",
-        "acl create --principal User:alice --operation read --topic orders",
+        "acl create --prepare --principal User:alice --operation read --topic orders",
     ):
         run(three, f"{command} --dry-run --reason test")
     for unclear in ({"dry_run": "true"}, {"dry_run": None}, {"dry-run": True}):

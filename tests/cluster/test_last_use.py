@@ -136,7 +136,7 @@ def test_user_delete_names_the_remaining_rules_and_its_commands_remove_them(one)
     (node,) = one.nodes
     run(node, "user create 'a b'")
     for user in ("a b", "other"):
-        run(node, f"acl create --principal 'User:{user}' --operation read --topic payroll")
+        run(node, f"acl create --prepare --principal 'User:{user}' --operation read --topic payroll")
         run(node, f"quota set --user '{user}' --client-id app producer_byte_rate=5")
     assert "payroll" in run(node, "user delete 'a b' --dry-run")
     rules, commands = run(node, "user delete 'a b' --yes").split("To delete them:\n")

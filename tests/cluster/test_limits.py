@@ -179,7 +179,9 @@ def test_a_deletion_of_records_is_audited_however_much_is_rejected(alone):
 
 def test_no_acl_is_stored_that_could_never_match(alone):
     def create(principal, host="*"):
-        return alone.ctl("acl", "create", "--principal", principal, "--host", host, "--operation=read", "--topic=other", "--yes")
+        return alone.ctl(
+            "acl", "create", "--prepare", "--principal", principal, "--host", host, "--operation=read", "--topic=other", "--yes"
+        )
 
     assert create("user:x", "::1").returncode == 0
     (entry,) = alone.admin("/admin/v1/acls")["acls"]
@@ -194,7 +196,7 @@ def test_only_an_admin_restores_users_and_acls():
         operator = node.post("/admin/v1/keys", name="ci", role="operator")["secret"]
         checker.create(cluster, "orders", replication=1)
         node.post("/admin/v1/users", name="leaver")
-        assert node.ctl("acl", "create", "--principal", "leaver", "--operation", "all", "--cluster").returncode == 0
+        assert node.ctl("acl", "create", "--prepare", "--principal", "leaver", "--operation", "all", "--cluster").returncode == 0
         own = {"cluster": node.identity()["cluster_id"]}
 
         def is_archived():

@@ -87,7 +87,7 @@ def differences(verified):
 
 
 def metric(cluster, name, link):
-    text = "".join(node.admin("/metrics", key=None) for node in cluster.answering)
+    text = "".join(node.admin("/metrics") for node in cluster.answering)
     return [float(value) for value in re.findall(rf'^{name}{{link="{link.name}"}} (\S+)$', text, re.M)]
 
 

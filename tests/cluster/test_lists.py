@@ -49,7 +49,10 @@ def test_a_period_ends_at_a_clock_time(node, topic):
 
 def test_a_truncated_list_names_the_period_that_continues_it(node):
     for team in range(11):
-        run(node, f"acl create --principal team{team} --operation read " + " ".join(f"--topic=paged{n}" for n in range(100)))
+        run(
+            node,
+            f"acl create --prepare --principal team{team} --operation read " + " ".join(f"--topic=paged{n}" for n in range(100)),
+        )
     for command, field in (("audit", "entries"), ("events", "events")):
         whole = fetch(node, f"{command} --object paged --limit 1100")
         assert (len(whole[field]), whole["truncated"]) == (1100, False)
@@ -68,7 +71,7 @@ def test_a_truncated_list_names_the_period_that_continues_it(node):
 def test_lists_take_patterns_and_an_order(node):
     for name, user, rate in (("shop-a", "zoe", 1000), ("shop-b", "amy", 2000), ("workshop", "bob", 3000)):
         run(node, f"topic create {name} --partitions 2")
-        run(node, f"acl create --principal {user} --operation read --topic {name}")
+        run(node, f"acl create --prepare --principal {user} --operation read --topic {name}")
         run(node, f"quota set --client-id {name} producer_byte_rate={rate}")
     assert names(node, "partition list --match shop-*-1 --match workshop") == ["shop-a-1", "shop-b-1", "workshop-0", "workshop-1"]
     until(lambda: names(node, "raft list --match shop-*-0 --sort name") == ["shop-a-0", "shop-b-0"], "both groups are listed")
@@ -84,7 +87,7 @@ def test_lists_take_patterns_and_an_order(node):
 
 @pytest.mark.smoke
 def test_a_rule_that_matches_nothing_gets_the_right_spelling(node, tmp_path):
-    deny, exported = "acl create --principal intern --deny --operation read --topic", tmp_path / "cluster.yaml"
+    deny, exported = "acl create --prepare --principal intern --deny --operation read --topic", tmp_path / "cluster.yaml"
     for command, mistake, spelling in (
         (deny, "payroll.*", "--topic payroll. --pattern-type prefixed"),
         (deny, "a,b", "--topic a --topic b"),

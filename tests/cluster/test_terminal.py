@@ -286,7 +286,7 @@ def test_a_quota_is_set_and_deleted(shop, tmp_path):
 def test_what_a_client_may_do_is_written_down_and_deleted_when_it_is_confirmed(shop, tmp_path):
     known = literals(shop, tmp_path)
     with prompt(shop, tmp_path) as terminal:
-        keep("acl create", [terminal.run("chronikctl acl create --principal User:shop --producer --topic orders")], known)
+        keep("acl create", [terminal.run("chronikctl acl create --principal User:shop --producer --topic orders --prepare")], known)
         keep_soon("acl list", lambda: [ask(terminal, "acl list --topic orders")], known)
         terminal.begin("chronikctl acl delete --principal User:shop")
         terminal.answer("Continue? [y/N]", "y")

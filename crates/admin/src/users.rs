@@ -49,12 +49,14 @@ pub(super) fn routes() -> Vec<Route> {
             .statuses(&[201])
             .handler(create_user),
         Route::change("users", &SET_PASSWORD)
-            .summary("Change a user's password; existing connections stay open.")
+            .summary(
+                "Change a user's password. Connections end as soon as their password is no longer valid.",
+            )
             .query(&[NAME])
             .reads_dry_run()
             .handler(change_password),
         Route::change("users", &DELETE_USER)
-            .summary("Delete a user; existing connections stay open.")
+            .summary("Delete a user, and end its connections.")
             .query(&[NAME])
             .reads_dry_run()
             .handler(delete_user),
