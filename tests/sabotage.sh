@@ -101,6 +101,7 @@ simulator_options() { # NAME
     repair-*) echo --repair --minutes 25 ;;
     racks-*) echo --racks ;;
     histories-* | archive-restore-splits-transactions) echo --histories --faults-every 10 ;;
+    admission-*) echo --with stray-nodes --without joins,address-changes --minutes 2 --liveness-rounds 0 ;;
     leftover-*) echo --favour leftover-files --minutes 4 --faults-every 5 --liveness-rounds 0 ;;
     corrupt-*) echo --favour corrupt-messages --minutes 2 --faults-every 5 --liveness-rounds 0 ;;
     archive-same-producer-ids) echo --archive --minutes 1 --liveness-rounds 0 ;;

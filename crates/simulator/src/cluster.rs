@@ -121,8 +121,13 @@ impl Cluster {
         }
     }
 
+    /// The configuration of a node of this cluster that has these settings.
+    pub fn configuration(&self, settings: &Settings, id: MachineId, formation: Formation) -> NodeConfig {
+        settings.configuration(id, formation, self.discovery, self.store.is_some())
+    }
+
     fn add(&mut self, id: MachineId, formation: Formation, newest_feature_level: Option<u32>) {
-        let config = self.settings.configuration(id, formation, self.discovery, self.store.is_some());
+        let config = self.configuration(&self.settings, id, formation);
         let config = NodeConfig { newest_feature_level, ..config };
         self.install(config).start();
     }

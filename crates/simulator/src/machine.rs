@@ -22,7 +22,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::io::DuplexStream;
 use tokio::runtime::{Builder, Handle, Runtime};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
 use crate::damage::{SECOND_VOLUME, WAL_DIR, read_wal};
@@ -92,6 +92,7 @@ struct Process {
 #[derive(Default)]
 struct Life {
     node: Mutex<Option<Node>>,
+    config: Mutex<Option<watch::Receiver<Arc<NodeConfig>>>>,
     /// Serves the connections of [`Endpoint::dial`].
     server: Mutex<Option<Arc<Server<Node>>>>,
     /// Set when the process would have ended by itself: nothing that it does from then on happens.
@@ -223,6 +224,12 @@ impl Machine {
     /// The configuration of the node.
     pub fn config(&self) -> &NodeConfig {
         &self.config
+    }
+
+    /// The configuration in force, once the node serves.
+    pub fn config_in_force(&self) -> Option<Arc<NodeConfig>> {
+        let config = self.process.as_ref()?.life.config.lock();
+        config.as_ref().map(|config| config.borrow().clone())
     }
 
     /// Changes how the node finds its cluster, from its next start on.
@@ -544,6 +551,7 @@ async fn run(config: NodeConfig, host: Host, life: Arc<Life>, uplink: Uplink) {
         Err(error) => Ending::Failed(format!("it cannot start: {error}")),
         Ok(running) => {
             *life.node.lock() = Some(running.node.clone());
+            *life.config.lock() = Some(running.config());
             if let Some(network) = network.filter(|_| uplink.is_connected()) {
                 tokio::spawn(link::serve(running.node.clone(), network, address));
             }

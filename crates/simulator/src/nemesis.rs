@@ -5,7 +5,7 @@
 //! healthy again, it may be another one. Only [`Nemesis::lose_two_disks`] breaks more.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -573,7 +573,6 @@ impl Nemesis {
     /// Restores the snapshot if every other member has stored a later position of the node. A majority that knows of
     /// nothing later cannot detect the loss.
     fn restore_disk(&mut self, cluster: &mut Cluster, id: MachineId, back: Duration) -> Option<&'static str> {
-        let stored = |disk: MemoryDisk| DataDir::new(Arc::new(disk), Path::new(DATA_DIR));
         let machine = cluster.machines.get(&id).filter(|machine| machine.endpoint().is_some())?;
         let Some(snapshot) =
             self.snapshot.take().filter(|it| directory_of(it, id) == directory_of(&machine.disk(), id))
@@ -581,13 +580,7 @@ impl Nemesis {
             self.snapshot = Some(machine.disk().crash(|| false));
             return Some(" [snapshot taken]");
         };
-        let newest = wal_files(&snapshot).pop()?;
-        let newest = u64::from_str_radix(&newest.file_stem()?.to_string_lossy(), 16).ok()?;
-        let knows_more = |other: &Machine| {
-            let positions = stored(other.disk().crash(|| false)).peer_positions().unwrap_or_default();
-            positions.get(&id).is_some_and(|position| position.file() > newest)
-        };
-        if !cluster.machines.values().filter(|it| it.id != id && !it.is_retired).all(knows_more) {
+        if !is_known_to_be_outdated(cluster, id, &snapshot) {
             self.snapshot = Some(snapshot);
             return None;
         }
@@ -624,8 +617,20 @@ impl Nemesis {
     }
 }
 
+/// Whether every other member has stored a later position of the node than this snapshot of its disk has.
+pub fn is_known_to_be_outdated(cluster: &Cluster, id: MachineId, snapshot: &MemoryDisk) -> bool {
+    let number = |path: PathBuf| u64::from_str_radix(&path.file_stem()?.to_string_lossy(), 16).ok();
+    let Some(newest) = wal_files(snapshot).pop().and_then(number) else { return false };
+    let knows_more = |other: &Machine| {
+        let stored = DataDir::new(Arc::new(other.disk().crash(|| false)), Path::new(DATA_DIR));
+        let positions = stored.peer_positions().unwrap_or_default();
+        positions.get(&id).is_some_and(|position| position.file() > newest)
+    };
+    cluster.machines.values().filter(|it| it.id != id && !it.is_retired).all(knows_more)
+}
+
 /// The id of the node's data directory on this disk.
-fn directory_of(disk: &MemoryDisk, id: MachineId) -> Option<u128> {
+pub fn directory_of(disk: &MemoryDisk, id: MachineId) -> Option<u128> {
     let identity = DataDir::new(Arc::new(disk.clone()), Path::new(DATA_DIR)).identity(id).ok()??;
     Some(identity.directory_id.as_u128())
 }

@@ -103,6 +103,12 @@ pub enum Part {
     LeftoverFiles,
     /// Nodes join
     Joins,
+    /// Uninvited nodes start, and empty nodes with the id of a member that is down
+    StrayNodes,
+    /// Removed nodes and old copies of a member's disk start
+    OutdatedNodes,
+    /// A member restarts, or a node joins, with other or missing cluster-wide settings
+    DifferentSettings,
     /// Machines change and swap their addresses
     AddressChanges,
     /// Name lookups fail or are outdated
@@ -137,7 +143,8 @@ pub enum Part {
 }
 
 /// Each part on the left cannot be combined with those on the right.
-const CONFLICTS: [(Part, &[Part], &str); 8] = [
+const CONFLICTS: [(Part, &[Part], &str); 9] = [
+    (DifferentSettings, &[Upgrade], "before the newest feature level, each node follows its own settings"),
     (Standby, &[Link], "a run has one second cluster"),
     (Jobs, &[Shares], "both use the same group, with different rules"),
     (Jobs, &[Policies, Deletions], "the audit counts the backlog from the jobs that were written"),

@@ -5,7 +5,9 @@
 //! [`observer`] and the clients note which parts had an effect, and [`coverage`] reports that for many runs.
 
 pub mod coverage;
+mod deviation;
 mod observer;
+mod outsiders;
 pub mod scenario;
 mod workloads;
 mod world;

@@ -6,6 +6,7 @@ use chronik_metadata::{AGREED_TIME_LEVEL, FIRST_LEVEL, LEVELS, SHARE_GROUPS_LEVE
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
+use super::deviation;
 use crate::clients::Load;
 use crate::clocks::OFFSETS_RETENTION;
 use crate::damage::SECOND_VOLUME;
@@ -109,7 +110,9 @@ pub fn parts_of(presets: &[Preset], added: impl Iterator<Item = Part>, seed: u64
         Parts::of(presets.iter().flat_map(|preset| preset.parts()).copied()).with(added).with([Sorting]);
     let is_third = seed.is_multiple_of(3);
     let suits = |part: &Part| match part {
-        WrongClocks | IdleDays | StoreFaults | LinkCuts => false,
+        StrayNodes | OutdatedNodes | DifferentSettings | WrongClocks | IdleDays | StoreFaults | LinkCuts => {
+            false
+        }
         Upgrade => is_third && parts.has_any(&[Records, Shares]),
         // A restore to a time goes by the clocks of the nodes.
         DateJumps => is_third || !parts.has(Topics),
@@ -207,10 +210,13 @@ fn settings(parts: &Parts, is_preset: bool, random: &mut StdRng) -> Settings {
                 set("CHRONIK_MAX_CONCURRENT_MOVES", &2);
                 set("CHRONIK_REPLICA_MOVE_RATE", &random.random_range(100_000..400_000));
             }
+            DifferentSettings => set(deviation::RETENTION_VARIABLE, &deviation::RETENTION_MS),
             IdleDays => set("CHRONIK_OFFSETS_RETENTION_MINUTES", &(OFFSETS_RETENTION.as_secs() / 60)),
             _ => {}
         }
     }
+    // With a join secret, the other rules of the admission never see a stray node.
+    settings.admits_new_nodes = !parts.has(StrayNodes) || parts.has_any(&[Joins, AddressChanges]);
     if parts.has(SmallFiles) {
         settings.wal_file_size = 256 << 10;
     }

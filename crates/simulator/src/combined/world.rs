@@ -6,7 +6,9 @@ use rand::rngs::StdRng;
 use rand::{Rng, RngExt, SeedableRng};
 use tokio::task::AbortHandle;
 
+use super::deviation::Deviation;
 use super::observer;
+use super::outsiders::Outsiders;
 use super::scenario::Scenario;
 use crate::clients::{Clients, Session, operator, patient};
 use crate::cluster::{Cluster, STEP};
@@ -34,6 +36,8 @@ const LONGEST_STALL_MS: u64 = 8_000;
 pub struct Site {
     pub cluster: Cluster,
     pub nemesis: Nemesis,
+    outsiders: Outsiders,
+    deviation: Deviation,
     started_at: Duration,
 }
 
@@ -72,7 +76,9 @@ impl Site {
         }
         let mut nemesis = Nemesis::new(seed, scenario.plan.faults_every.unwrap_or_default());
         nemesis.limit_to(&scenario.parts, scenario.favoured, scenario.most_nodes);
-        Self { cluster, nemesis, started_at: Duration::ZERO }
+        let outsiders = Outsiders::new(&scenario.parts, !seed);
+        let deviation = Deviation::new(&scenario.parts, scenario.most_nodes, seed.rotate_left(1));
+        Self { cluster, nemesis, outsiders, deviation, started_at: Duration::ZERO }
     }
 
     fn faults(&self) -> u64 {
@@ -177,6 +183,8 @@ impl World {
         self.sites().for_each(|site| site.cluster.step());
         let Some(since) = self.faulty_since else { return };
         self.sites().for_each(|site| site.nemesis.act(&mut site.cluster));
+        self.primary.outsiders.act(&mut self.primary.cluster);
+        self.primary.deviation.act(&mut self.primary.cluster);
         let now = self.now();
         if self.has(Part::StoreFaults)
             && let Some(conditions) = self.store.act(now)
@@ -273,6 +281,8 @@ impl World {
         self.faulty_since = None;
         self.store.repair();
         for site in self.sites() {
+            site.outsiders.withdraw(&mut site.cluster);
+            site.deviation.withdraw(&mut site.cluster);
             site.nemesis.withdraw(&mut site.cluster);
             site.cluster.network.heal();
             site.cluster.upgrade();
@@ -326,6 +336,7 @@ impl World {
 
     /// Checks every response that the clients of the first cluster have recorded, and compares its replicas.
     pub fn judge(&mut self) {
+        self.primary.outsiders.withdraw(&mut self.primary.cluster);
         let replicas = Replicas::read(&self.primary.cluster);
         let mut history = std::mem::take(&mut *self.clients.history.lock());
         self.operations += history.len();
