@@ -6,8 +6,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
-    KeyPair, KeyUsagePurpose,
+    KeyPair, KeyUsagePurpose, SerialNumber,
 };
+use rustls::crypto::ring::default_provider;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use x509_cert::Certificate as Parsed;
@@ -78,7 +79,7 @@ impl Authority {
     pub fn create(purpose: &str, key: &str) -> Result<Self, AuthorityError> {
         let key = KeyPair::from_pem(key)?;
         let ends = SystemTime::now() + CA_VALIDITY;
-        let mut params = lasting_until(ends);
+        let mut params = lasting_until(ends)?;
         params.distinguished_name = named(&format!("{purpose} {}", mark(&key)));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
@@ -125,7 +126,7 @@ impl Authority {
         if self.ends <= now {
             return Err(AuthorityError::Expired);
         }
-        let mut params = lasting_until(self.ends.min(now + DAY * days));
+        let mut params = lasting_until(self.ends.min(now + DAY * days))?;
         params.subject_alt_names = CertificateParams::new(holder.hosts)?.subject_alt_names;
         // A host name that is too long for the common name is still among the hosts.
         let fits = holder.name.chars().count() <= MAX_NAME;
@@ -141,11 +142,15 @@ impl Authority {
     }
 }
 
-fn lasting_until(ends: SystemTime) -> CertificateParams {
+fn lasting_until(ends: SystemTime) -> Result<CertificateParams, rcgen::Error> {
     let mut params = CertificateParams::default();
+    // The library would derive the number from the key, which a renewal keeps (RFC 5280, section 4.1.2.2).
+    let mut serial = [0; 16];
+    default_provider().secure_random.fill(&mut serial).map_err(|_| rcgen::Error::RingUnspecified)?;
+    params.serial_number = Some(SerialNumber::from_slice(&serial));
     params.not_before = (SystemTime::now() - CLOCK_SKEW).into();
     params.not_after = ends.into();
-    params
+    Ok(params)
 }
 
 fn named(name: &str) -> DistinguishedName {
@@ -209,5 +214,18 @@ mod tests {
         assert_eq!(ends(&signed), ends(authority.pem()));
         authority.ends = SystemTime::now();
         assert!(matches!(authority.sign(&holder, &key, 1), Err(AuthorityError::Expired)));
+    }
+
+    #[test]
+    fn a_renewal_with_the_same_key_gets_a_new_serial_number() {
+        let (authority, key) =
+            (Authority::create("Chronik", &new_key().unwrap()).unwrap(), new_key().unwrap());
+        let serial = || {
+            let pem =
+                authority.sign(&Holder { name: "alice", hosts: &[], side: Side::Client }, &key, 1).unwrap();
+            let der = CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
+            Parsed::from_der(&der).unwrap().tbs_certificate().serial_number().as_bytes().to_vec()
+        };
+        assert_ne!(serial(), serial());
     }
 }
