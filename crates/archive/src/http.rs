@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use chronik_util::is_local_host;
+use chronik_util::may_use_proxy;
 use futures::{Stream, StreamExt, TryStreamExt, stream};
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse,
@@ -67,30 +67,31 @@ pub(crate) struct Connector;
 
 impl HttpConnector for Connector {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
-        let remote = Clients::new(options)?;
-        let inherits_proxy = options.get_config_value(&ClientConfigKey::ProxyUrl).is_none()
-            && PROXY_VARIABLES.iter().any(|name| std::env::var_os(name).is_some());
-        if !inherits_proxy {
-            return Ok(HttpClient::new(remote));
+        let has_proxy = options.get_config_value(&ClientConfigKey::ProxyUrl).is_some()
+            || PROXY_VARIABLES.iter().any(|name| std::env::var_os(name).is_some());
+        if !has_proxy {
+            return Ok(HttpClient::new(Clients::new(options)?));
         }
         // The options cannot turn these variables off, except by naming a proxy that no host uses.
         let direct = options.clone().with_proxy_url("http://proxy.invalid").with_proxy_excludes("*");
-        Ok(HttpClient::new(ProxyBypass { local: Clients::new(&direct)?, remote }))
+        // A redirect must not lead to plain HTTP through the proxy.
+        let proxied = options.clone().with_allow_http(false);
+        Ok(HttpClient::new(ProxyBypass { direct: Clients::new(&direct)?, proxied: Clients::new(&proxied)? }))
     }
 }
 
-/// Keeps the requests for this machine, with their tokens and records, away from the proxy of [`PROXY_VARIABLES`].
+/// Keeps plain HTTP, with its tokens and records, and the requests for this machine away from the proxy.
 #[derive(Debug)]
 struct ProxyBypass {
-    local: Clients,
-    remote: Clients,
+    direct: Clients,
+    proxied: Clients,
 }
 
 #[async_trait]
 impl HttpService for ProxyBypass {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let is_local = request.uri().host().is_some_and(is_local_host);
-        let clients = if is_local { &self.local } else { &self.remote };
+        let is_proxied = may_use_proxy(request.uri().scheme_str().unwrap_or_default(), request.uri().host());
+        let clients = if is_proxied { &self.proxied } else { &self.direct };
         clients.call(request).await
     }
 }

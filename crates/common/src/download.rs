@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chronik_util::is_local_host;
+use chronik_util::may_use_proxy;
 use reqwest::{Client, Url, redirect};
 
 use crate::admin::innermost;
@@ -22,7 +22,7 @@ pub async fn download(url: &Url, patience: Duration, largest: usize) -> Result<V
         .redirect(redirect::Policy::limited(REDIRECTS))
         // An https address must not be redirected to one without TLS, where the response could be forged.
         .https_only(url.scheme() == "https");
-    let builder = if url.host_str().is_some_and(is_local_host) { builder.no_proxy() } else { builder };
+    let builder = if may_use_proxy(url.scheme(), url.host_str()) { builder } else { builder.no_proxy() };
     let client = builder.build();
     let response = client.map_err(|error| innermost(&error))?.get(url.clone()).send().await;
     let mut response = response.map_err(|error| innermost(&error))?;

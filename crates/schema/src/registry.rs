@@ -7,7 +7,7 @@ use std::error::Error;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use chronik_util::is_local_host;
+use chronik_util::may_use_proxy;
 use parking_lot::Mutex;
 use reqwest::header::ACCEPT;
 use reqwest::{Client, ClientBuilder, StatusCode, Url, redirect};
@@ -73,7 +73,7 @@ struct Reference {
 
 pub(crate) struct Registry {
     http: Client,
-    /// For the addresses of this machine, if there are any. It ignores `HTTP_PROXY`.
+    /// For the addresses that must not pass through a proxy, if there are any.
     direct: Option<Client>,
     urls: Vec<Url>,
     credentials: Option<Credentials>,
@@ -101,8 +101,8 @@ fn parse_urls(urls: &str) -> Result<Vec<Url>, String> {
         .ok_or_else(|| "the schema registry URL is not valid; write it like https://registry:8081".into())
 }
 
-fn is_local(url: &Url) -> bool {
-    url.host_str().is_some_and(is_local_host)
+fn is_direct(url: &Url) -> bool {
+    !may_use_proxy(url.scheme(), url.host_str())
 }
 
 fn client(config: &RegistryConfig, urls: &[Url], builder: ClientBuilder) -> Result<Client, String> {
@@ -124,8 +124,15 @@ fn client(config: &RegistryConfig, urls: &[Url], builder: ClientBuilder) -> Resu
 impl Registry {
     pub fn new(config: RegistryConfig) -> Result<Self, String> {
         let urls = parse_urls(&config.urls)?;
+        if config.ca_file.is_some() && urls.iter().all(|url| url.scheme() == "http") {
+            return Err(
+                "the schema registry has a CA file, but its URL does not use TLS; write https://, or remove \
+                        --schema-registry-ca-file"
+                    .into(),
+            );
+        }
         let http = client(&config, &urls, Client::builder())?;
-        let direct = urls.iter().any(is_local).then(|| client(&config, &urls, Client::builder().no_proxy()));
+        let direct = urls.iter().any(is_direct).then(|| client(&config, &urls, Client::builder().no_proxy()));
         let direct = direct.transpose()?;
         Ok(Self { http, direct, urls, credentials: config.credentials, outage: Mutex::default() })
     }
@@ -237,7 +244,7 @@ impl Registry {
     }
 
     async fn request<T: DeserializeOwned>(&self, url: Url) -> Result<Option<T>, Failure> {
-        let http = self.direct.as_ref().filter(|_| is_local(&url)).unwrap_or(&self.http);
+        let http = self.direct.as_ref().filter(|_| is_direct(&url)).unwrap_or(&self.http);
         let mut request =
             http.get(url).header(ACCEPT, "application/vnd.schemaregistry.v1+json, application/json");
         if let Some(Credentials { user, password }) = &self.credentials {

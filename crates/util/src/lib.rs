@@ -43,7 +43,7 @@ pub use config_source::ConfigSource;
 pub use config_view::{ConfigEntry, ConfigView};
 pub use host_port::{HostPort, HostPortError};
 pub use latency::{Latency, LatencyHistogram};
-pub use local_host::is_local_host;
+pub use local_host::{is_local_host, may_use_proxy};
 pub use record_bytes::RecordBytes;
 pub use role::{Right, Role};
 pub use search_filter::{JsonField, RecordHeader, SearchFilter};

@@ -1,5 +1,4 @@
-//! Recognises the hosts that an HTTP client must reach without the proxy of `HTTP_PROXY`. The proxy would see the
-//! request's secrets, and would then connect to its own machine.
+//! Recognises this machine's hosts, and the requests that an HTTP client must send without a proxy.
 
 use std::net::IpAddr;
 
@@ -11,6 +10,12 @@ pub fn is_local_host(host: &str) -> bool {
     }
     // RFC 6761 reserves every name under `localhost`.
     host.trim_end_matches('.').rsplit('.').next().is_some_and(|label| label.eq_ignore_ascii_case("localhost"))
+}
+
+/// Whether a request may pass through a proxy. A proxy could read the credentials in plain HTTP, and would take a
+/// local host for its own machine.
+pub fn may_use_proxy(scheme: &str, host: Option<&str>) -> bool {
+    scheme == "https" && !host.is_some_and(is_local_host)
 }
 
 #[cfg(test)]
@@ -25,5 +30,11 @@ mod tests {
         for host in ["", "192.0.2.1", "[2001:db8::1]", "localhost.example", "mylocalhost", "127.0.0.1.a"] {
             assert!(!is_local_host(host), "{host}");
         }
+    }
+
+    #[test]
+    fn only_tls_to_another_host_may_use_a_proxy() {
+        assert!(may_use_proxy("https", Some("node.test")));
+        assert!(!may_use_proxy("http", Some("node.test")) && !may_use_proxy("https", Some("localhost")));
     }
 }

@@ -8,6 +8,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use chronik_common::CommandLine;
+use chronik_common::admin::AdminUrl;
 use chronik_common::admin::command::{CHRONIKCTL, CommandError};
 use chronik_common::config::Environment;
 use chronik_login::{Login, Provider};
@@ -73,6 +74,15 @@ pub struct Context {
     /// The provider of the last `context login`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<Provider>,
+}
+
+impl Context {
+    /// The addresses that commands contact.
+    pub(crate) fn urls(&self) -> Result<Vec<AdminUrl>, CommandError> {
+        let has_tls_option = self.ca_file.is_some() || self.cert_file.is_some() || self.key_file.is_some();
+        AdminUrl::parse_all(self.admin.iter().map(String::as_str), has_tls_option)
+            .map_err(CommandError::Usage)
+    }
 }
 
 /// A colour that every terminal has.

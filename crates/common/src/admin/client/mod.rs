@@ -36,7 +36,6 @@ use chronik_admin_types::v1::{
     ADD_NODE, BOUND_HEADER, CANCEL_OPERATION, DESCRIBE_OPERATION, DESTRUCTIVE_HEADER, Hazards,
     LIST_OPERATIONS, MEMBERS, NODE_HEALTH, REBALANCE, REMOVE_NODE, STATUS, STORAGE, UNDO_HEADER,
 };
-use hyper_util::client::proxy::matcher::Matcher;
 use reqwest::RequestBuilder;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -45,7 +44,7 @@ use self::credential::NO_TOKEN;
 use self::endpoint::Target;
 use self::exchange::{Reply, exchange};
 use self::rounds::Rounds;
-use self::transport::{Transport, proxy_warning};
+use self::transport::Transport;
 use crate::admin::Problem;
 use crate::admin::StorageReport;
 use crate::admin::{
@@ -137,11 +136,6 @@ impl AdminClient {
             Some(name) => format!("context \"{}\" at {url}", crate::screen::visible(name)),
             None => url,
         }
-    }
-
-    /// Returns a warning if the proxy of this process can read the key.
-    pub(crate) fn proxy_warning(&self) -> Option<String> {
-        proxy_warning(&self.urls, &Matcher::from_system())
     }
 
     /// The state of the cluster.

@@ -1,12 +1,12 @@
-//! The HTTP clients that reach the nodes, directly or through the proxy that `HTTP_PROXY` and its relatives name.
+//! The HTTP clients that reach the nodes, directly or through the proxy that `HTTPS_PROXY` or `ALL_PROXY` names.
 //!
-//! Must never: send a request for this machine to a proxy.
+//! Must never: send plain HTTP, or a request for this machine, to a proxy.
 
 use std::time::Duration;
 
-use chronik_util::is_local_host;
+use chronik_util::{is_local_host, may_use_proxy};
 use hyper_util::client::proxy::matcher::Matcher;
-use reqwest::{Client, ClientBuilder};
+use reqwest::{Client, ClientBuilder, Url};
 
 use super::AdminUrl;
 use super::exchange::{REQUEST_TIMEOUT, innermost};
@@ -15,11 +15,11 @@ use super::tls::Trust;
 /// How long a node may take to accept the connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The clients for this machine, and those for other hosts.
+/// The clients that ignore the proxy, and those that use it.
 #[derive(Debug, Clone)]
 pub(super) struct Transport {
-    local: Clients,
-    remote: Clients,
+    direct: Clients,
+    proxied: Clients,
 }
 
 #[derive(Debug, Clone)]
@@ -32,16 +32,16 @@ pub(super) struct Clients {
 impl Transport {
     /// Builds only the clients that these addresses need, because each may load the system's CAs.
     pub(super) fn new(urls: &[AdminUrl], trust: &Trust) -> Result<Self, String> {
-        let has_local = urls.iter().any(AdminUrl::is_local);
-        let local = Clients::new(trust, has_local)?;
-        let is_mixed = has_local && !urls.iter().all(AdminUrl::is_local);
-        let remote = if is_mixed { Clients::new(trust, false)? } else { local.clone() };
-        Ok(Self { local, remote })
+        let has_direct = urls.iter().any(AdminUrl::is_direct);
+        let direct = Clients::new(trust, has_direct)?;
+        let is_mixed = has_direct && !urls.iter().all(AdminUrl::is_direct);
+        let proxied = if is_mixed { Clients::new(trust, false)? } else { direct.clone() };
+        Ok(Self { direct, proxied })
     }
 
     /// Returns the clients for one of the addresses that [`Self::new`] was given.
     pub(super) fn clients(&self, url: &AdminUrl) -> &Clients {
-        if url.is_local() { &self.local } else { &self.remote }
+        if url.is_direct() { &self.direct } else { &self.proxied }
     }
 }
 
@@ -63,27 +63,24 @@ fn builder() -> ClientBuilder {
         .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")))
 }
 
-/// Returns a warning if a proxy can read the key that is sent to one of these addresses. The warning omits the
-/// proxy's own credentials.
-pub(super) fn proxy_warning(urls: &[AdminUrl], proxies: &Matcher) -> Option<String> {
-    urls.iter().filter(|url| !url.is_tls() && !url.is_local()).find_map(|url| {
-        let proxy = proxies.intercept(&url.to_string().parse().ok()?)?;
-        Some(format!(
-            "Warning: the admin API key for {url} goes in plaintext to the proxy {}, which HTTP_PROXY or \
-             ALL_PROXY names; use https://, or add the host to NO_PROXY.",
-            proxy.uri().authority()?
-        ))
-    })
+/// Returns the cause of a request without a response, and the part that a proxy may have in it.
+pub(super) fn failure(error: &reqwest::Error) -> String {
+    let note = error.url().and_then(|url| proxy_note(url, &Matcher::from_system()));
+    innermost(error) + &note.unwrap_or_default()
 }
 
-/// Returns the cause of a request without a response, and the proxy that may have failed in place of the node.
-pub(super) fn failure(error: &reqwest::Error) -> String {
-    let remote = error.url().filter(|url| !url.host_str().is_some_and(is_local_host));
-    let proxy = remote.and_then(|url| Matcher::from_system().intercept(&url.as_str().parse().ok()?));
-    match proxy.as_ref().and_then(|proxy| proxy.uri().authority()) {
-        Some(proxy) => format!("{}, through the proxy {proxy}", innermost(error)),
-        None => innermost(error),
+/// Names the proxy that was used or bypassed for another host, without the proxy's own credentials.
+fn proxy_note(url: &Url, proxies: &Matcher) -> Option<String> {
+    if url.host_str().is_some_and(is_local_host) {
+        return None;
     }
+    let proxy = proxies.intercept(&url.as_str().parse().ok()?)?;
+    let proxy = proxy.uri().authority()?;
+    Some(if may_use_proxy(url.scheme(), url.host_str()) {
+        format!(", through the proxy {proxy}")
+    } else {
+        format!(", without the proxy {proxy}, which is used only for https://")
+    })
 }
 
 #[cfg(test)]
@@ -91,16 +88,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_plain_http_through_a_proxy_gets_a_warning() {
+    fn an_error_says_whether_the_proxy_was_used() {
         let builder = Matcher::builder().all("http://me:secret@proxy.test:3128");
         let proxies = builder.no(".direct.test").build_lossy();
-        let warning = |urls: &[&str]| {
-            let urls: Vec<AdminUrl> = urls.iter().map(|url| url.parse().unwrap()).collect();
-            proxy_warning(&urls, &proxies)
-        };
-        assert_eq!(warning(&["localhost:1", "[::1]:1", "https://a.test:1", "a.direct.test:1"]), None);
-        let text = warning(&["localhost:1", "a.test:1"]).unwrap();
-        assert!(text.contains("http://a.test:1 goes in plaintext to the proxy proxy.test:3128,"), "{text}");
-        assert!(!text.contains("secret"), "{text}");
+        let note = |url: &str| proxy_note(&url.parse().unwrap(), &proxies);
+        assert_eq!(
+            ["https://localhost:1", "http://[::1]:1", "https://a.direct.test:1"].map(note),
+            [None, None, None]
+        );
+        assert_eq!(note("https://a.test:1").unwrap(), ", through the proxy proxy.test:3128");
+        assert!(note("http://a.test:1").unwrap().starts_with(", without the proxy proxy.test:3128,"));
     }
 }

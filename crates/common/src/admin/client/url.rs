@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use chronik_util::is_local_host;
+use chronik_util::may_use_proxy;
 use reqwest::Url;
 
 use crate::HostPort;
@@ -21,27 +21,45 @@ impl AdminUrl {
         format!("{}://{address}", if tls { "https" } else { "http" }).parse()
     }
 
+    /// Reads the addresses that a user has given. A TLS option makes `https` the default scheme.
+    ///
+    /// # Errors
+    /// If an address is invalid, or if there is a TLS option and all addresses ask for plain HTTP. Some may, because
+    /// nodes get TLS one by one.
+    pub fn parse_all<'a>(
+        texts: impl IntoIterator<Item = &'a str>,
+        has_tls_option: bool,
+    ) -> Result<Vec<Self>, String> {
+        let scheme = if has_tls_option { "https" } else { "http" };
+        let urls: Vec<_> =
+            texts.into_iter().map(|text| Self::parse(text, scheme)).collect::<Result<_, _>>()?;
+        match urls.first() {
+            Some(plain) if has_tls_option && !urls.iter().any(Self::is_tls) => Err(format!(
+                "{plain} would get the key in plaintext, although a TLS option is set; write https://, or remove \
+                 --ca-file, --cert-file, --key-file and their variables, such as CHRONIK_ADMIN_CA_FILE"
+            )),
+            _ => Ok(urls),
+        }
+    }
+
     /// Whether the admin API uses TLS.
     pub fn is_tls(&self) -> bool {
         self.0.scheme() == "https"
     }
 
-    pub(super) fn is_local(&self) -> bool {
-        self.0.host_str().is_some_and(is_local_host)
+    /// Whether requests must not pass through a proxy.
+    pub(super) fn is_direct(&self) -> bool {
+        !may_use_proxy(self.0.scheme(), self.0.host_str())
     }
 
     /// Returns the URL of a route, which is given without its leading slash.
     pub(super) fn route(&self, path: &str) -> Result<Url, String> {
         self.0.join(path).map_err(|error| error.to_string())
     }
-}
 
-impl FromStr for AdminUrl {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn parse(text: &str, default_scheme: &str) -> Result<Self, String> {
         let text = text.trim();
-        let full = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
+        let full = if text.contains("://") { text.to_owned() } else { format!("{default_scheme}://{text}") };
         let url = Url::parse(&full).map_err(|error| format!("\"{text}\" is not a URL: {error}"))?;
         let bare = url.path() == "/" && url.query().is_none() && url.has_host();
         match url.scheme() {
@@ -53,6 +71,14 @@ impl FromStr for AdminUrl {
                 Err(format!("\"{text}\": {other} is not a scheme of the admin API; use http:// or https://"))
             }
         }
+    }
+}
+
+impl FromStr for AdminUrl {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        Self::parse(text, "http")
     }
 }
 

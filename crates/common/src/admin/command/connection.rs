@@ -144,7 +144,7 @@ impl CommonArgs {
 
     /// Returns the nodes to contact: those of `--admin`, else of `--config`, else of `CHRONIK_ADMIN_URL`, else of the file
     /// of the environment or of this machine's service, else this machine. Nodes from a configuration with
-    /// `[admin_tls]` are contacted over TLS.
+    /// `[admin_tls]` are contacted over TLS, and so are all nodes if there is a TLS option.
     fn target_nodes(
         &self,
         environment: &Environment,
@@ -156,16 +156,16 @@ impl CommonArgs {
             (true, None, Some(urls)) => Some(urls.collect()),
             _ => None,
         };
+        let has_tls_option = self.tls(environment) != ClientTls::default();
         if let Some(named) = named {
-            let urls: Result<_, _> = named.into_iter().map(str::parse).collect();
-            return Ok((urls.map_err(CommandError::Usage)?, None));
+            return Ok((AdminUrl::parse_all(named, has_tls_option).map_err(CommandError::Usage)?, None));
         }
         let config = self.read_config(environment)?;
         let named_file = self.config.as_deref().or_else(|| environment.get("CHRONIK_CONFIG").map(Path::new));
         if let Some(path) = named_file {
             require_address(path, &config)?;
         }
-        let tls = config.admin_tls.is_some();
+        let tls = has_tls_option || config.admin_tls.is_some();
         let urls: Result<_, _> = config.admin_addresses().iter().map(|at| AdminUrl::of(at, tls)).collect();
         Ok((urls.map_err(CommandError::Usage)?, Some(config)))
     }
@@ -296,5 +296,23 @@ mod tests {
         let (urls, _) = common.target_nodes(&Environment::default()).unwrap();
         let urls: Vec<_> = urls.iter().map(ToString::to_string).collect();
         assert_eq!(urls, ["http://a:1", "https://b:2", "http://c:3"]);
+    }
+
+    #[test]
+    fn a_tls_option_implies_https() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("node.toml");
+        std::fs::write(&file, "[advertise]\nadmin = \"a:1\"\n").unwrap();
+        for variable in ["CHRONIK_ADMIN_CA_FILE", "CHRONIK_ADMIN_CERT_FILE", "CHRONIK_ADMIN_KEY_FILE"] {
+            let urls = |common: CommonArgs| {
+                let urls = common.addresses(&Environment::from_iter([(variable, "some.pem")]));
+                urls.map(|urls| urls.iter().map(ToString::to_string).collect::<Vec<_>>())
+            };
+            let named = |admin: &str| urls(CommonArgs { admin: vec![admin.into()], ..CommonArgs::default() });
+            assert_eq!(named("a:1,http://b:2").unwrap(), ["https://a:1", "http://b:2"]);
+            assert_eq!(named("http://a:1").unwrap_err().exit_code(), 2);
+            let configured = CommonArgs { config: Some(file.clone()), ..CommonArgs::default() };
+            assert_eq!(urls(configured).unwrap(), ["https://a:1"]);
+        }
     }
 }

@@ -24,10 +24,6 @@ pub trait Console: Send + Sync {
     fn progress(&self, line: &str);
     /// Writes a line that later progress must not overwrite.
     fn note(&self, line: &str);
-    /// Warns of the connection of a command that has this output format.
-    fn warn_of_connection(&self, line: &str, _output: Output) {
-        self.note(line);
-    }
     /// Prompts the user, and waits for a line of input.
     ///
     /// # Errors If the input is closed.
@@ -43,8 +39,6 @@ pub struct Terminal {
     rewrites: bool,
     /// Whether a progress line is on the screen that has not been ended with a newline.
     unfinished: AtomicBool,
-    /// A command may create several clients, and warns once.
-    connection_warning: OnceLock<String>,
     addressing: OnceLock<Addressing>,
 }
 
@@ -61,13 +55,7 @@ impl Terminal {
     pub fn of_process() -> Self {
         let rewrites = io::stderr().is_terminal();
         let attended = rewrites && io::stdin().is_terminal();
-        Self {
-            attended,
-            rewrites,
-            unfinished: AtomicBool::new(false),
-            connection_warning: OnceLock::new(),
-            addressing: OnceLock::new(),
-        }
+        Self { attended, rewrites, unfinished: AtomicBool::new(false), addressing: OnceLock::new() }
     }
 
     /// Makes the commands that errors, notes and the report suggest address the selected cluster. Data stays as it is:
@@ -84,13 +72,6 @@ impl Terminal {
 
     pub(super) fn addressed_report(&self, text: String) -> String {
         self.addressing.get().filter(|it| it.in_report).map(|it| it.suggestions.text(&text)).unwrap_or(text)
-    }
-
-    /// Writes the warning that was held back, because a script parses standard error after a failure.
-    pub(super) fn note_success(&self, output: Output) {
-        if let (Output::Json | Output::Yaml, Some(line)) = (output, self.connection_warning.get()) {
-            self.note(line);
-        }
     }
 
     /// Removes an unfinished progress line.
@@ -130,13 +111,6 @@ impl Console for Terminal {
         self.clear();
         let addressed = self.addressing.get().filter(|it| it.in_notes).map(|it| it.suggestions.text(line));
         write(format_args!("{}\n", visible_lines(addressed.as_deref().unwrap_or(line))));
-    }
-
-    fn warn_of_connection(&self, line: &str, output: Output) {
-        let is_first = self.connection_warning.set(line.to_owned()).is_ok();
-        if is_first && !matches!(output, Output::Json | Output::Yaml) {
-            self.note(line);
-        }
     }
 
     fn ask(&self, question: &str) -> io::Result<String> {

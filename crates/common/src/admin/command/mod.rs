@@ -110,16 +110,12 @@ pub struct Session<'s> {
 }
 
 impl Session<'_> {
-    /// Returns the client of [`CommonArgs::client`], and warns if a proxy can read its key.
+    /// Returns the client of [`CommonArgs::client`].
     ///
     /// # Errors
     /// As [`CommonArgs::client`].
     pub fn client(&self, common: &CommonArgs) -> Result<AdminClient, CommandError> {
-        let client = common.client(self.environment)?;
-        if let Some(warning) = client.proxy_warning() {
-            self.console.warn_of_connection(&warning, common.output);
-        }
-        Ok(client)
+        common.client(self.environment)
     }
 
     /// Returns a command line for the user to run next. It asks the same nodes as the command that was typed.
@@ -200,10 +196,7 @@ pub fn deliver(
     terminal.clear();
     let name = program.split(' ').next().unwrap_or(program);
     match result {
-        Ok(report) => {
-            terminal.note_success(output);
-            print(name, &Report { text: terminal.addressed_report(report.text), ..report })
-        }
+        Ok(report) => print(name, &Report { text: terminal.addressed_report(report.text), ..report }),
         Err(error) => {
             // If standard error is closed, there is nowhere left to report the error.
             let _ = io::stderr().write_all(error.render(name, output, &terminal.suggestions()).as_bytes());

@@ -5,8 +5,8 @@
 use std::path::PathBuf;
 
 use chronik_admin_types::v1::LIST_NODES;
+use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::{AdminError, AdminUrl};
 use chronik_common::screen::visible;
 use chronik_login::{LoginError, Logout, Prompt, Provider};
 use clap::Args;
@@ -73,9 +73,8 @@ impl LoginArgs {
         if let Some(path) = &mut self.issuer_ca_file {
             make_absolute(path, call.session.environment.get("HOME"))?;
         }
+        let nodes = context.urls()?.iter().map(ToString::to_string).collect();
         let provider = self.provider(context.login)?;
-        let nodes = context.admin.iter().map(|url| Ok(url.parse::<AdminUrl>()?.to_string()));
-        let nodes = nodes.collect::<Result<_, String>>().map_err(CommandError::Usage)?;
         let console = call.session.console;
         let show = |Prompt { url, code }| {
             console.note(&format!(

@@ -4,7 +4,6 @@ mod login;
 
 use std::path::PathBuf;
 
-use chronik_common::admin::AdminUrl;
 use chronik_common::admin::command::{CommandError, Output, Report, present};
 use clap::{Args, Subcommand};
 
@@ -194,9 +193,6 @@ fn add(contexts: &mut Contexts, args: AddArgs) -> Result<String, CommandError> {
         colour,
         schema_registry,
     } = args;
-    for url in &url {
-        url.parse::<AdminUrl>().map_err(CommandError::Usage)?;
-    }
     schema_registry.check().map_err(CommandError::Usage)?;
     let context = Context {
         admin: url,
@@ -210,6 +206,7 @@ fn add(contexts: &mut Contexts, args: AddArgs) -> Result<String, CommandError> {
         schema_registry,
         login: None,
     };
+    context.urls()?;
     let replaced = contexts.contexts.insert(name.clone(), context).is_some();
     let first = contexts.contexts.len() == 1;
     if first {
