@@ -19,6 +19,7 @@ DRIVER = """
 set -m
 mkdir $files && mkfifo $files/keyboard && exec 3<>$files/keyboard
 while read -r how typed; do
+    install -m 600 /dev/null $typed.printed # private, as a terminal is
     if [ $how = run ]; then
         source $typed </dev/null >$typed.printed 2>&1
         echo $? >$typed.ended

@@ -31,6 +31,8 @@ mkdir -p "$here/data" "$here/logs"
 
 pids=()
 for n in 1 2 3; do
+    # A node writes the admin API key only to a log that other users cannot read.
+    install -m 600 /dev/null "$here/logs/node$n.log"
     setsid "$CHRONIK_SERVER" start --config "$here/node$n.toml" \
         </dev/null >"$here/logs/node$n.log" 2>&1 &
     pids[n]=$!

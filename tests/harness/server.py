@@ -109,6 +109,7 @@ class Server:
     def start(self):
         """Starts the process; the log goes on where the last run left it."""
         assert not self.is_running(), f"{self} runs already"
+        self.log.touch(0o600)  # or the node does not log its admin API key
         with open(self.log, "ab") as log:
             offset = log.tell()
             self.process = subprocess.Popen(

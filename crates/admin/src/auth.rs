@@ -280,7 +280,7 @@ pub(super) fn identify(
         .into());
     }
     let Some(offered) = offered else {
-        return Err(unauthorized("no key was sent"));
+        return Err(unauthorized("no key was sent", first));
     };
     // Compares in constant time, so that the duration does not reveal how much of the key is right.
     if first.valid().is_some_and(|first| bool::from(offered.ct_eq(first.reveal().as_bytes()))) {
@@ -289,7 +289,7 @@ pub(super) fn identify(
         let hint = "check the key, or ask an administrator for a new one";
         Err(Problem::new(401, UNAUTHORIZED, "Unauthorized", WRONG_KEY, hint).into())
     } else {
-        Err(unauthorized(WRONG_KEY))
+        Err(unauthorized(WRONG_KEY, first))
     }
 }
 
@@ -306,16 +306,19 @@ pub(super) fn offered(headers: &HeaderMap) -> Option<&[u8]> {
 pub(super) const UNAUTHORIZED: &str = "unauthorized";
 const WRONG_KEY: &str = "the key is wrong, or it has been revoked";
 
-fn unauthorized(detail: &str) -> ApiError {
-    Problem::new(
-        401,
-        UNAUTHORIZED,
-        "Unauthorized",
-        detail,
-        "send the header X-API-Key; the key is in CHRONIK_ADMIN_API_KEY, in admin.key in the data directory, or in \
-         the node's log after \"Admin API key:\"",
-    )
-    .into()
+fn unauthorized(detail: &str, first: &FirstKey) -> ApiError {
+    Problem::new(401, UNAUTHORIZED, "Unauthorized", detail, key_hint(first)).into()
+}
+
+/// Says where to get a valid key.
+fn key_hint(first: &FirstKey) -> &'static str {
+    if matches!(first, FirstKey::Revoked) {
+        "the cluster's first key has been revoked; send a key from chronikctl key create in the header X-API-Key, or \
+         pass it to chronikctl with --api-key-file"
+    } else {
+        "send the header X-API-Key; the first key is in the nodes' CHRONIK_ADMIN_API_KEY, or else in admin.key in \
+         their data directories"
+    }
 }
 
 #[cfg(test)]
@@ -330,5 +333,11 @@ mod tests {
                 [Role::Read, Role::Operator, Role::Admin].map(|role| allow(&principal, role).is_ok());
             assert_eq!(allowed.iter().filter(|allowed| **allowed).count(), may);
         }
+    }
+
+    #[test]
+    fn a_revoked_first_key_is_not_suggested() {
+        assert!(key_hint(&FirstKey::Drawn("correct-horse".parse().unwrap())).contains("admin.key"));
+        assert!(!key_hint(&FirstKey::Revoked).contains("admin.key"));
     }
 }

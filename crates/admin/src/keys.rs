@@ -125,6 +125,14 @@ pub(super) fn id_of(offered: &[u8]) -> Option<&str> {
     (digits.len() == 16 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())).then_some(id)
 }
 
+/// Whether a key has the form of those that `key create` issues.
+pub fn is_issued(key: &ApiKey) -> bool {
+    let is_secret =
+        |secret: &str| secret.len() == 64 && secret.bytes().all(|digit| digit.is_ascii_hexdigit());
+    id_of(key.reveal().as_bytes()).is_some()
+        && key.reveal().split_once('.').is_some_and(|(_, it)| is_secret(it))
+}
+
 fn hash(secret: &str) -> String {
     hexadecimal(&Sha256::digest(secret.as_bytes()))
 }

@@ -71,7 +71,7 @@ pub use caller::Requester;
 pub use chronik_admin_types::v1::Probe;
 pub use dry_run::{DryRun, Proposal};
 pub use forward::Neighbours;
-pub use keys::{FirstKey, KeyStore, StoredKey, key_with_secret};
+pub use keys::{FirstKey, KeyStore, StoredKey, is_issued, key_with_secret};
 pub use metrics::{
     ArchiveMetrics, DiskActivity, FAMILIES, Family, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, Kind,
     LinkMetrics, MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics,

@@ -22,4 +22,4 @@ mod steering;
 mod streams_groups;
 mod transactions;
 
-pub(crate) use access::keys::{first_key, stored_key};
+pub(crate) use access::keys::{first_key, has_generated_form, stored_key};

@@ -12,8 +12,9 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tracing::error;
 
+use super::admin_key::remove_admin_key;
 use super::progress::Progress;
-use super::registration::{joining_node, register, remove_admin_key};
+use super::registration::{joining_node, register};
 use super::storage::Storage;
 use super::watchers::follow_members;
 use super::{Host, StartError, bind_on, positions};

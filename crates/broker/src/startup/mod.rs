@@ -8,6 +8,7 @@
 //! Must never: serve clients before this node's own registration is committed, or say that it is healthy before its replicas
 //! are open.
 
+mod admin_key;
 mod background;
 mod catch_up;
 mod clocks;
@@ -200,6 +201,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         groups.limit_address_space(bytes / 2);
     }
     handlers.serve_relayed(&caller, host.runtimes.serving());
+    let disk = host.wal.disk.clone();
     let Host { name: host_name, runtimes, new_id, keeps_state_files, store, dialer, resources, .. } = host;
     let initial_voters = identity.founders.iter().map(|voter| voter.id).collect();
     let live_config = LiveConfig::new(config, initial_voters, metadata.clone(), groups.clone());
@@ -248,6 +250,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     }
     node.ports.is_serving.store(true, Ordering::Release);
     tasks.spawn("advertised listeners", &node.context, announce_listeners);
+    tasks.spawn("first API key", &(node.context.clone(), disk), admin_key::await_revocation);
     let api = Api::new(Arc::new(node.clone()), node.history.recorder.clone());
     peers::serve_admin(&api, &handlers);
     admin_port.open(api);

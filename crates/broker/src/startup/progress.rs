@@ -20,10 +20,10 @@ use chronik_wal::Wal;
 use chronik_wal::disk::Disk;
 use parking_lot::Mutex;
 
+use super::admin_key::stored_admin_key;
 use super::member::configured_peers;
 use super::peer_states::peer_states;
-use super::registration::stored_admin_key;
-use crate::api::{first_key, stored_key};
+use crate::api::{first_key, has_generated_form, stored_key};
 
 /// The pause between two queries of the other nodes.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -148,6 +148,9 @@ impl StartingNode for Progress {
     fn first_key(&self) -> FirstKey {
         let image = self.image();
         let generated = image.as_deref().and_then(MetadataImage::admin_key).or(self.stored_key.as_ref());
-        first_key(self.config.admin_api_key.as_ref(), generated)
+        // Only the metadata shows whether such a key has been revoked.
+        let configured =
+            self.config.admin_api_key.as_ref().filter(|key| image.is_some() || !has_generated_form(key));
+        first_key(configured, generated)
     }
 }

@@ -1,4 +1,4 @@
-//! Registers this node with the cluster, and stores the cluster's admin API key here.
+//! Registers this node with the cluster.
 //!
 //! Must never: continue before the registration of this node is in the metadata that it knows.
 
@@ -13,9 +13,9 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 use uuid::Uuid;
 
+use super::admin_key::keep_admin_key;
 use super::{Host, StartError, known_levels};
 use crate::base::context::Context;
-use crate::base::last_lines::SECRET;
 use crate::base::tasks::Task;
 use chronik_cluster::address_book::peer_address;
 use chronik_cluster::discovery::Discovery;
@@ -104,7 +104,7 @@ pub(super) async fn register(
         warn!("waiting for this node's registration to appear in the metadata");
     }
     super::policy::report_at_start(config, metadata).await;
-    if config.admin_api_key.is_none() {
+    if config.admin_api_key.as_ref().is_none_or(chronik_admin::is_issued) {
         let drawn = AdminKey::new(Uuid::new_v4().simple().to_string());
         if let Outcome::AdminKey { key } =
             propose_until_done(metadata, peers, Command::SetAdminKey { key: drawn }).await?
@@ -189,44 +189,6 @@ async fn propose_until_done(
             }
         }
     }
-}
-
-const ADMIN_KEY_FILE: &str = "admin.key";
-
-/// Returns the key that an earlier start has stored, if it is readable.
-pub(super) fn stored_admin_key(disk: &dyn Disk, config: &NodeConfig) -> Option<AdminKey> {
-    let content = disk.read_file(&config.data_dir.join(ADMIN_KEY_FILE)).ok()??;
-    // A shortened file must not yield a key that is easy to guess.
-    let key = Uuid::try_parse_ascii(content.trim_ascii()).ok()?;
-    Some(AdminKey::new(key.simple().to_string()))
-}
-
-/// Removes the file of a key that is not valid in this cluster, if there is one.
-pub(super) fn remove_admin_key(disk: &dyn Disk, config: &NodeConfig) -> Result<(), StartError> {
-    let path = config.data_dir.join(ADMIN_KEY_FILE);
-    match disk.remove_file(&path) {
-        Err(source) if source.kind() != std::io::ErrorKind::NotFound => {
-            Err(StartError::DataDir { path, source })
-        }
-        _ => Ok(()),
-    }
-}
-
-/// Keeps the admin API key in a file that only its owner may read, and logs the key once, when it first comes to this node. The
-/// file of a revoked key is removed, because it would only mislead people.
-fn keep_admin_key(disk: &dyn Disk, config: &NodeConfig, key: &AdminKey) -> Result<(), StartError> {
-    if key.is_revoked() {
-        return remove_admin_key(disk, config);
-    }
-    let path = config.data_dir.join(ADMIN_KEY_FILE);
-    let known = disk.read_file(&path).ok().flatten().unwrap_or_default();
-    if known.trim_ascii() == key.reveal().as_bytes() {
-        return Ok(());
-    }
-    disk.replace_file(&path, format!("{}\n", key.reveal()).as_bytes())
-        .map_err(|source| StartError::DataDir { path, source })?;
-    info!(target: SECRET, "Admin API key: {}", key.reveal());
-    Ok(())
 }
 
 /// Keeps this node's further listeners in the metadata equal to its configuration. That needs a feature level that older builds

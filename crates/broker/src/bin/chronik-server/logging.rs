@@ -3,6 +3,8 @@
 //!
 //! Log messages contain text that others have chosen, such as the names of groups. Such text must never end a line, and so forge
 //! the next one, or send control sequences to a terminal.
+//!
+//! Must never: write a line with the target [`SECRET`] to anything but a terminal or a file that only its owner can read.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::env;
@@ -18,6 +20,7 @@ use std::sync::Arc;
 use chronik_broker::last_lines::{LastLines, SECRET};
 use chronik_common::config::{LogFormat, LogLevel, LogLevels, NodeConfig, settings};
 use chronik_common::screen::visible;
+use rustix::fs::{FileType, Mode, fchmod, fstat};
 use tokio::sync::watch;
 use tracing::{Level, Metadata, Subscriber, error, warn};
 use tracing_subscriber::field::RecordFields;
@@ -56,10 +59,15 @@ impl LogFilter {
 /// Starts logging. Returns handles to the last lines of the log and to its filter.
 pub fn begin(config: &NodeConfig) -> (LastLines, LogFilter) {
     let (filter, handle) = reload::Layer::new(configured_filter(config));
+    let stdout = io::stdout.with_filter(|line| line.target() != SECRET || is_private(io::stdout()));
     let (writer, unwritable) = match service_log() {
-        Some((path, Ok(file))) => (BoxMakeWriter::new(io::stdout.and(Arc::new(file))), (path, None)),
-        Some((path, Err(e))) => (BoxMakeWriter::new(io::stdout), (path, Some(e))),
-        None => (BoxMakeWriter::new(io::stdout), Default::default()),
+        Some((path, Ok(file))) => {
+            let file = Arc::new(file);
+            let log = file.clone().with_filter(move |line| line.target() != SECRET || make_private(&file));
+            (BoxMakeWriter::new(stdout.and(log)), (path, None))
+        }
+        Some((path, Err(e))) => (BoxMakeWriter::new(stdout), (path, Some(e))),
+        None => (BoxMakeWriter::new(stdout), Default::default()),
     };
     let log = tracing_subscriber::fmt::layer().with_target(false).with_writer(writer);
     let log = match config.log_format {
@@ -74,6 +82,21 @@ pub fn begin(config: &NodeConfig) -> (LastLines, LogFilter) {
         warn!("cannot write the log to {}: {e}", path.display());
     }
     (last_lines, LogFilter(handle))
+}
+
+/// Whether the output is a terminal, or a file to which only its owner has access. A pipe or a socket leads to a log collector.
+fn is_private(output: impl AsFd) -> bool {
+    output.as_fd().is_terminal()
+        || fstat(output).is_ok_and(|it| {
+            FileType::from_raw_mode(it.st_mode) == FileType::RegularFile
+                && !Mode::from_raw_mode(it.st_mode).intersects(Mode::RWXG | Mode::RWXO)
+        })
+}
+
+/// Restricts the service's log file to its owner, because another program may have created it. Returns whether it is private.
+fn make_private(file: &File) -> bool {
+    let is_regular = file.metadata().is_ok_and(|it| it.is_file());
+    is_private(file) || (is_regular && fchmod(file, Mode::RUSR | Mode::WUSR).is_ok() && is_private(file))
 }
 
 /// Logs a panic whatever the filter is, with a backtrace if `RUST_BACKTRACE` requests one.
@@ -103,7 +126,7 @@ where
 
 /// Opens the log file of a service. Returns `None` if this process is not a service or the system has no folder for its log.
 fn service_log() -> Option<(PathBuf, io::Result<File>)> {
-    let stdout = rustix::fs::fstat(io::stdout().as_fd()).ok()?;
+    let stdout = fstat(io::stdout().as_fd()).ok()?;
     // systemd names the device and inode of its journal in the variable. A shell may have inherited the variable while its own
     // output goes elsewhere, so they are compared with standard output.
     let journal = env::var("JOURNAL_STREAM").ok()?;
@@ -261,5 +284,16 @@ mod tests {
             text,
             format!(" INFO {name}\\x1b[2J is gone group={name}\\u001b[2J members=3 topic=\"orders\"\n")
         );
+    }
+
+    #[test]
+    fn pipes_sockets_and_files_that_others_can_read_are_not_private() {
+        let (file, (_reader, pipe)) = (tempfile::tempfile().unwrap(), io::pipe().unwrap());
+        assert!(!is_private(pipe) && !is_private(std::os::unix::net::UnixStream::pair().unwrap().0));
+        for others in [Mode::RGRP, Mode::ROTH] {
+            fchmod(&file, Mode::RUSR | Mode::WUSR | others).unwrap();
+            assert!(!is_private(&file));
+            assert!(make_private(&file) && is_private(&file));
+        }
     }
 }
