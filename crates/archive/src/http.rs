@@ -67,31 +67,44 @@ pub(crate) struct Connector;
 
 impl HttpConnector for Connector {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
-        let has_proxy = options.get_config_value(&ClientConfigKey::ProxyUrl).is_some()
-            || PROXY_VARIABLES.iter().any(|name| std::env::var_os(name).is_some());
-        if !has_proxy {
+        let has_own_proxy = options.get_config_value(&ClientConfigKey::ProxyUrl).is_some();
+        if !has_own_proxy && PROXY_VARIABLES.iter().all(|name| std::env::var_os(name).is_none()) {
             return Ok(HttpClient::new(Clients::new(options)?));
         }
         // The options cannot turn these variables off, except by naming a proxy that no host uses.
         let direct = options.clone().with_proxy_url("http://proxy.invalid").with_proxy_excludes("*");
-        // A redirect must not lead to plain HTTP through the proxy.
-        let proxied = options.clone().with_allow_http(false);
-        Ok(HttpClient::new(ProxyBypass { direct: Clients::new(&direct)?, proxied: Clients::new(&proxied)? }))
+        // A redirect must not lead to plain HTTP through an inherited proxy.
+        let proxied = if has_own_proxy { options.clone() } else { options.clone().with_allow_http(false) };
+        let (direct, proxied) = (Clients::new(&direct)?, Clients::new(&proxied)?);
+        Ok(HttpClient::new(ProxyBypass { direct, proxied, has_own_proxy }))
     }
 }
 
-/// Keeps plain HTTP, with its tokens and records, and the requests for this machine away from the proxy.
+/// Whether a request goes to the proxy. The store's own proxy also gets plain HTTP that holds no credential.
+fn is_proxied(request: &HttpRequest, has_own_proxy: bool) -> bool {
+    let (scheme, headers) = (request.uri().scheme_str().unwrap_or_default(), request.headers());
+    if !has_own_proxy {
+        return may_use_proxy(scheme, request.uri().host());
+    }
+    // A signature is valid for one request, unlike a token.
+    let is_signature =
+        |value: &[u8]| value.starts_with(b"AWS4-HMAC-SHA256 ") || value.starts_with(b"SharedKey ");
+    let is_signed = headers.get("authorization").is_some_and(|value| is_signature(value.as_bytes()));
+    scheme == "https" || (is_signed && !headers.contains_key("x-amz-security-token"))
+}
+
+/// Sends the requests that are not [proxied](is_proxied) directly.
 #[derive(Debug)]
 struct ProxyBypass {
     direct: Clients,
     proxied: Clients,
+    has_own_proxy: bool,
 }
 
 #[async_trait]
 impl HttpService for ProxyBypass {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let is_proxied = may_use_proxy(request.uri().scheme_str().unwrap_or_default(), request.uri().host());
-        let clients = if is_proxied { &self.proxied } else { &self.direct };
+        let clients = if is_proxied(&request, self.has_own_proxy) { &self.proxied } else { &self.direct };
         clients.call(request).await
     }
 }
@@ -238,5 +251,28 @@ mod tests {
         assert_eq!(values(ClientConfigKey::ProxyUrl), ["http://proxy.test", ""]);
         assert_eq!(values(ClientConfigKey::ProxyExcludes), [NEVER_PROXIED, ""]);
         assert_eq!(values(ClientConfigKey::Timeout), ["", ""], "a download may take any time");
+    }
+
+    #[test]
+    fn no_proxy_gets_a_token_in_plaintext() {
+        let (signed, bearer) = (("authorization", "AWS4-HMAC-SHA256 x"), ("authorization", "Bearer x"));
+        for (url, headers, by_inherited_and_own) in [
+            ("https://store.test", vec![bearer], [true, true]),
+            ("http://store.test", vec![signed], [false, true]),
+            ("http://store.test", vec![signed, ("x-amz-security-token", "x")], [false, false]),
+            ("http://store.test", vec![bearer], [false, false]),
+            ("http://store.test/?sig=x", vec![], [false, false]),
+        ] {
+            let mut request = HttpRequest::new(HttpRequestBody::empty());
+            *request.uri_mut() = url.parse().unwrap();
+            for (name, value) in headers {
+                request.headers_mut().insert(name, value.parse().unwrap());
+            }
+            assert_eq!(
+                [false, true].map(|is_own| is_proxied(&request, is_own)),
+                by_inherited_and_own,
+                "{url}"
+            );
+        }
     }
 }
