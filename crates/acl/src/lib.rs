@@ -13,6 +13,7 @@ mod filter;
 mod filter_index;
 mod host;
 mod patterns;
+mod protection;
 mod rules;
 
 pub use authorizer::{
@@ -23,3 +24,4 @@ pub use codes::{Operation, PatternType, Permission, ResourceType, UnknownName};
 pub use filter::{Filter, InvalidFilter, PatternFilter, WireFilter};
 pub use filter_index::FilterIndex;
 pub use host::host_text;
+pub use protection::{ANONYMOUS, Protection, Readers};

@@ -13,7 +13,7 @@ use uuid::Uuid;
 use crate::group_settings::GroupSettings;
 use crate::revocations::Revocations;
 use crate::{Object, Store, StoreError, names};
-use chronik_acl::Binding;
+use chronik_acl::{Binding, Protection};
 use chronik_metadata::link::Origin;
 use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage};
 use chronik_quota::Quotas;
@@ -39,6 +39,9 @@ pub struct Settings {
     /// What a rollback needs beyond the users and ACLs; `None` if the cluster's version did not archive it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
+    /// The enforcement of logins and ACLs; `None` if the cluster's version did not archive it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protection: Option<Protection>,
 }
 
 /// The settings of a topic.
@@ -84,7 +87,17 @@ impl Settings {
             quotas: Quotas::clone(image.quotas()),
             groups: Some(image.group_configs().clone()),
             revocations: None,
+            protection: None,
         }
+    }
+
+    /// The cluster's protection. If it is not archived, users are taken to mean required logins, and ACLs to be enforced.
+    pub fn protection(&self) -> Protection {
+        self.protection.unwrap_or(Protection {
+            requires_login: !self.users.is_empty(),
+            enforces_acls: !self.acls.is_empty(),
+            ..Protection::default()
+        })
     }
 
     /// The contents of an object with these settings.
@@ -185,5 +198,13 @@ mod tests {
         let (old, new) = (serde_json::to_vec(&settings()).unwrap(), settings().encode().unwrap());
         assert_eq!(Settings::decode(&old).unwrap().topics, settings().topics);
         assert_eq!(serde_json::from_slice::<Settings>(&new).unwrap().topics, settings().topics);
+    }
+
+    #[test]
+    fn users_imply_protection_only_where_it_is_not_archived() {
+        let old = Settings { users: [("alice".to_owned(), Credentials::default())].into(), ..settings() };
+        assert_eq!(old.protection(), Protection { requires_login: true, ..Protection::default() });
+        let new = Settings { protection: Some(Protection::default()), ..old };
+        assert_eq!(Settings::decode(&new.encode().unwrap()).unwrap().protection(), Protection::default());
     }
 }

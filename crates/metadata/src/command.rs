@@ -300,6 +300,8 @@ pub enum Command {
         /// Brokers that the proposer believes to be down. They are chosen last.
         unavailable: BTreeSet<BrokerId>,
     },
+    /// Lets a standby copy topics that are more open here than in the cluster that it follows.
+    AcceptExposure,
     /// Lets restored partitions continue beyond gaps in the archive.
     AcceptGaps {
         /// The partitions, each with the end of its last accepted gap. Those that are not being restored are skipped.

@@ -137,6 +137,7 @@ pub struct MetadataImage {
     pub(super) repairs: Arc<Repairs>,
     pub(super) has_strict_defaults: bool,
     pub(super) policy: Arc<crate::Policy>,
+    pub(super) accepts_exposure: bool,
     pub(super) deleted: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
     pub(super) tombstones: Arc<Vec<TopicTombstone>>,
     pub(super) kept_groups: KeptGroups,
@@ -165,6 +166,11 @@ impl MetadataImage {
     /// The cluster's id, once it has one.
     pub fn cluster_id(&self) -> Option<&str> {
         self.cluster_id.as_deref()
+    }
+
+    /// Whether this standby copies topics that are more open here than in the cluster that it follows.
+    pub fn accepts_exposure(&self) -> bool {
+        self.accepts_exposure
     }
 
     /// Whether the cluster was created at [`SAFEGUARD_LEVEL`](super::SAFEGUARD_LEVEL) or above, rather than upgraded to it.
@@ -570,6 +576,7 @@ impl PartialEq for MetadataImage {
             && self.level == other.level
             && self.admin_key == other.admin_key
             && self.keys == other.keys
+            && self.accepts_exposure == other.accepts_exposure
             && self.users == other.users
             && self.hiding_key == other.hiding_key
             && self.acls == other.acls

@@ -276,7 +276,7 @@ pub fn level_of(command: &Command) -> Level {
             SHARE_GROUPS_LEVEL
         }
         Command::RestoreTopic { origin: Some(_), .. } => RELINK_LEVEL,
-        Command::Link { change } if matches!(**change, LinkChange::RevokeAcls(..)) => SAFEGUARD_LEVEL,
+        Command::Link { change } if change.needs_safeguard_level() => SAFEGUARD_LEVEL,
         Command::Link { change } if change.needs_timeline_level() => TIMELINE_LEVEL,
         Command::Link { change } if change.needs_relink_level() => RELINK_LEVEL,
         Command::RestoreTopic {
@@ -313,6 +313,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::RecordUnknownOutcome { group: _, outcome: _ }
         | Command::RecordEvictions { changes: _ }
         | Command::ReportPolicy { id: _, report: _, unmet: _ }
+        | Command::AcceptExposure
         | Command::AcceptGaps { partitions: _ }
         | Command::SuspendFollowing { until_ms: _ }
         | Command::ChangeTimelines { change: TimelineChange::Fence(_) | TimelineChange::Lift(_), .. }

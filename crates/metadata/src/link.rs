@@ -124,6 +124,9 @@ pub struct Options {
     /// If the copies are tiered: their `local.retention.bytes`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub local_retention_bytes: Option<u64>,
+    /// Whether topics are copied although they are more open here than at the source.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_exposure: bool,
 }
 
 /// A topic as it was when it was promoted.
@@ -337,6 +340,13 @@ pub enum LinkChange {
 }
 
 impl LinkChange {
+    pub(crate) fn needs_safeguard_level(&self) -> bool {
+        match self {
+            Self::Create(Link { options, .. }) | Self::Alter(_, _, Some(options)) => options.accepts_exposure,
+            other => matches!(other, Self::RevokeAcls(..)),
+        }
+    }
+
     /// Whether the change needs [`RELINK_LEVEL`].
     pub(crate) fn needs_relink_level(&self) -> bool {
         match self {

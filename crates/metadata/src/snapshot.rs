@@ -73,6 +73,8 @@ struct SerializeView<'a> {
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(skip_serializing_if = "Option::is_none")]
     following: Option<&'a str>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    accepts_exposure: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     suspended_until_ms: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -146,6 +148,8 @@ struct Read {
     #[serde(default)]
     suspended_until_ms: Option<i64>,
     #[serde(default)]
+    accepts_exposure: bool,
+    #[serde(default)]
     archive_id: Option<String>,
     #[serde(default)]
     links: Links,
@@ -216,6 +220,7 @@ impl Serialize for MetadataImage {
             archive_id: self.archive_id(),
             following: self.following(),
             suspended_until_ms: self.suspended_until_ms,
+            accepts_exposure: self.accepts_exposure,
             links: &self.links,
             timelines: &self.timelines,
             repairs: &self.repairs,
@@ -264,6 +269,7 @@ impl TryFrom<Read> for MetadataImage {
         image.archive_id = read.archive_id;
         image.following = read.following;
         image.suspended_until_ms = read.suspended_until_ms;
+        image.accepts_exposure = read.accepts_exposure;
         image.links = Arc::new(read.links);
         image.timelines = read.timelines;
         image.repairs = Arc::new(read.repairs);

@@ -265,6 +265,9 @@ pub struct RestoreRequest {
     /// Restore although records are missing or corrupt in the archive. With `follow`, a standby skips its gaps.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accept_loss: bool,
+    /// Restore topics although anonymous clients, or all users, can read them here but not at their source.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accept_exposure: bool,
     /// Only report what would be restored.
     #[serde(default)]
     pub dry_run: bool,

@@ -44,6 +44,8 @@ pub enum Hazard {
     WeakerSecurity,
     /// The cluster stops archiving, and cannot read tiered records.
     NoArchive,
+    /// A copy of a protected topic can be read by anonymous clients, or by all users.
+    Exposure,
     /// A hazard that only a newer version knows.
     #[serde(other)]
     Other,

@@ -160,6 +160,9 @@ pub struct NewLinkRequest {
     /// their tiering.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub local_retention_bytes: Option<u64>,
+    /// Copy topics although anonymous clients, or all users, can read them here but not at their source.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accept_exposure: bool,
 }
 
 /// `PATCH /admin/v1/links/{link}`. What is absent stays as it is.
@@ -198,6 +201,9 @@ pub struct UpdateLinkRequest {
     /// their tiering.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub local_retention_bytes: Option<u64>,
+    /// Copy topics although anonymous clients, or all users, can read them here but not at their source.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accept_exposure: bool,
 }
 
 /// Pauses, resumes or deletes a link.

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use tokio::time::Instant;
 
 use super::Archive;
+use crate::data::exposure;
 use chronik_archive::revocations::Revocations;
 use chronik_archive::settings::{Settings, newest};
 use chronik_archive::{Store, StoreError, names};
@@ -41,9 +42,13 @@ impl Archive {
             return Ok(());
         }
         // The position changes with every entry, so the settings are compared without it.
+        let protection = Some(exposure::protection(&self.context));
         let encode = |image: &MetadataImage, position| {
-            let settings =
-                Settings { revocations: Some(Revocations::of(image, position)), ..Settings::of(image) };
+            let settings = Settings {
+                revocations: Some(Revocations::of(image, position)),
+                protection,
+                ..Settings::of(image)
+            };
             settings.encode().map_err(|e| StoreError::Refused(e.to_string()))
         };
         let json = encode(&self.context.metadata.image(), (0, 0))?;

@@ -1,6 +1,7 @@
 //! Topics and their records, and who may access them.
 
 pub(crate) mod access;
+pub(crate) mod exposure;
 pub(crate) mod group_config;
 pub(crate) mod history;
 pub(crate) mod record_access;

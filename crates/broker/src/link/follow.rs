@@ -130,6 +130,7 @@ impl Links {
         round: &mut Round,
     ) {
         let defaults = settings::local_defaults(&self.context.topic_defaults());
+        let withheld = self.withheld(link, source, names, round).await;
         for names in names.chunks(DESCRIBED_AT_ONCE) {
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
             let Some(mut described) = read("topic settings", source.settings(&names).await, round) else {
@@ -137,6 +138,9 @@ impl Links {
             };
             let (image, mut changes) = (self.context.metadata.image(), Vec::new());
             for (name, theirs) in names.iter().filter_map(|name| topology.topics.get_key_value(*name)) {
+                if withheld.contains(name.as_str()) && image.topic(name).is_none() {
+                    continue;
+                }
                 let (copied, left_out) =
                     described.remove(name).map(|it| settings::copied(name, it, &defaults)).unzip();
                 round.not_copied.extend(left_out.unwrap_or_else(|| {

@@ -5,9 +5,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{LinkAnswer, LinkConnection, NewLinkRequest, UpdateLinkRequest};
+use chronik_admin_types::v1::{Hazard, LinkAnswer, LinkConnection, NewLinkRequest, UpdateLinkRequest};
 use chronik_common::config::settings::LINK_CREDENTIALS_FILE;
 use chronik_common::{HostPort, nearest};
+use chronik_history::destructive;
 use chronik_link::credentials::NodeCredentials;
 use chronik_link::source::{Source, Topology};
 use chronik_link::views::{self, Reports};
@@ -18,6 +19,7 @@ use tokio::time::timeout;
 
 use super::Links;
 use crate::base::errors::{ServiceError, TIMEOUT, conflict, invalid, shortened, unknown};
+use crate::data::exposure::can_store_acceptance;
 
 /// How long the source may take to answer before a change.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -118,6 +120,7 @@ impl Links {
             replication_factor: request.replication_factor,
             rate: request.rate.filter(|rate| *rate > 0),
             local_retention_bytes: self.local_retention(request.local_retention_bytes.unwrap_or(0))?,
+            accepts_exposure: self.stored_acceptance(request.accept_exposure),
         };
         let id = (self.context.new_id)();
         let connection = self.secured(connection(request.connection)?, request.credentials).await?;
@@ -161,6 +164,9 @@ impl Links {
                 }
             }
         }
+        if !request.accept_exposure {
+            self.check_exposure(&link, &source, &topology).await?;
+        }
         let (topics, mut not_copied) = selection::new_topics(&image, &link, &topology);
         not_copied.extend(selection::provider_topics(&image, &link, &topology));
         let response = self.change(&link, LinkChange::Create(link.clone()), request.dry_run).await?;
@@ -180,6 +186,7 @@ impl Links {
         options.groups = request.groups.unwrap_or_else(|| before.groups.clone());
         options.principals = request.principals.unwrap_or_else(|| before.principals.clone());
         options.rate = request.rate.or(before.rate).filter(|rate| *rate > 0);
+        options.accepts_exposure |= self.stored_acceptance(request.accept_exposure);
         if let Some(bytes) = request.local_retention_bytes {
             options.local_retention_bytes = self.local_retention(bytes)?;
         }
@@ -189,9 +196,20 @@ impl Links {
             (None, Some(_)) => return Err(bad("credentials must be given together with connection")),
             (None, None) => None,
         };
-        if let Some(new) = &new {
+        let is_checked = !request.accept_exposure && !before.accepts_exposure;
+        let probed = if let Some(new) = &new {
             link.connection = new.clone();
-            self.probe(&link).await?;
+            Some(self.probe(&link).await?)
+        } else if is_checked
+            && (link.options.topics != before.topics || link.options.exclude != before.exclude)
+        {
+            // The patterns can change while the source is down. The rounds then withhold exposed topics.
+            self.probe(&link).await.ok()
+        } else {
+            None
+        };
+        if let Some((source, topology)) = probed.filter(|_| is_checked) {
+            self.check_exposure(&link, &source, &topology).await?;
         }
         let options = (link.options != before).then(|| link.options.clone());
         let response = self.change(&link, LinkChange::Alter(link.id, new, options), request.dry_run).await?;
@@ -215,6 +233,12 @@ impl Links {
         self.change(&link, LinkChange::Delete(link.id), dry_run).await
     }
 
+    /// Reports the hazard of a request that accepts exposure. Returns whether the link can keep the acceptance.
+    fn stored_acceptance(&self, accepts_exposure: bool) -> bool {
+        destructive::report(accepts_exposure.then_some(Hazard::Exposure));
+        accepts_exposure && can_store_acceptance(&self.context)
+    }
+
     /// Prepares the connections to a link's source.
     pub(super) fn source(&self, link: &Link) -> Result<Source, String> {
         let source = Source::new(&link.connection, link.cluster.clone(), self.dialer.clone())?;
@@ -222,7 +246,7 @@ impl Links {
         Ok(source.with_credentials(self.node_credentials(&credentials.name)?))
     }
 
-    fn node_credentials(&self, name: &str) -> Result<NodeCredentials, String> {
+    pub(super) fn node_credentials(&self, name: &str) -> Result<NodeCredentials, String> {
         let file = self.context.config.get(&LINK_CREDENTIALS_FILE);
         let file =
             file.ok_or_else(|| format!("link_credentials_file is not set on node {}", self.context.id()))?;

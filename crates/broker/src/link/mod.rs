@@ -4,6 +4,7 @@
 //! - [`copier`], [`fetcher`], [`append`]: the leader of each partition copies its batches;
 //! - [`follow`], [`offsets`]: the metadata leader copies topics, settings, ACLs, quotas and group offsets;
 //! - [`manage`], [`promote`], [`seal`], [`reattach`], [`verify`]: the operator's requests;
+//! - [`exposure`]: protected topics stay protected;
 //! - [`status`]: lag, health and metrics;
 //! - [`survey`], [`evidence`], [`compare`], [`readiness`]: what the verdicts rest on; [`runs`]: checks that outlast a request.
 //!
@@ -13,6 +14,7 @@ mod append;
 mod compare;
 mod copier;
 mod evidence;
+mod exposure;
 mod fetcher;
 mod follow;
 mod manage;

@@ -49,6 +49,10 @@ pub struct RestoreArgs {
     #[arg(long)]
     pub accept_loss: bool,
 
+    /// Restore topics that logins or ACLs protected, although this cluster leaves them open
+    #[arg(long)]
+    pub accept_exposure: bool,
+
     /// Stop waiting for the records after this long, such as 90 (seconds) or 5m; the restore continues
     #[arg(long, value_name = "SECONDS", value_parser = seconds, conflicts_with_all = ["dry_run", "follow"])]
     pub timeout: Option<u64>,
@@ -72,7 +76,7 @@ impl RestoreArgs {
         let what =
             self.topic.as_ref().map_or_else(|| "all topics".to_owned(), |topic| format!("topic {topic}"));
         // Users and access control lists of a standby become those of the other cluster.
-        let risk = if self.follow { Risk::Destructive } else { Risk::Harmless };
+        let risk = if self.follow || self.accept_exposure { Risk::Destructive } else { Risk::Harmless };
         call.pass(&self.change, &format!("restore {what}{}", time::phrase("as of", self.at)), risk)?;
         let request = RestoreRequest {
             cluster: self.cluster,
@@ -81,6 +85,7 @@ impl RestoreArgs {
             at_ms: self.at,
             follow: self.follow,
             accept_loss: self.accept_loss,
+            accept_exposure: self.accept_exposure,
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason.clone(),
         };
@@ -179,6 +184,10 @@ fn render_restored(restored: &RestoreResult, request: &RestoreRequest, width: Op
             (false, false) => "skips these gaps",
         };
         return format!("The standby {outcome}.\n");
+    }
+    if restored.topics.is_empty() && request.follow && request.accept_exposure {
+        let verb = if dry_run { "would copy" } else { "copies" };
+        return format!("The standby {verb} all topics, even if they are open here.\n");
     }
     let number = |records: i64| grouped(records.unsigned_abs());
     let rows: Vec<_> = restored

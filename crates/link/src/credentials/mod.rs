@@ -52,6 +52,15 @@ impl NodeCredentials {
         Ok((loaded.tls.is_some(), loaded.entry.sasl.is_some()))
     }
 
+    /// Returns whether the entry has a login or a client certificate.
+    ///
+    /// # Errors
+    /// The entry is invalid.
+    pub async fn authenticates(&self) -> Result<bool, String> {
+        let loaded = self.load().await?;
+        Ok(loaded.entry.sasl.is_some() || loaded.entry.certificate.is_some())
+    }
+
     async fn load(&self) -> Result<Arc<LoadedEntry>, String> {
         let (path, name) = (self.file.clone(), self.name.clone());
         let entry = blocking::run(move || file::read(&path, &name)).await.ok_or("the node is stopping")??;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_acl::{Binding, WireBinding};
+use chronik_acl::{Binding, Protection, WireBinding};
 use chronik_quota::{Entity, QuotaChange, Quotas};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -91,6 +91,31 @@ impl Source {
 
     /// Returns all ACLs, and those that have no equivalent here.
     pub fn acls(&self) -> SourceFuture<'_, (BTreeSet<Binding>, Vec<Omission>)> {
+        Box::pin(async move { Ok(self.enforced_acls().await?.unwrap_or_default()) })
+    }
+
+    /// Returns the source's protection and its ACLs. `has_login` is whether the link authenticates, which is taken to be
+    /// required. Kafka does not reveal `allow.everyone.if.no.acl.found`, so that is taken to be off.
+    pub fn protection(&self, has_login: bool) -> SourceFuture<'_, (Protection, BTreeSet<Binding>)> {
+        Box::pin(async move {
+            let acls = match self.enforced_acls().await {
+                Ok(acls) => acls.map(|(bindings, _)| bindings),
+                // Only an authorizer denies.
+                Err(error) if error.is_denied => Some(BTreeSet::new()),
+                Err(error) if error.is_refusal => None,
+                Err(error) => return Err(error),
+            };
+            let protection = Protection {
+                requires_login: has_login,
+                enforces_acls: acls.is_some(),
+                ..Protection::default()
+            };
+            Ok((protection, acls.unwrap_or_default()))
+        })
+    }
+
+    /// Like [`Source::acls`]; `None` if the source has no authorizer.
+    fn enforced_acls(&self) -> SourceFuture<'_, Option<(BTreeSet<Binding>, Vec<Omission>)>> {
         Box::pin(async move {
             let all = DescribeAclsRequest::default()
                 .with_resource_type_filter(ANY)
@@ -101,9 +126,10 @@ impl Source {
                 .with_operation(ANY)
                 .with_permission_type(ANY);
             let response = self.call_any(|version| (version, all.clone())).await?;
-            if response.error_code != ResponseError::SecurityDisabled.code() {
-                SourceError::check(response.error_code)?;
+            if response.error_code == ResponseError::SecurityDisabled.code() {
+                return Ok(None);
             }
+            SourceError::check(response.error_code)?;
             let (mut bindings, mut invalid) = (BTreeSet::new(), Vec::new());
             for (resource, acl) in
                 response.resources.iter().flat_map(|it| it.acls.iter().map(move |acl| (it, acl)))
@@ -126,7 +152,7 @@ impl Source {
                     )),
                 }
             }
-            Ok((bindings, invalid))
+            Ok(Some((bindings, invalid)))
         })
     }
 

@@ -141,12 +141,17 @@ impl MetadataImage {
             }
             Command::RecordEvictions { changes } => Ok(self.record_evictions(changes)),
             Command::AcknowledgeTransactions { until_ms } => Ok(self.acknowledge_transactions(until_ms)),
+            Command::AcceptExposure => {
+                self.accepts_exposure = self.following.is_some();
+                Ok(Outcome::FollowingChanged)
+            }
             Command::Promote { aborted, max_ends } => Ok(self.promote_standby(aborted, max_ends)),
             Command::SuspendFollowing { until_ms } => {
                 self.suspended_until_ms = self.following.as_ref().map(|_| until_ms);
                 Ok(Outcome::FollowingChanged)
             }
             Command::Follow { cluster } => {
+                self.accepts_exposure &= self.following == cluster;
                 (self.following, self.suspended_until_ms) = (cluster, None);
                 Ok(Outcome::FollowingChanged)
             }

@@ -142,3 +142,16 @@ fn a_promotion_suspends_a_standby_and_limits_its_partitions() {
         assert!(!image.is_following_suspended(0));
     }
 }
+
+#[test]
+fn an_accepted_exposure_lasts_while_the_same_cluster_is_followed() {
+    let mut image = cluster(1);
+    assert_eq!(refusal(&mut image, Command::AcceptExposure), "feature_level_too_low");
+    image.apply(Command::RaiseLevel { level: crate::SAFEGUARD_LEVEL }).unwrap();
+    image.apply(Command::Follow { cluster: Some("first".into()) }).unwrap();
+    image.apply(Command::AcceptExposure).unwrap();
+    let mut image: MetadataImage = serde_json::from_str(&serde_json::to_string(&image).unwrap()).unwrap();
+    assert!(image.accepts_exposure());
+    image.apply(Command::Follow { cluster: Some("second".into()) }).unwrap();
+    assert!(!image.accepts_exposure());
+}

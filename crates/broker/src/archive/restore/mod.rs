@@ -10,6 +10,7 @@
 
 mod access;
 mod epochs;
+mod exposure;
 pub(super) mod losses;
 pub(super) mod offsets;
 mod placeholders;
@@ -23,7 +24,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::build;
-use chronik_admin_types::v1::{RestoreRequest, RestoreResult};
+use chronik_admin_types::v1::{Hazard, RestoreRequest, RestoreResult};
 use chronik_common::{CommandLine, nearest};
 use tracing::warn;
 use uuid::Uuid;
@@ -38,6 +39,7 @@ use chronik_archive::search::Search;
 use chronik_archive::settings::{self, Settings, TopicSettings};
 use chronik_archive::transactions::Dependencies;
 use chronik_archive::{Store, StoreError, timelines};
+use chronik_history::destructive;
 use chronik_metadata::{CONSUMER_OFFSETS, Command, SHARE_GROUP_STATE_ID};
 use losses::{PlannedTopic, include_tiered};
 use offsets::{Committed, are_copies, committed};
@@ -59,6 +61,7 @@ impl Archive {
         request: RestoreRequest,
         by: Requester,
     ) -> Result<RestoreResult, ServiceError> {
+        destructive::report(request.accept_exposure.then_some(Hazard::Exposure));
         let archive = self.clone();
         self.restoring.run((request.clone(), by.clone()), || archive.carry_out(request, by)).await
     }
@@ -73,10 +76,17 @@ impl Archive {
         }
         let store = self.store().await.map_err(|e| lost(&e))?;
         let cluster = self.cluster_of(&store, &request).await?;
-        let RestoreRequest { topic, new_name, at_ms, follow, dry_run, accept_loss, .. } = request;
+        let RestoreRequest { topic, new_name, at_ms, follow, dry_run, accept_loss, accept_exposure, .. } =
+            request.clone();
         let follows = follow && topic.is_none() && at_ms.is_none();
         if let Some(followed) = self.context.metadata.image().following() {
-            if follows && accept_loss && followed == cluster {
+            if follows && (accept_loss || accept_exposure) && followed == cluster {
+                if accept_exposure && !dry_run {
+                    self.accept_standby_exposure().await?;
+                }
+                if !accept_loss {
+                    return Ok(build!(RestoreResult { cluster }));
+                }
                 return self.accept_standby_gaps(store, cluster, dry_run).await;
             }
             let hint = "promote it first: chronikctl promote";
@@ -84,6 +94,9 @@ impl Archive {
         }
         if follows {
             self.check_may_follow(&cluster).await?;
+            if !accept_exposure {
+                self.check_standby_exposure(&store, &cluster).await?;
+            }
             let image = self.context.metadata.image();
             let topics: Vec<_> = image.topics().filter(|topic| !topic.internal).collect();
             for topic in topics {
@@ -95,6 +108,9 @@ impl Archive {
         if follows && !dry_run {
             let command = Command::Follow { cluster: Some(cluster.clone()) };
             self.context.metadata.propose(command, TIMEOUT).await?;
+            if accept_exposure {
+                self.accept_standby_exposure().await?;
+            }
         }
         let found = settings::read(&store, &cluster, at_ms).await.map_err(|e| lost(&e))?;
         let image = self.context.metadata.image();
@@ -130,6 +146,9 @@ impl Archive {
             }
             chosen => chosen.map_err(naming_earlier)?,
         };
+        let copies =
+            chosen.iter().map(|from| (from.name.as_str(), new_name.as_ref().unwrap_or(&from.name).as_str()));
+        self.check_exposure(&request, &by, (&cluster, &settings), copies)?;
         // These records were uploaded before the search, so it must find them.
         let mut tiered = Vec::new();
         for from in &chosen {
@@ -198,6 +217,10 @@ impl Archive {
             report.topics = topics.iter().zip(&names).map(view).collect();
             return Ok(report);
         }
+        // A topic must not exist before the ACLs that protect it.
+        if topic.is_none() && !dry_run {
+            self.restore_access(&settings, &cluster, &by).await?;
+        }
         // A running group keeps its settings. Others need theirs before the first consumer fetches.
         if !self.context.metadata.image().shares_id_with(&cluster) {
             let only = topic.as_ref().map(|_| shares.snapshots.all_groups());
@@ -245,9 +268,6 @@ impl Archive {
                 let warning =
                     "the users and ACLs are not restored; repeat the command with a key of the role admin";
                 report.warnings.push(warning.to_owned());
-            }
-            if !dry_run {
-                self.restore_access(&settings, &cluster, &by).await?;
             }
         }
         if at_ms.is_none() && !image.shares_id_with(&cluster) {

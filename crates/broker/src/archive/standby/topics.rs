@@ -88,10 +88,12 @@ impl Archive {
         let theirs = settings::read_object(&store, name).await?;
         let image = self.context.metadata.image();
         let followed = followed(&image, cluster);
+        let (withheld, exposure) = self.withheld_by_standby(&theirs);
         let new: Vec<_> = theirs
             .topics
             .iter()
             .filter(|topic| !topic.internal && !followed.contains_key(&topic.id))
+            .filter(|topic| !withheld.contains(topic.name.as_str()))
             .collect();
         // First those that go: a new one may have the name.
         let mut commands = access::changes(&image, &theirs, Way::Mirror);
@@ -111,7 +113,7 @@ impl Archive {
                 None => Some(Command::SetTopicAside { id: topic.id, now_ms: now_ms() }),
             });
         }
-        let mut obstacles = Vec::new();
+        let mut obstacles = Vec::from_iter(exposure);
         let reason = format!("this cluster is the standby of {cluster}");
         let entry = AuditEntry { principal: "standby".to_owned(), reason, ..AuditEntry::default() };
         for command in commands {

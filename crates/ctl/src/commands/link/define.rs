@@ -42,9 +42,17 @@ pub struct ScopeArgs {
     /// Copy a principal's ACLs and quotas to another, as in User:sa-1=User:billing; repeat it for all of them; '' for none
     #[arg(long, value_name = "FROM=TO")]
     pub map_principal: Option<Vec<String>>,
+
+    /// Copy topics that logins or ACLs protect at the source, although this cluster leaves them open
+    #[arg(long)]
+    pub accept_exposure: bool,
 }
 
 impl ScopeArgs {
+    fn risk(&self) -> Risk<'static> {
+        if self.accept_exposure { Risk::Destructive } else { Risk::Harmless }
+    }
+
     fn principals(&self) -> Result<Option<BTreeMap<String, String>>, CommandError> {
         self.map_principal.as_deref().map(principals).transpose().map_err(CommandError::Usage)
     }
@@ -126,7 +134,7 @@ pub struct AlterArgs {
     pub name: String,
 
     /// Brokers of the source; replaces the TLS settings and the credentials too, so give them again
-    #[arg(long, value_name = "HOST:PORT", required_unless_present_any = ["topics", "exclude", "groups", "rate", "local_retention", "map_principal"])]
+    #[arg(long, value_name = "HOST:PORT", required_unless_present_any = ["topics", "exclude", "groups", "rate", "local_retention", "map_principal", "accept_exposure"])]
     pub bootstrap: Option<Bootstrap>,
 
     /// How the source is secured.
@@ -150,7 +158,7 @@ impl CreateArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (credentials, principals) = (self.source.credentials.clone(), self.scope.principals()?);
         let (client, connection) = (call.client(&self.common)?, self.source.read(&self.bootstrap, call)?);
-        call.pass(&self.change, &format!("create link {}", self.name), Risk::Harmless)?;
+        call.pass(&self.change, &format!("create link {}", self.name), self.scope.risk())?;
         let request = build!(NewLinkRequest {
             name: self.name,
             connection,
@@ -166,6 +174,7 @@ impl CreateArgs {
             credentials,
             principals,
             local_retention_bytes: self.scope.local_retention,
+            accept_exposure: self.scope.accept_exposure,
         });
         let created = client.send(&CREATE_LINK, [], &request).await?;
         let topics = count(created.topics.len() as u64, "topic");
@@ -184,7 +193,7 @@ impl AlterArgs {
         let (credentials, principals) = (self.source.credentials.clone(), self.scope.principals()?);
         let client = call.client(&self.common)?;
         let connection = self.bootstrap.map(|bootstrap| self.source.read(&bootstrap, call)).transpose()?;
-        call.pass(&self.change, &format!("alter link {}", self.name), Risk::Harmless)?;
+        call.pass(&self.change, &format!("alter link {}", self.name), self.scope.risk())?;
         let request = build!(UpdateLinkRequest {
             connection,
             topics: patterns(self.scope.topics),
@@ -196,6 +205,7 @@ impl AlterArgs {
             credentials,
             principals,
             local_retention_bytes: self.scope.local_retention,
+            accept_exposure: self.scope.accept_exposure,
         });
         report(&self.common, &client.send(&ALTER_LINK, [&self.name], &request).await?, "altered", "")
     }

@@ -111,7 +111,12 @@ impl Operator {
         loop {
             let bootstrap = BROKERS.map(|broker| server::address(broker).to_string()).into();
             let connection = LinkConnection { bootstrap, ..LinkConnection::default() };
-            let request = build!(NewLinkRequest { name: self.link.clone(), connection, without_acls: true });
+            let request = build!(NewLinkRequest {
+                name: self.link.clone(),
+                connection,
+                without_acls: true,
+                accept_exposure: true
+            });
             let created = self.session.call_any(move |node: Node| node.create_link(request)).await;
             self.retry("the link copies a topic", created).await?;
             if self.describe().await.is_some_and(|detail| !detail.topics.is_empty()) {
