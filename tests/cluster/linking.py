@@ -23,6 +23,7 @@ NOT_READY = DIFFERS = 10
 # Retention and compaction are looked at often.
 SETTINGS = clusters.merged(clusters.UNHURRIED, clusters.SMALL_FILES, {"retention_check_interval_ms": 500})
 WITH_ACLS = {"acl": {"enabled": True, "super_users": ["User:ANONYMOUS"]}}
+ACCEPT_EXPOSURE = ("--accept-exposure", "--yes")
 
 # A cluster or a Source; an object of the admin API.
 Side = Any
@@ -123,6 +124,8 @@ class Link:
             f"{prefix}*",
             "--groups",
             f"{prefix}*",
+            # The sources enforce ACLs, and most clusters that copy them do not.
+            *ACCEPT_EXPOSURE,
             *options,
         ]
 

@@ -9,6 +9,7 @@ import urllib.error
 import clients
 import cluster as clusters
 import pytest
+from waiting import until
 
 
 def status_of(node, path, key):
@@ -104,6 +105,46 @@ def test_a_key_is_made_once_kept_privately_and_logged():
         node.stop()
         alone.start()
         assert status_of(node, "/admin/status", key) == 200, "the same key after a restart"
+
+
+def test_a_log_that_others_can_read_names_only_the_file_of_the_key():
+    class PublicNode(KeylessNode):
+        def start(self):
+            self.log.touch()
+            self.log.chmod(0o644)
+            super().start()
+
+    with clusters.Cluster(1, PublicNode) as alone:
+        (node,) = alone.nodes
+        file = node.data / "admin.key"
+        assert str(file) in node.log_text() and file.read_text().strip() not in node.log_text()
+
+
+def test_a_key_from_the_operators_shell_keeps_its_role_and_stays_revoked():
+    class ShellNode(KeylessNode):
+        exported = None
+
+        def environment(self):
+            return super().environment() | ({"CHRONIK_ADMIN_API_KEY": self.exported} if self.exported else {})
+
+    def restart_with(key):
+        node.stop()
+        node.exported = key
+        alone.start()
+
+    with clusters.Cluster(1, ShellNode) as alone:
+        (node,) = alone.nodes
+        first = logged_key(node)
+        admin, viewer = (node.admin("/admin/v1/keys", key=first, body={"name": it, "role": it}) for it in ("admin", "read"))
+        restart_with(viewer["secret"])
+        node.admin(f"/admin/v1/keys/{viewer['secret'].split('.')[0]}", key=first, method="DELETE")
+        assert status_of(node, "/admin/status", viewer["secret"]) == 401
+
+        restart_with(first)
+        node.admin("/admin/v1/keys/bootstrap", key=admin["secret"], method="DELETE")
+        until(lambda: not (node.data / "admin.key").exists(), "the file of the revoked key is removed")
+        restart_with(first)
+        assert [status_of(node, "/admin/status", key) for key in (first, admin["secret"])] == [401, 200]
 
 
 def test_a_configured_key_is_never_logged(cluster):

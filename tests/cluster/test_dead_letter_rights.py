@@ -141,7 +141,7 @@ def test_a_topic_of_another_cluster_needs_the_right_to_read_records(nodes, archi
     if not has_acls:
         acl(nodes, "create", "owner", "read", "--topic", topic)
     checker.create(nodes, topic, 1, 1)
-    restore = ("restore", topic, "--cluster", nodes.status()["cluster_id"], "--yes")
+    restore = ("restore", topic, "--cluster", nodes.status()["cluster_id"], "--yes", *["--accept-exposure"] * (not has_acls))
     with clusters.Cluster(1, settings=archived if has_acls else {"object_store": archived["object_store"]}) as other:
         node, plain = other.any_node(), operator_key(other, tmp_path / "plain")
         reader = operator_key(other, tmp_path / "reader", "--allow", "records:read")

@@ -158,6 +158,12 @@ def unclean_recovery(script):
         script.needs_yes("recover --lost 3 --accept-loss")
 
 
+def exposure(script):
+    with clusters.Cluster(1, settings=SETTINGS | {"acl": {"enabled": True, "super_users": ["User:ANONYMOUS"]}}) as source:
+        script.needs_yes(f"link create old --bootstrap {source.bootstrap} --accept-exposure")
+        script.run("link delete old --yes")
+
+
 CASES = {
     case.__name__: case
     for case in (
@@ -172,6 +178,7 @@ CASES = {
         offset_deletion,
         transaction_abort,
         unclean_recovery,
+        exposure,
     )
 }
 

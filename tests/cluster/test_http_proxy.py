@@ -1,6 +1,5 @@
-"""The proxy of HTTP_PROXY gets no request for this machine, and chronikctl warns before it sends its key there."""
+"""A proxy gets no plain HTTP, and no request for this machine."""
 
-import json
 import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -13,18 +12,16 @@ from confluent_kafka import Producer
 from schema_registry import PASSWORD, USER, Registry
 from waiting import until
 
-REMOTE = "http://node.test:10001"
+REMOTE = "node.test:10001"
 
 
 class Proxy(BaseHTTPRequestHandler):
-    """Forwards nothing. It records each request, and responds for REMOTE itself."""
+    """Forwards nothing, and records each request."""
 
     def do_GET(self):
         self.server.requests.append(self.path)
-        is_known = self.path == f"{REMOTE}/admin/v1/operations"
-        self.send_response(200 if is_known else 403)
+        self.send_response(403)
         self.end_headers()
-        self.wfile.write(b'{"operations": []}' if is_known else b"")
 
     do_CONNECT = do_HEAD = do_POST = do_PUT = do_GET
 
@@ -39,7 +36,7 @@ class ProxiedNode(clusters.Node):
 
     def environment(self):
         others = {name: value for name, value in super().environment().items() if not name.lower().endswith("_proxy")}
-        return others | {"HTTP_PROXY": f"http://me:proxy-secret@127.0.0.1:{self.proxy.server_port}"}
+        return others | {"ALL_PROXY": f"http://me:proxy-secret@127.0.0.1:{self.proxy.server_port}"}
 
 
 @pytest.fixture(scope="module")
@@ -65,7 +62,7 @@ def ctl(node, *arguments, **variables):
 
 
 def local_requests(node):
-    return [path for path in node.proxy.requests if not path.startswith(REMOTE)]
+    return [path for path in node.proxy.requests if path != REMOTE]
 
 
 @pytest.mark.smoke
@@ -75,28 +72,23 @@ def test_requests_and_streams_for_this_machine_bypass_the_proxy(single):
         done = node.ctl(*command.split())
         assert done.returncode in (0, 10) and done.stdout and "proxy" not in done.stderr, done.stderr
     assert node.cli("operation", "list").returncode == 0
-    mixed = ctl(node, "topic", "list", "--admin", f"{REMOTE},{node.at('admin')}")
+    mixed = ctl(node, "topic", "list", "--admin", f"https://{REMOTE},{node.at('admin')}")
     assert mixed.returncode == 0, mixed.stderr
-    assert any(path.startswith(f"{REMOTE}/admin/v1/topics") for path in node.proxy.requests)
+    assert REMOTE in node.proxy.requests, "TLS passes through a tunnel"
     assert local_requests(node) == []
 
 
-@pytest.mark.parametrize("output", ["table", "json"])
-def test_plain_http_to_another_host_gets_one_warning(single, output):
+def test_plain_http_to_another_host_bypasses_the_proxy(single):
     (node,) = single.nodes
-    done = ctl(node, "operation", "list", "--admin", REMOTE, "-o", output)
-    assert done.returncode == 0, done.stderr
-    assert done.stderr.count(f"{REMOTE} goes in plaintext to the proxy 127.0.0.1:{node.proxy.server_port}") == 1
-    assert "proxy-secret" not in done.stderr
-
-
-def test_the_warning_leaves_an_error_in_json_readable(single):
-    done = ctl(single.nodes[0], "topic", "list", "--admin", REMOTE, "-o", "json")
-    assert json.loads(done.stderr)["exit_code"] == done.returncode == 1
+    # The resolver rejects this name without asking a server.
+    done = ctl(node, "operation", "list", "--admin", f"http://{'a' * 64}.test:10001")
+    assert done.returncode == 3 and f"without the proxy 127.0.0.1:{node.proxy.server_port}" in " ".join(done.stderr.split())
+    assert "proxy-secret" not in done.stderr and local_requests(node) == []
 
 
 def test_a_proxy_that_is_down_is_named_in_the_error(single):
-    done = ctl(single.nodes[0], "topic", "list", "--admin", REMOTE, "-o", "json", HTTP_PROXY="http://me:proxy-secret@127.0.0.1:1")
+    down = "http://me:proxy-secret@127.0.0.1:1"
+    done = ctl(single.nodes[0], "topic", "list", "--admin", f"https://{REMOTE}", "-o", "json", ALL_PROXY=down)
     assert done.returncode == 3 and "through the proxy 127.0.0.1:1" in done.stderr and "proxy-secret" not in done.stderr
 
 

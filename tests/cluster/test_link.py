@@ -479,7 +479,8 @@ def test_only_an_admin_creates_a_link_and_wrong_requests_say_why(cluster, source
     ]:
         with pytest.raises(clusters.Refused, match=cause):
             node.post("/admin/v1/links", **request | change)
-    assert node.post("/admin/v1/links", **request)["dry_run"] and not ctl(cluster, "link", "list")["links"]
+    assert node.post("/admin/v1/links", **request, accept_exposure=True)["dry_run"]
+    assert not ctl(cluster, "link", "list")["links"]
 
 
 @slow

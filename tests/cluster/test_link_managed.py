@@ -19,6 +19,8 @@ SECRET = "hunter2 +:/%"
 REGION = "eu-west-1"
 IAM = {"mechanism": "AWS_MSK_IAM", "region": REGION, "access_key_id": "FIRST", "secret_access_key": {"env": "SOURCE_SECRET"}}
 
+TRIAL = ("--credentials", "old", "--dry-run", *linking.ACCEPT_EXPOSURE)
+
 
 class NodeWithCredentials(Node):
     def __init__(self, node_id, directory):
@@ -127,7 +129,7 @@ def test_a_secret_is_sent_unencoded_on_request(source, here, write_entry, topic)
         write_entry(gateway.address, oauth(source, endpoint))
         assert "invalid_client" in refusal(here, gateway.address)
         write_entry(gateway.address, oauth(source, endpoint) | {"header_urlencode": False})
-        tried = ctl(here, "link", "create", "tried", "--bootstrap", gateway.address, "--credentials", "old", "--dry-run")
+        tried = ctl(here, "link", "create", "tried", "--bootstrap", gateway.address, *TRIAL)
         assert topic in tried["topics"]
 
 
@@ -147,7 +149,7 @@ def test_a_real_broker_accepts_a_token_a_password_and_a_certificate_from_the_fil
             (security.CERTIFIED, files),
         ):
             write_entry(node.at(listener), entry)
-            tried = ctl(here, "link", "create", "tried", "--bootstrap", node.at(listener), "--credentials", "old", "--dry-run")
+            tried = ctl(here, "link", "create", "tried", "--bootstrap", node.at(listener), *TRIAL)
             assert tried["topics"] == [topic]
 
 

@@ -21,10 +21,10 @@ def test_the_released_chronikctl_fails_unless_all_records_were_compared(tmp_path
 
     with linking.running_source("chronik", tmp_path) as source, clusters.Cluster(1, settings=clusters.UNHURRIED) as cluster:
         node = cluster.nodes[0]
-        node.ctl_program = builds.build(RELEASE).ctl
         source.create(["orders"], 2)
         send(producer_of(source), "orders", range(10))
         with Link(cluster, source, "orders") as link:
+            node.ctl_program = builds.build(RELEASE).ctl
             link.wait_copied("orders", 2)
             assert link("verify")["equal"]
             link("pause")
