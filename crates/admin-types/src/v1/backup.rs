@@ -245,6 +245,7 @@ impl ChangedTimeline {
 /// `POST /admin/v1/restore`: creates topics, which then get their records from the archive.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
 pub struct RestoreRequest {
     /// The id of the cluster that archived them; absent: this one for a single topic, else the only other one in the store.
     #[serde(default, skip_serializing_if = "Option::is_none")]

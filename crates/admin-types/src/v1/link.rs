@@ -118,6 +118,7 @@ pub struct LinkSasl {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
 pub struct NewLinkRequest {
     /// The link's name.
     pub name: String,

@@ -10,7 +10,7 @@ use chronik_common::HostPort;
 use chronik_common::config::{NodeConfig, settings};
 use chronik_util::retry::Backoff;
 use tokio::time::Instant;
-use tracing::{info, warn};
+use tracing::warn;
 use uuid::Uuid;
 
 use super::admin_key::keep_admin_key;

@@ -24,6 +24,7 @@ use crate::support::{completion, time};
     "restore --all --follow --yes",
     "restore --all --cluster-id 28ec53d931a948c58c8cff9c2c402d97",
 ]))]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
 pub struct RestoreArgs {
     /// The topic
     #[arg(required_unless_present = "all", conflicts_with = "all", add = completion::topics())]
