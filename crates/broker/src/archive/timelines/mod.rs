@@ -163,6 +163,10 @@ impl Archive {
             let begin = TimelineChange::Begin { name: name.clone(), now_ms: now_ms(), last_write_ms };
             self.change_timelines(current, begin).await?;
             warn!(left = current, timeline = name, "the archive continues in a new timeline");
+            // Until its first claim records a location, any copy could take the timeline over. The next round reports a failure.
+            if let Ok(store) = self.own_store().await {
+                drop(self.claim(&store, &name).await);
+            }
         }
         Ok(name)
     }

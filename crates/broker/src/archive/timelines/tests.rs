@@ -78,6 +78,8 @@ async fn a_clone_abandons_only_unused_timelines_of_its_own() {
     let (first, node) = (timeline(&node), node.restart_on(elsewhere()).await);
     let before = objects(&node, &first).await;
     let own = resume(&node, Some(CopyRole::Clone)).await.unwrap().timeline;
+    let context = &node.node().context;
+    assert!(context.metadata.image().timelines().location(context.id()).is_some());
     until("the clone archives", async || archive(&node).await).await;
     assert_eq!(resume(&node, Some(CopyRole::Moved)).await.unwrap_err().code, "invalid_request");
 
