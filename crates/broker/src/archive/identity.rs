@@ -99,7 +99,7 @@ impl Archive {
         }
     }
 
-    fn is_identified(&self) -> bool {
+    pub(super) fn is_identified(&self) -> bool {
         let (image, state) = (self.context.metadata.image(), self.identity.state.lock());
         state.accepted.is_some()
             && !state.is_foreign

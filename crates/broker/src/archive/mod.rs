@@ -92,6 +92,8 @@ pub(crate) struct Archive {
     /// When the last complete pass over these partitions began. Records from before it were another leader's, unless that
     /// pass has listed their partition.
     last_listing: Mutex<Instant>,
+    /// The settings that this node has archived last. A round of uploads holds the lock.
+    last_settings: tokio::sync::Mutex<Option<settings::ArchivedSettings>>,
     /// What has become a segment since the last tail: it tells a standby where to look.
     notes: Mutex<Vec<Run>>,
     /// What went wrong in the last round of each task.
@@ -156,6 +158,7 @@ impl Archive {
             moments: Mutex::default(),
             uploads: Mutex::default(),
             last_listing: Mutex::new(Instant::now()),
+            last_settings: tokio::sync::Mutex::default(),
             notes: Mutex::default(),
             errors: Mutex::default(),
             standby_errors: Mutex::default(),

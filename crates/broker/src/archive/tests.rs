@@ -45,6 +45,23 @@ async fn extent(alone: &TestNode, topic: Uuid, at_ms: Option<i64>) -> Option<Ext
     search.log(topic, 0, Copies::Best).await.unwrap().extent(&search.store).await.unwrap()
 }
 
+#[tokio::test]
+async fn a_node_that_stops_archives_its_last_records_and_settings() {
+    let dir = tempfile::tempdir().unwrap();
+    let alone = TestNode::start(archived_in(dir.path())).await;
+    until("the store is ready", async || archive(&alone).await).await;
+    let topic = alone.topic("orders", "-1").await;
+    alone.append(topic, 1).await;
+    let (store, image) = (alone.node().archive.store().await.unwrap(), alone.node().context.metadata.image());
+    alone.stop().await;
+
+    let cluster = image.cluster_id().unwrap();
+    let settings = chronik_archive::settings::read(&store, cluster, None).await.unwrap().unwrap();
+    assert!(settings.topics.iter().any(|it| it.id == topic));
+    let search = Search::begin(store, cluster, &[topic].into(), None).await.unwrap();
+    assert_eq!(search.noted(topic, 0), 1);
+}
+
 fn all(end: i64) -> Extent {
     Extent { start: 0, end, missing: 0 }
 }

@@ -126,7 +126,7 @@ impl Running {
         self.wal.stats()
     }
 
-    /// Stops the node: it hands over its leaderships, accepts no new requests, finishes the running ones, and closes the WAL.
+    /// Stops the node: it archives its last records, hands over its leaderships, accepts no new requests, finishes the running ones, and closes the WAL.
     pub fn stop(self) -> BoxFuture<'static, ()> {
         Box::pin(self.bring_down())
     }
@@ -134,6 +134,7 @@ impl Running {
     async fn bring_down(self) {
         self.readiness.0.stop().await;
         self.node.ports.readiness.set_not_ready("stopping");
+        self.node.archive.flush().await;
         self.node.maintenance.transfer_all_leaderships().await;
         self.node.ports.is_closing.store(true, Ordering::Release);
         self.node.context.liveness.ignore_closed_connections();

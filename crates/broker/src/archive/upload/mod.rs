@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::{Instant, MissedTickBehavior, timeout};
 use tracing::warn;
 
 use super::settings::ArchivedSettings;
@@ -33,6 +33,7 @@ use chronik_cluster::now_ms;
 use chronik_metadata::{COMPACTED_COPY_LEVEL, MetadataImage, TIMELINE_LEVEL, is_tiered};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
+use chronik_util::retry::Backoff;
 
 /// How often new records are archived.
 pub(super) const UPLOAD_INTERVAL: Duration = Duration::from_secs(5);
@@ -44,6 +45,9 @@ pub(super) const MIN_SEGMENT_BYTES: u64 = 8 << 20;
 const LISTED_AT_ONCE: usize = 64;
 /// How often a partition with lost records is listed again: an operator may have put the objects back.
 const LOST_LISTED: Duration = Duration::from_mins(1);
+
+/// How long a node that stops archives its last records.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A partition that this node leads and archives.
 pub(super) struct LedPartition {
@@ -70,15 +74,40 @@ struct Tail {
 }
 
 pub(super) async fn run(archive: Arc<Archive>, task: Task) {
-    let (mut tick, mut settings) = (tokio::time::interval(UPLOAD_INTERVAL), None);
+    let mut tick = tokio::time::interval(UPLOAD_INTERVAL);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tick.tick().await;
+        let mut settings = archive.last_settings.lock().await;
         archive.record_upload(&task, "tails", task.long_pass(archive.round(&mut settings)).await);
     }
 }
 
 impl Archive {
+    /// Archives the settings, and the records that are committed by now. A node calls this before it gives up its leaderships
+    /// and stops, since no other node may continue.
+    pub(crate) async fn flush(&self) {
+        if self.context.config.object_store.is_none() || !self.is_identified() || self.pause_cause().is_some()
+        {
+            return;
+        }
+        let flush = async {
+            self.round(&mut *self.last_settings.lock().await).await?;
+            // Many records skip the tail, and the task for segments uploads them.
+            let due: Vec<_> = self.uploads.lock().iter().map(|(group, it)| (*group, it.claimed)).collect();
+            let is_safe = |(group, end): &(GroupId, i64)| {
+                self.uploads.lock().get(group).is_none_or(|it| it.safe >= *end)
+            };
+            Backoff::POLL.until(|| due.iter().all(is_safe)).await;
+            Ok::<_, ArchiveError>(())
+        };
+        if !matches!(timeout(FLUSH_TIMEOUT, flush).await, Ok(Ok(()))) {
+            warn!(
+                "the archive lacks this node's last records until another leader, or its next start, uploads them"
+            );
+        }
+    }
+
     /// Notes where the logs begin and end.
     pub(super) fn note_offsets(&self) {
         let (ms, partitions) = (now_ms(), self.context.partitions.all());
