@@ -10,7 +10,7 @@ use super::{
     ALL_INTERFACES, Advertised, Formation, KafkaListener, LEGACY_ADMIN_PORT, Listeners, Peer, admin_port,
     settings,
 };
-use chronik_util::HostPort;
+use chronik_util::{HostPort, is_local_host};
 
 const KAFKA_PORT: u16 = 9092;
 const WAL_PORT: u16 = 9291;
@@ -80,10 +80,11 @@ fn standalone_addresses(layer: &Layer, admin_port: u16) -> (Listeners, Advertise
     let is_ipv6 = kafka_host(layer, &HostPort::new(LOOPBACK, KAFKA_PORT)).parse() == Ok(Ipv6Addr::LOCALHOST);
     let kafka = HostPort::new(bind_host(layer, if is_ipv6 { "::1" } else { LOOPBACK }), KAFKA_PORT);
     let at = |port| HostPort::new(bind_host(layer, LOOPBACK), port);
-    // `bind.host` does not open the ports for other nodes unless they are advertised.
+    // Binding to all interfaces does not open the ports for other nodes, which would be told `localhost`.
+    let one_host = layer.bind.host.as_ref().map(|set| set.value.as_str()).filter(|host| !is_everywhere(host));
     let for_nodes = |port| match layer.advertise.raft {
         Some(_) => at(port),
-        None => HostPort::new(value(&layer.bind.host, LOOPBACK.into()), port),
+        None => HostPort::new(one_host.unwrap_or(LOOPBACK), port),
     };
     let bind = listeners(layer, [kafka, for_nodes(WAL_PORT), for_nodes(RAFT_PORT), at(admin_port)]);
     let reachable = |bound: &HostPort| {
@@ -110,13 +111,12 @@ fn peer_addresses(
         || ConfigError::new(Kind::Missing, &Origin::Nowhere, "this node is not among the peers", "add it");
     let own = peers.iter().find(|peer| peer.id == node_id).ok_or_else(missing)?;
     let at = |host: &str, port| HostPort::new(bind_host(layer, host), port);
-    let raft = host_for_nodes(layer, &value(&layer.advertise.raft, own.raft.clone()).host);
-    let wal = host_for_nodes(layer, &value(&layer.advertise.wal, own.wal.clone()).host);
+    let raft = host_for(layer, &value(&layer.advertise.raft, own.raft.clone()).host);
+    let wal = host_for(layer, &value(&layer.advertise.wal, own.wal.clone()).host);
     let bind = listeners(
         layer,
         [
-            // Clients may come through a port that a container or a tunnel publishes, and be told `localhost`.
-            at(all_interfaces(layer, kafka_host(layer, &own.kafka)), own.kafka.port),
+            at(&host_for_clients(layer, kafka_host(layer, &own.kafka), &[&raft, &wal]), own.kafka.port),
             at(&wal, own.wal.port),
             at(&raft, own.raft.port),
             at(&raft, admin_port),
@@ -144,7 +144,7 @@ fn seed_form_addresses(layer: &Layer, admin_port: u16) -> Result<(Listeners, Adv
             );
         }
     }
-    let for_nodes = layer.advertised_node_addr.as_ref().map(|set| host_for_nodes(layer, &set.value.host));
+    let for_nodes = layer.advertised_node_addr.as_ref().map(|set| host_for(layer, &set.value.host));
     let node_host = bind_host(layer, for_nodes.as_deref().unwrap_or(EVERYWHERE));
     let node = value(&layer.node_addr, HostPort::new(node_host, SEED_FORM_NODE_PORT));
     let public = match (&layer.advertised_node_addr, is_everywhere(&node.host)) {
@@ -161,7 +161,7 @@ fn seed_form_addresses(layer: &Layer, admin_port: u16) -> Result<(Listeners, Adv
         }
     };
     let at = |host: &str, port| HostPort::new(value(&layer.bind.host, host.into()), port);
-    let for_clients = bind_host(layer, all_interfaces(layer, kafka_host(layer, &public)));
+    let for_clients = bind_host(layer, &host_for_clients(layer, kafka_host(layer, &public), &[&public.host]));
     let for_clients = layer.node_addr.as_ref().map_or(&for_clients, |set| &set.value.host);
     let between_nodes = at(&node.host, node.port);
     let mut bind = listeners(
@@ -190,16 +190,26 @@ fn listeners(layer: &Layer, [kafka, wal, raft, admin]: [HostPort; 4]) -> Listene
     }
 }
 
-/// Returns the host on which to listen for other nodes, which are told the address `advertised`. If that address can
-/// only lead to this machine, the ports for nodes, which ask for no password, are not opened to other hosts. Any other
-/// name may lead here from elsewhere, whatever it resolves to on this machine.
-fn host_for_nodes(layer: &Layer, advertised: &str) -> String {
-    let name = advertised.to_ascii_lowercase();
-    if name == "localhost" || name.ends_with(".localhost") {
-        return LOOPBACK.into();
+/// Returns the host on which to listen for those who are told the host `advertised`. If that can only lead to this
+/// machine, the port is not opened to other hosts. Any other name may lead here from elsewhere, whatever it resolves to
+/// on this machine.
+fn host_for(layer: &Layer, advertised: &str) -> String {
+    match (is_loopback(advertised), advertised.parse::<IpAddr>()) {
+        (true, Ok(_)) => advertised,
+        (true, Err(_)) => LOOPBACK,
+        (false, _) => all_interfaces(layer, advertised),
     }
-    let is_loopback = advertised.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
-    if is_loopback { advertised.into() } else { all_interfaces(layer, advertised).into() }
+    .into()
+}
+
+/// Returns the host on which to listen for Kafka clients. If the ports for nodes are on a network, clients may come
+/// through a port that a container or a tunnel publishes, and be told `localhost`.
+fn host_for_clients(layer: &Layer, advertised: &str, for_nodes: &[&str]) -> String {
+    if for_nodes.iter().all(|host| is_loopback(host)) {
+        host_for(layer, advertised)
+    } else {
+        all_interfaces(layer, advertised).into()
+    }
 }
 
 /// Returns the addresses to advertise: each as it was set, or else its default. A host without a port, as from
@@ -216,6 +226,11 @@ fn advertised(layer: &Layer, default: Advertised) -> Advertised {
         raft: value(&set.raft, default.raft),
         admin: value(&set.admin, default.admin),
     }
+}
+
+/// Whether only this machine can reach a host.
+pub(super) fn is_loopback(host: &str) -> bool {
+    host.parse::<IpAddr>().map_or_else(|_| is_local_host(host), |ip| ip.to_canonical().is_loopback())
 }
 
 pub(super) fn is_everywhere(host: &str) -> bool {

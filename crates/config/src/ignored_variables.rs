@@ -1,16 +1,19 @@
-//! Warnings about `CHRONIK_` variables that no program reads, each with the setting that was probably meant.
+//! Finds the variables that were meant for a node, and have no effect. One that resembles a setting stops the start,
+//! because the node would run with a default instead. Any other with the prefix `CHRONIK_` causes a warning.
 //!
-//! They do not stop the start, because a node that ran with such a variable must still run after an upgrade.
-//!
-//! Must never: apply such a variable, or show its value, which may be a secret.
+//! Must never: apply such a variable, show its value, which may be a secret, or reject a variable of another program.
 
 use chronik_util::nearest;
 
-use super::{Environment, settings};
+use super::error::{ConfigError, ConfigErrorKind as Kind};
+use super::layer::Origin;
+use super::{Environment, NodeConfig, settings};
 
 const PREFIX: &str = "CHRONIK_";
-/// The longest name that a warning quotes, in characters.
+/// The longest name that a message quotes, in characters.
 const MAX_QUOTED: usize = 100;
+/// A shorter name is a misspelling only with a single wrong letter: `BROKER_URL` does not mean `BROKER_ID`.
+const LONG_NAME: usize = 12;
 
 /// The settings without a declaration that have a variable.
 const UNDECLARED: &[(&str, &str)] = &[
@@ -105,11 +108,42 @@ const TOOL_VARIABLES: &[&str] = &[
     // The build, and the scripts in `tests`
     "BUILD_COMMIT",
     "CHECK",
+    "CONGESTION_CONTROL",
     "CTL",
+    "DIFFERENTIAL_SEEDS",
+    "DNS_DELAY",
+    "HANDOVERS",
+    "KILL_ROUNDS",
+    "LAG_PARTITIONS",
+    "OLDER_SERVER",
+    "OVERLOAD_SECONDS",
     "PROFILE",
     "SERVER",
+    "SHAPE_ROUNDS",
     "SIMULATOR",
+    "SNAPSHOT_BYTES",
     "TEST_LOGS",
+    "TRANSACTIONS",
+];
+
+/// The settings on data and access that Kafka's images take as `KAFKA_…` or `KAFKA_CFG_…`. No client of Kafka has
+/// them, so such a variable is left over from the broker that this node replaces.
+const KAFKA_BROKER_VARIABLES: &[&str] = &[
+    "AUTHORIZER_CLASS_NAME",
+    "AUTO_CREATE_TOPICS_ENABLE",
+    "BROKER_RACK",
+    "DEFAULT_REPLICATION_FACTOR",
+    "LOG_DIRS",
+    "LOG_RETENTION_BYTES",
+    "LOG_RETENTION_HOURS",
+    "LOG_RETENTION_MINUTES",
+    "LOG_RETENTION_MS",
+    "MIN_INSYNC_REPLICAS",
+    "NUM_PARTITIONS",
+    "OFFSETS_RETENTION_MINUTES",
+    "SASL_ENABLED_MECHANISMS",
+    "SSL_CLIENT_AUTH",
+    "SUPER_USERS",
 ];
 
 /// Kafka's names and likely guesses, each with the variable or the setting that replaces it.
@@ -128,6 +162,8 @@ const ALIASES: &[(&str, &str)] = &[
     ("log.retention.hours", "CHRONIK_LOG_RETENTION_MS"),
     ("log.retention.minutes", "CHRONIK_LOG_RETENTION_MS"),
     ("port", "CHRONIK_BIND"),
+    ("retention.days", "CHRONIK_LOG_RETENTION_MS"),
+    ("retention.hours", "CHRONIK_LOG_RETENTION_MS"),
     ("sasl.enabled.mechanisms", "listeners"),
     ("seed.nodes", "cluster.seed_nodes"),
     ("ssl.client.auth", "listeners"),
@@ -137,35 +173,59 @@ const ALIASES: &[(&str, &str)] = &[
     ("wal.dir", "cluster.storage.wal_dir"),
 ];
 
-/// Returns a warning for each variable that has the prefix and no effect, in the order of their names. A file
-/// with the credentials of links can name any variable.
-pub(super) fn warnings(environment: &Environment, has_link_credentials: bool) -> Vec<String> {
-    environment
-        .variables()
-        .filter(|(name, _)| name.to_ascii_uppercase().starts_with(PREFIX))
-        .filter(|(name, value)| !is_read(name) && !is_service_link(name, value))
-        .map(|(name, _)| warning(name, has_link_credentials))
-        .collect()
+/// Returns an error for each variable that has no effect and stands for a setting, and a warning for each other one
+/// that has the prefix. Both are in the order of the names.
+pub(super) fn check(environment: &Environment, config: &NodeConfig) -> (Vec<ConfigError>, Vec<String>) {
+    let (mut errors, mut warnings) = (Vec::new(), Vec::new());
+    for name in environment.names().filter(|name| !is_read(name)) {
+        let upper = name.to_ascii_uppercase();
+        let has_prefix = upper.starts_with(PREFIX);
+        let meant = if has_prefix { suggestion(&upper) } else { suggestion_without_prefix(&upper, config) };
+        match meant {
+            Some(meant) => errors.push(error(name, meant)),
+            None if has_prefix => warnings.push(warning(name, config)),
+            None => {}
+        }
+    }
+    if let Some(bucket) = environment.setting("S3_BUCKET").filter(|_| config.object_store.is_none()) {
+        errors.push(ConfigError::new(
+            Kind::NoEffect,
+            &bucket.origin,
+            "nothing is archived without a backend",
+            "set OBJECT_STORE_BACKEND to s3, gcs, azure or local, or unset this variable",
+        ));
+    }
+    (errors, warnings)
 }
 
-fn warning(name: &str, has_link_credentials: bool) -> String {
-    let remedy = match suggestion(name) {
-        Some(setting) if FILE_ONLY.contains(&setting) => {
-            format!("did you mean {setting} in the configuration file?")
-        }
+fn error(name: &str, meant: &str) -> ConfigError {
+    let detail = if FILE_ONLY.contains(&meant) {
+        " in the configuration file"
+    } else if meant.ends_with("_MS") && !name.ends_with("_MS") {
         // A retention of 168 hours would otherwise become one of 168 ms.
-        Some(variable) if variable.ends_with("_MS") && !name.ends_with("_MS") => {
-            format!("did you mean {variable}, which takes milliseconds or a duration such as 12h?")
-        }
-        Some(variable) => format!("did you mean {variable}?"),
-        None if has_link_credentials => "remove it, unless link_credentials_file names it".to_owned(),
-        None => "remove it, or find the setting in configuration.md in the guide".to_owned(),
+        ", which takes milliseconds or a duration such as 12h"
+    } else {
+        ""
     };
-    // A malformed line such as `NAME: secret=` puts its value into the name.
+    let problem = format!("the variable {} is not a setting", quoted(name));
+    let remedy = format!("unset it; did you mean {meant}{detail}?");
+    ConfigError::new(Kind::UnknownKey, &Origin::Nowhere, problem, remedy)
+}
+
+fn warning(name: &str, config: &NodeConfig) -> String {
+    let remedy = if config.is_explicit(&settings::LINK_CREDENTIALS_FILE) {
+        "remove it, unless link_credentials_file names it"
+    } else {
+        "remove it, or find the setting in configuration.md in the guide"
+    };
+    format!("the variable {} is not a setting, and is ignored; {remedy}", quoted(name))
+}
+
+/// Cuts a name before its first unusual character. A malformed line such as `NAME: secret=` puts its value into the name.
+fn quoted(name: &str) -> String {
     let is_plain = |letter: &char| letter.is_ascii_alphanumeric() || "_.-".contains(*letter);
-    let quoted: String = name.chars().take_while(is_plain).take(MAX_QUOTED).collect();
-    let cut = if quoted.len() < name.len() { "…" } else { "" };
-    format!("the variable {quoted}{cut} is not a setting, and is ignored; {remedy}")
+    let plain: String = name.chars().take_while(is_plain).take(MAX_QUOTED).collect();
+    if plain.len() < name.len() { format!("{plain}…") } else { plain }
 }
 
 /// Returns each setting that has a variable, with that variable.
@@ -180,8 +240,8 @@ fn is_read(name: &str) -> bool {
         || name.strip_prefix(PREFIX).is_some_and(|rest| TOOL_VARIABLES.contains(&rest))
 }
 
-/// Whether Kubernetes sets such a variable for a service whose name begins with `chronik`.
-fn is_service_link(name: &str, value: &str) -> bool {
+/// Whether Kubernetes sets such a variable for a service.
+pub(super) fn is_service_link(name: &str, value: &str) -> bool {
     let words: Vec<&str> = name.split('_').collect();
     let is_of_port = |window: &[&str]| matches!(window, ["PORT", port, "TCP" | "UDP" | "SCTP"] if port.parse::<u16>().is_ok());
     words.windows(2).any(|pair| matches!(pair, ["SERVICE", "HOST" | "PORT"]))
@@ -198,8 +258,38 @@ fn suggestion(name: &str) -> Option<&'static str> {
         .map(|(alias, meant)| (spelling(alias), meant))
         .collect();
     let spellings: Vec<&str> = candidates.iter().map(|(spelt, _)| spelt.as_str()).collect();
-    let similar = nearest(&spelling(name), &spellings)?;
+    let written = spelling(name);
+    let similar = nearest(&written, &spellings)?;
+    (written.len() >= LONG_NAME || is_typo(&written, similar)).then_some(())?;
     candidates.iter().find(|(spelt, _)| spelt == similar).map(|(_, meant)| *meant)
+}
+
+/// Returns the variable or setting that a name in capitals without the prefix stands for. Most such names belong to
+/// other programs, so it must be very close, and the node must lack the setting.
+fn suggestion_without_prefix(name: &str, config: &NodeConfig) -> Option<&'static str> {
+    let (first, rest) = name.split_once('_')?;
+    let meant = if first == "KAFKA" {
+        let rest = rest.strip_prefix("CFG_").unwrap_or(rest);
+        KAFKA_BROKER_VARIABLES.contains(&rest).then(|| suggestion(rest))?
+    } else if first.chars().all(|letter| letter.is_ascii_alphabetic()) && is_typo(first, "CHRONIK") {
+        suggestion(rest)
+    } else {
+        let variables = settings_with_variables().map(|(_, variable)| variable);
+        let mut variables = variables.chain(NODE_VARIABLES.iter().copied());
+        variables.find(|variable| is_typo(name, variable))
+    }?;
+    let supplied = meant.strip_suffix("_FILE").filter(|variable| is_read(variable)).unwrap_or(meant);
+    let setting = settings_with_variables().find(|(_, variable)| *variable == supplied);
+    let setting = setting.map_or(meant, |(setting, _)| setting);
+    let is_unused_detail = setting.starts_with("object_store.")
+        && !matches!(setting, "object_store.backend" | "object_store.bucket")
+        && config.object_store.is_none();
+    (!config.is_set(setting) && !is_unused_detail).then_some(meant)
+}
+
+/// Whether at most one letter is wrong, missing, added, or swapped with the next.
+fn is_typo(written: &str, correct: &str) -> bool {
+    written.len().abs_diff(correct.len()) <= 1 && strsim::osa_distance(written, correct) <= 1
 }
 
 /// Spells a name like a variable without the prefix, which would make all names look similar.
@@ -216,9 +306,18 @@ mod tests {
     use super::*;
     use crate::{Flags, load};
 
+    fn loaded(variables: &[(&str, &str)]) -> NodeConfig {
+        load(&Flags::default(), &variables.iter().copied().collect()).unwrap()
+    }
+
+    fn errors_of(variables: &[(&str, &str)]) -> Vec<String> {
+        loaded(variables).start_errors().iter().map(ToString::to_string).collect()
+    }
+
+    /// The warnings of a node that starts.
     fn warnings_of(variables: &[(&str, &str)]) -> Vec<String> {
-        let config = load(&Flags::default(), &variables.iter().copied().collect()).unwrap();
-        config.warnings().map(str::to_owned).collect()
+        assert_eq!(errors_of(variables), [""; 0]);
+        loaded(variables).warnings().map(str::to_owned).collect()
     }
 
     fn repository() -> PathBuf {
@@ -233,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_warning_names_the_replacement_and_never_the_value() {
+    fn a_misspelt_setting_stops_the_start_and_its_value_is_not_shown() {
         for (name, remedy) in [
             ("CHRONIK_ACL_ENABLED", "mean acl.enabled in the configuration file?"),
             ("chronik_acl_enable", "mean acl.enabled in the configuration file?"),
@@ -243,11 +342,43 @@ mod tests {
             ("CHRONIK_BROKER_RACK", "mean CHRONIK_RACK?"),
             ("CHRONIK_S3_SECRET_KEY", "mean S3_SECRET_KEY?"),
             ("CHRONIK_PORT", "mean CHRONIK_BIND?"),
-            ("CHRONIK_COLOUR", "find the setting in configuration.md"),
+            ("CHRONIK_RETENTION_MS", "mean CHRONIK_LOG_RETENTION_MS?"),
+            ("CHRONIC_DATA_DIR", "mean CHRONIK_DATA_DIR?"),
+            ("CHRONIKDATA_DIR", "mean CHRONIK_DATA_DIR?"),
+            ("S3_BUKET", "mean S3_BUCKET?"),
+            ("S3_BUCKET", "set OBJECT_STORE_BACKEND"),
+            ("OBJECTSTORE_BACKEND", "mean OBJECT_STORE_BACKEND?"),
+            ("KAFKA_NUM_PARTITIONS", "mean CHRONIK_NUM_PARTITIONS?"),
+            ("KAFKA_CFG_LOG_RETENTION_HOURS", "mean CHRONIK_LOG_RETENTION_MS, which takes milliseconds"),
         ] {
+            let [error]: [String; 1] = errors_of(&[(name, "hunter2")]).try_into().expect(name);
+            assert!(error.contains(name) && error.contains(remedy), "{error}");
+            assert!(!error.contains("hunter2"), "{error}");
+        }
+        for name in KAFKA_BROKER_VARIABLES {
+            assert_eq!(errors_of(&[(&format!("KAFKA_{name}"), "1")]).len(), 1, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_variable_with_the_prefix_that_resembles_no_setting_causes_a_warning() {
+        for name in ["CHRONIK_COLOUR", "CHRONIK_HOST", "CHRONIK_BROKER_URL", "CHRONIK_ENDPOINT"] {
             let [warning]: [String; 1] = warnings_of(&[(name, "hunter2")]).try_into().unwrap();
-            assert!(warning.contains(name) && warning.contains(remedy), "{warning}");
-            assert!(!warning.contains("hunter2"), "{warning}");
+            assert!(warning.contains(name) && !warning.contains("hunter2"), "{warning}");
+        }
+    }
+
+    #[test]
+    fn a_name_without_the_prefix_is_a_mistake_only_if_the_node_lacks_the_setting() {
+        let (backend, bucket) = (("OBJECT_STORE_BACKEND", "local"), ("S3_BUCKET", "archive"));
+        assert_eq!(errors_of(&[backend, bucket, ("S3_PREFX", "a")]).len(), 1);
+        for variables in [
+            &[("S3_PREFX", "a")][..],
+            &[backend, bucket, ("S3_BUCKET2", "other")],
+            &[backend, bucket, ("S3_ACCESS_KEY_ID", "a"), ("S3_ENDPOINT_URL", "b")],
+            &[("KAFKA_LOG_RETENTION_HOURS", "24"), ("CHRONIK_LOG_RETENTION_MS", "24h")],
+        ] {
+            assert_eq!(warnings_of(variables), [""; 0]);
         }
     }
 
@@ -289,7 +420,21 @@ mod tests {
             ("CHRONIK_0_EXTERNAL_PORT", "tcp://10.0.0.8:9094"),
             ("CHRONIK_0_EXTERNAL_SERVICE_HOST", "10.0.0.8"),
             ("CHRONIK_ACL_ENABLED", ""),
+            ("CHRONIK_PROBE_PORT", "tcp://10.0.0.7:9644"),
+            ("CHRONIK2_DATA_DIR", "data2"),
+            ("KAFKA_PORT", "tcp://10.0.0.6:9092"),
+            ("KAFKA_SERVICE_HOST", "10.0.0.6"),
+            ("S3_PORT", "tcp://10.0.0.5:9000"),
+            ("S3_PORT_9000_TCP_PROTO", "tcp"),
+            ("S3_SERVICE_PORT", "9000"),
+            ("S3_BUCKET_NAME", "other"),
+            ("S3_REGION", "us-west-2"),
+            ("R2_BUCKET", "other"),
+            ("KAFKA_OPTS", "-Da=b"),
             ("KAFKA_HEAP_OPTS", "-Xmx1g"),
+            ("KAFKA_HEARTBEAT_INTERVAL_MS", "3000"),
+            ("KAFKA_SSL_TRUSTSTORE_LOCATION", "ca.pem"),
+            ("LOG_LEVEL", "debug"),
         ]);
         assert!(warnings.is_empty(), "{warnings:?}");
     }
@@ -326,9 +471,12 @@ mod tests {
             "deploy/image",
             "deploy/systemd",
             "tests/cluster/start.sh",
+            "tests/harness",
+            "tests/run.sh",
         ];
+        let is_bytecode = |path: &Path| path.extension().is_some_and(|extension| extension == "pyc");
         let paths = places.into_iter().flat_map(|place| files(repository().join(place)));
-        for path in paths.filter(|path| !path.ends_with("ignored_variables.rs")) {
+        for path in paths.filter(|path| !path.ends_with("ignored_variables.rs") && !is_bytecode(path)) {
             let bytes = fs::read(&path).unwrap();
             for rest in String::from_utf8_lossy(&bytes).split(PREFIX).skip(1) {
                 let stem = rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next().unwrap();

@@ -3,7 +3,7 @@
 //! A value comes from the first of these sources that sets it: flag, environment variable, file, default. The
 //! result is one [`NodeConfig`] in which every value is resolved, or one [`ConfigError`] that names the
 //! place, the mistake and the remedy. A key that would have no effect is rejected, never silently accepted.
-//! A variable that would have no effect is one of the [`NodeConfig::warnings`].
+//! A variable that would have no effect is one of the [`NodeConfig::start_errors`] or [`NodeConfig::warnings`].
 //! Some settings can be overridden while the node runs: see [`live`]. Some belong to the cluster: see [`policy`].
 //!
 //! Only [`load`] reads files, and only [`Environment::of_process`] reads the environment; everything else
@@ -167,7 +167,7 @@ pub struct NodeConfig {
     /// How nodes use TLS to each other; `None`: they do not.
     pub node_tls: Option<NodeTlsConfig>,
     /// Whether ports without TLS or authentication are intended, so that the node does not warn about them, and
-    /// accepts passwords and tokens on them.
+    /// starts with them despite logins and ACLs.
     pub insecure: bool,
     /// Not a setting, but for tests of upgrades: the node behaves like a build that knows no newer feature level of the
     /// metadata.
@@ -265,6 +265,15 @@ impl NodeConfig {
         self.origins.declared.origin(key).is_some()
     }
 
+    /// Returns every reason why a node must not start with this configuration, so that one edit can correct them all.
+    /// Other commands read the same file without these checks, because they serve no clients.
+    pub fn start_errors(&self) -> Vec<ConfigError> {
+        let mut errors = self.origins.variable_errors.clone();
+        errors.extend(self.origins.exposed_secret.clone());
+        errors.extend(self.exposure_errors());
+        errors
+    }
+
     /// Returns the port of a node's admin API, unless that node has an admin address of its own.
     pub fn admin_port_of(&self, node_id: i32) -> u16 {
         addresses::admin_port_of(&self.origins.declared, node_id)
@@ -303,7 +312,7 @@ pub fn admin_port(node_id: i32) -> u16 {
 ///
 /// # Errors The first mistake found.
 pub fn load(flags: &Flags, environment: &Environment) -> Result<NodeConfig, ConfigError> {
-    let environment = &environment.clone().with_files()?;
+    let environment = &environment.clone().without_service_links().with_files()?;
     let below = match source_file(flags, environment)? {
         Some(source) => file::parse_on_host(&source, environment.get("HOSTNAME"))?,
         None => layer::Layer::default(),
@@ -317,8 +326,8 @@ pub fn load(flags: &Flags, environment: &Environment) -> Result<NodeConfig, Conf
     let mut config = resolve::resolve(layer)?;
     config.origins.data_dir_warning = warning;
     config.origins.exposed_secret = exposed_secret;
-    let has_link_credentials = config.is_explicit(&settings::LINK_CREDENTIALS_FILE);
-    config.origins.variable_warnings = ignored_variables::warnings(environment, has_link_credentials);
+    (config.origins.variable_errors, config.origins.variable_warnings) =
+        ignored_variables::check(environment, &config);
     Ok(config)
 }
 

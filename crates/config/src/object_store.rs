@@ -244,8 +244,8 @@ impl ObjectStoreSettings {
         ]
     }
 
-    /// Resolves the store. Without a backend there is none: the variables alone may be meant for other
-    /// programs.
+    /// Resolves the store. Without a backend there is none. A bucket then stops the start of a node, but no other
+    /// command.
     pub(super) fn resolve(self) -> Result<Option<ObjectStoreConfig>, ConfigError> {
         let Some(backend) = self.backend else { return Ok(None) };
         let Some(bucket) = self.bucket else {

@@ -8,6 +8,7 @@ use std::str::FromStr;
 
 use super::declaration::DeclaredValues;
 use super::error::{ConfigError, ConfigErrorKind as Kind};
+use super::ignored_variables::is_service_link;
 use super::layer::{Addresses, Layer, Located, Origin, Setting};
 use super::log_format::log_format;
 use super::object_store::ObjectStoreSettings;
@@ -44,9 +45,16 @@ impl Environment {
         self.0.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
 
-    /// Returns the name and the value of each variable that is set, in the order of their names.
-    pub(super) fn variables(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.keys().filter_map(|name| Some((name.as_str(), self.get(name)?)))
+    /// Returns the names of the variables that are set, in order.
+    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str).filter(|name| self.get(name).is_some())
+    }
+
+    /// Returns the same environment without the variables that Kubernetes sets for services. Those of a service
+    /// `chronik-probe` include the name of a setting.
+    pub(super) fn without_service_links(mut self) -> Self {
+        self.0.retain(|name, value| !is_service_link(name, value));
+        self
     }
 
     pub(super) fn setting(&self, name: &'static str) -> Setting<String> {

@@ -103,7 +103,8 @@ declare! {
     THREADS: usize = ("threads", "CHRONIK_THREADS", integer(0, 1024, 0));
 
     /// Do not warn, in `chronikctl health` or the log, about ports that other hosts can reach without TLS or
-    /// authentication, and accept `PLAIN` and `OAUTHBEARER` on them. Does not open or close any port.
+    /// authentication. Accept `PLAIN` and `OAUTHBEARER` on them, and logins or ACLs without `[node_tls]`. Does not open
+    /// or close any port.
     INSECURE: bool = ("insecure", "CHRONIK_INSECURE", Values::Boolean(false));
 
     /// What the node logs: `error`, `warn`, `info` or `debug`, and optionally other levels for modules, as in

@@ -25,6 +25,7 @@ pub struct Origins {
     /// The origins of the values that were [set at run time](super::live), as the API shows them.
     pub(super) live: BTreeMap<&'static str, String>,
     pub(super) data_dir_warning: Option<String>,
+    pub(super) variable_errors: Vec<super::ConfigError>,
     pub(super) variable_warnings: Vec<String>,
     /// By the name of the listener.
     pub(super) proxies: BTreeMap<String, TrustedProxies>,

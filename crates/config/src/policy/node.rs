@@ -18,7 +18,7 @@ impl KafkaListener {
     pub fn meets(&self) -> Logins {
         if self.requires_login() {
             Logins::All
-        } else if crate::exposure::is_loopback(&self.bind.host) {
+        } else if crate::addresses::is_loopback(&self.bind.host) {
             Logins::Remote
         } else {
             Logins::None

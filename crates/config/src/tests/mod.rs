@@ -88,10 +88,7 @@ fn what_only_nodes_of_this_machine_can_reach_is_open_to_no_other_machine() {
         [&kafka, &wal, &raft, &admin[0]].map(ToString::to_string)
     };
     let id = "node_id = 2";
-    let on = |host: &str| {
-        let kafka = if host.starts_with('[') { "[::]:9092" } else { "0.0.0.0:9092" };
-        [kafka.into(), format!("{host}:9291"), format!("{host}:5001"), format!("{host}:10002")]
-    };
+    let on = |host: &str| [9092, 9291, 5001, 10002].map(|port| format!("{host}:{port}"));
     for (text, host) in [
         ("localhost", "127.0.0.1"),
         ("Node2.localhost", "127.0.0.1"),
@@ -105,6 +102,8 @@ fn what_only_nodes_of_this_machine_can_reach_is_open_to_no_other_machine() {
     }
     let elsewhere = "node_id = 2\n[advertise]\nwal = \"host2:9291\"\nraft = \"host2:5001\"";
     assert_eq!(bound("localhost", elsewhere), on("0.0.0.0"), "others are told another address");
+    assert_eq!(bound("localhost", "node_id = 2\n[advertise]\nkafka = \"host2:9092\"")[0], "0.0.0.0:9092");
+    assert_eq!(bound("localhost", "node_id = 2\n[bind]\nhost = \"*\""), on("*"), "as in the image");
     assert_eq!(
         bound("localhost", "node_id = 2\n[bind]\nraft = \"0.0.0.0:5001\"")[2],
         "0.0.0.0:5001",
@@ -118,7 +117,7 @@ fn what_only_nodes_of_this_machine_can_reach_is_open_to_no_other_machine() {
         let config = from_file(&file);
         [config.bind.kafka, config.bind.wal, config.bind.raft].map(|bound| bound.to_string())
     };
-    assert_eq!(seed_form(""), ["0.0.0.0:9092", "127.0.0.1:9093", "127.0.0.1:9093"]);
+    assert_eq!(seed_form(""), ["127.0.0.1:9092", "127.0.0.1:9093", "127.0.0.1:9093"]);
     let everywhere = "node_addr = \"0.0.0.0:9093\"\n";
     assert_eq!(seed_form(everywhere), ["0.0.0.0:9092", "0.0.0.0:9093", "0.0.0.0:9093"], "as set");
 }
@@ -325,7 +324,7 @@ fn bind_and_advertise_of_the_environment_name_a_host_and_may_name_kafkas_port() 
     assert_eq!(config.advertise.raft.to_string(), "localhost:5001");
     let config = with("[::]:19092", "public:443");
     assert_eq!(config.bind.kafka.to_string(), "[::]:19092");
-    assert_eq!(config.bind.wal.to_string(), "[::]:9291");
+    assert_eq!(config.bind.wal.to_string(), "127.0.0.1:9291", "a single node has no peers");
     assert_eq!(config.advertise.kafka.to_string(), "public:443");
 }
 
@@ -486,7 +485,7 @@ fn an_object_store_is_named_by_the_file_or_by_variables_or_by_both() {
     ];
     let settled =
         |file, variables: &[_]| settle(file, variables, &Flags::default()).map(|config| config.object_store);
-    assert_eq!(settled("", &variables).unwrap(), None, "these may be meant for others");
+    assert_eq!(settled("", &variables).unwrap(), None, "only a backend makes a store");
     let by_variables =
         settled("", &[&[("OBJECT_STORE_BACKEND", "s3")], &variables[..]].concat()).unwrap().unwrap();
     assert_eq!((&*by_variables.bucket, &*by_variables.region), ("backups", "us-west-2"));

@@ -201,10 +201,16 @@ fn start(args: StartArgs, default_config: Option<PathBuf>) -> ExitCode {
     if let Some(path) = Environment::of_process().get("CHRONIK_ADVERTISE_FILE") {
         block_on(Some(NonZeroUsize::MIN), wait_for_address(path));
     }
-    match args.load(default_config).and_then(|config| config.check_secrets().map(|()| config)) {
-        Ok(config) => block_on(config.threads, serve(config)),
-        Err(e) => fail(e.exit_code(), &e.to_string()),
+    let config = match args.load(default_config) {
+        Ok(config) => config,
+        Err(e) => return fail(e.exit_code(), &e.to_string()),
+    };
+    // Nothing has been written yet, so the previous version still starts after these errors.
+    let mut rejection = None;
+    for e in config.start_errors() {
+        rejection = Some(fail(e.exit_code(), &e.to_string()));
     }
+    rejection.unwrap_or_else(|| block_on(config.threads, serve(config)))
 }
 
 /// Waits until the file has content. The port that a container publishes may be known only after it has started.
