@@ -37,8 +37,9 @@ def first_lines(command):
     [
         (SECRET, "chmod o-r"),
         ('maintenance_node = 1\nlisteners = [{ name = "a", bind = "0.0.0.0:1", sasl = ["PLAIN"] }]', "insecure = true"),
+        ('maintenance_node = 1\nbind.raft = "0.0.0.0:1"\nacl.enabled = true', "chronikctl cert create"),
     ],
-    ids=["file", "listener"],
+    ids=["file", "listener", "nodes"],
 )
 def test_a_node_that_would_expose_a_secret_does_not_start(tmp_path, text, remedy):
     config = tmp_path / "node.toml"
@@ -46,6 +47,16 @@ def test_a_node_that_would_expose_a_secret_does_not_start(tmp_path, text, remedy
     config.chmod(0o644)
     code, said = first_lines([clusters.server_binary(), "start", "--config", config])
     assert code == INVALID_CONFIGURATION and remedy in said, said
+
+
+@pytest.mark.parametrize(("mode", "expected"), [(0o640, None), (0o644, INVALID_CONFIGURATION)])
+def test_a_node_does_not_start_if_all_users_can_read_the_password_of_a_link(tmp_path, mode, expected):
+    config, credentials = tmp_path / "node.toml", tmp_path / "links.toml"
+    config.write_text(f'maintenance_node = 1\nlink_credentials_file = "{credentials}"')
+    credentials.write_text('old = { password = "hunter2" }')
+    credentials.chmod(mode)
+    code, said = first_lines([clusters.server_binary(), "start", "--config", config])
+    assert code == expected and "hunter2" not in said, said
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="it needs a mount namespace")

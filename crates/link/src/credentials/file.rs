@@ -59,6 +59,31 @@ pub(super) fn read(path: &Path, name: &str) -> Result<Entry, String> {
     parse(&text, name, path.parent().unwrap_or(path), text_file::is_public(path))
 }
 
+/// Checks that other users can read no secret in the file. Other faults are left to the links, because the file may be
+/// written later. Blocks.
+///
+/// # Errors
+/// All users can read the file, and an entry has a secret as a string.
+pub fn check_permissions(path: &Path) -> Result<(), String> {
+    let Ok(text) = read_text(path) else { return Ok(()) };
+    let Ok(entries) = text.parse::<Table>() else { return Ok(()) };
+    if !text_file::is_public(path) {
+        return Ok(());
+    }
+    let checked = entries.values().filter_map(Value::as_table).try_for_each(check_no_secret);
+    checked.map_err(|problem| format!("{}: {problem}", path.display()))
+}
+
+/// Checks an entry of a file that all users can read.
+fn check_no_secret(entry: &Table) -> Result<(), String> {
+    match SECRET_KEYS.iter().find(|key| entry.get(**key).is_some_and(Value::is_str)) {
+        None => Ok(()),
+        Some(key) => Err(format!(
+            "all users of the node's machine can read {key}; run chmod o-r on the file, or use {{ file = \"PATH\" }}"
+        )),
+    }
+}
+
 fn read_text(path: &Path) -> std::io::Result<String> {
     // Opening a pipe would block.
     let metadata = path.metadata()?;
@@ -78,11 +103,8 @@ fn parse(text: &str, name: &str, directory: &Path, is_public: bool) -> Result<En
     let Some(Value::Table(table)) = entries.remove(name) else {
         return Err(format!("the file has no table [{name}]"));
     };
-    if let Some(key) = SECRET_KEYS.iter().find(|key| is_public && table.get(**key).is_some_and(Value::is_str))
-    {
-        return Err(format!(
-            "all users of the node's machine can read {key}; run chmod o-r on the file, or use {{ file = \"PATH\" }}"
-        ));
+    if is_public {
+        check_no_secret(&table)?;
     }
     let mut fields = Fields { table, directory };
     let entry = Entry {

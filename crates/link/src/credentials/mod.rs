@@ -19,6 +19,7 @@ use chronik_util::blocking;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
+pub use file::check_permissions;
 use file::{Entry, Sasl};
 use oauth::TokenCache;
 

@@ -37,6 +37,8 @@ const COMMIT: &str = match option_env!("CHRONIK_BUILD_COMMIT") {
 
 const UNOPTIMISED: &str = "this build is unoptimised, and therefore slow: before you measure or deploy, run `cargo build --release`";
 
+/// Exit code of a node that must not start with its configuration.
+const INVALID_CONFIGURATION: u8 = 2;
 /// Exit code of a node that was removed from its cluster or replaced: a supervisor need not start it again.
 const RETIRED: u8 = 3;
 
@@ -206,11 +208,15 @@ fn start(args: StartArgs, default_config: Option<PathBuf>) -> ExitCode {
         Err(e) => return fail(e.exit_code(), &e.to_string()),
     };
     // Nothing has been written yet, so the previous version still starts after these errors.
-    let mut rejection = None;
-    for e in config.start_errors() {
-        rejection = Some(fail(e.exit_code(), &e.to_string()));
+    let mut errors: Vec<String> = config.start_errors().iter().map(ToString::to_string).collect();
+    if let Some(file) = config.get(&settings::LINK_CREDENTIALS_FILE) {
+        errors.extend(chronik_link::credentials::check_permissions(file.as_ref()).err());
     }
-    rejection.unwrap_or_else(|| block_on(config.threads, serve(config)))
+    if errors.is_empty() {
+        block_on(config.threads, serve(config))
+    } else {
+        fail(INVALID_CONFIGURATION, &errors.join("\nerror: "))
+    }
 }
 
 /// Waits until the file has content. The port that a container publishes may be known only after it has started.
