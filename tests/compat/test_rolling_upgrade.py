@@ -1,20 +1,23 @@
 """A cluster of the newest release is upgraded node by node under load, and its chronikctl operates the new nodes."""
 
+import hashlib
 import re
 import subprocess
 
 import builds
 import checker
+import cluster as clusters
 import facts
 import interface
 import pytest
+import security
 import stored
 import transaction_load
 import transactional
 from command_facts import output_facts
 from installation import VERSION
 from marks import runs_a_release
-from node import ctl_binary, server_binary
+from node import ctl_binary, merged, server_binary
 from waiting import until
 
 # The time limit includes the build of the release.
@@ -61,6 +64,73 @@ def test_nodes_are_upgraded_one_by_one_while_clients_work(tmp_path):
             return not facts.broken(released, seen)
 
         until(holds, lambda: f"the old chronikctl shows {facts.broken(released, seen)}", 120, 1)
+
+
+class OutdatedNode(security.LoginNode):
+    """It has a login, a Raft port on all interfaces without TLS, and a misspelt variable. The release accepts that."""
+
+    def __init__(self, node_id, directory):
+        super().__init__(node_id, directory)
+        self.variables = {"CHRONIK_LOG_RETENTION_HOURS": "8760"}
+        self.settings["bind"] = {"raft": f"0.0.0.0:{self.ports['raft']}"}
+
+    def environment(self):
+        return super().environment() | {"CHRONIK_INSECURE": "false"} | self.variables
+
+
+def test_the_first_upgraded_node_names_the_changes_to_its_files_and_the_release_still_starts(tmp_path):
+    release, authority = builds.build(RELEASE, optimised=True), security.Authority(tmp_path / "tls")
+    authority.certify("node")
+    own = authority.directory / "node"
+    files = {"cert_file": f"{own}.pem", "key_file": f"{own}.key", "ca_file": authority.file}
+    cluster = clusters.Cluster(3, OutdatedNode, clusters.UNHURRIED)
+    for node in cluster.nodes:
+        node.program, node.ctl_program = release.server, release.ctl
+    first, second, third = cluster.nodes
+    with cluster:
+        checker.create(cluster, "plain", PARTITIONS)
+        with checker.Load(cluster, "plain", PARTITIONS, records_per_second=100) as load:
+
+            def resume():
+                cluster.start()
+                cluster.wait_settled()
+                load.wait_for_every_partition()
+
+            def restart(node, program, required):
+                assert node.stop() == 0
+                node.program, node.variables = program, {"CHRONIK_LOG_RETENTION_MS": "8760h"}
+                node.settings = merged(node.settings, {"node_tls": files | {"required": required}})
+                node.write_config(cluster.nodes)
+                resume()
+
+            load.wait_for_every_partition()
+            assert first.stop() == 0
+            before = contents(first.data)
+            first.program = server_binary()
+            first.start()
+            assert first.ended() == 2
+            errors = " ".join(line for line in first.log_text().splitlines() if line.startswith("error: "))
+            for change in ("CHRONIK_LOG_RETENTION_MS", "chronikctl cert create", "[node_tls]", "required = false"):
+                assert change in errors, errors
+            assert contents(first.data) == before
+            first.program = release.server
+            resume()
+
+            # The release accepts the changes, and they can also come with the upgrade.
+            restart(first, release.server, required=False)
+            for node in (second, third):
+                restart(node, server_binary(), required=False)
+            for node in (third, first, second):
+                restart(node, server_binary(), required=True)
+        assert checker.verify(load) > 0
+
+
+def contents(directory):
+    """The time of the last change of everything in a directory, and the digest of each file."""
+    return {
+        path: (path.stat().st_mtime_ns, path.is_file() and hashlib.sha256(path.read_bytes()).digest())
+        for path in (directory, *directory.rglob("*"))
+    }
 
 
 def wait_for_versions(cluster):

@@ -236,6 +236,9 @@ def test_the_segments_get_a_volume_only_on_request():
         ("backup.region=eu-west-1", "backup.bucket must be set"),
         ("persistence.size=20GB", "size"),
         ("sasl.enabled=true", "would bypass SASL"),
+        ("sasl.enabled=true,config=insecure = true", "set nodeTls.secretName or networkPolicy.allowClients"),
+        ("sasl.enabled=true,networkPolicy.allowClients=true", "no node would start"),
+        ("acl.enabled=true,config=# insecure = true", "no node would start"),
         ("external.enabled=true,sasl.enabled=true", "external.host must be set"),
         ("external.enabled=true,external.host=example.com", "would accept any client"),
         (
@@ -247,6 +250,14 @@ def test_the_segments_get_a_volume_only_on_request():
 def test_invalid_values_are_rejected(values, error):
     done = subprocess.run([TOOLS / "helm", "template", CHART, "--set", values], capture_output=True, text=True)
     assert done.returncode != 0 and error in done.stderr, done.stderr
+
+
+@pytest.mark.parametrize(
+    "choice",
+    ["nodeTls.secretName=nodes", "config=insecure = true", "extraEnv[0].name=CHRONIK_INSECURE,extraEnv[0].value=yes"],
+)
+def test_sasl_needs_tls_between_nodes_or_an_explicit_choice(choice):
+    run(TOOLS / "helm", "template", CHART, "--set", f"sasl.enabled=true,networkPolicy.allowClients=true,{choice}")
 
 
 def test_the_chart_passes_lint_and_all_versions_agree():

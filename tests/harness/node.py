@@ -13,6 +13,7 @@ from server import Server
 REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
 ADMIN_KEY = "the-key-of-the-tests"
 OPERATION_SECONDS = 180
+NODE_VARIABLES = ("CHRONIK_", "OBJECT_STORE_", "S3_")  # by their prefixes
 PEER_SERVICES = ("kafka", "wal", "raft")  # what nodes are told of each other
 
 
@@ -106,7 +107,7 @@ class Node(Server):
 
     def environment(self):
         """What was inherited, less what would configure a node behind the back of its file."""
-        inherited = {name: value for name, value in os.environ.items() if not name.startswith("CHRONIK_")}
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith(NODE_VARIABLES)}
         return inherited | {"CHRONIK_ADMIN_API_KEY": ADMIN_KEY, "CHRONIK_INSECURE": "true", "CHRONIK_THREADS": str(self.threads)}
 
     def is_ready(self):

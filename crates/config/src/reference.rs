@@ -85,7 +85,7 @@ const fn by(default: &'static str, setting: Setting) -> Setting {
 }
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
-const PORT_OF_PEER: &str = "all interfaces (127.0.0.1 for a single node), with this node's port in `peers`";
+const PORT_OF_PEER: &str = "all interfaces, with this node's port in `peers`; loopback for a single node, or if all its addresses are loopback";
 const PORT_FOR_NODES: &str = "all interfaces, with this node's port in `peers`; loopback for a single node, or if its address in `peers` is loopback";
 const ITSELF: &str = "this node in `peers`";
 

@@ -86,7 +86,7 @@ backup:
   existingSecret: ""
 
 sasl:
-  # Kafka clients must authenticate, on all listeners.
+  # Kafka clients must authenticate, on all listeners. Like acl, this needs TLS between nodes, or `insecure = true` in config.
   enabled: false
   # PLAIN and OAUTHBEARER need tls.secretName, or `insecure = true` in config.
   mechanisms: [SCRAM-SHA-512]

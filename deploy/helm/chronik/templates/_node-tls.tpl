@@ -50,7 +50,7 @@ off
 {{- get .Release (print .Chart.Name ".nodeTls") -}}
 {{- end }}
 
-{{/* The table [node_tls], if nodes use TLS. */}}
+{{/* The table [node_tls], if nodes use TLS. Fails for values with which the nodes would exit for lack of it. */}}
 {{- define "chronik.nodeTlsConfig" -}}
 {{- $stage := include "chronik.nodeTls" . -}}
 {{- $isOwn := not (empty .Values.nodeTls.secretName) -}}
@@ -61,5 +61,11 @@ cert_file = "/etc/chronik/{{ $folder }}/tls.crt"
 key_file = "/etc/chronik/{{ $folder }}/tls.key"
 ca_file = "/etc/chronik/{{ eq $stage "off" | ternary "node-tls/ca.crt" "generated-tls/trusted.crt" }}"
 required = {{ $isOwn | ternary .Values.nodeTls.required (eq $stage "required") }}
+{{- else if or .Values.sasl.enabled .Values.acl.enabled }}
+{{- $hasOwnChoice := regexMatch `(?m)^[^#\n]*(node_tls|(tls_enabled|insecure)\s*=\s*true)` .Values.config }}
+{{- range .Values.extraEnv }}{{ if eq .name "CHRONIK_INSECURE" }}{{ $hasOwnChoice = true }}{{ end }}{{ end }}
+{{- if not $hasOwnChoice }}
+{{- fail "the ports between nodes would bypass SASL and ACLs, so no node would start; set nodeTls.secretName, or let `helm upgrade` generate a certificate, which needs nodeTls.generate, ready pods and unchanged replicas; if a NetworkPolicy closes ports 5001 and 9291, you can put `insecure = true` into config instead" }}
+{{- end }}
 {{- end }}
 {{- end }}
