@@ -260,6 +260,20 @@ def test_sasl_needs_tls_between_nodes_or_an_explicit_choice(choice):
     run(TOOLS / "helm", "template", CHART, "--set", f"sasl.enabled=true,networkPolicy.allowClients=true,{choice}")
 
 
+@pytest.mark.parametrize(
+    ("values", "expected"),
+    [
+        ("replicas=3", []),
+        ("acl.enabled=true", ["true"]),
+        ("acl.enabled=false", ["false"]),
+        ("acl.enabled=false,config=[acl]", []),
+    ],
+)
+def test_only_an_explicit_value_turns_acls_on_or_off(values, expected):
+    text = run(TOOLS / "helm", "template", CHART, "--set", f"nodeTls.secretName=nodes,sasl.enabled=true,{values}")
+    assert re.findall(r"\[acl\]\s+enabled = (\w+)", text) == expected
+
+
 def test_the_chart_passes_lint_and_all_versions_agree():
     run(TOOLS / "helm", "lint", "--strict", CHART)
     version = tomllib.loads((REPOSITORY / "Cargo.toml").read_text())["workspace"]["package"]["version"]

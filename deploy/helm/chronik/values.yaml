@@ -92,7 +92,9 @@ sasl:
   mechanisms: [SCRAM-SHA-512]
 
 acl:
-  enabled: false
+  # Unset: a new cluster enforces ACLs if it has SASL, and an existing one keeps its choice.
+  # enabled: true
+  # Needs enabled: true.
   superUsers: ["User:admin"]
 
 # A listener for clients outside Kubernetes, with one Service per pod.

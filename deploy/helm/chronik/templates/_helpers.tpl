@@ -139,5 +139,8 @@ advertise = {{ include "chronik.externalAddress" . | quote }}
 [acl]
 enabled = true
 super_users = {{ toJson .Values.acl.superUsers }}
+{{- else if and (hasKey .Values.acl "enabled") (not (regexMatch `(?m)^\s*\[?\s*acl\b` .Values.config)) }}
+[acl]
+enabled = false
 {{- end }}
 {{- end }}
