@@ -174,7 +174,7 @@ impl Gate {
             return Err(Verdict::Later(format!("node {} is still starting", self.me)));
         };
         let is_formed_from_seeds = uninvited::is_formed_from_seeds(image, &self.cluster.founders, self.me);
-        uninvited::check(&config(), is_formed_from_seeds).map_err(|closed| {
+        uninvited::check(&config(), image, is_formed_from_seeds).map_err(|closed| {
             let reason = format!("{}. The cluster requires that because {closed}", self.invitation_needed());
             self.reject(Verdict::Later, reason)
         })?;

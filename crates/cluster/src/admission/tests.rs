@@ -319,6 +319,17 @@ async fn the_members_decide_on_an_uninvited_node_whatever_it_claims() {
 }
 
 #[tokio::test]
+async fn a_login_on_another_member_closes_a_cluster_formed_from_seeds() {
+    let fixture = Fixture::configured(JoinSecret::default(), &[1], "");
+    use_seed_form(&fixture.registry, founder(1));
+    fixture.registry.apply(Command::RaiseLevel { level: LEVELS.newest });
+    joined(fixture.member_verdict(2, founder(2).directory_id).await);
+    let report = chronik_config::policy::Report { has_login: true, ..Default::default() };
+    fixture.registry.apply(Command::ReportPolicy { id: 2, report, unmet: BTreeSet::new() });
+    is_put_off(&fixture.member_verdict(4, OTHER_DIRECTORY).await, "because it has logins or ACLs");
+}
+
+#[tokio::test]
 async fn a_rejected_node_is_reported_until_it_joins() {
     let fixture = Fixture::new();
     let rejected = || fixture.admission.contacts().rejected(&fixture.registry.image());

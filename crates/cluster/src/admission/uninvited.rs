@@ -16,23 +16,29 @@ pub(super) enum Closed {
 }
 
 /// Checks that the cluster admits uninvited nodes. `config` is the configuration in force on a member.
-pub(super) fn check(config: &NodeConfig, is_formed_from_seeds: bool) -> Result<(), Closed> {
+pub(super) fn check(
+    config: &NodeConfig,
+    image: &MetadataImage,
+    is_formed_from_seeds: bool,
+) -> Result<(), Closed> {
     if config.get(&settings::AUTO_JOIN) {
         Ok(())
     } else if !is_formed_from_seeds || config.is_explicit(&settings::AUTO_JOIN) {
         Err(Closed::NoAutoJoin)
-    } else if has_access_control(config) {
+    } else if has_access_control(config, image) {
         Err(Closed::AccessControl)
     } else {
         Ok(())
     }
 }
 
-fn has_access_control(config: &NodeConfig) -> bool {
+/// Listeners are not inherited, so a login on any member counts.
+fn has_access_control(config: &NodeConfig, image: &MetadataImage) -> bool {
     let has_login = |listener: &KafkaListener| {
         !listener.sasl.is_empty() || listener.tls.as_ref().is_some_and(|tls| tls.client_ca_file.is_some())
     };
-    config.acl.enabled || config.kafka_listeners().iter().any(has_login)
+    let mut reports = image.brokers().keys().filter_map(|member| image.policy().report(*member));
+    config.acl.enabled || config.kafka_listeners().iter().any(has_login) || reports.any(|it| it.has_login)
 }
 
 /// Whether a single node with `seed_nodes = []` has bootstrapped the cluster. Only that form of the configuration has
