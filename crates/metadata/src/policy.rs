@@ -219,15 +219,14 @@ impl MetadataImage {
     pub(super) fn replace_report(&mut self, id: BrokerId, report: Option<Report>, is_newcomer: bool) {
         let policy = Arc::make_mut(&mut self.policy);
         let has_login = report.as_ref().is_some_and(|report| report.has_login);
-        let previous = match report {
-            Some(report) => policy.reports.insert(id, report),
-            None => {
-                for kept in policy.kept.values_mut() {
-                    kept.remove(&id);
-                }
-                policy.reports.remove(&id)
+        let previous = policy.reports.remove(&id);
+        if let Some(report) = report {
+            policy.reports.insert(id, report);
+        } else {
+            for kept in policy.kept.values_mut() {
+                kept.remove(&id);
             }
-        };
+        }
         if policy.has_begun {
             for setting in Setting::ALL {
                 let before = previous.as_ref().and_then(|report| report.values.get(&setting));
