@@ -8,11 +8,12 @@ use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
     KeyPair, KeyUsagePurpose, SerialNumber,
 };
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use x509_cert::Certificate as Parsed;
 use x509_cert::der::Decode;
+
+use crate::default_provider;
 
 const DAY: Duration = Duration::from_hours(24);
 /// How long a CA is valid.
