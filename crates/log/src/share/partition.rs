@@ -176,7 +176,7 @@ impl SharePartition {
     }
 
     /// Applies all acknowledgements or none. They must not overlap. As in Kafka, those of finished records
-    /// before the window succeed without an effect.
+    /// before the window succeed without an effect, except for a rejection of a record that is not discarded.
     pub fn acknowledge(
         &mut self,
         member: &Arc<str>,
@@ -185,6 +185,12 @@ impl SharePartition {
     ) -> Result<(), Refusal> {
         self.expire(now);
         acknowledgements.iter().try_for_each(|(offsets, _)| self.check_holder(member, offsets))?;
+        if acknowledgements
+            .iter()
+            .any(|(offsets, action)| *action == Action::Reject && !self.can_discard(offsets))
+        {
+            return Err(Refusal::NotHeld);
+        }
         for (offsets, action) in acknowledgements {
             for (offsets, lock) in self.locks.cloned_within(offsets.clone()) {
                 match action {
@@ -213,6 +219,16 @@ impl SharePartition {
         } else {
             Refusal::NotHeld
         })
+    }
+
+    /// Whether each of these offsets is locked or already discarded. Once a lock has expired, another member may accept
+    /// the record or compaction may remove it, and a rejection would leave no trace.
+    fn can_discard(&self, offsets: &Range<i64>) -> bool {
+        let mut unlocked = self.locks.missing(offsets.clone()).peekable();
+        unlocked.peek().is_none() || {
+            let listed = self.state.discarded.offsets();
+            unlocked.all(|part| listed.missing(part).next().is_none())
+        }
     }
 
     /// Undoes an acquisition whose records were never sent, so that it does not count as a delivery.

@@ -143,6 +143,22 @@ fn acknowledgements_need_every_lock_and_apply_together() {
 }
 
 #[test]
+fn a_late_rejection_succeeds_only_if_its_record_is_discarded() {
+    let mut queue = Queue::new(3, 3);
+    queue.fetch("a", 3, false);
+    queue.pass(LOCK);
+    let (compacted, now) = ([LogBatch { offsets: 0..3, is_gap: false, removed: vec![0..1] }], queue.now);
+    let demand = Demand { max_records: 3, is_record_limit: false, batch_size: 3, has_records: false };
+    queue.group().acquire(&"b".into(), &compacted, demand, now);
+    queue.ack("b", 1..2, Accept).unwrap();
+    queue.ack("b", 2..3, Reject).unwrap();
+    assert_eq!(queue.discarded(), [(2..3, Cause::Rejected)]);
+    let late = [0..1, 1..2, 2..3].map(|offsets| queue.ack("a", offsets, Reject));
+    assert_eq!(late, [Err(Refusal::NotHeld), Err(Refusal::NotHeld), Ok(())]);
+    assert_eq!(queue.ack("a", 0..3, Accept), Ok(()));
+}
+
+#[test]
 fn a_lock_expires_unless_it_is_renewed() {
     let mut queue = Queue::new(10, 10);
     queue.fetch("a", 10, false);
