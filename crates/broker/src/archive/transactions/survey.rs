@@ -164,7 +164,7 @@ impl Survey {
         for window in self.coordinators.values() {
             let has_gap = window.after_gaps().any(|run| run.first_ms >= since_ms);
             for change in window.facts().filter(|change| change.producer.ms >= since_ms) {
-                let mut named = change.commit.iter().flat_map(|commit| &commit.partitions);
+                let mut named = self.remaining_partitions(change);
                 if has_gap || named.any(|partition| self.key(partition).is_none()) {
                     producers.insert(change.producer_id);
                 }
@@ -203,6 +203,26 @@ impl Survey {
         self.topics.get(name).filter(|topic| *index < topic.partitions).map(|topic| (topic.id, *index))
     }
 
+    /// The partitions of a commit, without those whose topic was deleted. Another topic may have its name.
+    fn remaining_partitions<'a>(
+        &'a self,
+        change: &'a StateChange,
+    ) -> impl Iterator<Item = &'a (String, i32)> {
+        let ids = change.commit.as_ref().and_then(|commit| commit.topic_ids.as_ref());
+        let is_deleted = move |name: &String| {
+            ids.and_then(|ids| ids.get(name))
+                .is_some_and(|id| self.was_deleted(name, *id, change.producer.ms))
+        };
+        change.commit.iter().flat_map(|commit| &commit.partitions).filter(move |(name, _)| !is_deleted(name))
+    }
+
+    /// Whether the last settings lack a topic that existed at `ms`, and are too recent to precede its creation.
+    fn was_deleted(&self, name: &str, id: Uuid, ms: i64) -> bool {
+        let was_archived = self.incarnations.get(name).is_some_and(|ids| ids.contains(&id));
+        let are_later = names::read_settings_time(&self.settings).is_some_and(|at| at - MAX_LAG_MS >= ms);
+        (was_archived || are_later) && !self.exists_from_ms.contains_key(&id)
+    }
+
     fn changes(&self) -> impl Iterator<Item = &StateChange> {
         self.coordinators.values().flat_map(Window::facts)
     }
@@ -212,11 +232,12 @@ impl Survey {
         let (mut producers, mut decisions) = (BTreeMap::<i64, Producer>::new(), Vec::new());
         for change in self.changes() {
             // Later records repeat a decision until its markers are written.
-            if let Some(Ending { producer, serial, partitions, .. }) = &change.commit {
+            if let Some(Ending { producer, serial, .. }) = &change.commit {
                 let known = producers.entry(producer.id).or_default();
                 if known.decided < *serial {
                     *known = Producer { decided: *serial, ms: known.ms.max(change.producer.ms) };
-                    let partitions = partitions.iter().filter_map(|partition| self.key(partition)).collect();
+                    let partitions =
+                        self.remaining_partitions(change).filter_map(|it| self.key(it)).collect();
                     decisions.push(Decision {
                         producer: producer.id,
                         serial: *serial,

@@ -49,12 +49,19 @@ impl Archived {
             .encode(self.ms)
     }
 
+    /// Archives the commit without the ids of its topics, as version 2.6 does.
     async fn decide(&mut self) {
+        self.decide_with(None).await;
+    }
+
+    async fn decide_with(&mut self, other: Option<u128>) {
         let mut state = Transaction::new(Self::producer().id, None, 1000);
         let partitions = ["output", "other"].map(|name| (name.to_owned(), 0)).into();
         state.add(state.producer, &partitions, self.ms).unwrap();
         state.end(state.producer, Outcome::Commit, Protocol::Older, None).unwrap();
         state.updated_ms = self.ms;
+        state.ending.as_mut().unwrap().topic_ids =
+            other.map(|id| [("other".to_owned(), Uuid::from_u128(id))].into());
         let mut batch = BatchBuilder::new();
         batch.push(self.ms, Some(b"\0\0\0\x03app"), Some(&state.encode().unwrap()));
         self.append(COORDINATOR, 0, 0, batch.finish().unwrap()).await;
@@ -135,6 +142,19 @@ async fn a_topic_that_is_created_again_after_the_clocks_went_back_aborts_nothing
     assert_eq!(archived.outcome(RECREATED).await, "doubtful");
     archived.append(OTHER, 0, 0, archived.marker()).await;
     assert_eq!(archived.outcome(RECREATED).await, "whole");
+}
+
+#[tokio::test]
+async fn a_commit_in_a_replaced_topic_is_whole_unless_that_topic_may_be_the_newer_one() {
+    const NEVER_ARCHIVED: u128 = 5;
+    for (other, minutes, outcome) in
+        [(OTHER, 0, "whole"), (NEVER_ARCHIVED, 0, "doubtful"), (NEVER_ARCHIVED, 5, "whole")]
+    {
+        let mut archived = Archived::new().await;
+        archived.decide_with(Some(other)).await;
+        archived.settings(RECREATED, minutes).await;
+        assert_eq!(archived.outcome(RECREATED).await, outcome, "topic {other} after {minutes} minutes");
+    }
 }
 
 #[tokio::test]
